@@ -19,6 +19,8 @@ from minidlt import is_document_of, verify_statement
 
 USERS = Path(sys.argv.pop())
 LOT, SHIPMENT, MEMO, DEAL, FEE = (f"{name}-{time.time_ns()}" for name in ("lot", "shipment", "memo", "deal", "fee"))
+VECTOR = f"vector-{time.time_ns()}"
+VECTORS = json.loads((Path(__file__).parents[2] / "node/clients/core/vectors.json").read_text("utf-8").replace("$TYPE", VECTOR))
 SCHEMA = {"type": "object", "properties": {"kg": {"type": "number", "minimum": 0}}}
 
 
@@ -46,6 +48,7 @@ class Keyed(unittest.TestCase):
         admin.records(DEAL).define({"schema": {}, "keyed": {"key": ["number"]}, "tally": True}, endorsers=endorsers)
         fee = {"properties": {"fee": {"format": "decimal"}}}
         admin.records(FEE).define({"schema": fee, "keyed": {"key": ["number"]}}, endorsers=endorsers)
+        admin.records(VECTOR).define(VECTORS["type"], endorsers=endorsers)
         [shown] = [one for one in admin.entries("record-types") if one["name"] == DEAL]
         admin.records(DEAL).define(shown | {"schema": SCHEMA}, endorsers=endorsers)
 
@@ -81,22 +84,36 @@ class Keyed(unittest.TestCase):
         self.assertEqual(lots.get("A-1")["content"], {"number": "A-1", "farm": "Hill", "note": "wet"})
         self.assertEqual(len(list(lots.list(("farm", "eq", "Hill")))), 1100)
 
-    def test_rows_may_name_those_of_a_later_transaction(self) -> None:
-        # Four fit into a transaction. The first and the last name each other.
-        named = enumerate([5, 4, 0, 0, 3, 0])
-        rows = [{"number": f"F-{at}", "after": f"F-{other}", "note": "x" * 60_000} for at, other in named]
-        self.third.records(SHIPMENT).load([{"number": "F-4"}])
-        report = self.shipments.load(rows)
-        self.assertEqual((report.new, len(report.transactions)), (6, 2))
-        self.assertEqual([link["owner"] for link in self.shipments.get("F-1")["links"]], ["Org01"])
-        self.refusal(self.shipments, [{"number": "F-6", "after": "F-7"}], ["0 bad-reference"])
+    def test_loads_are_those_of_the_vectors(self) -> None:
+        ledger, records = self.ledger, self.ledger.records(VECTOR)
+
+        def keys(operations) -> list[list[str]]:
+            return sorted(sorted(edit["content"]["id"] for edit in one.operation["revise"]) for one in operations)
+
+        for case in VECTORS["loads"]:
+            padding = [{"id": f"pad-{at}", "to": "Org01"} for at in range(case.get("padding", 0))]
+            rows = case["rows"][:1] + padding + case["rows"][1:]
+            if "errors" in case:
+                self.refusal(records, rows, [f"{row} {kind}" for row, kind in case["errors"]], **case["options"])
+                continue
+            report = records.load(rows, **case["options"])
+            yours = [one.get("operation") or {} for one in ledger.proposals(folder="yours")]
+            found = {
+                "counts": counts(report),
+                "transactions": keys(map(ledger.transaction, report.transactions)),
+                "proposals": keys(map(ledger.proposal, report.proposals)),
+                "waiting": sum(one["revise"][0]["type"] == VECTOR for one in yours if "revise" in one),
+                "records": {key: records.get(key)["content"] for key in case.get("records", ())},
+            }
+            self.assertEqual(case | found, found | case)
 
     def test_loser_of_a_race_does_not_amend_the_winner(self) -> None:
-        rows = [{"number": f"R-{at}", "note": "x" * 60_000} for at in range(6)]
-        winner = {"number": "R-5", "note": "first"}
+        # Thirteen fit into a transaction.
+        rows = [{"number": f"R-{at}", "note": "x" * 60_000} for at in range(14)]
+        winner = {"number": "R-13", "note": "first"}
         # Between the two transactions of the sheet.
-        self.refusal(self.lots, rows, ["5 stale-revision"], amend=True, on_progress=lambda _: self.lots.load([winner]))
-        self.assertEqual(self.lots.get("R-5")["content"], winner)
+        self.refusal(self.lots, rows, ["13 stale-revision"], amend=True, on_progress=lambda _: self.lots.load([winner]))
+        self.assertEqual(self.lots.get("R-13")["content"], winner)
 
     def test_numbers_are_kept_and_the_past_is_told(self) -> None:
         lots, name = self.lots, "B/1 ?"

@@ -128,7 +128,7 @@ fn sheets_are_loaded_whole_or_not_at_all(chain: &Chain) {
         "line 3: lot L-2: product \"rye\" → \"oats\": 'product' is fixed",
         "line 5: lot L-3: line 4 has the same key",
         "line 6: lot L-4: at /kg",
-        "1 record different from the ledger (to amend: --amend), 3 records refused; nothing of it was signed",
+        "1 record different from the ledger (to amend: --amend), 3 records refused; nothing was signed",
     ];
     chain.load(&bad, "", 2, &expected);
     chain.run("farmer", "record show lot L-3", 1, &["there is no lot L-3"]);
@@ -331,7 +331,6 @@ fn loser_of_a_race_leaves_the_winner_alone(chain: &Chain) {
             record_type,
             amend: true,
             insist: false,
-            accept_keys: false,
             holders: None,
             documents: &[],
         };

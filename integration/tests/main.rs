@@ -32,6 +32,7 @@ mod interfaces;
 mod keyed_commands;
 mod keys;
 mod launch;
+mod load_vectors;
 mod log;
 mod loss;
 mod lost_gossip;

@@ -226,7 +226,7 @@ fn buyer_accepts_in_person(market: &Market) {
 
     // A type without a key finds its signers in the content, too.
     market.write("memo.json", json!({"to": "Org03", "about": KEY}));
-    market.private(SELLER, "submit ./memo.json --type memo", 1, "of an admin of Org03; with --propose");
+    market.private(SELLER, "submit ./memo.json --type memo", 1, "of an admin of Org03; use --propose");
     market.private(BUYER, "submit ./memo.json --type memo --wait", 0, "1 committed");
 }
 

@@ -22,7 +22,7 @@ pub use minidlt_consensus::{consensus, sync};
 pub use minidlt_core::{calendar, canonical_text, codec, crypto, hiding, limits, merkle, types, verified, vote};
 pub use minidlt_proofs::{membership, receipt, record_proof, state_proof, statement, validator_history};
 pub use minidlt_rules::{
-    block, detail, draft, evidence, failure, governance, keyed, load, record_type, registry, tagged, tally,
+    block, detail, draft, evidence, failure, governance, keyed, load, record_type, registry, rows, tagged, tally,
     transaction, values, withdrawal,
 };
 

@@ -151,6 +151,7 @@ pub const DEFAULT_PAGE_LINKS: usize = 1_000;
 pub const WALKED_RECORDS: usize = 100_000;
 /// Most rows that one request compares with the ledger. Beyond it: 413.
 pub const COMPARED_ROWS: usize = 1_000;
+const _: () = assert!(COMPARED_ROWS == minidlt_protocol::rows::COMPARED_ROWS);
 /// Most keys in a page of a contract's state. A larger `limit` gets 400.
 pub const PAGE_KEYS: usize = 100;
 /// Queries and simulations of contracts that run at the same time. Shared. Others wait for [`QUERY_WAIT`], then 429.

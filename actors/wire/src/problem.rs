@@ -2,10 +2,10 @@
 
 use std::fmt;
 
+pub use minidlt_protocol::rows::Objection;
 use minidlt_protocol::{
     detail::ErrorDetail,
     endorsement::PeerRefusal,
-    transaction::Refusal,
     types::{Height, Identity},
 };
 use schemars::JsonSchema;
@@ -117,24 +117,6 @@ pub struct EndorserRefusal {
 impl From<&PeerRefusal> for EndorserRefusal {
     fn from(PeerRefusal { peer, reason }: &PeerRefusal) -> Self {
         Self { node: peer.clone(), kind: reason.kind.clone(), reason: reason.reason.clone() }
-    }
-}
-
-/// Why a transaction would be refused if it were submitted now.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "Refusal")]
-pub struct Objection {
-    /// The kind of the problem.
-    pub kind: String,
-    pub detail: String,
-    /// The same as data, if it is about a record, a change or a contract.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub errors: Vec<ErrorDetail>,
-}
-
-impl From<&Refusal> for Objection {
-    fn from(refusal: &Refusal) -> Self {
-        Self { kind: refusal.kind().into(), detail: refusal.to_string(), errors: refusal.details() }
     }
 }
 

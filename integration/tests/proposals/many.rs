@@ -101,13 +101,7 @@ fn handovers_with_a_proposal_each_are_signed_at_once_but_for_one() {
     let cluster = network();
     write_sheet(&cluster, 40, 1);
     let propose = "submit sheet.csv --type lot --propose --per row";
-    run(
-        &cluster,
-        SENDER,
-        "submit sheet.csv --type lot",
-        1,
-        "an admin of Org02 or a submitter of Org02; with --propose",
-    );
+    run(&cluster, SENDER, "submit sheet.csv --type lot", 1, "an admin of Org02 or a submitter of Org02; use --propose");
     let said = run(&cluster, SENDER, propose, 0, "80 records wait in 80 proposals");
     assert!(said.contains("1 new, 0 unchanged"), "{said}");
     assert_eq!(run(&cluster, SENDER, propose, 0, "").matches("proposed before").count(), 80);

@@ -14,6 +14,7 @@ use minidlt_client_base::{
         record_types::fields,
     },
 };
+use minidlt_import::workbook;
 use minidlt_protocol::{
     record_type::RecordType,
     types::{Hash, Height, Name, Timestamp},
@@ -27,7 +28,6 @@ use super::{
     records::{Place, Record, Transaction},
     rows::{Format, What, transactions, whole},
     table::{Table, put_heading, put_rows},
-    workbook,
 };
 
 /// Blocks requested at once. A page has at most about 8 MiB of JSON and one more block.

@@ -3,13 +3,11 @@
 use std::path::PathBuf;
 
 use minidlt_client_base::ClientError;
+use minidlt_import::workbook::TooLarge;
 use minidlt_protocol::types::{Height, Name};
 use thiserror::Error;
 
-use super::{
-    paths::{part, state_path},
-    workbook::TooLarge,
-};
+use super::paths::{part, state_path};
 
 /// Why an export cannot write its file.
 #[derive(Debug, Error)]

@@ -23,6 +23,7 @@ use minidlt_client_base::{
     files::{in_place, read, rename_if_free, write_atomic},
 };
 use minidlt_config::sync_parent;
+use minidlt_import::workbook::{self, Column};
 use minidlt_protocol::types::{Hash, Height, Name, Timestamp};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -31,7 +32,6 @@ use super::{
     error::{ExportError, FileError},
     paths::{beside, part, state_path},
     rows::{Format, What},
-    workbook::{self, Column},
 };
 
 const VERSION: u32 = 1;
@@ -183,7 +183,7 @@ impl Part {
                 if self.state.private > 0 {
                     only_for_owner(&workbook);
                 }
-                workbook::write(BufReader::new(rows), workbook, columns)
+                workbook::write(BufReader::new(rows), workbook, columns)?.sync_all()
             });
             made.map_err(failed(&complete, "be written"))?;
         }

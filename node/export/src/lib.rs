@@ -10,7 +10,6 @@ mod file;
 #[allow(dead_code)]
 #[path = "../../clients/rust/base/src/fixture.rs"]
 mod fixture;
-mod formulas;
 mod grid;
 #[cfg(test)]
 #[allow(dead_code)]
@@ -23,7 +22,6 @@ mod rows;
 mod search;
 mod table;
 mod table_file;
-mod workbook;
 
 pub use self::{
     chain::Export,

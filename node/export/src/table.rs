@@ -1,14 +1,17 @@
 //! Turns rows into the text of a format.
 
-use minidlt_import::{CONTENT, CellWriter, Fields, Kind};
+use minidlt_client_base::time::parse_time;
+use minidlt_import::{
+    CONTENT, CellWriter, Fields,
+    formulas::defuse,
+    workbook::{self, Column, Style, TooLarge},
+};
 use serde::Serialize;
 use serde_json::Value;
 
 use super::{
-    formulas::defuse,
     records::Record,
     rows::{Format, What, columns, named, record_values, text_of, values},
-    workbook::{self, Column, Style, TooLarge},
 };
 
 /// Without this before them, some spreadsheets misread all letters beyond ASCII.
@@ -58,20 +61,9 @@ impl Table {
         let own = self.columns.iter().map(|name| Column {
             style: style(name),
             choices: Vec::new(),
-            finds_times: self.what.is_none(),
+            find_time: self.what.is_none().then_some(sql_time),
         });
-        let typed = self.typed.iter().map(|TypedColumn { writer, choices, .. }| {
-            let style = match writer.kind() {
-                Kind::Text if writer.has_dates() => Style::Date,
-                Kind::Text | Kind::Json => Style::Text,
-                Kind::Number | Kind::Boolean => Style::General,
-            };
-            Column {
-                style,
-                choices: choices.iter().filter(|one| !one.is_null()).cloned().map(text_of).collect(),
-                finds_times: false,
-            }
-        });
+        let typed = self.typed.iter().map(|TypedColumn { writer, choices, .. }| Column::of(writer, choices));
         own.chain(typed).collect()
     }
 
@@ -108,6 +100,11 @@ impl ExportRow for Value {
     fn cells(&self, table: &Table) -> Vec<Value> {
         table.what.map_or_else(|| table.typed_cells(self).collect(), |what| values(what, self))
     }
+}
+
+/// A time as SQL writes it, in milliseconds since 1970.
+fn sql_time(text: &str) -> Option<u64> {
+    Some(parse_time(&format!("{text}Z")).ok()?.millis())
 }
 
 fn typed(schema: &Fields, names: Vec<String>) -> Vec<TypedColumn> {

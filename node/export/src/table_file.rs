@@ -10,7 +10,7 @@ use std::{
 
 use minidlt_client_base::{ClientError, files::persist_new};
 use minidlt_config::sync_parent;
-use minidlt_import::Fields;
+use minidlt_import::{Fields, workbook};
 use serde_json::Value;
 use tempfile::{Builder, NamedTempFile};
 
@@ -19,7 +19,6 @@ use super::{
     file::{failed, only_for_owner},
     rows::Format,
     table::{ExportRow, Table, put_heading, put_rows},
-    workbook,
 };
 
 /// What an error says could not be done with the file.

@@ -5,10 +5,12 @@
 //! builds for WebAssembly.
 
 mod envelope;
+pub mod formulas;
 mod json;
 mod schema;
 mod table;
 pub mod text;
+pub mod workbook;
 
 use std::{
     fmt,
@@ -17,6 +19,7 @@ use std::{
 };
 
 use encoding_rs::Encoding;
+use minidlt_client_core::merge;
 pub use minidlt_parse::{exact, names};
 use serde_json::Value;
 use thiserror::Error;
@@ -416,31 +419,16 @@ impl Layout {
     }
 
     /// A row, with what the `current` record has and the table has no column for, and with its empty texts.
-    pub fn merge(&self, current: &Value, mut row: Value) -> Value {
-        if let Plan::Table(plan) = &self.plan {
-            plan.keep_empty_texts(current, &mut row);
-            let columns = plan.columns();
-            complete(&mut row, current, &columns.iter().map(|column| column.path.as_slice()).collect::<Vec<_>>());
-        }
-        row
+    pub fn merge(&self, current: &Value, row: Value) -> Value {
+        merge::merge(current, row, &self.merged_columns(), self.fields().map(FromIterator::from_iter).as_ref())
     }
-}
 
-/// Adds the members of `current` that none of the paths leads to, and the empty texts that the row lacks.
-fn complete(row: &mut Value, current: &Value, paths: &[&[String]]) {
-    for (name, value) in current.as_object().into_iter().flatten() {
-        let within: Vec<&[String]> =
-            paths.iter().filter_map(|path| path.strip_prefix(std::slice::from_ref(name))).collect();
-        if within.is_empty() || (value == "" && row.get(name).is_none()) {
-            row[name] = value.clone();
-        } else if within.iter().all(|rest| !rest.is_empty()) {
-            let mut object = row[name.as_str()].take();
-            complete(&mut object, value, &within);
-            match object {
-                Value::Null => drop(row.as_object_mut().and_then(|members| members.remove(name))),
-                object => row[name] = object,
-            }
-        }
+    /// The columns, as the client core takes them.
+    pub fn merged_columns(&self) -> Vec<merge::Column> {
+        self.columns()
+            .into_iter()
+            .map(|ReadColumn { path, has_empty_nulls, .. }| merge::Column { path, has_empty_nulls })
+            .collect()
     }
 }
 

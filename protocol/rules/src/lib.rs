@@ -4,7 +4,7 @@
 //!
 //! ```text
 //! schema ◀─ registry ◀─ governance, contract, record_type, keyed, evidence ◀─ private ◀─ tagged ◀─ transaction
-//! registry ◀─ withdrawal ◀─ transaction ◀─ draft, load, tally      load ◀─ block      registry ◀─ values ◀─ keyed
+//! registry ◀─ withdrawal ◀─ transaction ◀─ draft, load, rows, tally      load ◀─ block      registry ◀─ values ◀─ keyed
 //! detail ◀─ schema      private, result ◀─ failure
 //! ```
 
@@ -24,6 +24,7 @@ pub mod private;
 pub mod record_type;
 pub mod registry;
 pub mod result;
+pub mod rows;
 pub mod schema;
 pub mod tagged;
 pub mod tally;

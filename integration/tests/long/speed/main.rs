@@ -9,6 +9,7 @@ mod bench;
 mod fairness;
 mod inbox;
 mod large_state;
+mod loading;
 mod mirror;
 mod questions;
 

@@ -114,22 +114,10 @@ class Proposals(unittest.TestCase):
             ):
                 self.assertRaises(BadProof, verify_note, *wrong, GENESIS)
 
-    def test_changes_of_a_correction_are_all_that_differs_and_no_more(self):
-        def changes(*both):
-            return changes_of(*(Draft.sign(ADMIN, operation) for operation in both))
-
-        before = {"record": {"type": "a", "contents": [{"kg": 1, "wet": None}, {"kg": 2}, {"kg": 2}]}}
-        expected = [
-            {"part": "record", "row": 1, "field": "kg", "from": 1, "to": True},
-            {"part": "record", "row": 1, "field": "wet", "from": None},
-            {"part": "record", "row": 2, "field": "kg", "from": 2},
-            {"part": "operation", "field": "record.type", "from": "a", "to": "b"},
-        ]
-        self.assertEqual(changes(before, {"record": {"type": "b", "contents": [{"kg": 2}, {"kg": True}]}}), expected)
-        edits = (
-            {"revise": [{"type": "a", "replaces": at, "before": {"kg": 1}, "content": {"kg": 2}}]} for at in (1, 2)
-        )
-        self.assertEqual(changes(*edits), [{"part": "operation", "row": 0, "field": "replaces", "from": 1, "to": 2}])
+    def test_changes_of_a_correction_are_those_of_the_vectors(self):
+        for case in json.loads((Path(__file__).parents[2] / "core/vectors.json").read_text("utf-8"))["changes"]:
+            before, after = (Draft.sign(ADMIN, case[side]) for side in ("before", "after"))
+            self.assertEqual(changes_of(before, after, case.get("keys")), case["changes"], case["name"])
         destroyed = Draft.of_transaction(self.transaction, GENESIS)
         self.assertRaises(BadDraft, changes_of, destroyed, destroyed)
 

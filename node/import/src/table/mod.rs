@@ -207,17 +207,6 @@ impl Plan {
         .collect()
     }
 
-    /// An empty cell that was read as `null` is no change to an empty text.
-    pub fn keep_empty_texts(&self, current: &Value, row: &mut Value) {
-        for Column { target, .. } in self.layout.columns.iter().filter(|column| column.has_empty_nulls()) {
-            if let Some(value @ Value::Null) = member(row, &target.path)
-                && target.path.iter().fold(current, |object, name| &object[name]) == ""
-            {
-                *value = "".into();
-            }
-        }
-    }
-
     pub fn sifted(&self, source: impl Read + Send + 'static, file: &str) -> SiftedRecords {
         match &self.rows {
             Source::Text(dialect) => self.of_rows(Rows::new(source, *dialect, file.into()), file),

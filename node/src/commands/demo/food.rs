@@ -104,7 +104,6 @@ pub async fn load(site: &Site) -> Result<(), Failure> {
             record_type: &record_type,
             amend: false,
             insist: false,
-            accept_keys: false,
             holders: None,
             documents: &[],
         };

@@ -172,7 +172,7 @@ impl Apply {
             if !self.insist
                 && let Some(record) = held_privately(&edits, node).await?
             {
-                let advice = "to keep that: submit or record set, with --private-to; to publish for ever: --force";
+                let advice = "to keep that: submit or record set, with --private-to; to publish permanently: --force";
                 return Err(invalid(format!("{record} is held privately ({advice}); nothing was signed")));
             }
             if !self.insist
@@ -199,7 +199,7 @@ fn revise(
         let (node, _) = session.first_to_sign_for().await?;
         let edits = make(&node, holders.as_ref()).await?;
         if edits.is_empty() {
-            return Ok(writeln!(say::out(), "it is so already; nothing was signed")?);
+            return Ok(writeln!(say::out(), "nothing would change; nothing was signed")?);
         }
         if let Some((holders, edit)) = holders.zip(edits.first()) {
             return revise_private(&how, (&session, &node), &holders, edit).await;

@@ -5,9 +5,8 @@ mod links;
 mod list;
 mod read;
 
-use std::collections::BTreeSet;
-
 use minidlt_client::{ClientError, Session, keyed::Holders};
+use minidlt_client_core::private::holders;
 use minidlt_protocol::{keyed::check_key, types::Name};
 use minidlt_wire::Record;
 use serde_json::json;
@@ -64,8 +63,7 @@ impl Privacy {
         }
         let own = [session.user.identity.organisation.clone()];
         session.only_of(&own).await?;
-        let names: BTreeSet<Name> = self.private_to.iter().cloned().chain(own).collect();
-        Ok(Some(Holders { names: Vec::from_iter(names), attached: &[] }))
+        Ok(Some(Holders { names: holders(&own[0], &self.private_to), attached: &[] }))
     }
 }
 

@@ -1,7 +1,6 @@
 //! The flags of `minidlt submit`, and what follows from them.
 
 use std::{
-    collections::BTreeSet,
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -14,6 +13,7 @@ use minidlt_client::{
     submission::{Checkpoint, Header, Hider, Source, Submission, Survey},
     time::parse_duration,
 };
+use minidlt_client_core::private::holders;
 use minidlt_config::user::UserSettings;
 use minidlt_import::Records;
 use minidlt_protocol::types::{Hash, Identity, Name, RulesVersion};
@@ -218,8 +218,7 @@ impl Submit {
 
     /// The organisations that hold private records, in order. Empty if the records are not private.
     pub fn holders(&self, user: &Identity) -> Vec<Name> {
-        let own = (!self.private_to.is_empty()).then(|| user.organisation.clone());
-        self.private_to.iter().cloned().chain(own).collect::<BTreeSet<_>>().into_iter().collect()
+        if self.private_to.is_empty() { Vec::new() } else { holders(&user.organisation, &self.private_to) }
     }
 
     /// The file with what opens hidden fields.

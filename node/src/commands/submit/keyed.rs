@@ -1,4 +1,4 @@
-//! `minidlt submit` for a type with a key: passes over what is on the ledger already, and submits the rest.
+//! `minidlt submit` for a type with a key: skips what is on the ledger already, and submits the rest.
 
 use std::{
     io::{self, Write as _},
@@ -39,9 +39,9 @@ const SECRET_LIFETIME_MILLIS: u64 = 600_000;
 
 #[derive(Debug, Error)]
 enum NotLoaded {
-    #[error("{error}; so far {counts}, and {left} left; the same command goes on with those")]
+    #[error("{error}; so far {counts}, and {left} left; repeat the command to continue")]
     Stopped { error: LoadError, counts: Counts, left: u64 },
-    #[error("interrupted by {signal}; so far {counts}, and up to {left} left; the same command goes on with those")]
+    #[error("interrupted by {signal}; so far {counts}, and up to {left} left; repeat the command to continue")]
     Interrupted { signal: Signal, counts: Counts, left: u64 },
     #[error("{} receipts are missing, {} are bad; {counts}", receipts.missing, receipts.bad)]
     Receipts { receipts: ReceiptCounts, counts: Counts },
@@ -86,12 +86,11 @@ impl Submit {
             record_type: name,
             amend: self.amend,
             insist: self.insist,
-            accept_keys: self.accept_keys,
             holders,
             documents: if holders.is_none() { attached } else { &[] },
         };
         let mut progress = Meter::new("records");
-        let survey = sheet.survey(&mut progress).await;
+        let survey = sheet.survey_with(self.accept_keys, &mut progress).await;
         progress.finish();
         let survey = survey.map_err(|error| match error {
             ClientError::Record(error) => list_faults(error),
@@ -99,7 +98,7 @@ impl Submit {
         })?;
         refuse(&survey.objections, &self.file, file.name())?;
         let (counts, asks_others) = (survey.counts, self.propose || self.out.is_some());
-        let rows = counts.new + counts.amended + counts.unchanged + counts.outdated + counts.cancelled;
+        let rows = counts.total();
         if !attached.is_empty() && rows != 1 {
             let what = format!("--attach: {} holds {rows} records; attachments belong to a single one", file.name());
             return Err(ClientError::Usage(what).into());
@@ -126,21 +125,19 @@ impl Submit {
             let signer = || Signer::new(&session.user, SECRET_LIFETIME_MILLIS);
             holders.agree_on_secret(name, (&node, &session.nodes), signer).await?;
         }
-        match (people, &self.out, holders) {
+        match (people, &self.out) {
             _ if load.left() == 0 => return Ok(writeln!(say::out(), "{counts}")?),
-            (_, Some(out), Some(holders)) => return self.write_private(&load, holders, (out, counts), session).await,
-            (_, Some(out), None) => return self.write_edits(&load, (out, counts), session).await,
+            (_, Some(out)) => return self.write_edits(&load, holders, (out, counts), session).await,
             (Some(people), ..) if !self.propose => return Err(Failure::failed(people)),
             (None, ..) if self.replaces.is_none() => {}
             _ => {
                 self.propose_edits(&mut load, &sheet, attached, session).await?;
-                if load.left() == 0 {
+                if load.left() == 0 && load.ids.is_empty() {
                     return Ok(());
                 }
             }
         }
-        let mut targets = record_type.keyed.iter().flat_map(|rules| rules.references.values());
-        self.commit(load, targets.any(|target| target == name), session).await
+        self.commit(load, session).await
     }
 
     fn check_flags(&self, name: &Name) -> Result<(), ClientError> {
@@ -153,7 +150,7 @@ impl Submit {
         Err(ClientError::Usage(format!("records of type {name} have a key: {why}")))
     }
 
-    async fn commit(&self, mut load: Load<'_>, in_order: bool, session: &Session) -> Result<(), Failure> {
+    async fn commit(&self, mut load: Load<'_>, session: &Session) -> Result<(), Failure> {
         self.make_receipts_directory()?;
         let (first, _) = session.first_to_sign_for().await?;
         let mut nodes = session.nodes.clone();
@@ -161,13 +158,13 @@ impl Submit {
         let (signer, most) =
             (self.signer(session, false).await?, self.records_per_transaction.unwrap_or(COMPARED_ROWS));
         let (mut interrupts, mut progress) = (Interrupts::listen()?, Amendments(Meter::new("records")));
-        let ended = interrupts.unless_told(load.run(&nodes, signer, (most, in_order), &mut progress)).await;
+        let ended = interrupts.unless_told(load.run(&nodes, signer, (most, false), &mut progress)).await;
         progress.0.finish();
         let (counts, left, mut out) = (load.counts, load.left(), say::out());
         let ended =
             ended.map_err(|signal| Failure::interrupted(signal, NotLoaded::Interrupted { signal, counts, left }));
         let ended = ended?.map_err(|error| Failure::failed(NotLoaded::Stopped { error, counts, left }));
-        // Also after an error: the next run passes these records over.
+        // Also after an error: the next run skips these records.
         let mut receipts = ReceiptCounts::default();
         if let Some(directory) = &self.receipts {
             let (genesis, mut progress) = (&session.user.genesis, Meter::new("receipts"));
@@ -185,45 +182,35 @@ impl Submit {
         Ok(writeln!(out, "{counts}")?)
     }
 
-    /// Writes a private record to a file, for people to sign.
-    async fn write_private(
-        &self,
-        load: &Load<'_>,
-        holders: &Holders<'_>,
-        (out, counts): (&Path, Counts),
-        session: &Session,
-    ) -> Result<(), Failure> {
-        let edits = if load.left() == 1 { load.edits().await.map_err(Failure::failed)? } else { None };
-        let Some(RowEdit { edit, private, .. }) = edits.and_then(|mut edits| edits.pop()) else {
-            return Err(
-                ClientError::Usage("--out takes one private record at a time; choose it with --rows".into()).into()
-            );
-        };
-        let signed = holders.sign(&mut self.signer(session, false).await?, &edit, private)?;
-        let draft = Draft::of(signed.bytes, &session.user.network).map_err(Failure::usage)?;
-        write_new_draft(&draft, out, &session.nodes, to_device).await?;
-        Ok(writeln!(say::out(), "{counts}, once it is sent; have {} {}", out.display(), next_step(&draft))?)
-    }
-
     /// Writes the edits to a file, for people to sign.
     async fn write_edits(
         &self,
         load: &Load<'_>,
+        holders: Option<&Holders<'_>>,
         (out, counts): (&Path, Counts),
         session: &Session,
     ) -> Result<(), Failure> {
+        if holders.is_some() && load.left() != 1 {
+            let what = "--out takes one private record at a time; choose it with --rows";
+            return Err(ClientError::Usage(what.into()).into());
+        }
         let too_many = || ClientError::Usage("--out takes what one transaction holds; take fewer --rows".into());
         let edits = load.edits().await.map_err(Failure::failed)?.ok_or_else(too_many)?;
-        let edits: Vec<Edit> = edits.into_iter().map(|row| row.edit).collect();
-        session.first_to_sign_for().await?.0.check_edits(&edits).await?;
-        let signed = self.signer(session, false).await?.sign_edits(edits)?;
+        let mut signer = self.signer(session, false).await?;
+        let signed = if let Some((holders, RowEdit { edit, private, .. })) = holders.zip(edits.first()) {
+            holders.sign(&mut signer, edit, private.clone())?
+        } else {
+            let edits: Vec<Edit> = edits.into_iter().map(|row| row.edit).collect();
+            session.first_to_sign_for().await?.0.check_edits(&edits).await?;
+            signer.sign_edits(edits)?
+        };
         let draft = Draft::of(signed.bytes, &session.user.network).map_err(Failure::usage)?;
         write_new_draft(&draft, out, &session.nodes, to_device).await?;
         Ok(writeln!(say::out(), "{counts}, once it is sent; have {} {}", out.display(), next_step(&draft))?)
     }
 }
 
-/// Lists the rows for whose sake nothing is submitted, and says what to do.
+/// Lists the rows that prevent the load, and says what to do.
 fn refuse(objections: &Objections, path: &Path, file: &str) -> Result<(), ClientError> {
     let &Objections { ref listed, differing, earlier, private, suspicious, count } = objections;
     if count == 0 {
@@ -236,13 +223,13 @@ fn refuse(objections: &Objections, path: &Path, file: &str) -> Result<(), Client
     let kinds = [
         (differing, "different from the ledger (to amend: --amend)"),
         (earlier, "as in an earlier revision (to bring that back: --amend --force)"),
-        (private, "held privately (to keep that: --private-to; to publish for ever: --force)"),
+        (private, "held privately (to keep that: --private-to; to publish permanently: --force)"),
         (suspicious, "with a suspicious key (if it is meant: --accept-keys)"),
         (count - differing - earlier - private - suspicious, "refused"),
     ];
     let kinds = kinds.iter().filter(|(count, _)| *count > 0);
     let kinds: Vec<String> = kinds.map(|(count, what)| format!("{} {what}", counted(*count, "record"))).collect();
-    Err(ClientError::Content { path: path.into(), what: format!("{}; nothing of it was signed", kinds.join(", ")) })
+    Err(ClientError::Content { path: path.into(), what: format!("{}; nothing was signed", kinds.join(", ")) })
 }
 
 fn print_amendments(survey: &Survey) -> io::Result<()> {

@@ -1,19 +1,20 @@
 //! `minidlt submit --propose`: proposes the records that people must sign. The others are left to be submitted.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, slice};
 
 use minidlt_client::{
     ClientError, NodeClient, Progress as _, Session,
     api::attachments::AttachmentFile,
     changes::Summary,
     counted,
-    keyed::{Load, RowEdit, Sheet, WaitingRows},
+    keyed::{Load, Sheet, WaitingRows},
     proposals::{Batch, Group, Proposer, check_public},
     signer::{Envelope, Private},
     submission::Openings,
     time::now,
 };
-use minidlt_import::{Faults, Record, Records};
+use minidlt_client_core::{load::Sending, sheet::Change};
+use minidlt_import::{Faults, Place, Record, Records};
 use minidlt_networks::interrupt::Interrupts;
 use minidlt_protocol::{
     keyed::Edit,
@@ -39,7 +40,7 @@ use crate::{
 };
 
 #[derive(Debug, Error)]
-#[error("{why}; so far {done} of {total} records wait in proposals; the same command goes on with the others")]
+#[error("{why}; so far {done} of {total} records wait in proposals; repeat the command to continue")]
 struct NotProposed {
     why: String,
     done: usize,
@@ -93,14 +94,14 @@ impl Submit {
         }
         let (node, _) = session.first_to_sign_for().await?;
         check_holders(&node, &holders).await?;
-        let rows = self.compared(records, name, &holders, &node).await?;
+        let (rows, places) = self.compared(records, name, &holders, &node).await?;
         let (waiting, rest): (Vec<_>, Vec<_>) =
             rows.into_iter().partition(|row| self.replaces.is_some() || !row.waits_for.is_empty());
         if !waiting.is_empty() {
             let (mut signer, mut hider) =
                 (self.signer(session, true).await?.with_type(definition), self.hider().map_err(ClientError::from)?);
-            let sign = |rows: &[RowEdit]| {
-                let mut records: Vec<Record> = rows.iter().map(record_of).collect();
+            let sign = |rows: &[Change]| {
+                let mut records: Vec<Record> = rows.iter().map(|row| record_of(row, &places)).collect();
                 if let Some(hider) = &mut hider {
                     records.iter_mut().try_for_each(|record| hider.hide(record))?;
                     hider.keep()?;
@@ -116,9 +117,10 @@ impl Submit {
                     signer.sign_operation(Operation::Record { record_type, contents, documents: files }, now());
                 signed.map_err(|refusal| ClientError::Usage(format!("it would not be accepted: {refusal}")))
             };
-            self.propose_rows(waiting, (name, false), self.proposer(session, &node, attached), sign).await?;
+            self.propose_rows((waiting, &places), (name, false), self.proposer(session, &node, attached), sign).await?;
         }
-        Ok((!rest.is_empty()).then(|| Box::new(rest.into_iter().map(|row| Ok(record_of(&row)))) as Records))
+        Ok((!rest.is_empty())
+            .then(|| Box::new(rest.into_iter().map(move |row| Ok(record_of(&row, &places)))) as Records))
     }
 
     /// All records, each with the people whom the node says it needs. Nothing is signed if one cannot be.
@@ -128,33 +130,33 @@ impl Submit {
         name: &Name,
         holders: &[Name],
         node: &NodeClient,
-    ) -> Result<Vec<RowEdit>, ClientError> {
-        let (mut all, mut faults, mut progress) = (WaitingRows::default(), Faults::default(), Meter::new("records"));
+    ) -> Result<(Vec<Change>, Vec<Place>), ClientError> {
+        let (mut limit, mut faults, mut progress) = (WaitingRows::default(), Faults::default(), Meter::new("records"));
+        let (mut edits, mut places, mut all) = (Vec::new(), Vec::new(), Vec::new());
         for record in records {
             let Record { place, value } = record?;
             let edit = Edit::create(name.clone(), Content::from_json(&value));
-            all.push(RowEdit { place, edit, needs: vec![], waits_for: String::new(), private: Default::default() })?;
+            limit.reserve(place, &edit)?;
+            edits.push((edit, SheetRow { content: self.blanked(value), revision: None, owner: None }));
+            places.push(place);
         }
-        let (total, mut done) = (all.rows.len() as u64, 0);
-        for page in all.rows.chunks_mut(COMPARED_ROWS) {
-            let to_compare = |row: &RowEdit| SheetRow { content: self.blanked(row), revision: None, owner: None };
-            let asked =
-                Rows { rows: page.iter().map(to_compare).collect(), holders: holders.to_vec(), ..Rows::default() };
-            for (row, verdict) in page.iter_mut().zip(node.compare_all(name, asked).await?) {
-                verdict.refusal.into_iter().for_each(|refusal| faults.add(row.place, refusal.detail));
-                (row.needs, row.waits_for) = (verdict.needs, verdict.waits_for);
-                done += 1;
+        for page in edits.chunks(COMPARED_ROWS) {
+            let (edits, rows): (Vec<_>, _) = page.iter().cloned().unzip();
+            let asked = Rows { rows, holders: holders.to_vec(), ..Rows::default() };
+            for (edit, verdict) in edits.into_iter().zip(node.compare_all(name, asked).await?) {
+                verdict.refusal.iter().for_each(|refusal| faults.add(places[all.len()], refusal.detail.clone()));
+                all.push(Change::new(all.len(), edit, verdict));
             }
-            progress.update(done, total, "compared");
+            progress.update(all.len() as u64, places.len() as u64, "compared");
         }
         progress.finish();
         faults.into_result(&self.file.display().to_string()).map_err(list_faults)?;
-        Ok(all.rows)
+        Ok((all, places))
     }
 
     /// A record without the values of `--hash`, which no node may see.
-    fn blanked(&self, row: &RowEdit) -> Content {
-        let (mut value, hidden) = (record_of(row).value, BTreeSet::from_iter(self.hash.concat()));
+    fn blanked(&self, mut value: Value) -> Content {
+        let hidden = BTreeSet::from_iter(self.hash.concat());
         let fields = value.as_object_mut().into_iter().flatten().filter(|(field, _)| hidden.contains(*field));
         fields.for_each(|(_, value)| *value = Hash::ZERO.to_string().into());
         Content::from_json(&value)
@@ -169,15 +171,15 @@ impl Submit {
         session: &Session,
     ) -> Result<(), Failure> {
         let ((node, _), mut progress) = (session.first_to_sign_for().await?, Meter::new("records"));
-        let rows = load.take_waiting(self.replaces.is_some(), &mut progress).await;
+        let rows = load.take_changes(self.replaces.is_some(), &mut progress).await;
         progress.finish();
-        let mut signer = self.signer(session, true).await?;
-        let sign = |rows: &[RowEdit]| match (sheet.holders, rows) {
-            (Some(holders), [row, ..]) => holders.sign(&mut signer, &row.edit, row.private.clone()),
-            _ => signer.sign_edits(rows.iter().map(|row| row.edit.clone()).collect()),
-        };
-        let proposer = self.proposer(session, &node, attached);
-        self.propose_rows(rows.map_err(Failure::failed)?, (sheet.record_type, true), proposer, sign).await
+        let (rows, most) = (rows.map_err(Failure::failed)?, self.records_per_transaction.unwrap_or(COMPARED_ROWS));
+        let first = Sending { most, in_order: true, before_proposals: true };
+        let signer = self.signer(session, false).await?;
+        load.send(slice::from_ref(&node), signer, first, &mut ()).await.map_err(Failure::failed)?;
+        let (mut signer, proposer) = (self.signer(session, true).await?, self.proposer(session, &node, attached));
+        let sign = |rows: &[Change]| sheet.sign(&mut signer, rows);
+        self.propose_rows((rows, &load.places), (sheet.record_type, true), proposer, sign).await
     }
 
     fn proposer<'a>(&self, session: &'a Session, node: &'a NodeClient, attached: &'a [AttachmentFile]) -> Proposer<'a> {
@@ -187,16 +189,16 @@ impl Submit {
     /// Prints a line for each proposal, and nothing else on standard output.
     async fn propose_rows(
         &self,
-        rows: Vec<RowEdit>,
+        rows: (Vec<Change>, &[Place]),
         (record_type, is_keyed): (&Name, bool),
         proposer: Proposer<'_>,
-        sign: impl FnMut(&[RowEdit]) -> Result<Envelope, ClientError>,
+        sign: impl FnMut(&[Change]) -> Result<Envelope, ClientError>,
     ) -> Result<(), Failure> {
         let holders = self.holders(&proposer.session.user.identity);
         let most = if self.per == Some(Per::Row) { 1 } else { self.records_per_transaction.unwrap_or(COMPARED_ROWS) };
         let openings = Openings::read(&self.openings()).unwrap_or_default();
         let batch = Batch { proposer, record_type, is_keyed, holders: &holders, most, openings, insist: self.insist };
-        let (total, mut done, mut proposals, mut progress) = (rows.len(), 0, 0, Meter::new("records"));
+        let (total, mut done, mut proposals, mut progress) = (rows.0.len(), 0, 0, Meter::new("records"));
         let mut waiting = 0;
         let tell = |group: Group| {
             progress.print(&line_of(&group, total));
@@ -212,7 +214,7 @@ impl Submit {
             }
             progress.update(done as u64, total as u64, "proposed");
         };
-        let ended = Interrupts::listen()?.unless_told(batch.propose(rows, sign, tell)).await;
+        let ended = Interrupts::listen()?.unless_told(batch.propose_changes(rows, sign, tell)).await;
         progress.finish();
         let left = |why: String| NotProposed { why, done, total };
         match ended.map_err(|signal| Failure::interrupted(signal, left(format!("interrupted by {signal}"))))? {
@@ -231,9 +233,9 @@ impl Submit {
     }
 }
 
-fn record_of(row: &RowEdit) -> Record {
+fn record_of(row: &Change, places: &[Place]) -> Record {
     let value = row.edit.content.as_ref().and_then(|content| content.to_json().ok());
-    Record { place: row.place, value: value.unwrap_or(Value::Null) }
+    Record { place: places[row.row], value: value.unwrap_or(Value::Null) }
 }
 
 fn line_of(Group { proposal, first, rows, is_new }: &Group, total: usize) -> String {

@@ -45,7 +45,8 @@ pub fn is_same(one: &Value, other: &Value) -> bool {
     }
 }
 
-fn whole(number: &Number) -> Option<i128> {
+/// The number, if it has no fraction.
+pub fn whole(number: &Number) -> Option<i128> {
     let of_float = || number.as_f64().filter(|float| float.fract() == 0.0 && float.abs() < 1e20);
     number.as_i128().or_else(|| of_float().map(|float| float as i128))
 }

@@ -216,7 +216,7 @@ impl<T: Revisions> Sheet<'_, T> {
     ) -> Result<(Vec<FieldChange>, Verdict), T::Error> {
         let (given, before) = (json(&row.content), json(&current.content));
         let applied_to = |before: &Value| {
-            let mut content = self.merged(before, &given);
+            let mut content = merged(self.fields.as_ref(), before, &given);
             for field in self.respelled(row, before, &given) {
                 content[&field] = before[&field].clone();
             }
@@ -274,16 +274,6 @@ impl<T: Revisions> Sheet<'_, T> {
         given.as_object().into_iter().flatten().filter(is_respelled).map(|(field, _)| field.clone()).collect()
     }
 
-    /// The content that a row gives a record.
-    fn merged(&self, before: &Value, given: &Value) -> Value {
-        let (Some(fields), Value::Object(before), Value::Object(given)) = (&self.fields, before, given) else {
-            return given.clone();
-        };
-        // An empty cell may stand for an empty text.
-        let kept = before.iter().filter(|(field, value)| !fields.contains(*field) || *value == "");
-        kept.chain(given).map(|(field, value)| (field.clone(), value.clone())).collect()
-    }
-
     /// Makes the checks of the rules, except for references to the sheet's own type: other rows may bring those records.
     fn check(&self, edit: &Edit, kept: &[RecordId]) -> Result<Result<Vec<Demand>, EditRefusal>, T::Error> {
         let (name, record_type, rules) = self.record_type;
@@ -301,6 +291,16 @@ impl<T: Revisions> Sheet<'_, T> {
         let named = named.into_iter().filter(|(_, target, _)| *target != name).collect();
         Ok(self.table.check_references(named, edit, (edit.owner(self.author), kept), self.registry)?.map(|()| demands))
     }
+}
+
+/// The content that a row gives a record, if its sheet has columns for these fields.
+pub fn merged(fields: Option<&BTreeSet<String>>, before: &Value, given: &Value) -> Value {
+    let (Some(fields), Value::Object(before), Value::Object(given)) = (fields, before, given) else {
+        return given.clone();
+    };
+    // An empty cell may stand for an empty text.
+    let kept = before.iter().filter(|(field, value)| !fields.contains(*field) || *value == "");
+    kept.chain(given).map(|(field, value)| (field.clone(), value.clone())).collect()
 }
 
 fn size(revision: &Revision) -> usize {

@@ -41,8 +41,8 @@ pub use self::compare::RowToCompare as Row;
 pub(crate) use self::{apply::are_same, edit::check_size, id::TAGS, links::resolve};
 pub use self::{
     apply::{Origin, apply},
-    changes::{FieldChange, changes, is_same},
-    compare::{Comparison, MAX_COMPARED_BYTES, Revisions, RowToCompare, Sheet, Verdict},
+    changes::{FieldChange, changes, is_same, whole},
+    compare::{Comparison, MAX_COMPARED_BYTES, Revisions, RowToCompare, Sheet, Verdict, merged},
     consent::{Consent, Demand, MAX_DEMANDS, check_parties, demands},
     edit::{Edit, Edits, MAX_KEYED_RECORD_BYTES, SINCE, keyed_type},
     entry::{digest, entry_of},

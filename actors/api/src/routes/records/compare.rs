@@ -232,20 +232,7 @@ fn row_of(status: RowStatus, signing: Signing) -> ComparedRow {
         Ok(signing) => (status, signing, None),
         Err(objection) => (RowStatus::Refused, Signers::default(), Some(objection)),
     };
-    ComparedRow {
-        status,
-        name: None,
-        plain_name: None,
-        current: None,
-        changes: vec![],
-        kept: vec![],
-        needs,
-        waits_for,
-        awaits: vec![],
-        follows: vec![],
-        refusal,
-        private,
-    }
+    ComparedRow { status, needs, waits_for, refusal, private, ..ComparedRow::default() }
 }
 
 fn objection(kind: &str, detail: &impl ToString, errors: Vec<ErrorDetail>) -> Objection {

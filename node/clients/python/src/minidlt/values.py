@@ -57,6 +57,15 @@ def plain(value: Json, path: str = "", depth: int = 0) -> Json:
     raise TypeError(f"{_at(path)}: the ledger has no values of type {_kind(value)}; write {_instead(value)}")
 
 
+def is_flat(record: dict[Any, Any]) -> bool:
+    """Whether it has only simple texts and numbers, as most rows do. This is several times faster than `plain`."""
+    for name, value in record.items():
+        is_number = (type(value) is int and value in _INTEGERS) or (type(value) is float and isfinite(value))
+        if not (type(name) is str and name.isascii() and (value.isascii() if type(value) is str else is_number)):
+            return False
+    return True
+
+
 def text(value: object, path: str) -> str:
     """Return a text as a built-in one: of a member of an enum its value, whatever `str` makes of it."""
     if not isinstance(value, str):

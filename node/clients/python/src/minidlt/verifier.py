@@ -62,10 +62,10 @@ def ask(question: dict[str, Any], wrong: type[Exception] = BadProof) -> Any:
         return _answer(_verifier(), wrong, question)
 
 
-def own_verifier() -> Callable[[dict[str, Any]], Any]:
-    """Return an `ask` that shares nothing. What it keeps of a statement is freed with it, however the reading ends."""
+def own_verifier(wrong: type[Exception] = BadProof) -> Callable[[dict[str, Any]], Any]:
+    """Return an `ask` that shares nothing. What it keeps of a statement or a task is freed with it."""
     with _LOCK:
-        return partial(_answer, _Verifier(), BadProof)
+        return partial(_answer, _Verifier(), wrong)
 
 
 def _answer(verifier: _Verifier, wrong: type[Exception], question: dict[str, Any]) -> Any:

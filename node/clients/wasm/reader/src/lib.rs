@@ -14,6 +14,7 @@ mod options;
 mod questions;
 #[cfg(test)]
 mod tests;
+mod workbook;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 

@@ -18,7 +18,12 @@ use minidlt_rules::{
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::options::{ReadOptions, format_of};
+use crate::{
+    options::{ReadOptions, format_of},
+    workbook::{WantedColumn, Workbook},
+};
+
+const NO_WORKBOOK: &str = "no workbook is being written";
 
 /// What the page can ask.
 #[derive(Deserialize)]
@@ -32,11 +37,28 @@ pub enum Question {
         private: Option<Vec<Attachment>>,
     },
     /// Look through the kept file. What are its columns, and what should the person know?
-    Open { name: String, reading: Box<ReadOptions> },
+    Open {
+        name: String,
+        reading: Box<ReadOptions>,
+    },
     /// What are the next records of the file, at most so many?
-    Next { count: usize },
+    Next {
+        count: usize,
+    },
     /// Is this text, JSON, a record as wanted?
-    Check { text: String },
+    Check {
+        text: String,
+    },
+    /// Begins a workbook with records of this schema, in place of any other.
+    BeginWorkbook {
+        schema: Value,
+        columns: Vec<WantedColumn>,
+    },
+    AddRows {
+        rows: Vec<Value>,
+    },
+    /// Returns the file, in base64.
+    EndWorkbook {},
 }
 
 /// Why there is no answer: of a file also the refused lines.
@@ -76,12 +98,14 @@ pub struct Reader {
     /// Whether the open file is a table with a type, whose rows may tell their revision and owner.
     is_typed: bool,
     wanted: Requirements,
+    workbook: Option<Workbook>,
 }
 
 impl Reader {
     #[expect(clippy::new_without_default, reason = "a static needs a constant function")]
     pub const fn new() -> Self {
-        Self { file: None, records: None, is_typed: false, wanted: Requirements { schema: None, private: None } }
+        let wanted = Requirements { schema: None, private: None };
+        Self { file: None, records: None, is_typed: false, wanted, workbook: None }
     }
 
     pub fn keep(&mut self, file: Vec<u8>) {
@@ -96,6 +120,15 @@ impl Reader {
                 self.wanted = Requirements { schema, private };
                 Ok(Value::Null)
             }
+            Question::BeginWorkbook { schema, columns } => {
+                self.workbook = Some(Workbook::new(&schema, columns)?);
+                Ok(Value::Null)
+            }
+            Question::AddRows { rows } => {
+                let workbook = self.workbook.as_mut().ok_or(NO_WORKBOOK.to_owned())?;
+                Ok(rows.iter().try_for_each(|row| workbook.add(row))?.into())
+            }
+            Question::EndWorkbook {} => Ok(self.workbook.take().ok_or(NO_WORKBOOK.to_owned())?.finish()?.into()),
             Question::Open { name, reading } => self.open(&name, *reading),
             Question::Next { count } => self.next(count),
             Question::Check { text } => {
@@ -113,7 +146,7 @@ impl Reader {
         self.is_typed = options.schema.is_some() && looked.fields().is_some();
         self.records = Some(looked.sifted(Cursor::new(file)));
         let columns = looked.columns().into_iter().map(|ReadColumn { heading, path, kind, has_empty_nulls }| {
- json!({ "name": path.join("."), "heading": heading, "kind": named(kind), "hasEmptyNulls": has_empty_nulls })
+ json!({ "name": path.join("."), "path": path, "heading": heading, "kind": named(kind), "hasEmptyNulls": has_empty_nulls })
 });
         let codes: Vec<_> = notes.iter().map(|note| json!(note)["code"].take()).collect();
         let notes = notes.iter().map(ToString::to_string);

@@ -1,6 +1,12 @@
 //! The questions of clients, and their answers.
 
+use std::cell::RefCell;
+
 use base64::{Engine as _, engine::general_purpose::STANDARD};
+use minidlt_client_core::{
+    differences::KeyFields,
+    tasks::{Machine, Replies, Start},
+};
 use minidlt_core::{
     private::PrivateContent,
     types::{Hash, Height, Timestamp},
@@ -50,6 +56,16 @@ pub enum Question {
     ReadDraft { network: Hash, text: String },
     /// The file with more endorsements.
     Endorse { network: Hash, text: String, endorsements: Vec<GivenEndorsement>, now: Timestamp },
+    /// What differs between two signed transactions? Both are in base64, with their private contents.
+    Changes { network: Hash, before: String, after: String, keys: Option<KeyFields> },
+    /// Starts a task of the client core, in place of any other.
+    Start(Box<Start>),
+    /// Continues it.
+    Resume(Replies),
+}
+
+thread_local! {
+    static TASK: RefCell<Option<Machine>> = const { RefCell::new(None) };
 }
 
 fn read(genesis: &str) -> Result<Genesis, String> {
@@ -93,6 +109,13 @@ impl Question {
             Self::Draft { network, transaction } => drafts::of(&transaction, &network),
             Self::ReadDraft { network, text } => drafts::read(&text, &network),
             Self::Endorse { network, text, endorsements, now } => drafts::endorse(&text, &network, endorsements, now),
+            Self::Changes { network, before, after, keys } => {
+                drafts::changes([before, after], &network, &keys.unwrap_or_default())
+            }
+            Self::Start(start) => Ok(TASK.with_borrow_mut(|task| task.insert(start.machine()).step())),
+            Self::Resume(replies) => {
+                TASK.with_borrow_mut(|task| Ok(task.as_mut().ok_or("no task is running")?.resume(replies)))
+            }
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Files with which others endorse a transaction, as the program writes them with `--out`.
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
+use minidlt_client_core::differences::{Differences, KeyFields};
 use minidlt_core::{
     crypto::Signature,
     types::{Hash, Identity, Timestamp},
@@ -34,6 +35,17 @@ pub fn of(transaction: &str, network: &Hash) -> Result<Value, String> {
 
 pub fn read(file: &str, network: &Hash) -> Result<Value, String> {
     shown(&Draft::from_text(file, network).map_err(text)?)
+}
+
+pub fn changes(transactions: [String; 2], network: &Hash, keys: &KeyFields) -> Result<Value, String> {
+    let [before, after] = transactions.map(|transaction| {
+        let draft = Draft::of(STANDARD.decode(transaction).map_err(text)?.into(), network).map_err(text)?;
+        if matches!(draft.body.operation, Operation::Private(_)) && draft.content.is_none() {
+            return Err(format!("the content of proposal {} is destroyed, so nothing can be compared", draft.id));
+        }
+        Ok(draft)
+    });
+    Ok(Differences::of(&before?, &after?, keys).to_json())
 }
 
 pub fn endorse(

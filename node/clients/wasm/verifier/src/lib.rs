@@ -1,6 +1,6 @@
 //! Checks proofs for clients in other languages, and does what they must do exactly as the program does: it hides
-//! fields, and reads and writes files of transactions. They load this as WebAssembly, so there is one implementation of
-//! all rules, also in browsers.
+//! fields, loads sheets, and reads and writes files of transactions. They load this as WebAssembly, so there is one
+//! implementation of all rules, also in browsers.
 //!
 //! ```text
 //! client                              this module
@@ -10,7 +10,7 @@
 //! ```
 //!
 //! A question is one of [`Question`]. The answer is `{"ok": …}` or `{"error": text}`. Nothing is kept between questions,
-//! except a statement from its beginning to its end.
+//! except a statement or a task of the client core, from its beginning to its end.
 
 pub mod answers;
 mod drafts;

@@ -5,7 +5,7 @@ use minidlt_proofs::{
     genesis::Genesis,
     record_proof::{ProvenRecord, RecordProof},
 };
-use minidlt_rules::keyed::{RecordId, Revision};
+use minidlt_rules::{keyed::RecordId, rows::Record};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -44,25 +44,14 @@ pub fn verify(genesis: &Genesis, proof: &str, about: Option<&RecordName>) -> Res
         return Err(format!("it is about {}, not about {record_type} {name}", found.join(", ")));
     }
     let owners: Vec<_> = ids.iter().filter_map(|id| id.owner.as_ref()).collect();
-    let record = ids.first().zip(revision).map(|(id, revision)| shown(id, &revision)).transpose()?;
+    let record = ids
+        .first()
+        .zip(revision)
+        .map(|(id, revision)| serde_json::to_value(Record::new(id.clone(), revision)))
+        .transpose()
+        .map_err(text)?;
     Ok(json!({
         "kind": "record_proof", "network": proof.network, "height": height, "created": until,
         "type": proof.record_type, "key": proof.key, "owners": owners, "record": record,
     }))
-}
-
-/// A revision as the API shows it.
-fn shown(id: &RecordId, revision: &Revision) -> Result<Value, String> {
-    let Revision {
-        revision, owner, cancelled, content, links, documents, author, transaction, height, created, ..
-    } = revision;
-    let mut shown = json!({
-        "type": id.record_type, "key": id.key, "name": id.name(), "owner": owner, "revision": revision,
-        "cancelled": cancelled, "content": content.to_json().map_err(text)?, "links": links, "author": author,
-        "transaction": transaction, "height": height, "created": created,
-    });
-    if !documents.is_empty() {
-        shown["documents"] = json!(documents);
-    }
-    Ok(shown)
 }

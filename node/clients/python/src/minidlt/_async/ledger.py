@@ -29,7 +29,7 @@ from ..operations import signed_form
 from ..parameters import condition, millis
 from ..proofs import Proof, disclose, network_of
 from ..refusals import NotFound, ReceiptNotReady
-from ..sheet import Per
+from ..sheet import Per, read_records
 from ..statements import Statement
 from ..user import User
 from ..values import plain, text
@@ -38,7 +38,6 @@ from .bulk import AsyncBulk, AsyncResults, RefusalHandler
 from .connection import AsyncConnection, route
 from .io import Records, aside, begin
 from .node import AsyncNode
-from .parties import AsyncProposer, parties_of
 from .proposals import AsyncProposals, for_all
 from .reader import AsyncReader, Outcome
 from .records import AsyncKeyedRecords
@@ -46,6 +45,7 @@ from .statements import fetch_period
 from .stream import AsyncStream, BlockFrame
 from .submission import AsyncCommitted, AsyncSubmission, SendingHook, check, fetch_receipt
 from .table import AsyncTable
+from .tasks import AsyncTask
 
 # The keys of entries begin so on the ledger.
 _KEYS = {
@@ -275,7 +275,8 @@ class AsyncLedger:
         self, record_type: str, records: Iterable[Json], *, private_to: Sequence[str] | None = None
     ) -> list[Parties]:
         """Group records of a type by the people who must sign them. Raise `BadRows` if the node refuses one."""
-        return await parties_of(self._table(record_type, private_to), records)
+        task = AsyncTask(self, self._table(record_type, private_to).sheet)
+        return [Parties(**one) for one in await task.run({"parties": {}}, read_records(records))]
 
     async def propose_all(
         self,
@@ -297,8 +298,17 @@ class AsyncLedger:
 
         Look at the `error` of each result. To repeat all would propose or commit the others twice.
         """
-        table, lifetime = self._table(record_type, private_to), await self._proposals.lifetime(lifetime)
-        return await AsyncProposer(table, per, keep_for, lifetime, replaces, reason).run(records, on_progress)
+        task = AsyncTask(self, self._table(record_type, private_to).sheet, (), (), lifetime, replaces, reason)
+        how: dict[str, Json] = {"per": per, "replaces": replaces is not None}
+        if keep_for is not None:
+            if private_to is None or keep_for <= timedelta(0):
+                raise ValueError("only private records have a term: give private_to, and a positive keep_for")
+            how["keep_for"], task.max_lifetime = int(keep_for.total_seconds() * 1000), keep_for.total_seconds() / 2
+        parts = await task.run({"propose_all": how}, read_records(records), lambda counts: on_progress(*counts))
+        return [
+            RowsResult(one["rows"], one["waits_for"], task.ids.get(one["request"]), task.errors.get(one["request"]))
+            for one in parts
+        ]
 
     async def proposals(self, *, folder: Folder | None = None) -> list[api.WaitingProposal]:
         """Return all proposals that wait for signatures, or all of a folder.
@@ -408,7 +418,12 @@ class AsyncLedger:
             terms["until"] = time.time_ns() // 1_000_000 + int(keep_for.total_seconds() * 1000)
             lifetime = min(lifetime, keep_for.total_seconds() / 2)
         files = tuple(Path(path) for path in attachments)
-        return await self._sign_held(terms, record, lifetime, files=files, endorsers=endorsers)
+        attached = tuple(map(attachment_of, files))
+        held = PrivateContent(self.user.identity, secrets.token_bytes(32), plain(record), attached)
+        operation = signed_form({"private": {"root": held.root(), **terms}})
+        signed = sign(self.user, await self._network_id(), operation, lifetime, endorsers)
+        item = cbor2.dumps({"transaction": signed.item, "content": held.to_map()})
+        return AsyncSubmission(self, Signed(signed.id, signed.expires, item), record, terms["holders"], files)
 
     async def _needs(self, record_type: str, holders: list[str], record: Json) -> Json:
         """Ask a holder whose signatures a private record needs, if its type looks for them in the content."""
@@ -423,25 +438,6 @@ class AsyncLedger:
             answer: Any = await self.connection.json(path, method="POST", only=holders, content=body, headers=headers)
             return answer["rows"][0].get("private", {}).get("needs")
         return None
-
-    async def _sign_held(
-        self,
-        terms: Mapping[str, Any],
-        record: Json,
-        lifetime: float | None = None,
-        *,
-        files: Sequence[Path] = (),
-        endorsers: Sequence[User] = (),
-    ) -> AsyncSubmission:
-        attached = tuple(attachment_of(path) for path in files)
-        held = PrivateContent(self.user.identity, secrets.token_bytes(32), plain(record), attached)
-        operation = signed_form({"private": {"root": held.root(), **terms}})
-        lifetime = self._lifetime if lifetime is None else lifetime
-        signed = sign(self.user, await self._network_id(), operation, lifetime, endorsers)
-        item = cbor2.dumps({"transaction": signed.item, "content": held.to_map()})
-        # The node that told the tag has the revision before it.
-        holders = [self.user.identity.organisation] if "keyed" in terms else terms["holders"]
-        return AsyncSubmission(self, Signed(signed.id, signed.expires, item), record, holders, files)
 
     def _holders(self, private_to: Sequence[str]) -> list[str]:
         if isinstance(private_to, str):

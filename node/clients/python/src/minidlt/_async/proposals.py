@@ -111,7 +111,7 @@ class AsyncProposals:
         lifetime: float | None = None,
     ) -> api.WholeProposal:
         """Propose a draft, or add its endorsements to those that are there."""
-        check_replacement(replaces, reason, 1)
+        check_reason(replaces, reason)
         if not isinstance(draft, Draft):
             draft = await aside(partial(Draft.sign, lifetime=await self.lifetime(lifetime)), self._user, draft)
         elif lifetime is not None:
@@ -195,12 +195,10 @@ class AsyncProposals:
         return await self._connection.json(path, method="POST", only=only, **request)
 
 
-def check_replacement(replaces: str | None, reason: str, proposals: int) -> None:
-    """Refuse to replace a proposal by more than one, or by none."""
+def check_reason(replaces: str | None, reason: str) -> None:
+    """Refuse a reason without a proposal to replace."""
     if replaces is None and reason:
         raise ValueError("a reason is for a replacement: give replaces")
-    if replaces is not None and proposals != 1:
-        raise ValueError(f"replaces: these rows make {proposals} proposals, and must make one")
 
 
 async def for_all(

@@ -17,10 +17,10 @@ from ..statements import Statement
 from ..user import User
 from ..values import Json, plain, text
 from .connection import route
-from .load import AsyncLoad
 from .statements import fetch_history
 from .submission import AsyncCommitted
-from .table import AsyncSender, AsyncTable
+from .table import AsyncTable
+from .tasks import AsyncSender, AsyncTask
 
 _PAGE = 1000
 
@@ -78,15 +78,24 @@ class AsyncKeyedRecords:
         row may have the `_revision` and `_owner` of an export. It then cannot undo a later revision.
 
         What other people must sign is signed by `endorsers`, or proposed with `propose`. Else it is a fault. `per`,
-        `lifetime`, `replaces` and `reason` are those of `Ledger.propose_all`.
+        `lifetime`, `replaces` and `reason` are those of `Ledger.propose_all`. Rows that wait in the user's earlier
+        proposals are not proposed again, and declined ones only with `insist`.
 
         `attachments` belong to the only row, if it is new or differs. Of a public one, all members get them.
         """
-        proposing = per, [Path(path) for path in attachments], lifetime, replaces, reason
-        load = AsyncLoad(
-            self._table, _names(fields), insist, accept_keys, amend, propose, endorsers, on_progress, *proposing
-        )
-        return await load.run(read_rows(rows))
+        sheet = self._sheet(fields, insist, accept_keys) | {"amend": "all" if amend else "none"}
+        task = AsyncTask(self._table.ledger, sheet, endorsers, [*map(Path, attachments)], lifetime, replaces, reason)
+        how = {"propose": bool(propose), "endorsers": bool(endorsers), "replaces": replaces is not None, "per": per}
+        report = LoadReport()
+
+        def update(progress: dict[str, Json]) -> None:
+            report.transactions += progress.pop("transactions")
+            report.proposals += progress.pop("proposals")
+            vars(report).update(progress)
+            on_progress(report)
+
+        vars(report).update(await task.run({"load": how}, read_rows(rows), update))
+        return report
 
     async def compare(
         self,
@@ -97,10 +106,12 @@ class AsyncKeyedRecords:
         fields: Iterable[str] | None = None,
     ) -> builtins.list[api.ComparedRow]:
         """Return what `load` would make of each row, and submit nothing."""
-        compared = await self._table.compare(
-            read_rows(rows), fields=_names(fields), insist=insist, accept_keys=accept_keys or None
-        )
-        return [verdict for _, verdict in compared]
+        task = AsyncTask(self._table.ledger, self._sheet(fields, insist, accept_keys))
+        verdicts: builtins.list[api.ComparedRow] = await task.run({"compare": {}}, read_rows(rows))
+        for verdict in verdicts:
+            if current := verdict.get("current"):
+                self._table.mark(current)
+        return verdicts
 
     async def set(
         self, record: str | api.KeyedRecord, fields: Mapping[str, Json], *, endorsers: Sequence[User] = ()
@@ -182,6 +193,10 @@ class AsyncKeyedRecords:
         """
         return _revisions(self._public("streams")._frames({"revisions": self.record_type}, start))
 
+    def _sheet(self, fields: Iterable[str] | None, force: bool, accept_keys: bool) -> dict[str, Json]:
+        names = None if fields is None else field_names(fields, "fields")
+        return self._table.sheet | {"fields": names, "force": bool(force), "accept_keys": bool(accept_keys)}
+
     def _path(self, name: str, *rest: str) -> str:
         # These would lead to another route.
         if text(name, "name") in {"", ".", ".."}:
@@ -211,10 +226,6 @@ class AsyncKeyedRecords:
                 yield item
             if (after := page["next"]) is None:
                 return
-
-
-def _names(fields: Iterable[str] | None) -> list[str] | None:
-    return None if fields is None else field_names(fields, "fields")
 
 
 async def _revisions(frames: AsyncIterator[api.RecordEvents]) -> AsyncIterator[RevisionEvent]:

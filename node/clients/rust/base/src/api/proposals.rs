@@ -1,6 +1,7 @@
 //! Transactions that wait at nodes for the endorsements of people.
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
+use minidlt_client_core::proposals::MAX_PAGES;
 use minidlt_protocol::{crypto::Signature, draft::Draft, proposals::Note, types::Hash};
 use minidlt_wire::{
     CBOR, Explanation, Folder, GivenNote, NeededPolicy, ProblemKind, ProposalQuery, ProposalsQuery, WaitingProposal,
@@ -16,9 +17,6 @@ use crate::{
         url::with_query,
     },
 };
-
-/// Limit: most pages of a list of proposals. A node that tells of more is not believed.
-const MAX_PAGES: usize = 4_096;
 
 /// A proposal whose operation is left as JSON: it may be one of a later version.
 pub type Proposal = WaitingProposal<Value>;

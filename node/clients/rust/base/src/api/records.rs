@@ -1,13 +1,18 @@
 //! Records with a key.
 
-use std::mem;
+use std::time::Duration;
 
+use minidlt_client_core::{
+    error::Error,
+    host::{Host, PAUSE_MILLIS, compare_all},
+};
 use minidlt_protocol::{keyed::Edit, types::Name};
 use minidlt_wire::{
-    ComparedRow, ComparedRows, LinksQuery, OneRecordQuery, ProblemKind, Record, RecordHistory, RecordLinks, RecordPage,
-    RecordQuery, RecordsQuery, RevisionsQuery, Rows, limits::COMPARED_ROWS,
+    ComparedRow, ComparedRows, LinksQuery, OneRecordQuery, Record, RecordHistory, RecordLinks, RecordPage, RecordQuery,
+    RecordsQuery, RevisionsQuery, Rows,
 };
-use serde_json::json;
+use serde_json::{Value, json};
+use tokio::time::sleep;
 
 use super::retry::patiently;
 use crate::{
@@ -56,23 +61,47 @@ impl NodeClient {
     }
 
     /// The same for all rows, in as many requests as it takes.
-    pub async fn compare_all(&self, record_type: &Name, mut asked: Rows) -> Result<Vec<ComparedRow>, ClientError> {
-        let rows = mem::take(&mut asked.rows);
-        let (mut verdicts, mut most) = (Vec::new(), rows.len().min(COMPARED_ROWS));
-        while verdicts.len() < rows.len() {
-            asked.rows = rows[verdicts.len()..].iter().take(most).cloned().collect();
-            match self.compare(record_type, &asked).await {
-                Ok(answer) if (1..=asked.rows.len()).contains(&answer.rows.len()) => verdicts.extend(answer.rows),
-                Ok(_) => return Err(self.unexpected("a comparison of other rows")),
-                Err(error) if error.is(ProblemKind::PayloadTooLarge) && most > 1 => most /= 2,
-                Err(error) => return Err(error),
-            }
+    pub async fn compare_all(&self, record_type: &Name, asked: Rows) -> Result<Vec<ComparedRow>, ClientError> {
+        compare_all(self, record_type, asked).await.map_err(|error| self.error_of(error))
+    }
+
+    /// An error of the client core.
+    pub(crate) fn error_of(&self, error: Error<ClientError>) -> ClientError {
+        match error {
+            Error::Host { cause, .. } => cause,
+            Error::Node(what) => self.unexpected(what),
+            Error::Refused(refusal) => ClientError::Edit(refusal.detail),
+            Error::Row(error) => ClientError::Edit(error.reason.kind().into()),
         }
-        Ok(verdicts)
     }
 
     /// Has the node check edits, before they are signed.
     pub async fn check_edits(&self, edits: &[Edit]) -> Result<(), ClientError> {
         self.check_unsigned(&json!({ "revise": edits })).await
+    }
+}
+
+impl Host for NodeClient {
+    type Error = ClientError;
+    // Each has a request of its own.
+    const PRIVATE_AT_ONCE: usize = 16;
+
+    async fn get(&self, path: &str) -> Result<Value, Error<ClientError>> {
+        Ok(NodeClient::get(self, path).await?)
+    }
+
+    async fn compare(&self, record_type: &Name, rows: &Rows) -> Result<ComparedRows, Error<ClientError>> {
+        Ok(NodeClient::compare(self, record_type, rows).await?)
+    }
+
+    async fn pause(&self) {
+        sleep(Duration::from_millis(PAUSE_MILLIS)).await;
+    }
+}
+
+impl From<ClientError> for Error<ClientError> {
+    fn from(cause: ClientError) -> Self {
+        let kind = if let ClientError::Refused { problem, .. } = &cause { problem.kind() } else { "" };
+        Self::Host { kind: kind.into(), cause }
     }
 }

@@ -1,11 +1,8 @@
 //! Makes private records of edits. A node of the user's own organisation tells their tags, and whose signatures they need.
 
-use std::time::Duration;
-
-use minidlt_protocol::{keyed::Edit, private::PrivateEdit, transaction::Content, types::Name};
-use minidlt_wire::{PrivateFields, ProblemKind, Rows, SheetRow};
-use serde_json::json;
-use tokio::time::sleep;
+use minidlt_client_core::private::{agree_on_secret, check_edit, record_of};
+use minidlt_protocol::{keyed::Edit, types::Name};
+use minidlt_wire::PrivateFields;
 
 use crate::{
     api::attachments::AttachmentFile,
@@ -15,10 +12,6 @@ use crate::{
     time,
     transport::node::NodeClient,
 };
-
-/// Limit: how often a node is asked whether it has the holders' secret, after that was submitted.
-const TRIES: u32 = 30;
-const TRY_AFTER: Duration = Duration::from_millis(300);
 
 /// The organisations that hold private records with a key. Ask only nodes of the user's own organisation about them:
 /// see [`crate::Session::only_of`].
@@ -42,59 +35,27 @@ impl Holders<'_> {
         (node, nodes): (&NodeClient, &[NodeClient]),
         signer: impl FnOnce() -> Result<Signer, ClientError>,
     ) -> Result<(), ClientError> {
-        let no_rows = Rows { holders: self.names.clone(), ..Rows::default() };
-        if !node.compare(record_type, &no_rows).await?.secret_missing {
-            return Ok(());
-        }
-        let private = Private { holders: self.names.clone(), keep_for: None, attachments: vec![] };
-        let fields = PrivateFields { keyed: Some(PrivateEdit::Secret), needs: None };
-        // The content's random seed is the secret.
-        let record = Content::from_json(&json!({"secret": true}));
-        let signed = signer()?.sign_private_with(Some(record_type.clone()), (private, fields), record, time::now())?;
-        match decide(nodes, &signed.id, &signed.bytes).await {
-            Err(error) if !error.is(ProblemKind::RecordExists) => return Err(error),
-            _ => {}
-        }
-        for _ in 0..TRIES {
-            match node.compare(record_type, &no_rows).await {
-                Ok(answer) if !answer.secret_missing => return Ok(()),
-                Err(error) if !error.is_transient() => return Err(error),
-                _ => sleep(TRY_AFTER).await,
-            }
-        }
-        Err(ClientError::NotCommitted { id: signed.id, reason: "the holders have no secret yet; try again".into() })
+        let commit = async |record, fields| {
+            let private = Private { holders: self.names.clone(), keep_for: None, attachments: vec![] };
+            let signed =
+                signer()?.sign_private_with(Some(record_type.clone()), (private, fields), record, time::now())?;
+            Ok(decide(nodes, &signed.id, &signed.bytes).await?)
+        };
+        agree_on_secret(node, (record_type, &self.names), commit).await.map_err(|error| node.error_of(error))
     }
 
     /// Has the node check an amendment or a cancellation. Returns its fields, and the people who must sign, in words.
     pub async fn judge(&self, node: &NodeClient, edit: &Edit) -> Result<(PrivateFields, String), ClientError> {
-        let row = SheetRow { content: content_of(edit)?, revision: edit.replaces, owner: edit.owner.clone() };
-        let (cancel, holders) = (edit.content.is_none(), self.names.clone());
-        let asked = Rows { rows: vec![row], insist: true, cancel, holders, ..Rows::default() };
-        let verdict = node.compare(&edit.record_type, &asked).await?.rows.pop();
-        let verdict = verdict.ok_or_else(|| node.unexpected("a comparison without its row"))?;
-        match (verdict.private, verdict.refusal) {
-            (Some(fields), _) => Ok((fields, verdict.waits_for)),
-            (None, Some(why)) => Err(ClientError::Edit(why.detail)),
-            (None, None) => Err(ClientError::Edit("it was cancelled, or has changed meanwhile; look at it".into())),
-        }
+        let change = check_edit(node, &self.names, edit.clone()).await.map_err(|error| node.error_of(error))?;
+        Ok((change.private, change.waits_for))
     }
 
     /// Signs the revision that an edit makes. `fields` come from a node, and must say the same as the edit.
     pub fn sign(&self, signer: &mut Signer, edit: &Edit, fields: PrivateFields) -> Result<Envelope, ClientError> {
-        let is_same = |keyed: PrivateEdit| {
-            let cancels = matches!(keyed, PrivateEdit::Cancel { .. });
-            keyed != PrivateEdit::Secret && keyed.replaces() == edit.replaces && cancels == edit.content.is_none()
-        };
-        if !fields.keyed.is_some_and(is_same) {
-            return Err(ClientError::Edit("the node tells of another revision; try again".into()));
-        }
+        let other = || ClientError::Edit("the node reports another revision; try again".into());
+        let record = record_of(edit, &fields).ok_or_else(other)?;
         let attachments = AttachmentFile::named(self.attached);
         let private = Private { holders: self.names.clone(), keep_for: None, attachments };
-        signer.sign_private_with(Some(edit.record_type.clone()), (private, fields), content_of(edit)?, time::now())
+        signer.sign_private_with(Some(edit.record_type.clone()), (private, fields), record, time::now())
     }
-}
-
-/// A cancellation repeats the content that it replaces.
-fn content_of(edit: &Edit) -> Result<Content, ClientError> {
-    edit.content.clone().or_else(|| edit.before.clone()).ok_or_else(|| ClientError::Edit("it has no content".into()))
 }

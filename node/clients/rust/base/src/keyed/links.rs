@@ -1,4 +1,4 @@
-//! Follows the links of a record to their end. A node refuses a walk that is too large; then this goes on step by step.
+//! Follows the links of a record to their end. A node refuses a walk that is too large; then this continues step by step.
 
 use std::collections::{BTreeSet, VecDeque};
 

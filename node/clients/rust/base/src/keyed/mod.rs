@@ -1,29 +1,21 @@
-//! Records with a key: loads sheets, makes edits, tells them in words, and follows links.
-//!
-//! ```text
-//! file → rows ─ the node compares ─▶ all is well? ─▶ rows to do ─ compares again ─▶ edits ─ Signer ─▶ decide
-//!                                                        ▲                                              │
-//!                                                        └──────────────── conflict ────────────────────┘
-//! ```
-//!
-//! The ledger itself says what is left to do. So loading needs no journal, and can be repeated from any machine.
+//! Records with a key: loads files by means of the client core, makes and describes edits, and follows links.
 
 mod holders;
 mod links;
 mod load;
-mod order;
 mod request;
 mod sheet;
 mod survey;
 mod words;
 
-pub(crate) use self::load::{CONTENT_BYTES, bytes};
+pub use minidlt_client_core::{load::Sending, sheet::Change, survey::Counts};
+
 pub use self::{
     holders::Holders,
     links::walk,
     load::{Load, LoadError, WaitingRows},
     request::{Request, first_refused, held_privately},
     sheet::{RowEdit, Sheet},
-    survey::{Counts, Objections, Survey},
+    survey::{Objections, Survey},
     words::{Keys, differences, listed},
 };

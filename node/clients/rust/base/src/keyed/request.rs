@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use minidlt_client_core::sheet::replacement;
 use minidlt_protocol::{
     keyed::{Edit, is_same},
     transaction::Content,
@@ -42,7 +43,7 @@ impl Request {
         Self { record_type, create: None, key, revision: None, set, remove, cancel: false }
     }
 
-    /// The edits, for the records as the node has them now. None if all are so already.
+    /// The edits, for the records as the node has them now. None if nothing would change.
     pub async fn edits(requests: &[Self], node: &NodeClient) -> Result<Vec<Edit>, ClientError> {
         let (mut edits, mut done) = (Vec::new(), None);
         for request in requests {
@@ -54,7 +55,7 @@ impl Request {
         // The rest alone might be half a swap.
         match done.filter(|_| !edits.is_empty()) {
             Some(record) => {
-                Err(ClientError::Usage(format!("{record} is so already, and other records are not; look at them")))
+                Err(ClientError::Usage(format!("{record} needs no change, but other records do; review them")))
             }
             None => Ok(edits),
         }
@@ -120,16 +121,4 @@ pub async fn first_refused(
         }
     }
     Ok(None)
-}
-
-/// The edit that gives a record this content, or cancels it.
-pub(super) fn replacement(current: &Record, content: Option<&Value>) -> Edit {
-    Edit {
-        record_type: current.record_type.clone(),
-        owner: Some(current.owner.clone()),
-        replaces: Some(current.revision),
-        before: Some(current.content.clone()),
-        content: content.map(Content::from_json),
-        documents: vec![],
-    }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use minidlt_client_core::differences::KeyFields;
 use minidlt_protocol::{
     genesis::Genesis,
     keyed::{Edit, FieldChange, changes},
@@ -20,6 +21,12 @@ const VALUE_CHARS: usize = 200;
 #[derive(Debug, Clone, Default)]
 pub struct Keys(BTreeMap<Name, KeyRules>);
 
+impl From<BTreeMap<Name, KeyRules>> for Keys {
+    fn from(types: BTreeMap<Name, KeyRules>) -> Self {
+        Self(types)
+    }
+}
+
 impl Keys {
     /// Those with which a chain began: a recovery genesis lists none. A type's key never changes.
     pub fn of_genesis(genesis: &Genesis) -> Self {
@@ -31,6 +38,10 @@ impl Keys {
     pub async fn of_node(node: &NodeClient) -> Self {
         let types = node.record_types().await.unwrap_or_default().into_iter();
         Self(types.filter_map(|one| Some((one.name, one.keyed?))).collect())
+    }
+
+    pub fn fields(&self) -> KeyFields {
+        self.0.iter().map(|(name, rules)| (name.to_string(), rules.key.clone())).collect()
     }
 
     /// Such as `amends lot L-0042: kg 480 → 510`. The owner is named if it is not the `author`'s organisation.

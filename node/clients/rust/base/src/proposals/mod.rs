@@ -11,13 +11,12 @@ mod proposer;
 mod review;
 mod withdrawal;
 
+pub use minidlt_client_core::{differences::files, proposals::UNDER_WAY};
+
 pub use self::{
     batch::{Batch, Group},
     proof::{ProposalProof, ProvenProposal, SigningKeys},
     proposer::{Proposer, check_public},
-    review::{Review, add_note, fate, files},
+    review::{Review, add_note, fate},
     withdrawal::{NOT_BINDING, withdraw, withdrawal_of},
 };
-
-/// Limit: most proposals about which one command asks a node at one time.
-pub const UNDER_WAY: usize = 4;

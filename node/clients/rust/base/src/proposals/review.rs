@@ -6,7 +6,6 @@ use minidlt_config::user::UserSettings;
 use minidlt_protocol::{
     crypto::SecretKey,
     draft::{Draft, DraftError},
-    private::{Attachment, PrivateContent},
     proposals::{Note, NoteKind},
     transaction::Operation,
     types::{Hash, Identity},
@@ -58,11 +57,6 @@ impl Review {
         endorse(&mut draft, user, signature).map_err(|error| ClientError::Usage(error.to_string()))?;
         node.propose(&draft).await
     }
-}
-
-/// The files that belong to an operation: the attachments of its private record, or its documents.
-pub fn files(operation: &Operation, content: Option<&PrivateContent>) -> Vec<Attachment> {
-    content.map_or_else(|| operation.documents(), |content| content.attachments.clone())
 }
 
 /// Signs a note, and adds it to a proposal. `replacement` is for [`NoteKind::Replace`].

@@ -4,18 +4,13 @@
 //! Until an export is complete, its rows are kept as JSON, a line each: a workbook cannot be continued. Office Open XML is
 //! ISO/IEC 29500.
 
-use std::{
-    fs::File,
-    io::{self, BufRead, BufWriter, Seek, Write},
-};
+use std::io::{self, BufRead, BufWriter, Seek, Write};
 
-use minidlt_client_base::time::parse_time;
-use minidlt_import::{Day, FLOAT_FORMAT, exact};
 use serde_json::Value;
 use thiserror::Error;
 use zip::{ZIP64_BYTES_THR, ZipWriter, write::SimpleFileOptions};
 
-use super::formulas::defuse;
+use crate::{CellWriter, Day, FLOAT_FORMAT, Kind, exact, formulas::defuse};
 
 /// Most rows of a sheet, the heading included.
 const MAX_ROWS: u64 = 1 << 20;
@@ -47,7 +42,7 @@ pub enum TooLarge {
     Text,
 }
 
-/// The number format of a cell, by its place in [`styles`].
+/// The number format of a cell, by its place in `styles`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Style {
     General,
@@ -59,21 +54,35 @@ pub enum Style {
     Date,
     /// For numbers such as `27.0`.
     Float,
+    Heading,
 }
 
 pub struct Column {
     pub style: Style,
     /// What a drop-down offers.
     pub choices: Vec<String>,
-    /// Whether each text that is a date or a time, as SQL writes them, becomes one.
-    pub finds_times: bool,
+    /// With this, each text that is a date or a time becomes one. It returns milliseconds since 1970.
+    pub find_time: Option<fn(&str) -> Option<u64>>,
+}
+
+impl Column {
+    /// For a field of a schema.
+    pub fn of(writer: &CellWriter, choices: &[Value]) -> Self {
+        let style = match writer.kind() {
+            Kind::Text if writer.has_dates() => Style::Date,
+            Kind::Text | Kind::Json => Style::Text,
+            Kind::Number | Kind::Boolean => Style::General,
+        };
+        let text = |one: &Value| one.as_str().map_or_else(|| one.to_string(), String::from);
+        Self { style, choices: choices.iter().filter(|one| !one.is_null()).map(text).collect(), find_time: None }
+    }
 }
 
 pub fn check_rows(rows: u64) -> Result<(), TooLarge> {
     if rows < MAX_ROWS { Ok(()) } else { Err(TooLarge::Rows) }
 }
 
-/// Adds a row in the form from which [`write`] reads it.
+/// Adds a row in the form from which [`write()`] reads it.
 pub fn put_row(text: &mut Vec<u8>, row: Vec<Value>) -> Result<(), TooLarge> {
     let row: Vec<Value> = row.into_iter().map(plain).collect();
     let is_long = |value: &Value| value.as_str().is_some_and(|text| text.encode_utf16().count() > MAX_TEXT);
@@ -100,7 +109,7 @@ fn is_exact(number: &str) -> bool {
 }
 
 /// Writes the workbook. The first row is the heading.
-pub fn write(mut rows: impl BufRead + Seek, to: File, columns: &[Column]) -> io::Result<()> {
+pub fn write<W: Write + Seek>(mut rows: impl BufRead + Seek, to: W, columns: &[Column]) -> io::Result<W> {
     // LibreOffice 7.4 opens no Zip64, so only a sheet that needs it gets it. This must be known before it is written.
     let mut size = Size(0);
     write_sheet(&mut rows, &mut size, columns)?;
@@ -119,7 +128,7 @@ pub fn write(mut rows: impl BufRead + Seek, to: File, columns: &[Column]) -> io:
     }
     zip.start_file("xl/worksheets/sheet1.xml", options.large_file(size.0 >= ZIP64_BYTES_THR))?;
     write_sheet(rows, BufWriter::new(&mut zip), columns)?;
-    zip.finish()?.sync_all()
+    Ok(zip.finish()?)
 }
 
 /// Counts the bytes that are written to it.
@@ -151,11 +160,11 @@ fn write_sheet(rows: impl BufRead, mut sheet: impl Write, columns: &[Column]) ->
         let row: Vec<Value> = serde_json::from_str(&line?)?;
         sheet.write_all(b"<row>")?;
         for (value, column) in row.iter().zip(columns) {
-            let text = value.as_str().filter(|_| column.finds_times).unwrap_or_default();
-            let time = (text.len() > 10).then(|| parse_time(&format!("{text}Z")).ok()).flatten();
+            let text = value.as_str().filter(|_| column.find_time.is_some()).unwrap_or_default();
+            let time = column.find_time.filter(|_| text.len() > 10).and_then(|find| find(text));
             match time {
-                _ if at == 0 => write_cell(&mut sheet, value, Style::General)?,
-                Some(time) => write_cell(&mut sheet, &time.millis().into(), Style::Time)?,
+                _ if at == 0 => write_cell(&mut sheet, value, Style::Heading)?,
+                Some(time) => write_cell(&mut sheet, &time.into(), Style::Time)?,
                 None if Day::serial(text).is_some() => write_cell(&mut sheet, value, Style::Date)?,
                 None => write_cell(&mut sheet, value, column.style)?,
             }
@@ -262,7 +271,7 @@ fn workbook() -> String {
 /// One for each [`Style`].
 fn styles() -> String {
     format!(
-        r#"<styleSheet xmlns="{MAIN}"><numFmts count="3"><numFmt numFmtId="164" formatCode="yyyy\-mm\-dd\ hh:mm:ss"/><numFmt numFmtId="165" formatCode="yyyy\-mm\-dd"/><numFmt numFmtId="166" formatCode="{FLOAT_FORMAT}"/></numFmts><fonts count="1"><font><sz val="11"/><name val="Calibri"/></font></fonts><fills count="2"><fill><patternFill patternType="none"/></fill><fill><patternFill patternType="gray125"/></fill></fills><borders count="1"><border/></borders><cellStyleXfs count="1"><xf/></cellStyleXfs><cellXfs count="5"><xf xfId="0"/><xf numFmtId="164" applyNumberFormat="1" xfId="0"/><xf numFmtId="49" applyNumberFormat="1" xfId="0"/><xf numFmtId="165" applyNumberFormat="1" xfId="0"/><xf numFmtId="166" applyNumberFormat="1" xfId="0"/></cellXfs><cellStyles count="1"><cellStyle name="Normal" xfId="0" builtinId="0"/></cellStyles></styleSheet>"#
+        r#"<styleSheet xmlns="{MAIN}"><numFmts count="3"><numFmt numFmtId="164" formatCode="yyyy\-mm\-dd\ hh:mm:ss"/><numFmt numFmtId="165" formatCode="yyyy\-mm\-dd"/><numFmt numFmtId="166" formatCode="{FLOAT_FORMAT}"/></numFmts><fonts count="2"><font><sz val="11"/><name val="Calibri"/></font><font><b/><sz val="11"/><name val="Calibri"/></font></fonts><fills count="2"><fill><patternFill patternType="none"/></fill><fill><patternFill patternType="gray125"/></fill></fills><borders count="1"><border/></borders><cellStyleXfs count="1"><xf/></cellStyleXfs><cellXfs count="6"><xf xfId="0"/><xf numFmtId="164" applyNumberFormat="1" xfId="0"/><xf numFmtId="49" applyNumberFormat="1" xfId="0"/><xf numFmtId="165" applyNumberFormat="1" xfId="0"/><xf numFmtId="166" applyNumberFormat="1" xfId="0"/><xf fontId="1" applyFont="1" xfId="0"/></cellXfs><cellStyles count="1"><cellStyle name="Normal" xfId="0" builtinId="0"/></cellStyles></styleSheet>"#
     )
 }
 
@@ -270,7 +279,7 @@ fn styles() -> String {
 mod tests {
     use std::io::Cursor;
 
-    use minidlt_import::{Book, Format, Options, look};
+    use crate::{Book, Format, Options, look};
     use serde_json::json;
 
     use super::*;
@@ -308,15 +317,13 @@ mod tests {
         for row in [names, row] {
             put_row(&mut rows, row.as_array().unwrap().clone()).unwrap();
         }
-        let directory = tempfile::tempdir().unwrap();
-        let path = directory.path().join("t.xlsx");
         let column = |at| Column {
             style: if at == 0 { Style::Time } else { Style::General },
             choices: Vec::new(),
-            finds_times: false,
+            find_time: None,
         };
-        write(Cursor::new(&rows), File::create(&path).unwrap(), &(0..10).map(column).collect::<Vec<_>>()).unwrap();
-        let bytes = std::fs::read(&path).unwrap();
+        let columns: Vec<_> = (0..10).map(column).collect();
+        let bytes = write(Cursor::new(&rows), Cursor::new(vec![]), &columns).unwrap().into_inner();
         let mut zip = zip::ZipArchive::new(Cursor::new(&bytes)).unwrap();
         for index in 0..zip.len() {
             let header = usize::try_from(zip.by_index(index).unwrap().header_start()).unwrap();

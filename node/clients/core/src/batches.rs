@@ -1,0 +1,92 @@
+//! Cuts changes into transactions, and sends these.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use futures_util::{StreamExt as _, stream};
+use minidlt_core::limits::MAX_BULK_TRANSACTION_BYTES;
+use minidlt_rules::keyed::Edit;
+
+use crate::{
+    error::{Error, Result},
+    order::groups,
+    sheet::Change,
+};
+
+/// The contents in one transaction. The rest is room for the envelope and endorsements.
+pub const CONTENT_BYTES: usize = MAX_BULK_TRANSACTION_BYTES / 4 * 3;
+/// Room for what an edit has besides its contents.
+const EDIT_BYTES: usize = 64;
+
+pub fn bytes(edit: &Edit) -> usize {
+    EDIT_BYTES + edit.before.iter().chain(&edit.content).map(|content| content.as_bytes().len()).sum::<usize>()
+}
+
+/// The people who must sign any of these changes, in words.
+pub fn waits_for(changes: &[Change]) -> Option<&str> {
+    changes.iter().map(|change| change.waits_for.as_str()).find(|people| !people.is_empty())
+}
+
+/// Puts changes that need the same signatures together, so that no party holds up another's rows. Each change comes
+/// after those that it refers to.
+pub fn by_parties(changes: Vec<Change>) -> Vec<Vec<Change>> {
+    let targets: BTreeSet<_> = changes.iter().flat_map(|change| &change.targets).collect();
+    let places = changes.iter().enumerate().filter_map(|(at, one)| Some((*targets.get(one.name.as_ref()?)?, at)));
+    let places: BTreeMap<_, _> = places.collect();
+    let named = |change: &Change| change.targets.iter().filter_map(|name| places.get(name).copied()).collect();
+    let named: Vec<Vec<usize>> = changes.iter().map(named).collect();
+    let (mut batches, mut batch_of, mut latest) = (Vec::new(), vec![0; changes.len()], BTreeMap::new());
+    for group in groups(&named) {
+        let signers: BTreeSet<_> = group.iter().map(|at| (&changes[*at].needs, &changes[*at].waits_for)).collect();
+        let earliest = group.iter().flat_map(|at| &named[*at]).map(|at| batch_of[*at]).max().unwrap_or(0);
+        let batch = latest.get(&signers).copied().filter(|batch| *batch >= earliest).unwrap_or(batches.len());
+        batches.resize(batches.len().max(batch + 1), Vec::new());
+        latest.insert(signers, batch);
+        group.iter().for_each(|at| batch_of[*at] = batch);
+        batches[batch].extend(group.iter().map(|at| (*at, group.last() != Some(at))));
+    }
+    let mut changes: Vec<_> = changes.into_iter().map(Some).collect();
+    let mut take = |(at, is_tied): (usize, bool)| Some(Change { is_tied, ..changes[at].take()? });
+    batches.into_iter().map(|batch| batch.into_iter().filter_map(&mut take).collect()).collect()
+}
+
+/// The changes of each transaction: at most `most`, unless they form a cycle.
+pub fn cut(batches: &[Vec<Change>], most: usize) -> Vec<&[Change]> {
+    let mut parts = Vec::new();
+    for batch in batches.iter().filter(|batch| !batch.is_empty()) {
+        let (mut start, mut end, mut filled) = (0, 0, 0);
+        for group in batch.split_inclusive(|change| !change.is_tied) {
+            let size: usize = group.iter().map(|change| bytes(&change.edit)).sum();
+            if start < end && (end - start + group.len() > most || filled + size > CONTENT_BYTES) {
+                parts.push(&batch[start..end]);
+                (start, filled) = (end, 0);
+            }
+            (end, filled) = (end + group.len(), filled + size);
+        }
+        parts.push(&batch[start..]);
+    }
+    parts
+}
+
+/// Sends transactions while it `continues`, and reports each outcome. Those under way are always awaited. Only a node
+/// knows what records cost to check, so a transaction that it finds too large is halved.
+pub async fn send_all<T, E>(
+    parts: Vec<&[Change]>,
+    (at_once, may_halve): (usize, bool),
+    continues: impl Fn() -> bool,
+    send: impl AsyncFn(&[Change]) -> Result<T, E>,
+    report: impl Fn(&[Change], Result<T, E>),
+) {
+    let send_part = async |part: &[Change]| {
+        let mut open = vec![part];
+        while let Some(part) = open.pop().filter(|_| continues()) {
+            let outcome = send(part).await;
+            let must_halve = may_halve && outcome.as_ref().is_err_and(Error::is_oversized);
+            let cuts = (1..part.len()).filter(|at| must_halve && !part[at - 1].is_tied);
+            match cuts.min_by_key(|at| at.abs_diff(part.len() / 2)) {
+                Some(middle) => open.extend([&part[middle..], &part[..middle]]),
+                None => report(part, outcome),
+            }
+        }
+    };
+    stream::iter(parts).for_each_concurrent(at_once, &send_part).await;
+}

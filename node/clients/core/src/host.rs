@@ -1,0 +1,39 @@
+//! What a front end does for the core. Functions that send transactions also take a closure that signs and sends.
+
+use std::mem;
+
+use minidlt_core::types::Name;
+use minidlt_rules::rows::{COMPARED_ROWS, ComparedRow, ComparedRows, Rows};
+use serde_json::Value;
+
+use crate::error::{Error, Result};
+
+/// Time for a node to get the block that another node already has.
+pub const PAUSE_MILLIS: u64 = 300;
+
+pub trait Host {
+    type Error;
+    /// Most private records of a page that wait for their commit at one time.
+    const PRIVATE_AT_ONCE: usize;
+
+    fn get(&self, path: &str) -> impl Future<Output = Result<Value, Self::Error>>;
+    fn compare(&self, record_type: &Name, rows: &Rows) -> impl Future<Output = Result<ComparedRows, Self::Error>>;
+    /// Waits for [`PAUSE_MILLIS`].
+    fn pause(&self) -> impl Future<Output = ()>;
+}
+
+/// The verdict on each row, in as many requests as it takes.
+pub async fn compare_all<H: Host>(host: &H, record_type: &Name, mut asked: Rows) -> Result<Vec<ComparedRow>, H::Error> {
+    let rows = mem::take(&mut asked.rows);
+    let (mut verdicts, mut most) = (Vec::new(), rows.len().min(COMPARED_ROWS));
+    while verdicts.len() < rows.len() {
+        asked.rows = rows[verdicts.len()..].iter().take(most).cloned().collect();
+        match host.compare(record_type, &asked).await {
+            Ok(answer) if (1..=asked.rows.len()).contains(&answer.rows.len()) => verdicts.extend(answer.rows),
+            Ok(_) => return Err(Error::Node("a comparison of other rows")),
+            Err(error) if error.is_oversized() && most > 1 => most /= 2,
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(verdicts)
+}

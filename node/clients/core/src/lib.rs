@@ -1,0 +1,18 @@
+//! How all clients load sheets and describe changes. There is no I/O, clock or randomness here: see the README.
+
+#![forbid(unsafe_code)]
+
+pub mod batches;
+pub mod differences;
+pub mod error;
+pub mod host;
+pub mod load;
+pub mod merge;
+pub mod order;
+pub mod private;
+pub mod proposals;
+pub mod sheet;
+pub mod survey;
+pub mod tasks;
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,104 @@
+//! Proposes changes, and recognises those that were proposed before. The nodes know which rows wait, and which were
+//! declined or committed, so this needs no journal.
+
+use std::{cell::RefCell, collections::BTreeMap};
+
+use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use minidlt_core::types::{Hash, Identity};
+use serde::Deserialize as _;
+use serde_json::{Value, json};
+
+use crate::{
+    batches::send_all,
+    differences::fingerprint,
+    error::{Error, Result},
+    host::Host,
+    sheet::{Change, Sheet},
+};
+
+/// Limit: most proposals about which one command asks a node at one time.
+pub const UNDER_WAY: usize = 4;
+/// Limit: most pages of a list of proposals. A longer list is an error.
+pub const MAX_PAGES: usize = 4_096;
+
+/// Makes a proposal of each part, until one fails. A replacement must stay a single proposal.
+pub async fn propose<E>(
+    parts: Vec<&[Change]>,
+    is_replacement: bool,
+    send: impl AsyncFn(&[Change]) -> Result<(), E>,
+) -> Result<(), E> {
+    let ended = RefCell::new(Ok(()));
+    let report = |_: &[Change], outcome| drop(ended.replace(ended.replace(Ok(())).and(outcome)));
+    send_all(parts, (UNDER_WAY, !is_replacement), || ended.borrow().is_ok(), send, report).await;
+    ended.into_inner()
+}
+
+/// Takes out the changes that the author's earlier proposals hold. Returns each such proposal, as the node lists it, with
+/// its rows. Equal rows count separately. `reveal` restores the hidden fields of a record.
+pub async fn skip_proposed<H: Host>(
+    (host, sheet): (&H, &Sheet),
+    (author, is_keyed): (&Identity, bool),
+    changes: &mut Vec<Change>,
+    reveal: impl Fn(&Value) -> Value,
+) -> Result<Vec<(Value, Vec<usize>)>, H::Error> {
+    let mut own = folder(host, "yours", author).await?;
+    if !sheet.options.force {
+        // The ledger itself knows committed records with a key. A file with a single record is never half done.
+        let may_be_half_done = changes.len() > 1 && !is_keyed;
+        let counts = |outcome: &Value| outcome == "declined" || (outcome == "committed" && may_be_half_done);
+        // The last ones are matched first.
+        own.splice(
+            ..0,
+            folder(host, "ended", author).await?.into_iter().filter(|one| counts(&one["ended"]["outcome"])),
+        );
+    }
+    let held = stream::iter(&own).map(|listed| held_by(host, listed, &reveal)).buffered(UNDER_WAY);
+    let (mut proposed, mut found) = (BTreeMap::<_, Vec<usize>>::new(), vec![Vec::new(); own.len()]);
+    for (at, rows) in held.try_collect::<Vec<_>>().await?.into_iter().enumerate() {
+        rows.into_iter().for_each(|row| proposed.entry(row).or_default().push(at));
+    }
+    let files = Some(&sheet.options.attachments).filter(|files| !files.is_empty());
+    changes.retain(|Change { row, edit, private, .. }| {
+        let terms = match &sheet.options.holders {
+            Some(holders) => json!([edit.record_type, holders, private.keyed, files, edit.content]),
+            None => json!([edit.record_type, edit.owner, edit.replaces, files, edit.content]),
+        };
+        proposed.get_mut(&fingerprint(&terms)).and_then(Vec::pop).inspect(|at| found[*at].push(*row)).is_none()
+    });
+    Ok(own.into_iter().zip(found).filter(|(_, rows)| !rows.is_empty()).collect())
+}
+
+async fn folder<H: Host>(host: &H, name: &str, author: &Identity) -> Result<Vec<Value>, H::Error> {
+    let (mut all, mut after, author) = (Vec::new(), String::new(), json!(author));
+    for _ in 0..MAX_PAGES {
+        let page = host.get(&format!("/v1/proposals?folder={name}{after}")).await?;
+        let listed = page["proposals"].as_array().ok_or(Error::Node("no list of proposals"))?;
+        all.extend(listed.iter().filter(|proposal| proposal["author"] == author).cloned());
+        let Some(next) = page["next"].as_str() else { return Ok(all) };
+        after = next.bytes().fold("&after=".into(), |query, byte| format!("{query}%{byte:02X}"));
+    }
+    Err(Error::Node("a list of proposals that does not end"))
+}
+
+/// The fingerprint of each row of a proposal.
+async fn held_by<H: Host>(
+    host: &H,
+    listed: &Value,
+    reveal: impl Fn(&Value) -> Value,
+) -> Result<Vec<[u8; 32]>, H::Error> {
+    let mut whole = listed.clone();
+    // A list leaves out what is large.
+    if listed["operation"].is_null() || (listed["operation"]["private"].is_object() && listed["content"].is_null()) {
+        let id = Hash::deserialize(&listed["id"]).map_err(|_| Error::Node("a proposal without an id"))?;
+        whole = host.get(&format!("/v1/proposals/{id}?ended=true")).await?;
+    }
+    let [record, edits, private] = ["record", "revise", "private"].map(|kind| &whole["operation"][kind]);
+    let of_record = |content| json!([record["type"], null, null, record["documents"], reveal(content)]);
+    let of_edit = |edit: &Value| json!(["type", "owner", "replaces", "documents", "content"].map(|part| &edit[part]));
+    let of_private = |held: &Value| {
+        json!([private["type"], private["holders"], private["keyed"], held["attachments"], reveal(&held["record"])])
+    };
+    let rows = record["contents"].as_array().into_iter().flatten().map(of_record);
+    let rows = rows.chain(edits.as_array().into_iter().flatten().map(of_edit));
+    Ok(rows.chain(whole.get("content").map(of_private)).map(|terms| fingerprint(&terms)).collect())
+}

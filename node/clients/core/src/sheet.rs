@@ -1,0 +1,229 @@
+//! Has a node compare rows with the ledger, and makes edits of its verdicts.
+
+use std::{collections::BTreeSet, iter};
+
+use minidlt_core::{content::Content, private::Attachment, types::Name};
+use minidlt_rules::{
+    keyed::{Edit, FieldChange},
+    rows::{COMPARED_ROWS, ComparedRow, NeededSigner, PrivateFields, Record, RowStatus, Rows, SheetRow},
+};
+use serde::Deserialize;
+use serde_json::Value;
+
+use crate::{
+    error::{Error, Reason, Result},
+    host::{Host, compare_all},
+    merge::{Column, OWNER, REVISION, complete, merge},
+};
+
+/// Limit: bytes of the rows that are compared at once. One more row may exceed it.
+const PAGE_BYTES: usize = 1 << 20;
+
+/// How rows are to be loaded.
+#[derive(Debug, Clone)]
+pub struct Sheet {
+    pub record_type: Name,
+    pub options: Options,
+}
+
+#[derive(Debug, Clone, Default, Deserialize)]
+#[serde(default)]
+pub struct Options {
+    /// All holders, in order. `None` if the records are public.
+    pub holders: Option<Vec<Name>>,
+    /// The fields that a row replaces. `None`: a row is a whole record.
+    pub fields: Option<BTreeSet<String>>,
+    /// Empty unless the rows come from a table.
+    pub columns: Vec<Column>,
+    /// Whether a row may restore an earlier revision, have a suspicious key, or publish a private record.
+    pub force: bool,
+    /// Whether a row may have a suspicious key, even without `force`.
+    pub accept_keys: bool,
+    pub amend: Amend,
+    /// The files that belong to the only record.
+    pub attachments: Vec<Attachment>,
+}
+
+/// Which rows may amend their records.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Amend {
+    #[default]
+    None,
+    /// Those that name the revision that they replace.
+    Named,
+    All,
+}
+
+#[derive(Debug, Clone)]
+pub struct InputRow {
+    /// Counted from 0.
+    pub number: usize,
+    pub given: SheetRow,
+    /// Whether it must share a transaction with the next row.
+    pub(crate) is_tied: bool,
+}
+
+/// What a row does to the ledger. A record without a key is given as a creation.
+#[derive(Debug, Clone)]
+pub struct Change {
+    pub row: usize,
+    pub edit: Edit,
+    pub name: Option<String>,
+    pub fields: Vec<FieldChange>,
+    /// The signatures that it needs besides the author's.
+    pub needs: Vec<NeededSigner>,
+    /// The people among these, in words. Empty if it needs nobody.
+    pub waits_for: String,
+    pub private: PrivateFields,
+    /// The names of the records that other rows may have to create first.
+    pub(crate) targets: Vec<String>,
+    /// Whether it must share a transaction with the next change.
+    pub(crate) is_tied: bool,
+}
+
+impl Change {
+    pub fn new(row: usize, edit: Edit, verdict: ComparedRow) -> Self {
+        let ComparedRow { name, changes: fields, needs, waits_for, awaits, follows, private, .. } = verdict;
+        let (private, targets) = (private.unwrap_or_default(), [awaits, follows].concat());
+        Self { row, edit, name, fields, needs, waits_for, private, targets, is_tied: false }
+    }
+}
+
+impl InputRow {
+    /// Any record, as it is.
+    pub fn whole(number: usize, content: Content) -> Self {
+        Self { number, given: SheetRow { content, revision: None, owner: None }, is_tied: false }
+    }
+
+    /// A row of a type with a key. It may have the revision and the owner of an export.
+    pub fn keyed(number: usize, content: Content) -> std::result::Result<Self, String> {
+        let members = content.in_place().and_then(|json| json.members()).map_err(|error| error.to_string())?;
+        if !members
+            .ok_or("a record with a key is a JSON object")?
+            .iter()
+            .any(|(name, _)| [REVISION, OWNER].contains(name))
+        {
+            return Ok(Self::whole(number, content));
+        }
+        let mut value = content.to_json().unwrap_or_default();
+        // In an export, these cells of a new row are empty.
+        let mut take =
+            |name| value.as_object_mut()?.remove(name).filter(|value| !value.is_null() && value != "" && *value != 0);
+        let revision =
+            take(REVISION).map(|given| given.as_u64().ok_or(format!("{REVISION} {given} is not a revision")));
+        let owner = take(OWNER).map(|given| {
+            given.as_str().and_then(|name| name.parse().ok()).ok_or(format!("{OWNER} {given} is not an organisation"))
+        });
+        let (revision, owner) = (revision.transpose()?, owner.transpose()?);
+        Ok(Self { number, given: SheetRow { content: Content::from_json(&value), revision, owner }, is_tied: false })
+    }
+
+    pub(crate) fn bytes(&self) -> usize {
+        self.given.content.as_bytes().len()
+    }
+}
+
+impl Sheet {
+    /// Most rows of a transaction, if the user wants at most so many.
+    pub fn rows_per_transaction(&self, wanted: usize) -> usize {
+        if self.options.holders.is_some() { 1 } else { wanted }
+    }
+
+    /// The verdict on each row. Rows of a table are compared again if their records complete them.
+    pub async fn compare<H: Host>(&self, host: &H, rows: &[InputRow]) -> Result<Vec<ComparedRow>, H::Error> {
+        let ask = |rows| compare_all(host, &self.record_type, self.question(rows));
+        let mut verdicts = ask(rows.iter().map(|row| row.given.clone()).collect()).await?;
+        let completed = (0..rows.len()).filter_map(|at| Some((at, self.completed(&rows[at].given, &verdicts[at])?)));
+        let (places, completed): (Vec<_>, _) = completed.unzip();
+        places.into_iter().zip(ask(completed).await?).for_each(|(at, verdict)| verdicts[at] = verdict);
+        Ok(verdicts)
+    }
+
+    pub(crate) fn question(&self, rows: Vec<SheetRow>) -> Rows {
+        let Options { holders, fields, force, accept_keys, .. } = self.options.clone();
+        let (holders, fields) = (holders.unwrap_or_default(), fields.map(Vec::from_iter));
+        Rows { rows, fields, insist: force, accept_keys, cancel: false, holders }
+    }
+
+    fn completed(&self, row: &SheetRow, verdict: &ComparedRow) -> Option<SheetRow> {
+        if verdict.changes.is_empty() || self.options.columns.is_empty() {
+            return None;
+        }
+        // A refused row comes without its record, so that is rebuilt from the differences.
+        let given = row.content.to_json().ok()?;
+        let (mut record, mut whole) = (given.as_object()?.clone(), given.clone());
+        for FieldChange { field, from, .. } in &verdict.changes {
+            record.remove(field);
+            record.extend(from.clone().map(|from| (field.clone(), from)));
+        }
+        complete(&mut whole, &record.into(), &self.options.columns);
+        (whole != given).then(|| SheetRow { content: Content::from_json(&whole), ..row.clone() })
+    }
+
+    /// Why a row cannot be loaded, whatever the other rows are.
+    pub(crate) fn objection(&self, row: &InputRow, verdict: &ComparedRow) -> Option<Reason> {
+        let amend = self.options.amend;
+        let may_amend = amend == Amend::All || (amend == Amend::Named && row.given.revision.is_some());
+        match verdict.status {
+            RowStatus::Refused => Some(Reason::Refused(verdict.refusal.clone().unwrap_or_default())),
+            _ if verdict.name.is_none() => Some(Reason::NoKey {}),
+            RowStatus::Changed if !may_amend => Some(Reason::Differs {}),
+            _ => None,
+        }
+    }
+
+    /// The change of a row that is new or changed. All new values come from the row, and none from the node.
+    pub(crate) fn change<E>(&self, row: InputRow, verdict: ComparedRow) -> Result<Change, E> {
+        let Options { holders, fields, columns, attachments, .. } = &self.options;
+        let edit = match (verdict.status, &verdict.current) {
+            (RowStatus::New, _) => Edit::create(self.record_type.clone(), row.given.content),
+            (_, Some(current)) if current.record_type == self.record_type => {
+                let both = current.content.to_json().ok().zip(row.given.content.to_json().ok());
+                let (before, given) = both.ok_or(Error::Node("a record that cannot be read"))?;
+                let mut content = merge(&before, given, columns, fields.as_ref());
+                for field in &verdict.kept {
+                    if let Some((new, old)) = content.get_mut(field).zip(before.get(field)) {
+                        new.clone_from(old);
+                    }
+                }
+                replacement(current, Some(&content))
+            }
+            _ => return Err(Error::Node("a changed row without its record")),
+        };
+        let documents = if holders.is_none() { attachments.clone() } else { Vec::new() };
+        Ok(Change::new(row.number, Edit { documents, ..edit }, verdict))
+    }
+}
+
+/// The edit that gives a record this content, or cancels it.
+pub fn replacement(current: &Record, content: Option<&Value>) -> Edit {
+    let (owner, replaces, before) =
+        (Some(current.owner.clone()), Some(current.revision), Some(current.content.clone()));
+    let (record_type, content) = (current.record_type.clone(), content.map(Content::from_json));
+    Edit { record_type, owner, replaces, before, content, documents: vec![] }
+}
+
+/// The revision that a row would replace: 0 for a new one, and `None` if there is nothing to do.
+pub(crate) fn replaced(verdict: &ComparedRow) -> Option<u64> {
+    let is_open = matches!(verdict.status, RowStatus::New | RowStatus::Changed);
+    is_open.then(|| verdict.current.as_ref().map_or(0, |current| current.revision))
+}
+
+/// Rows in pages of at most `most`, each of which a node compares at once. A page grows rather than split a cycle.
+pub(crate) fn pages<E>(
+    mut rows: impl Iterator<Item = Result<InputRow, E>>,
+    most: usize,
+) -> impl Iterator<Item = Result<Vec<InputRow>, E>> {
+    let mut next = move || {
+        let (mut page, mut bytes, mut is_tied) = (Vec::new(), 0, false);
+        while (is_tied || (page.len() < most.min(COMPARED_ROWS) && bytes < PAGE_BYTES))
+            && let Some(row) = rows.next().transpose()?
+        {
+            (bytes, is_tied) = (bytes + row.bytes(), row.is_tied);
+            page.push(row);
+        }
+        Ok((!page.is_empty()).then_some(page))
+    };
+    iter::from_fn(move || next().transpose())
+}

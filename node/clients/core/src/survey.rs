@@ -1,0 +1,125 @@
+//! Compares all rows of a sheet before any is signed: half a file on the ledger is worse than none.
+
+use std::collections::BTreeMap;
+
+use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use minidlt_rules::rows::{COMPARED_ROWS, ComparedRow, RowStatus};
+use serde::Serialize;
+use sha2::{Digest as _, Sha256};
+
+use crate::{
+    error::{Reason, Result, RowError},
+    host::Host,
+    order::groups,
+    sheet::{InputRow, Sheet, pages, replaced},
+};
+
+/// How many rows are of each kind.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
+pub struct Counts {
+    pub new: u64,
+    #[serde(rename = "changed")]
+    pub amended: u64,
+    pub unchanged: u64,
+    /// As they were exported; others have amended their records since.
+    pub outdated: u64,
+    /// Their records had this content, and are cancelled.
+    pub cancelled: u64,
+}
+
+impl Counts {
+    pub(crate) fn add(&mut self, status: RowStatus) {
+        match status {
+            RowStatus::New => self.new += 1,
+            RowStatus::Changed => self.amended += 1,
+            RowStatus::Unchanged => self.unchanged += 1,
+            RowStatus::Outdated => self.outdated += 1,
+            RowStatus::Cancelled => self.cancelled += 1,
+            RowStatus::Refused => {}
+        }
+    }
+
+    pub fn total(&self) -> u64 {
+        self.new + self.amended + self.unchanged + self.outdated + self.cancelled
+    }
+}
+
+impl std::fmt::Display for Counts {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let any = |count: u64, what: &str| if count == 0 { String::new() } else { format!(", {count} {what}") };
+        write!(f, "{} new{}, {} unchanged", self.new, any(self.amended, "amended"), self.unchanged)?;
+        write!(f, "{}{}", any(self.outdated, "amended since the export"), any(self.cancelled, "cancelled before"))
+    }
+}
+
+/// What loading a sheet would do. It holds no contents, so a sheet may be larger than the memory.
+#[derive(Debug, Default)]
+pub struct Plan {
+    pub counts: Counts,
+    /// For each row that is new or changed, the revision of its record: 0 if there is none.
+    pub(crate) open: Vec<Option<u64>>,
+    pub(crate) sizes: Vec<usize>,
+    /// The rows that each row refers to. Empty if no row refers to another.
+    pub(crate) links: Vec<Vec<usize>>,
+}
+
+/// Compares all rows with the ledger and with each other. `each` gets every row, and whether it is acceptable so far.
+pub async fn survey<H: Host>(
+    (host, sheet): (&H, &Sheet),
+    rows: impl Iterator<Item = Result<InputRow, H::Error>>,
+    mut each: impl FnMut(InputRow, ComparedRow, bool),
+    mut refuse: impl FnMut(RowError),
+) -> Result<Plan, H::Error> {
+    let (mut plan, mut references) = (Plan::default(), Vec::new());
+    let (mut names, mut plain_names) = (BTreeMap::new(), BTreeMap::new());
+    let compare = async |page: Result<Vec<InputRow>, H::Error>| -> Result<_, H::Error> {
+        let rows = page?;
+        Ok(sheet.compare(host, &rows).await?.into_iter().zip(rows))
+    };
+    // The node compares one page while the next is read.
+    let mut compared = stream::iter(pages(rows, usize::MAX)).map(compare).buffered(2);
+    while let Some(page) = compared.try_next().await? {
+        for (verdict, row) in page {
+            plan.open.push(replaced(&verdict));
+            plan.sizes.push(row.bytes());
+            for (targets, is_needed) in [(&verdict.awaits, true), (&verdict.follows, false)] {
+                references.extend(targets.iter().map(|to| (row.number, verdict.name.clone(), to.clone(), is_needed)));
+            }
+            let earlier = |seen: &mut BTreeMap<u128, usize>, name: Option<u128>| {
+                Some(*seen.entry(name?).or_insert(row.number)).filter(|first| *first != row.number)
+            };
+            let name = verdict.name.as_deref().map(digest);
+            // The node finds keys that look alike only within one request.
+            let plain = verdict.plain_name.as_deref().map(digest).or(name).filter(|_| verdict.status == RowStatus::New);
+            let reason = match (earlier(&mut names, name), earlier(&mut plain_names, plain)) {
+                (Some(other), _) => Some(Reason::DuplicateKey { other }),
+                (_, Some(other)) => Some(Reason::SimilarKey { other }),
+                _ => sheet.objection(&row, &verdict),
+            };
+            let is_acceptable = reason.is_none();
+            match reason {
+                Some(reason) => refuse(reason.at(row.number, &verdict)),
+                None => plan.counts.add(verdict.status),
+            }
+            each(row, verdict, is_acceptable);
+        }
+    }
+    for (row, name, target, is_needed) in references {
+        if let Some(target) = names.get(&digest(&target)) {
+            plan.links.resize(plan.open.len(), Vec::new());
+            plan.links[row].push(*target);
+        } else if is_needed {
+            refuse(RowError { row, name, changes: vec![], reason: Reason::MissingReference { target } });
+        }
+    }
+    let limit = sheet.rows_per_transaction(COMPARED_ROWS);
+    for cycle in groups(&plan.links).iter().filter(|group| group.len() > limit) {
+        refuse(Reason::LongCycle { rows: cycle.len(), limit }.at(cycle[0], &ComparedRow::default()));
+    }
+    Ok(plan)
+}
+
+/// Stands for a name, to save memory.
+fn digest(name: &str) -> u128 {
+    u128::from_le_bytes(Sha256::digest(name).first_chunk().copied().unwrap_or_default())
+}

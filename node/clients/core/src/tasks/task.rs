@@ -1,0 +1,297 @@
+//! What the client libraries can have done with rows that are in memory.
+
+use std::{
+    cell::{Cell, RefCell},
+    collections::BTreeMap,
+    rc::Rc,
+};
+
+use futures_util::FutureExt as _;
+use minidlt_core::{
+    content::Content,
+    types::{Hash, Identity, Name},
+};
+use minidlt_rules::{
+    keyed::Edit,
+    rows::{COMPARED_ROWS, ComparedRow},
+};
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::{
+    exchange::{Exchange, Machine, RequestId},
+    failure::{Failure, described},
+    job::Job,
+};
+use crate::{
+    batches::{by_parties, cut, send_all, waits_for},
+    error::{Error, Reason, RowError},
+    host::Host,
+    load::{InputRows, Load, Sending},
+    merge::fields,
+    private::{agree_on_secret, check_edit, holders},
+    proposals::{UNDER_WAY, propose, skip_proposed},
+    sheet::{Change, InputRow, Options, Sheet, pages, replaced},
+    survey::survey,
+};
+
+/// Limit: bytes of the rows whose verdicts a client library keeps. It compares further rows a second time.
+const KEPT_BYTES: usize = 64 << 20;
+
+#[derive(Deserialize)]
+pub struct Start {
+    sheet: GivenSheet,
+    task: Task,
+    #[serde(default)]
+    rows: Vec<Content>,
+    seed: Hash,
+    now: u64,
+}
+
+#[derive(Deserialize)]
+struct GivenSheet {
+    #[serde(rename = "type")]
+    record_type: Name,
+    author: Identity,
+    #[serde(flatten)]
+    options: Options,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Task {
+    /// Commits or proposes the rows of a type with a key. Returns the counts and the ids.
+    Load(Delivery),
+    /// Returns the node's verdict on each row.
+    Compare {},
+    /// Returns the verdicts with their edits, the errors, and who must sign which rows.
+    Preview {},
+    /// Groups any records by who must sign them.
+    Parties {},
+    /// Commits or proposes records without a key. Returns the rows of each request, whatever its outcome.
+    ProposeAll(Delivery),
+    /// Returns the transaction of one edit. The node is asked if it is private, or with `check`.
+    Edit { edit: Edit, check: Option<bool> },
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+struct Delivery {
+    propose: bool,
+    /// Whether the caller has the keys of other people.
+    endorsers: bool,
+    replaces: bool,
+    per: Option<String>,
+    /// In milliseconds.
+    keep_for: Option<u64>,
+}
+
+impl Delivery {
+    /// The changes of each proposal.
+    fn cut<'a>(&self, sheet: &Sheet, batches: &'a [Vec<Change>]) -> Result<Vec<&'a [Change]>, Failure> {
+        let parts = match self.per.as_deref() {
+            None | Some("parties") => cut(batches, sheet.rows_per_transaction(COMPARED_ROWS)),
+            Some("row") => cut(batches, 1),
+            _ => return Err(Failure::Usage(r#"per: "parties" or "row" is expected"#.into())),
+        };
+        if self.replaces && parts.len() != 1 {
+            return Err(Failure::Usage(format!(
+                "replaces: these rows make {} proposals, and must make one",
+                parts.len()
+            )));
+        }
+        Ok(parts)
+    }
+}
+
+impl Start {
+    pub fn machine(self) -> Machine {
+        let Self { sheet: GivenSheet { record_type, author, mut options }, task, rows, seed, now } = self;
+        options.holders = options.holders.map(|others| holders(&author.organisation, &others));
+        options.fields = fields(&options.columns).or(options.fields);
+        let exchange = Rc::new(Exchange::default());
+        exchange.now.set(now);
+        let job = Job { exchange: exchange.clone(), sheet: Sheet { record_type, options }, author, seed };
+        let last =
+            |outcome: Result<_, _>| outcome.map_or_else(|why| json!({ "failed": why }), |done| json!({ "done": done }));
+        Machine { exchange, task: run(job, task, rows).map(last).fuse().boxed_local() }
+    }
+}
+
+async fn run(job: Job, task: Task, rows: Vec<Content>) -> Result<Value, Failure> {
+    if !job.sheet.options.attachments.is_empty() && rows.len() != 1 && !matches!(task, Task::Edit { .. }) {
+        return Err(Failure::Usage("attachments belong to a single record: give one row".into()));
+    }
+    match task {
+        Task::Load(delivery) => load(&job, &keyed(rows)?, &delivery).await,
+        Task::Compare {} => Ok(json!(compare(&job, &keyed(rows)?).await?)),
+        Task::Preview {} => preview(&job, &keyed(rows)?).await,
+        Task::Parties {} => Ok(parties(&job, rows).await?.iter().map(|batch| summary(batch)).collect()),
+        Task::ProposeAll(delivery) => propose_all(&job, rows, &delivery).await,
+        Task::Edit { edit, check } => {
+            let mut change = Change::new(0, edit, ComparedRow::default());
+            if check == Some(true) || !job.holders().is_empty() {
+                change = check_edit(&job, job.holders(), change.edit).await?;
+            }
+            let mut transaction = job.edits(&[change])?;
+            transaction["endorse"] = true.into();
+            Ok(transaction)
+        }
+    }
+}
+
+fn keyed(rows: Vec<Content>) -> Result<Vec<InputRow>, Failure> {
+    let read = |(at, row)| InputRow::keyed(at, row).map_err(|what| Failure::Usage(format!("rows[{at}]: {what}")));
+    rows.into_iter().enumerate().map(read).collect()
+}
+
+fn all(rows: &[InputRow]) -> InputRows<'_, RequestId> {
+    Box::new(rows.iter().cloned().map(Ok))
+}
+
+fn summary(changes: &[Change]) -> Value {
+    let rows: Vec<_> = changes.iter().map(|change| change.row).collect();
+    json!({ "rows": rows, "waits_for": waits_for(changes).unwrap_or_default() })
+}
+
+/// Keeps the first error of each row.
+fn keep(errors: &mut BTreeMap<usize, RowError>) -> impl FnMut(RowError) {
+    |error| _ = errors.entry(error.row).or_insert(error)
+}
+
+fn refuse(errors: impl IntoIterator<Item = RowError>) -> Result<(), Failure> {
+    let errors = described(errors);
+    if errors.is_empty() { Ok(()) } else { Err(Failure::Rows(errors)) }
+}
+
+async fn compare(job: &Job, rows: &[InputRow]) -> Result<Vec<ComparedRow>, Error<RequestId>> {
+    let mut verdicts = Vec::new();
+    for page in pages(all(rows), usize::MAX) {
+        verdicts.extend(job.sheet.compare(job, &page?).await?);
+    }
+    Ok(verdicts)
+}
+
+async fn preview(job: &Job, rows: &[InputRow]) -> Result<Value, Failure> {
+    let (mut shown, mut changes, mut errors) = (Vec::new(), Vec::new(), BTreeMap::new());
+    let each = |row, verdict: ComparedRow, _| {
+        shown.push(json!(verdict));
+        changes.extend(replaced(&verdict).map(|_| job.sheet.change::<RequestId>(row, verdict)));
+    };
+    survey((job, &job.sheet), all(rows), each, keep(&mut errors)).await?;
+    let mut changes = changes.into_iter().collect::<Result<Vec<_>, _>>()?;
+    changes.iter().for_each(|change| shown[change.row]["edit"] = json!(change.edit));
+    changes.retain(|change| !errors.contains_key(&change.row));
+    let waiting = by_parties(changes).into_iter().filter(|batch| waits_for(batch).is_some()).flatten().collect();
+    let parties: Value = by_parties(waiting).iter().map(|batch| summary(batch)).collect();
+    Ok(json!({ "rows": shown, "errors": described(errors.into_values()), "parties": parties }))
+}
+
+async fn load(job: &Job, rows: &[InputRow], delivery: &Delivery) -> Result<Value, Failure> {
+    let (Job { sheet, exchange, .. }, mut errors) = (job, BTreeMap::new());
+    let (mut verdicts, mut bytes, mut unsigned, mut lacks_secret) = (Vec::new(), 0_usize, Vec::new(), false);
+    let each = |row: InputRow, verdict: ComparedRow, _| {
+        if !verdict.waits_for.is_empty() && !delivery.propose && !delivery.endorsers {
+            unsigned.push(Reason::NeedsSignatures { people: verdict.waits_for.clone() }.at(row.number, &verdict));
+        }
+        lacks_secret |= sheet.options.holders.is_some() && replaced(&verdict).is_some() && verdict.private.is_none();
+        let current = verdict.current.as_ref().map_or(0, |current| current.content.as_bytes().len());
+        bytes = bytes.saturating_add(size_of::<ComparedRow>() + row.bytes() + current);
+        verdicts.extend((bytes < KEPT_BYTES).then_some(verdict));
+    };
+    let plan = survey((job, sheet), all(rows), each, keep(&mut errors)).await?;
+    unsigned.into_iter().for_each(keep(&mut errors));
+    refuse(errors.into_values())?;
+    let load = Load::new(job, sheet.clone(), || all(rows), plan);
+    if lacks_secret {
+        let commit = async |record, fields| exchange.request("submit", job.private(record, fields, None)?).await;
+        agree_on_secret(job, (&sheet.record_type, job.holders()), commit).await?;
+    } else {
+        load.verdicts.replace(verdicts);
+    }
+    deliver(job, &load, delivery).await
+}
+
+async fn deliver(job: &Job, load: &Load<'_, Job>, delivery: &Delivery) -> Result<Value, Failure> {
+    let (ids, mut waiting, mut earlier) = (RefCell::new(BTreeMap::new()), Vec::new(), Vec::new());
+    for page in load.pages(usize::MAX).take_while(|_| delivery.propose) {
+        waiting.extend(load.take_waiting(page?, false).await?);
+    }
+    if !waiting.is_empty() && !delivery.replaces {
+        earlier = skip_proposed((job, &job.sheet), (&job.author, true), &mut waiting, Value::clone).await?;
+    }
+    let declined: usize = earlier.extract_if(.., |(one, _)| !one["ended"].is_null()).map(|(_, rows)| rows.len()).sum();
+    let (batches, proposed) = (by_parties(waiting), Cell::new(0));
+    let parts = delivery.cut(&job.sheet, &batches)?;
+    // Adds ids to those of a report, and updates its counts.
+    let update = |mut report: Value, new: &[(&str, Value)]| {
+        let mut counts = json!(load.counts());
+        (counts["proposed"], counts["declined"]) = (proposed.get().into(), declined.into());
+        for list in ["transactions", "proposals"] {
+            let new = new.iter().filter(|(of, _)| *of == list).map(|(_, id)| id.clone());
+            counts[list] = report[list].as_array_mut().into_iter().flatten().map(Value::take).chain(new).collect();
+        }
+        counts
+    };
+    let note = |list: &'static str, (first, rows): (usize, usize), id: Value| {
+        proposed.set(proposed.get() + if list == "proposals" { rows } else { 0 });
+        ids.borrow_mut().insert(first, (list, id.clone()));
+        job.exchange.progress.replace_with(|report| update(report.take(), &[(list, id)]));
+    };
+    earlier.iter().for_each(|(one, rows)| note("proposals", (rows[0], rows.len()), one["id"].clone()));
+    let commit = async |part: &[Change]| job.exchange.request("submit", job.edits(part)?).await;
+    let committed = |part: &[Change], (_, id): (_, String)| note("transactions", (part[0].row, part.len()), id.into());
+    let sending = |before_proposals| Sending { most: COMPARED_ROWS, in_order: false, before_proposals };
+    load.run(sending(true), &commit, &committed).await?;
+    let send = async |part: &[Change]| {
+        let sent = job.exchange.request("propose", job.edits(part)?).await;
+        sent.map(|(_, id)| note("proposals", (part[0].row, part.len()), id.into()))
+    };
+    propose(parts, delivery.replaces, send).await?;
+    load.run(sending(false), &commit, &committed).await?;
+    Ok(update(Value::Null, &Vec::from_iter(ids.take().into_values())))
+}
+
+async fn parties(job: &Job, records: Vec<Content>) -> Result<Vec<Vec<Change>>, Failure> {
+    let rows: Vec<_> = records.into_iter().enumerate().map(|(at, record)| InputRow::whole(at, record)).collect();
+    let name = &job.sheet.record_type;
+    let lists_it = |types: &Value| types.as_array().into_iter().flatten().any(|one| one["name"] == name.as_str());
+    let verdicts = match compare(job, &rows).await {
+        // An earlier node lacks this route. It refuses what needs others, and says why.
+        Err(error) if error.is("not-found") && lists_it(&job.get("/v1/record-types").await?["record_types"]) => {
+            vec![ComparedRow::default(); rows.len()]
+        }
+        compared => compared?,
+    };
+    refuse(
+        verdicts.iter().enumerate().filter_map(|(at, one)| Some(Reason::Refused(one.refusal.clone()?).at(at, one))),
+    )?;
+    let change =
+        |(row, verdict): (InputRow, _)| Change::new(row.number, Edit::create(name.clone(), row.given.content), verdict);
+    Ok(by_parties(rows.into_iter().zip(verdicts).map(change).map(|one| Change { targets: vec![], ..one }).collect()))
+}
+
+async fn propose_all(job: &Job, records: Vec<Content>, delivery: &Delivery) -> Result<Value, Failure> {
+    let (batches, name) = (parties(job, records).await?, &job.sheet.record_type);
+    if batches.iter().flatten().any(|change| change.name.is_some()) {
+        return Err(Failure::Usage(format!("type {name} has a key: use records(type).load with propose")));
+    }
+    let (waiting, direct): (Vec<_>, _) = batches.into_iter().partition(|batch| waits_for(batch).is_some());
+    let (proposed, submitted) = (delivery.cut(&job.sheet, &waiting)?, cut(&direct, 1));
+    // Nothing is sent if a record cannot be encoded.
+    proposed.iter().chain(&submitted).try_for_each(|part| job.records(part, None).map(drop))?;
+    let (total, results) = (proposed.len() + submitted.len(), RefCell::new(BTreeMap::new()));
+    let report = |part: &[Change], outcome| {
+        let (mut result, mut results) = (summary(part), results.borrow_mut());
+        if let Ok((request, _)) | Err(Error::Host { cause: request, .. }) = outcome {
+            result["request"] = json!(request);
+        }
+        results.insert(part[0].row, result);
+        job.exchange.progress.replace(json!([results.len(), total.max(results.len())]));
+    };
+    for (parts, kind, at_once) in [(proposed, "propose", UNDER_WAY), (submitted, "submit", Job::PRIVATE_AT_ONCE)] {
+        let send = async |part: &[Change]| job.exchange.request(kind, job.records(part, delivery.keep_for)?).await;
+        send_all(parts, (at_once, !delivery.replaces), || true, send, &report).await;
+    }
+    Ok(results.take().into_values().collect())
+}

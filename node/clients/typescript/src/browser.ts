@@ -29,10 +29,9 @@ export {
   Untrusted,
 } from "./errors.js";
 export * as edits from "./keyed/edits.js";
-export type { LoadOptions, LoadReport } from "./keyed/load.js";
+export type { CompareOptions, LoadOptions, LoadReport, Preview } from "./keyed/load.js";
 export type { Fields, KeyedRecord } from "./keyed/record.js";
 export type { AsOf, LinksOptions, KeyedRecords, ListOptions, RevisionEvent, TypeDefinition } from "./keyed/records.js";
-export type { CompareOptions, Per } from "./keyed/sheet.js";
 export { FUEL, Ledger } from "./ledger.js";
 export type {
   BlocksOptions,
@@ -61,7 +60,7 @@ export { type ReadOptions, findDocuments, verifyStatement } from "./proofs/state
 export type { Proven, ProvenEntry, ProvenFields, ProvenRecord, ProvenTransaction } from "./proofs/verifier.js";
 export { type DraftChange, changesOf } from "./proposals/changes.js";
 export { verifyNote } from "./proposals/note.js";
-export type { Parties, ProposeAllOptions, RowsResult } from "./proposals/parties.js";
+export type { Parties, Per, ProposeAllOptions, RowsResult } from "./proposals/parties.js";
 export type { Folder, ProposalResult, ProposalsQuery, ProposeOptions } from "./proposals/proposals.js";
 export type { Block, ContractEvent, Found, Kinds, Outcome, PrivateRecord, Transaction } from "./queries/model.js";
 export type { Condition, Search } from "./queries/search.js";

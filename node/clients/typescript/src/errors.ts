@@ -77,6 +77,9 @@ export interface RowFault {
   /** The name of the problem. `record-exists`: it differs from its record, and was not to amend it. */
   readonly kind: string;
   readonly detail: string;
+  /** Finer than `kind`, such as `duplicate-key` with the value `other`. The values of `refused` are the node's refusal. */
+  readonly code?: string;
+  readonly values?: Readonly<Record<string, unknown>>;
   /** How it differs from its record. */
   readonly changes: readonly api.FieldChange[];
 }

@@ -3,19 +3,19 @@
 import { platform } from "#platform";
 
 import type * as api from "./api.js";
-import { fromHex, toHex } from "./encoding/bytes.js";
-import { compareNames, encode } from "./encoding/cbor.js";
+import { fromBase64, fromHex, toHex } from "./encoding/bytes.js";
+import { Encoded, compareNames, encode } from "./encoding/cbor.js";
 import { checked, documentsIn } from "./encoding/documents.js";
 import { askedJson, memberAsWritten, parseJson, writeJson } from "./encoding/json.js";
 import type { Operation } from "./encoding/operation.js";
-import { type Attachment, contentToSend, copyOf, rootOf } from "./encoding/private-content.js";
+import { contentToSend, copyOf, rootOf } from "./encoding/private-content.js";
 import { type Member, type Signer, sign } from "./encoding/transaction.js";
 import { isBytes } from "./encoding/values.js";
 import { LedgerError, type Refused } from "./errors.js";
 import type { Fields } from "./keyed/record.js";
 import { KeyedRecords } from "./keyed/records.js";
-import type { Rows } from "./keyed/sheet.js";
 import { type Session, Table } from "./keyed/table.js";
+import type { Rows } from "./keyed/task.js";
 import {
   BLOCKS_OPTIONS,
   type BlocksOptions,
@@ -32,7 +32,7 @@ import {
   SUBMIT_OPTIONS,
   type SubmitOptions,
 } from "./options.js";
-import type { Attachable, Node, User } from "./platform.js";
+import type { Node, User } from "./platform.js";
 import { Proof, disclose, networkOf } from "./proofs/proof.js";
 import type { Statement } from "./proofs/statement.js";
 import {
@@ -73,6 +73,7 @@ import { Bulk, type SubmitAllOptions } from "./submissions/bulk.js";
 import { type Custody, type Kept, readCheckpoint } from "./submissions/checkpoint.js";
 import { Draft } from "./submissions/draft.js";
 import { type Committed, Submission, neverCommitted } from "./submissions/submission.js";
+import { type Files, readAttachments } from "./submissions/upload.js";
 import type { BatchOptions } from "./support/batch.js";
 import { known } from "./support/option-names.js";
 import { pause } from "./support/pause.js";
@@ -95,13 +96,6 @@ const KEYS: Readonly<Record<keyof Kinds, string>> = {
 
 /** In milliseconds. A node may still be asked for it. */
 type Lifetime = number | Promise<number>;
-
-interface PrivateExtras extends EndorseOptions {
-  /** What the submission is to have as its `record`. */
-  readonly shown?: unknown;
-  readonly attached?: readonly (readonly [Attachment, Attachable])[];
-  readonly lifetimeMs?: number;
-}
 
 /**
  * A ledger, used as one of its users.
@@ -172,11 +166,11 @@ export class Ledger {
     lifetimeMs: Lifetime = this.#lifetimeMs,
   ): Promise<Submission> {
     if (attachments.length === 0) return this.#sign(operation, record, endorsers, lifetimeMs);
-    const files = new Map<string, Attachable>();
+    let files: Files = new Map();
     const documents = async () => {
-      const attached = await attachedOf(attachments);
-      for (const [{ name }, file] of attached) files.set(name, file);
-      return attached.map(([document]) => document);
+      const read = await readAttachments(attachments);
+      files = read.files;
+      return read.attachments;
     };
     const signed = await sign(this.#theSigner(), operation, lifetimeMs, endorsers, documents);
     return new Submission(signed, this.#connection, this.#receipts, record, { holders: [], files });
@@ -282,7 +276,7 @@ export class Ledger {
    * Look at the `error` of each result. To repeat all would propose or commit the others twice.
    */
   async proposeAll(type: string, records: Rows<unknown>, options: ProposeAllOptions = {}): Promise<RowsResult[]> {
-    return proposeAll(this, this.#table(type, known(options, PROPOSE_ALL_OPTIONS)), records, options);
+    return proposeAll(this.#table(type, known(options, PROPOSE_ALL_OPTIONS)), records, options);
   }
 
   /** Returns all proposals that wait for signatures, or all of a folder. Only the organisation's nodes show private ones. */
@@ -374,10 +368,10 @@ export class Ledger {
     options: SubmitOptions & { privateTo: readonly string[] },
     longestMs: Lifetime,
   ): Promise<Submission> {
-    const { recordType, privateTo, attachments, keepForMs, endorsers = [] } = options;
+    const { recordType, privateTo, keepForMs, endorsers } = options;
     // Copied before anything is waited for: the caller may change it afterwards.
     const copy = copyOf(record);
-    const attached = await attachedOf(attachments);
+    const { attachments, files } = await readAttachments(options.attachments);
     const holders = this.#holders(privateTo);
     const needs = recordType === undefined ? undefined : await this.#needs(recordType, holders, copy);
     const terms = {
@@ -387,7 +381,12 @@ export class Ledger {
       ...(keepForMs !== undefined && { until: Date.now() + Math.trunc(keepForMs) }),
     };
     const lifetimeMs = Math.min(await longestMs, (keepForMs ?? Infinity) / 2);
-    return this.#signPrivate(terms, copy, { shown: record, attached, lifetimeMs, endorsers });
+    const seed = crypto.getRandomValues(new Uint8Array(32));
+    const held = { author: this.user.identity, seed, record: copy, attachments };
+    const content = contentToSend(held);
+    const signed = await sign(this.#theSigner(), { private: { root: rootOf(held), ...terms } }, lifetimeMs, endorsers);
+    const item = encode({ transaction: signed.item, content });
+    return new Submission({ ...signed, item }, this.#connection, this.#receipts, record, { holders, files });
   }
 
   /** Asks a holder whose signatures a private record needs, if its type looks for them in the content. */
@@ -404,27 +403,6 @@ export class Ledger {
       if (error instanceof NotFound) return undefined;
       throw error;
     }
-  }
-
-  async #signPrivate(
-    terms: Omit<api.PrivateRecord, "root">,
-    record: object,
-    extras: PrivateExtras,
-  ): Promise<Submission> {
-    const { shown = record, attached = [], lifetimeMs = this.#lifetimeMs, endorsers } = extras;
-    const files = new Map(attached.map(([{ name }, file]) => [name, file]));
-    if (files.size < attached.length) throw new TypeError("two attachments have the same name");
-    const seed = crypto.getRandomValues(new Uint8Array(32));
-    const held = { author: this.user.identity, seed, record, attachments: attached.map(([attachment]) => attachment) };
-    const content = contentToSend(held);
-    const signed = await sign(this.#theSigner(), { private: { root: rootOf(held), ...terms } }, lifetimeMs, endorsers);
-    const item = encode({ transaction: signed.item, content });
-    // The node that told the tag has the revision before it.
-    const holders = terms.keyed ? [this.user.identity.organisation] : terms.holders;
-    return new Submission({ ...signed, item }, this.#connection, this.#receipts, shown, {
-      holders,
-      files,
-    });
   }
 
   #holders(privateTo: readonly string[]): string[] {
@@ -456,9 +434,17 @@ export class Ledger {
       connection: this.#connection,
       proposals: this.#proposals,
       send: (operation, options) => this.send(operation, options),
-      signPublic: (operation, options) => this.#signPublic(operation, operation, options, options.lifetimeMs),
-      signPrivate: async (terms, record, options) =>
-        this.#signPrivate(terms, record, { ...options, attached: await attachedOf(options.attachments) }),
+      network: () => this.#network(),
+      sign: async ({ operation, content, only, endorse, attach }, options, record) => {
+        const { endorsers, files, lifetimeMs = this.#lifetimeMs, keepForMs = Infinity } = options;
+        const [encoded, lifetime] = [new Encoded(fromBase64(operation)), Math.min(lifetimeMs, keepForMs / 2)];
+        const signed = await sign(this.#theSigner(), encoded, lifetime, endorse ? endorsers : []);
+        const item = content
+          ? encode({ transaction: signed.item, content: new Encoded(fromBase64(content)) })
+          : signed.item;
+        const custody = only || attach ? { holders: only ?? [], files: new Map(attach ? files : []) } : undefined;
+        return new Submission({ ...signed, item }, this.#connection, this.#receipts, record, custody);
+      },
       frames: (query, options) => this.#frames(query, options),
     };
     return new Table(session, type, privateTo === undefined ? undefined : this.#holders(privateTo));
@@ -753,10 +739,6 @@ async function* map<Given, Result>(
   change: (one: Given) => readonly Result[] | Promise<readonly Result[]>,
 ): AsyncGenerator<Result, void> {
   for await (const one of source) yield* await change(one);
-}
-
-function attachedOf(files: readonly Attachable[] = []): Promise<(readonly [Attachment, Attachable])[]> {
-  return Promise.all(files.map(async (file) => [await platform.attachmentOf(file), file] as const));
 }
 
 function recordOf(record: unknown, type: string | undefined): Operation {

@@ -4,7 +4,10 @@ export { bytesToHex as toHex, concatBytes as concat, hexToBytes as fromHex } fro
 
 /** Reads base64. */
 export function fromBase64(text: string): Uint8Array<ArrayBuffer> {
-  return Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
+  const characters = atob(text);
+  const bytes = new Uint8Array(characters.length);
+  for (let at = 0; at < bytes.length; at++) bytes[at] = characters.charCodeAt(at);
+  return bytes;
 }
 
 /** Writes base64. */

@@ -13,8 +13,13 @@ import { Writer } from "cbor2/writer";
 
 import { Float, type Scalar, checkDepth, isBytes, jsonOf, membersOf, scalarOf, unicodeOf } from "./values.js";
 
+/** A value that is CBOR already. */
+export class Encoded {
+  constructor(readonly cbor: Uint8Array) {}
+}
+
 /** A structure of the ledger: what JSON can express, and bytes. */
-export type Structure = Scalar | Uint8Array | readonly Structure[] | { readonly [key: string]: Structure };
+export type Structure = Scalar | Uint8Array | Encoded | readonly Structure[] | { readonly [key: string]: Structure };
 
 const ARRAY = 4;
 const MAP = 5;
@@ -31,7 +36,9 @@ export function encode(structure: Structure): Uint8Array {
 }
 
 function write(writer: Writer, value: Structure): void {
-  if (isBytes(value)) {
+  if (value instanceof Encoded) {
+    writer.write(value.cbor);
+  } else if (isBytes(value)) {
     writeUint8Array(value, writer);
   } else if (isList(value)) {
     writeInt(value.length, writer, ARRAY);

@@ -2,8 +2,7 @@
 
 import { parse as parseExactly, stringify } from "lossless-json";
 
-import { encodeJsonAt } from "./cbor.js";
-import { Float } from "./values.js";
+import { Float, checkJson } from "./values.js";
 
 /** An integer that a number may not hold exactly. In a text it does no harm. */
 const LARGE = /(?:^|[[:,])\s*-?(?:\d{16}|\d(?:\.\d+)?e\+1[6-9])/;
@@ -11,6 +10,10 @@ const LARGE = /(?:^|[[:,])\s*-?(?:\d{16}|\d(?:\.\d+)?e\+1[6-9])/;
 const BEYOND_64_BITS = {
   test: (value: unknown) => typeof value === "number" && Number.isFinite(value) && Math.abs(value) >= 2 ** 64,
   stringify: (value: unknown) => (value as number).toExponential(),
+};
+const FLOAT = {
+  test: (value: unknown) => value instanceof Float,
+  stringify: (float: unknown) => (Object.is((float as Float).value, -0) ? "-0.0" : (float as Float).value.toFixed(1)),
 };
 
 /** Reads JSON. Integers that a number does not hold exactly become a `bigint`. */
@@ -26,12 +29,12 @@ export function parseWithFloats(text: string): unknown {
 
 /** Writes JSON, also with values of `bigint`. With `space`, it is indented by so many characters. */
 export function writeJson(value: unknown, space?: number): string {
-  return stringify(value, undefined, space, [BEYOND_64_BITS]) ?? "null";
+  return stringify(value, undefined, space, [BEYOND_64_BITS, FLOAT]) ?? "null";
 }
 
 /** Writes what a node is asked for. Throws the errors of `encodeJson`: a rounded number would find something else. */
 export function askedJson(value: unknown, path = ""): string {
-  encodeJsonAt(value, path);
+  checkJson(value, path);
   return writeJson(value);
 }
 

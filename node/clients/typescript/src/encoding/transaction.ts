@@ -4,7 +4,7 @@ import { sha256 } from "@noble/hashes/sha2.js";
 import { decode } from "cbor2/decoder";
 
 import { concat, toHex, uint64 } from "./bytes.js";
-import { encode } from "./cbor.js";
+import { Encoded, encode } from "./cbor.js";
 import { withDocuments } from "./documents.js";
 import type { Identity } from "./identity.js";
 import type { Key } from "./keys.js";
@@ -38,13 +38,13 @@ export interface Signer extends Member {
 /** Signs an operation, and has others endorse it. It is committed within its lifetime or never. */
 export async function sign(
   signer: Signer | Promise<Signer>,
-  operation: Operation,
+  operation: Operation | Encoded,
   lifetimeMs: number | Promise<number>,
   endorsers: readonly Member[] = [],
   documents?: () => Promise<readonly Attachment[]>,
 ): Promise<Signed> {
   // Read before anything is waited for: the caller may change the record afterwards.
-  const read = structure(operation);
+  const read = operation instanceof Encoded ? operation : structure(operation);
   const written = documents ? withDocuments(read, await documents()) : read;
   const { identity, key, network } = await signer;
   const lifetime = Math.trunc(await lifetimeMs);

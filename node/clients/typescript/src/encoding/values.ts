@@ -49,6 +49,19 @@ export function unicodeOf(text: string, path: string): string {
   return text;
 }
 
+/** Throws what `encodeJson` would, at a fraction of its cost. */
+export function checkJson(given: unknown, path: string, depth = 1): void {
+  checkDepth(depth, path);
+  if (given instanceof Float) return;
+  const value = jsonOf(given, path);
+  const members = Array.isArray(value) ? value.entries() : membersOf(value);
+  if (!members) scalarOf(value, path);
+  for (const [key, member] of members ?? []) {
+    const step = typeof key === "number" ? `[${key}]` : `${path && "."}${unicodeOf(key, path)}`;
+    checkJson(member, path + step, depth + 1);
+  }
+}
+
 export function checkDepth(depth: number, path: string): void {
   if (depth <= MAX_DEPTH) return;
   throw refusal(path, `the ledger takes at most ${MAX_DEPTH} levels, and nothing that contains itself`);

@@ -1,41 +1,33 @@
-/**
- * Loads rows. The node judges them, so no journal is needed, and repeating is safe.
- *
- * ```text
- * compare all ─ a fault? ─▶ BadRows
- *      ▲      └───────────▶ submit or propose in parts ─ conflicts? ─┐
- *      └──────────────────────────── the rows of those parts ◀───────┘
- * ```
- */
+/** Compares rows with the ledger and loads them, by tasks of the client core. Repeating a load is safe. */
 
+import type * as api from "../api.js";
 import type { Member } from "../encoding/transaction.js";
-import { BadRows, LedgerError } from "../errors.js";
+import type { RowFault } from "../errors.js";
 import type { Attachable } from "../platform.js";
-import { type ProposeOptions, checkReplacement } from "../proposals/proposals.js";
-import type { Submission } from "../submissions/submission.js";
-import { batchesOf } from "./order.js";
-import {
-  type Change,
-  type CompareOptions,
-  type Comparison,
-  type Per,
-  type Row,
-  changeOf,
-  cutOf,
-  faultsOf,
-  waitsFor,
-} from "./sheet.js";
-import { type Table, isConflict, isOversized } from "./table.js";
+import { type CoreParties, type Parties, type Per, toParties } from "../proposals/parties.js";
+import { type ProposeOptions, checkReason } from "../proposals/proposals.js";
+import { readAttachments } from "../submissions/upload.js";
+import { parseRecords } from "./record.js";
+import type { Table } from "./table.js";
+import type { Prepared, Rows } from "./task.js";
 
-/** Limit: rows are compared again after conflicts until so many rounds have settled none of them. */
-const IDLE_ROUNDS = 4;
-/** Limit: most transactions with private records that are on their way. Public ones go in turn: they may name others. */
-const PRIVATE_AT_ONCE = 100;
+export interface CompareOptions {
+  /** A table's columns: a record keeps the fields that are neither these nor in its row. Default: rows are whole. */
+  readonly fields?: readonly string[];
+  /** Instead of `fields`, for columns such as `["address", "city"]`, or whose empty cells are `null`. */
+  readonly columns?: readonly { readonly path: readonly string[]; readonly hasEmptyNulls?: boolean }[];
+  /** Allow a row to restore an earlier revision, have a suspicious key, publish a private record, or repeat a declined one. */
+  readonly force?: boolean;
+  /** The former name of `force`. */
+  readonly insist?: boolean;
+  /** Allow suspicious keys, and nothing else that `force` allows. */
+  readonly acceptKeys?: boolean;
+}
 
 export interface LoadOptions extends CompareOptions, ProposeOptions {
-  /** Amend the records that differ from their rows. Default: such a row is a fault. */
-  readonly amend?: boolean;
-  /** Propose the records that other people must sign. Default: they are faults, unless there are `endorsers`. */
+  /** Amend the records that differ from their rows. `named`: only by rows with `_revision`. Default: an error. */
+  readonly amend?: boolean | "named";
+  /** Propose the records that other people must sign. Default: they are errors, unless there are `endorsers`. */
   readonly propose?: boolean;
   /** What one proposal holds. Default: `parties`. A private record always has its own. */
   readonly per?: Per;
@@ -58,139 +50,55 @@ export interface LoadReport {
   cancelled: number;
   /** New or changed, but not on the ledger until people have signed. */
   proposed: number;
+  /** Skipped: the same change was proposed before, and declined. */
+  declined: number;
   /** The ids of what was committed. */
   transactions: string[];
-  /** The ids of what was proposed. */
+  /** The ids of what was proposed, now or by an earlier load. */
   proposals: string[];
 }
 
-/** The changes of one transaction. */
-type Part = readonly Change[];
+/** What a load with `amend` and `propose` would do. */
+export interface Preview {
+  /** New and changed rows have the edit that would be signed. */
+  readonly rows: readonly (api.ComparedRow & { readonly edit?: api.Edit })[];
+  readonly errors: readonly RowFault[];
+  /** The rows that other people must sign. */
+  readonly parties: readonly Parties[];
+}
 
-export class Load {
-  readonly #report: LoadReport = {
-    new: 0,
-    changed: 0,
-    unchanged: 0,
-    outdated: 0,
-    cancelled: 0,
-    proposed: 0,
-    transactions: [],
-    proposals: [],
+function sheetOf({ fields, columns, insist, force = insist, acceptKeys, amend }: LoadOptions): object {
+  const which = amend === "named" ? amend : amend ? "all" : "none";
+  return { fields, columns, force: Boolean(force), accept_keys: Boolean(acceptKeys), amend: which };
+}
+
+export function compare(table: Table, rows: Rows<unknown>, options: CompareOptions): Promise<api.ComparedRow[]> {
+  const recordsOf = ({ ok }: { ok?: { done?: api.ComparedRow[] } }) => ok?.done?.map(({ current }) => current) ?? [];
+  const parse = (step: string) => parseRecords(step, recordsOf, table.holders);
+  return table.run({ compare: {} }, rows, sheetOf(options), { parse });
+}
+
+export async function preview(table: Table, rows: Rows<unknown>, options: CompareOptions, signal?: AbortSignal) {
+  type Answer = Omit<Preview, "parties"> & { parties: CoreParties[] };
+  const answer = await table.run<Answer>({ preview: {} }, rows, sheetOf({ ...options, amend: true }), { signal });
+  return { ...answer, parties: answer.parties.map(toParties) };
+}
+
+export async function load(table: Table, rows: Rows<unknown>, options: LoadOptions): Promise<LoadReport> {
+  checkReason(options);
+  const { session } = table;
+  const { propose, per, endorsers = [], replaces, reason, onProgress } = options;
+  const { attachments, files } = await readAttachments(options.attachments);
+  const send = async (transaction: Prepared, isProposal: boolean) => {
+    if (isProposal) {
+      const lifetimeMs = await session.proposals.lifetimeOr(options.lifetimeMs);
+      const draft = await table.draft(transaction, { endorsers, files, lifetimeMs });
+      await session.proposals.propose(draft, { replaces, reason });
+      return draft.id;
+    }
+    const submission = await session.sign(transaction, { endorsers, files });
+    return (await (await submission.start()).committed()).id;
   };
-  readonly #sent: [Part, Submission][] = [];
-  /** The rows of this round that have met a conflict, and the last of these. */
-  #again: Row[] = [];
-  #conflict: unknown = new LedgerError("the node does not have the holders' secret yet; load the rows again");
-  /** The proposal that is still to be replaced. */
-  #replacement: Pick<ProposeOptions, "replaces" | "reason">;
-
-  constructor(
-    readonly table: Table,
-    readonly options: LoadOptions,
-  ) {
-    this.#replacement = { replaces: options.replaces, reason: options.reason };
-  }
-
-  async run(rows: readonly Row[]): Promise<LoadReport> {
-    const { fields, insist, acceptKeys, amend = false, propose = false, endorsers = [], attachments } = this.options;
-    if (attachments && rows.length !== 1) {
-      throw new TypeError("attachments belong to a single record: give one row");
-    }
-    const seen = new Map<number, number | undefined>();
-    for (let left = rows, idle = 0; left.length > 0; left = this.#again) {
-      const compared = await this.table.compare(left, { fields, insist, acceptKeys });
-      const faults = faultsOf(compared, { amend, askPeople: propose || endorsers.length > 0 });
-      for (const { at, verdict } of compared) {
-        const { status, name, current, changes = [] } = verdict;
-        if (!seen.has(at)) seen.set(at, current?.revision);
-        if (status !== "changed" || !amend || seen.get(at) === current?.revision) continue;
-        faults.push({ row: at, name, kind: "stale-revision", detail: "somebody has changed it meanwhile", changes });
-      }
-      if (faults.length > 0) throw new BadRows(faults, this.table.holders !== undefined);
-      this.#again = [];
-      await this.#round(this.#plan(compared));
-      if (this.#again.length === left.length && ++idle === IDLE_ROUNDS) throw this.#conflict;
-    }
-    return this.#report;
-  }
-
-  /** Counts the rows that are skipped, and returns the others. Rows that need different signatures are apart. */
-  #plan(compared: readonly Comparison[]): Part[] {
-    const changes: Change[] = [];
-    for (const one of compared) {
-      const { status } = one.verdict;
-      if (status === "new" || status === "changed") changes.push(changeOf(this.table.type, one, this.options.fields));
-      else if (status !== "refused") this.#report[status]++;
-    }
-    const parts = batchesOf(changes).flatMap((batch) => {
-      if (this.table.holders) return batch.flat().map((change) => [change]);
-      const per = this.#isProposed(batch.flat()) ? this.options.per : "parties";
-      return cutOf(batch, per, (group) => group.map(({ edit }) => edit)).map((part) => part.flat());
-    });
-    checkReplacement(this.#replacement, parts.filter((part) => this.#isProposed(part)).length);
-    return parts;
-  }
-
-  #isProposed(part: Part): boolean {
-    return this.options.propose === true && waitsFor(part) !== "";
-  }
-
-  async #round(parts: readonly Part[]): Promise<void> {
-    const { holders } = this.table;
-    if (holders && parts.flat().some(({ verdict }) => !verdict.private)) {
-      this.#again = parts.flat();
-      return this.table.makeSecret(holders);
-    }
-    for (const part of parts) await this.#send(part);
-    await this.#settle();
-  }
-
-  async #send(part: Part): Promise<void> {
-    // Without the rows that failed, a key could mean another organisation's record.
-    const mustWait = this.#again.length > 0 && part.some(({ verdict }) => verdict.follows);
-    if (mustWait) return this.#putOff(part, this.#conflict);
-    const { endorsers = [], attachments } = this.options;
-    const how = { endorsers: waitsFor(part) ? endorsers : [], ...(attachments && { attachments }) };
-    try {
-      if (this.#isProposed(part)) await this.#propose(part, how);
-      else this.#sent.push([part, await this.table.start(part, how)]);
-    } catch (error) {
-      if (!isOversized(error) || part.length === 1 || this.#replacement.replaces) return this.#putOff(part, error);
-      await this.#send(part.slice(0, part.length >> 1));
-      await this.#send(part.slice(part.length >> 1));
-    }
-    if (this.#sent.length >= (this.table.holders ? PRIVATE_AT_ONCE : 1)) await this.#settle();
-  }
-
-  async #propose(part: Part, how: Pick<LoadOptions, "endorsers" | "attachments">): Promise<void> {
-    const { proposals } = this.table.session;
-    const draft = await this.table.draft(part, {
-      ...how,
-      lifetimeMs: await proposals.lifetimeOr(this.options.lifetimeMs),
-    });
-    await proposals.propose(draft, this.#replacement);
-    this.#replacement = {};
-    this.#report.proposals.push(draft.id);
-    this.#report.proposed += part.length;
-    this.options.onProgress?.(this.#report);
-  }
-
-  /** Waits for all that was sent. */
-  async #settle(): Promise<void> {
-    for (const [part, submission] of this.#sent.splice(0)) {
-      const committed = await submission.committed().catch((error: unknown) => this.#putOff(part, error));
-      if (!committed) continue;
-      this.#report.transactions.push(committed.id);
-      for (const { edit } of part) this.#report[edit.replaces ? "changed" : "new"]++;
-      this.options.onProgress?.(this.#report);
-    }
-  }
-
-  /** Leaves rows for the next round if they have met a conflict. Throws any other error. */
-  #putOff(part: Part, error: unknown): undefined {
-    if (!isConflict(error)) throw error;
-    this.#conflict = error;
-    this.#again.push(...part);
-  }
+  const load = { propose: Boolean(propose), per, endorsers: endorsers.length > 0, replaces: replaces !== undefined };
+  return table.run({ load }, rows, { ...sheetOf(options), attachments }, { send, onProgress });
 }

@@ -17,10 +17,12 @@ export type KeyedRecord<Content = Fields> = Omit<api.KeyedRecord, "content"> & {
 /** How to get the content of each record that was read, with `5.0` apart from `5`. */
 const originals = new WeakMap<object, () => unknown>();
 
+export type RecordsOf<Answer> = (answer: Answer) => readonly (api.KeyedRecord | null | undefined)[];
+
 /** Reads an answer, and remembers the contents of its records as they were written. */
 export function parseRecords<Answer>(
   text: string,
-  recordsOf: (answer: Answer) => readonly (api.KeyedRecord | null | undefined)[],
+  recordsOf: RecordsOf<Answer>,
   holders: readonly string[] | undefined,
 ): Answer {
   const answer = parseJson(text) as Answer;

@@ -12,10 +12,18 @@ import type { Committed } from "../submissions/submission.js";
 import { type Names, known } from "../support/option-names.js";
 import { type Query, route } from "../transport/connection.js";
 import { textOf } from "../transport/problems.js";
-import { Load, type LoadOptions, type LoadReport } from "./load.js";
+import {
+  type CompareOptions,
+  type LoadOptions,
+  type LoadReport,
+  type Preview,
+  compare,
+  load,
+  preview,
+} from "./load.js";
 import { type Fields, type KeyedRecord, editOf, merged } from "./record.js";
-import { type CompareOptions, type Rows, readRows } from "./sheet.js";
 import type { Session, Table } from "./table.js";
+import type { Rows } from "./task.js";
 
 const PAGE = 1000;
 
@@ -54,7 +62,7 @@ export type RevisionEvent<Content = Fields> = Omit<api.RecordEvent, "content"> &
 const AS_OF: Names<AsOf> = { height: true, time: true };
 const LIST: Names<ListOptions> = { ...AS_OF, where: true, owner: true, cancelled: true };
 const LINKS: Names<LinksOptions> = { ...AS_OF, direction: true, depth: true };
-const COMPARE: Names<CompareOptions> = { fields: true, insist: true, acceptKeys: true };
+const COMPARE: Names<CompareOptions> = { fields: true, columns: true, force: true, insist: true, acceptKeys: true };
 const LOAD: Names<LoadOptions> = {
   ...COMPARE,
   ...PROPOSE_OPTIONS,
@@ -102,13 +110,17 @@ export class KeyedRecords<Content extends object = Fields> {
    * A row may have the `_revision` and `_owner` of an export. It then cannot undo a later revision.
    */
   async load(rows: Rows<Content | Fields>, options: LoadOptions = {}): Promise<LoadReport> {
-    return new Load(this.#table, known(options, LOAD)).run(await readRows(rows));
+    return load(this.#table, rows, known(options, LOAD));
   }
 
   /** Returns what `load` would make of each row, and submits nothing. */
   async compare(rows: Rows<Content | Fields>, options: CompareOptions = {}): Promise<api.ComparedRow[]> {
-    const compared = await this.#table.compare(await readRows(rows), { ...known(options, COMPARE) });
-    return compared.map(({ verdict }) => verdict);
+    return compare(this.#table, rows, known(options, COMPARE));
+  }
+
+  /** The same for showing to a person: with the edits, the errors of the whole sheet, and who must sign. */
+  async preview(rows: Rows<Content | Fields>, options: CompareOptions = {}, signal?: AbortSignal): Promise<Preview> {
+    return preview(this.#table, rows, known(options, COMPARE), signal);
   }
 
   /** Changes some fields of a record, and waits for the commit. One that was read before must not have changed since. */
@@ -137,7 +149,7 @@ export class KeyedRecords<Content extends object = Fields> {
     const lifetime = this.#table.session.proposals.lifetimeOr(known(options, { lifetimeMs: true }).lifetimeMs);
     const found = await this.#record(record);
     const edit = editOf(found, fields === null ? undefined : merged(found, fields));
-    return this.#table.draftOf(edit, { lifetimeMs: await lifetime });
+    return this.#table.draft(await this.#table.prepare(edit), { lifetimeMs: await lifetime });
   }
 
   /** Returns a record, which may be `cancelled`. Throws `NotFound` if there is none. */

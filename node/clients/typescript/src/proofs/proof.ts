@@ -7,12 +7,13 @@ import { BadProof } from "../errors.js";
 import { type ErrorClass, type Proven, Verifier } from "./verifier.js";
 
 let verifier: Promise<Verifier> | undefined;
+let compiled: Verifier | undefined;
 
 /** @internal */
 export function theVerifier(): Promise<Verifier> {
   verifier ??= platform
     .verifierCode()
-    .then((code) => Verifier.compile(code))
+    .then(async (code) => (compiled = await Verifier.compile(code)))
     .catch((error: unknown) => {
       // The next question tries again.
       verifier = undefined;
@@ -28,6 +29,16 @@ export function theVerifier(): Promise<Verifier> {
  */
 export async function ask(question: object, wrong: ErrorClass = BadProof): Promise<unknown> {
   return (await theVerifier()).ask(question, wrong);
+}
+
+/**
+ * The same without waiting, for callers that have asked before: every `Draft` has.
+ *
+ * @internal
+ */
+export function askNow(question: object, wrong: ErrorClass): unknown {
+  if (!compiled) throw new wrong("the verifier is not loaded: create the draft with this copy of the package");
+  return compiled.askNow(question, wrong);
 }
 
 /** Returns the id of the network that begins with this genesis file. */

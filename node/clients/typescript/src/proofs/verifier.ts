@@ -143,18 +143,26 @@ export class Verifier {
   }
 
   /**
-   * Returns a function that answers questions in JSON, and remembers a statement between them.
+   * Returns a function that answers questions in JSON, and remembers a statement or a task between them.
    *
    * @internal
    */
-  async instance(wrong: ErrorClass = BadProof): Promise<(question: string) => unknown> {
-    const { exports } = await WebAssembly.instantiate(this.#module);
-    return (question) => {
-      const answer = parseJson(exchange(exports as unknown as Exports, question)) as { ok?: unknown; error?: string };
-      if (answer.error !== undefined) throw new wrong(answer.error);
-      return answer.ok;
-    };
+  async instance(wrong: ErrorClass = BadProof, parse = parseJson): Promise<(question: string) => unknown> {
+    return askerOf(await WebAssembly.instantiate(this.#module), wrong, parse);
   }
+
+  /** @internal */
+  askNow(question: object, wrong: ErrorClass): unknown {
+    return askerOf(new WebAssembly.Instance(this.#module), wrong, parseJson)(writeJson(question));
+  }
+}
+
+function askerOf({ exports }: WebAssembly.Instance, wrong: ErrorClass, parse: typeof parseJson) {
+  return (question: string) => {
+    const answer = parse(exchange(exports as unknown as Exports, question)) as { ok?: unknown; error?: string };
+    if (answer.error !== undefined) throw new wrong(answer.error);
+    return answer.ok;
+  };
 }
 
 function exchange({ memory, question, answer }: Exports, text: string): string {

@@ -16,7 +16,7 @@ import { withUploads } from "../submissions/upload.js";
 import { BATCH_OPTIONS, type BatchOptions, eachOf } from "../support/batch.js";
 import { type Names, known } from "../support/option-names.js";
 import { type Connection, type Request, route } from "../transport/connection.js";
-import { refused, textOf } from "../transport/problems.js";
+import { conflict, textOf } from "../transport/problems.js";
 import { type NoteContent, signNote } from "./note.js";
 
 const DAY_MS = 86_400_000;
@@ -24,7 +24,6 @@ const LIFETIME_MS = 14 * DAY_MS;
 /** From this version of the rules on, proposals may live longer than a day. */
 const LONG_LIFETIMES_SINCE = 3;
 const WITHDRAWALS_SINCE = 4;
-const CONFLICT = 409;
 
 /** Where a proposal is, as the user sees it. Each is in one folder. */
 export type Folder = keyof api.FolderCounts;
@@ -133,7 +132,7 @@ export class Proposals {
 
   async propose(what: Draft | Operation, options: ProposeOptions = {}): Promise<api.WholeProposal> {
     const { replaces, reason, lifetimeMs } = known(options, PROPOSE_OPTIONS);
-    checkReplacement(options, 1);
+    checkReason(options);
     if (what instanceof Draft && lifetimeMs !== undefined)
       throw new TypeError("a draft already has a lifetime: omit lifetimeMs");
     const draft = what instanceof Draft ? what : await this.#draft(what, lifetimeMs);
@@ -207,8 +206,7 @@ export class Proposals {
     const only = this.#nodesFor(draft);
     const { met, refusal } = await this.#post<api.Explained>("/v1/transactions/explain", { ...asked, only });
     if (refusal && refusal.kind !== PolicyNotMet.kind && refusal.kind !== PrivateNotHeld.kind) {
-      const title = `Proposal ${id} is not replaced`;
-      throw refused({ type: `urn:minidlt:problem:${refusal.kind}`, title, status: CONFLICT, detail: refusal.detail });
+      throw conflict(`Proposal ${id} is not replaced`, refusal);
     }
     if (met && draft.endorsers.length === 0) {
       throw new LedgerError(`nobody else must sign the correction: submit it, and withdraw proposal ${id}`);
@@ -232,12 +230,8 @@ function warnNotBinding(id: string): void {
   console.warn(`before version 4 of the rules, whoever has a copy of proposal ${id} can still complete and submit it`);
 }
 
-/** Refuses to replace a proposal by more than one, or by none. */
-export function checkReplacement({ replaces, reason }: ProposeOptions, proposals: number): void {
-  if (replaces === undefined) {
-    if (reason) throw new TypeError("a reason is for a replacement: give replaces");
-  } else if (proposals !== 1)
-    throw new TypeError(`replaces: these rows make ${proposals} proposals, and must make one`);
+export function checkReason({ replaces, reason }: ProposeOptions): void {
+  if (reason && replaces === undefined) throw new TypeError("a reason is for a replacement: give replaces");
 }
 
 async function forAll(

@@ -1,5 +1,7 @@
 /** Sends a transaction, and then the attachments that the node asks for. */
 
+import { platform } from "#platform";
+
 import type * as api from "../api.js";
 import type { Attachable } from "../platform.js";
 import { AttachmentMissing, AttachmentsOnTheirWay, NotFound } from "../refusals.js";
@@ -12,6 +14,14 @@ const UPLOAD_PAUSE_MS = 1000;
 
 /** The attachments of a transaction, by their names. */
 export type Files = ReadonlyMap<string, Attachable>;
+
+/** Returns what is signed of files, and the files by their names. */
+export async function readAttachments(given: readonly Attachable[] = []) {
+  const attachments = await Promise.all(given.map((file) => platform.attachmentOf(file)));
+  const files: Files = new Map(attachments.map(({ name }, at) => [name, given[at] as Attachable]));
+  if (files.size < given.length) throw new TypeError("two attachments have the same name");
+  return { attachments, files };
+}
 
 /** Repeats `post`, which sends the transaction with this id, until the node lacks none of its files. */
 export async function withUploads<Result>(

@@ -16,31 +16,31 @@ export interface BatchOptions {
 
 export const BATCH_OPTIONS: Names<BatchOptions> = { onProgress: true, signal: true };
 
-/**
- * Works on each item, and gives it the `error` that this throws. The work may add items.
- *
- * One failure stops no other, unless the nodes have run out the user's patience: each of the rest would wait as long.
- */
+/** One failure stops no other work, unless the nodes have timed out: each of the rest would wait as long. */
+export function circuitBreaker(signal: AbortSignal | undefined) {
+  let obstacle: Error | undefined;
+  return async <Result>(work: () => Promise<Result>): Promise<Result> => {
+    signal?.throwIfAborted();
+    if (obstacle) throw new LedgerError(`it was not tried because of an earlier error: ${obstacle.message}`);
+    return work().catch((error: unknown) => {
+      if (error instanceof Unreachable || error instanceof TooManyRequests) obstacle = error;
+      throw error;
+    });
+  };
+}
+
+/** Works on each item, and gives it the `error` that this throws. */
 export async function eachOf<Item extends { error?: Error }>(
   items: readonly Item[],
   work: (item: Item) => Promise<unknown>,
   { onProgress, signal }: BatchOptions,
 ): Promise<void> {
-  let [next, done] = [0, 0];
-  let obstacle: Error | undefined;
+  const [left, attempt] = [items.values(), circuitBreaker(signal)];
+  let done = 0;
   const worker = async () => {
-    while (next < items.length) {
-      const item = items[next++] as Item;
-      try {
-        signal?.throwIfAborted();
-        if (obstacle) throw new LedgerError(`it was not tried because of an earlier error: ${obstacle.message}`);
-        await work(item);
-      } catch (error) {
-        item.error = error as Error;
-        if (error instanceof Unreachable || error instanceof TooManyRequests) obstacle = error;
-      }
-      done++;
-      onProgress?.(done, items.length);
+    for (const item of left) {
+      await attempt(() => work(item)).catch((error: unknown) => (item.error = error as Error));
+      onProgress?.(++done, items.length);
     }
   };
   await Promise.all(Array.from({ length: AT_ONCE }, worker));

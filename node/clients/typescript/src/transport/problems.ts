@@ -1,5 +1,6 @@
 /** What nodes refuse. */
 
+import type * as api from "../api.js";
 import { parseJson } from "../encoding/json.js";
 import { type Problem, Refused, kindOf } from "../errors.js";
 import type { Answer } from "../platform.js";
@@ -10,6 +11,11 @@ const CLASSES = new Map(Object.values(refusals).map((refusal) => [refusal.kind, 
 /** Returns the error for a problem document. */
 export function refused(problem: Problem, retryAfterMs?: number, node?: string): Refused {
   return new (CLASSES.get(kindOf(problem)) ?? Refused)(problem, retryAfterMs, node);
+}
+
+/** Returns the error for a refusal that a node has predicted. */
+export function conflict(title: string, { kind, ...members }: api.Refusal): Refused {
+  return refused({ ...members, type: `urn:minidlt:problem:${kind}`, title, status: 409 });
 }
 
 /** Returns an answer, unless it is a refusal: then throws its error. */

@@ -1,0 +1,106 @@
+/** Runs a task of the client core (`node/clients/core`). The core decides what to do, and this file does the I/O. */
+
+import type * as api from "../api.js";
+import { toHex } from "../encoding/bytes.js";
+import { askedJson, writeJson } from "../encoding/json.js";
+import { isBytes } from "../encoding/values.js";
+import { BadRows, Failed, LedgerError, Refused, type RowFault } from "../errors.js";
+import { theVerifier } from "../proofs/proof.js";
+import { pause } from "../support/pause.js";
+import type { Connection } from "../transport/connection.js";
+import { conflict, textOf } from "../transport/problems.js";
+
+export type Rows<Content> = Iterable<Content> | AsyncIterable<Content>;
+
+/** A transaction that is ready to be signed. Its operation and private content are CBOR in base64. */
+export interface Prepared {
+  readonly operation: string;
+  readonly content: string | null;
+  /** The organisations whose nodes may receive it. */
+  readonly only: readonly string[] | null;
+  /** Whether the caller's endorsers and attachments apply to it. */
+  readonly endorse: boolean;
+  readonly attach: boolean;
+}
+
+export interface Handlers<Progress> {
+  /** Proposes or commits a transaction, and returns its id. */
+  readonly send?: (transaction: Prepared, isProposal: boolean, request: number) => Promise<string>;
+  readonly onProgress?: ((progress: Progress) => void) | undefined;
+  readonly parse?: (step: string) => unknown;
+  readonly signal?: AbortSignal | undefined;
+}
+
+interface CoreRequest {
+  readonly id: number;
+  readonly http?: { method: "GET" | "POST"; path: string; body: string | null; only: string[] | null };
+  readonly submit?: Prepared;
+  readonly propose?: Prepared;
+  readonly pause?: number;
+}
+
+interface Failure {
+  readonly request?: number;
+  readonly rows?: RowFault[];
+  readonly refused?: api.Refusal;
+  readonly usage?: string;
+  readonly node?: string;
+}
+
+type Step<Result, Progress> = { requests: CoreRequest[]; progress?: Progress; done?: Result; failed?: Failure };
+
+/** Returns the rows as a JSON array. Each is written at once, because the caller may reuse the object. */
+export async function jsonOfRows(rows: Rows<unknown>): Promise<string> {
+  // Each character or byte would be a row.
+  if (typeof rows === "string" || isBytes(rows)) throw new TypeError("a list of rows is expected: parse it");
+  const texts: string[] = [];
+  for await (const row of rows) texts.push(askedJson(row, `rows[${texts.length}]`));
+  return `[${texts.join()}]`;
+}
+
+export async function runTask<Result, Progress>(
+  connection: Connection,
+  start: { readonly task: object; readonly sheet: { readonly holders: unknown } },
+  rows: string,
+  { send, onProgress, parse, signal }: Handlers<Progress>,
+): Promise<Result> {
+  const ask = await (await theVerifier()).instance(TypeError, parse);
+  const errors = new Map<number | undefined, Error>();
+  const replies: object[] = [];
+  let wake: () => void;
+  const perform = async ({ id, http, submit, propose, pause: ms = 0 }: CoreRequest) => {
+    const transaction = submit ?? propose;
+    if (transaction) return send?.(transaction, propose !== undefined, id);
+    if (!http) return pause(ms, connection.closing).then(() => "");
+    const json = http.body !== null && { type: "application/json", body: http.body };
+    return textOf(await connection.send(http.method, http.path, { ...json, only: http.only ?? undefined, signal }));
+  };
+  const reply = async (request: CoreRequest) => {
+    const { id } = request;
+    try {
+      replies.push({ id, ok: await perform(request) });
+    } catch (error) {
+      errors.set(id, error as Error);
+      replies.push({ id, error: error instanceof Refused ? error.kind : error instanceof Failed ? "failed" : "" });
+    }
+    wake();
+  };
+  const seed = toHex(crypto.getRandomValues(new Uint8Array(32)));
+  let question = `{"start":{"rows":${rows},${writeJson({ ...start, seed, now: Date.now() }).slice(1)}}`;
+  for (;;) {
+    signal?.throwIfAborted();
+    const { requests, progress, done, failed } = ask(question) as Step<Result, Progress>;
+    if (progress) onProgress?.(progress);
+    if (failed) throw errors.get(failed.request) ?? errorOf(failed, start.sheet.holders !== undefined);
+    if (done) return done;
+    for (const request of requests) void reply(request);
+    await new Promise<void>((resolve) => (wake = resolve));
+    question = JSON.stringify({ resume: { replies: replies.splice(0), now: Date.now() } });
+  }
+}
+
+function errorOf({ rows, refused, usage, node = "the request failed" }: Failure, isPrivate: boolean): Error {
+  if (rows) return new BadRows(rows, isPrivate);
+  if (refused) return conflict("The edit is refused", refused);
+  return usage === undefined ? new LedgerError(node) : new TypeError(usage);
+}

@@ -17,7 +17,9 @@ export function Differences({ before, after }: { readonly before: string; readon
   const [loaded] = useResource(async () => {
     const { proposal, draft } = await ledger.wholeProposal(before, { ended: true });
     const notes = proposal.notes?.filter(({ note }) => note.replacement === after.id && note.text !== "");
-    return { notes, changes: changesOf(draft, after).filter(isNoticeable) };
+    const types = await ledger.entries("record-types");
+    const keys = Object.fromEntries(types.flatMap(({ name, keyed }) => (keyed ? [[name, keyed.key]] : [])));
+    return { notes, changes: changesOf(draft, after, keys).filter(isNoticeable) };
   }, [before, after]);
   const { notes = [], changes = [] } = loaded.state === "ready" ? loaded.value : {};
   const { record, revise } = after.operation;

@@ -8,7 +8,7 @@ import { pointerOf } from "../../formats/pointer.js";
 import { recordFields } from "../../formats/record-fields.js";
 import { inParallel } from "../../ledger/parallel.js";
 import type { Batch } from "../submit/batch.js";
-import { faultsIn, titled } from "../submit/fault-words.js";
+import { titled } from "../submit/field-errors.js";
 import { partiesOf } from "../submit/form/shape.js";
 import type { SampleContext } from "./inference.js";
 
@@ -37,7 +37,7 @@ export async function checkSample(
     return { faults: ["The file cannot be read with these settings. See the error below its name."], isPartial: false };
   const fields = recordFields(type);
   const isClosed = typeof type.schema === "object" && type.schema.additionalProperties === false;
-  const strangers = batch.columns.filter(({ name, path = [name] }) => {
+  const strangers = batch.columns.filter(({ path }) => {
     return isClosed && !["", "_revision", "_owner", ...fields.map((field) => field.name)].includes(path[0] ?? "");
   });
   if (strangers.length > 0) {
@@ -51,7 +51,7 @@ export async function checkSample(
     faults.push(`${place}: ${titled(fields, [path && pointerOf(path), words])}`);
   for (const row of batch.rows) {
     const { place, value, fault } = row;
-    for (const one of batch.faultsOf(row).flatMap(faultsIn)) add(place, "", titled(fields, one));
+    for (const one of batch.errorsOf(row)) add(place, "", titled(fields, one));
     if (fault !== null) continue;
     const own = keyOf(key, value);
     if (own === undefined) {

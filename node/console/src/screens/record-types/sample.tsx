@@ -110,7 +110,7 @@ export function SampleVerdict({ of: { batch, check, again } }: { readonly of: Sa
       {({ faults, isPartial }) =>
         faults.length === 0 ? (
           <Notice tone="good">
-            {name} matches this type: {counted(batch.good, "row")}.
+            {name} matches this type: {counted(batch.ready.length, "row")}.
             {Object.keys(batch.reading).length > 0 && " Use the same import settings when you load it."}
             {isPartial && ` Only its first ${LOOKUPS} references were looked up.`}
           </Notice>

@@ -1,6 +1,6 @@
 /** What this person can do with a record: the steps from its state, amend, cancel and prove. */
 
-import { type Fields, type KeyedRecord, type Ledger, type api, visible } from "minidlt/browser";
+import { type Fields, type KeyedRecord, type api, visible } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
 import { href } from "../../browser/router.js";
@@ -37,7 +37,7 @@ export function Actions({ record, type, title, again }: ActionsProps) {
   const { name, holders, revision, cancelled } = record;
   const mayEdit = hasRole(session, "submitter") && isActive(type) && !cancelled;
   const [advice, askAgain] = useResource(
-    async () => (mayEdit ? adviceFor(session.ledger, record, type) : undefined),
+    async () => (mayEdit ? adviceFor(record, type) : undefined),
     [mayEdit, revision, type],
   );
   // What the node said of an earlier revision does not hold for this one.
@@ -108,17 +108,19 @@ function Condition(choice: Choice) {
 }
 
 /** Asks the node whom each step and a cancellation would need. */
-async function adviceFor(ledger: Ledger, record: KeyedRecord, type: RecordType) {
+async function adviceFor(record: KeyedRecord, type: RecordType) {
   const { content, revision, owner, holders } = record;
   const { field = "", steps = [] } = type.keyed?.states ?? {};
   const possible = steps.filter(({ from }) => from === stateOf(record, type));
-  const rows = possible.map(({ to }) => ({ ...content, [field]: to, _revision: revision, _owner: owner }));
-  const toCancel = { rows: [{ content, revision, owner }], cancel: true, insist: true, holders };
-  const [verdicts, cancelled] = await Promise.all([
-    // A step may lead back to an earlier content.
-    recordsOf(ledger, record).compare(rows, { insist: true }),
-    send<api.ComparedRows>("POST", `/v1/record-types/${type.name}/compare`, toCancel),
-  ]);
+  // Asked directly, so that the buttons need not wait for the client core. A step may lead back to an earlier content.
+  const compare = async (contents: readonly Fields[], cancel: boolean) => {
+    const asked = { rows: contents.map((content) => ({ content, revision, owner })), cancel, insist: true, holders };
+    return contents[0]
+      ? (await send<api.ComparedRows>("POST", `/v1/record-types/${type.name}/compare`, asked)).rows
+      : [];
+  };
+  const stepped = possible.map(({ to }) => ({ ...content, [field]: to }));
+  const [verdicts, [cancellation]] = await Promise.all([compare(stepped, false), compare([content], true)]);
   const choices = possible.map((step, at): Choice => ({ step, change: { [field]: step.to }, verdict: verdicts[at]! }));
-  return { revision, choices, cancellation: cancelled.rows[0] };
+  return { revision, choices, cancellation };
 }

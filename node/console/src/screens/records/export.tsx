@@ -3,11 +3,17 @@ import { useEffect, useRef, useState } from "preact/hooks";
 
 import { save } from "../../browser/download.js";
 import { counted } from "../../formats/words.js";
-import { MAX_ROWS, MAX_TEXT } from "../../formats/workbook.js";
 import { useResource } from "../../ui/load.js";
 import { Notice } from "../../ui/notice.js";
 import { exportOf } from "./sheet.js";
 import type { Source } from "./source.js";
+
+const [MAX_ROWS, MAX_TEXT] = [2 ** 20 - 1, 32_767];
+/** By the codes of the workbook writer. */
+const ERRORS: Readonly<Record<string, string>> = {
+  "too-many-rows": "There are too many records for one sheet. Use a filter to export fewer.",
+  "text-too-long": "A record has a text that is too long for a cell. Filter it out, or export CSV in Ledger.",
+};
 
 /** Writes the records to a workbook as soon as it opens. Closing it stops that. */
 export function ExportDialog({ source, close }: { readonly source: Source; readonly close: () => void }) {
@@ -27,7 +33,9 @@ export function ExportDialog({ source, close }: { readonly source: Source; reado
     <dialog ref={dialog} aria-labelledby="export" onClose={close}>
       <h2 id="export">Export</h2>
       {made.state === "loading" && <p class="notice">Writing … {counted(count, "record")} so far.</p>}
-      {made.state === "failed" && <Notice tone="bad">Nothing was exported. {made.error.message}</Notice>}
+      {made.state === "failed" && (
+        <Notice tone="bad">Nothing was exported. {ERRORS[made.error.message] ?? made.error.message}</Notice>
+      )}
       {made.state === "ready" && (
         <Notice tone="good">
           {name} has {counted(made.value.count, "record")}.

@@ -72,7 +72,7 @@ function OfType({ type }: { readonly type: RecordType }) {
             </>
           )}
           {fields.length > 0 && (
-            <Action run={async () => save(`${type.name}-template.xlsx`, await template(fields))} working="Template">
+            <Action run={async () => save(`${type.name}-template.xlsx`, await template(type))} working="Template">
               Template
             </Action>
           )}

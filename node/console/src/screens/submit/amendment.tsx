@@ -17,13 +17,13 @@ import { useResource } from "../../ui/load.js";
 import { More } from "../../ui/more.js";
 import { Notice, ResourceView } from "../../ui/notice.js";
 import { ChangeList } from "./changes.js";
-import { checkVerdict, recordIn } from "./form/check.js";
+import { BadFields, recordIn } from "./form/check.js";
 import { RecordForm } from "./form/form.js";
 import { shapeOf, withFieldsOf } from "./form/shape.js";
 import { type Members, isSame, jsonOf, membersOf, writtenOf } from "./form/value.js";
 import { useKeyedSubmission } from "./keyed-submission.js";
 import { DaysChoice, USUAL_PROPOSAL_TERMS, usePlanner } from "./plan.js";
-import { type Verdict, compare, recordsOf, setsOf } from "./sheet.js";
+import { compare } from "./sheet.js";
 import { AttachmentChoice, attachedInWords, chosen, rulesOf } from "./terms.js";
 
 interface AmendmentProps {
@@ -39,7 +39,7 @@ export function Amendment({ type: typeName, name, holders }: AmendmentProps) {
   const { isAtHome } = useKeyring();
   const type = types.state === "ready" ? types.value.find(({ name }) => name === typeName) : undefined;
   const privateTo = holders ? holders.split(",") : undefined;
-  const read = () => recordsOf(ledger, { type: typeName, privateTo }).get(name);
+  const read = () => ledger.records(typeName, privateTo && { privateTo }).get(name);
   const [loaded, again] = useResource(async () => isAtHome && read(), [isAtHome]);
   const record = loaded.state === "ready" && loaded.value;
   const page = ["record", typeName, record ? record.name : name, ...(holders ? [holders] : [])];
@@ -122,18 +122,18 @@ function Editor({ type, first, read, page }: EditorProps) {
   };
   const amend = async (value: Fields) => {
     // To write an earlier value again is meant here. The revision is named, so nothing unseen is undone.
-    const sheet = { type: type.name, privateTo: terms.privateTo, columns: [], insist: true };
-    const row = { place: "", value, fault: null, _revision: revision, _owner: owner };
-    const [verdict] = (await compare(ledger, sheet, [row])) as [Verdict];
-    checkVerdict(type, value, verdict);
-    if (verdict.status !== "changed") throw new Error("This changes nothing.");
-    const load = await send({ sheet, type, agreed: [verdict], plan: planOf(setsOf([verdict])), terms });
+    const sheet = { type, terms, options: { force: true } };
+    const row = { place: "", value, _revision: revision, _owner: owner };
+    const { verdicts, parties } = await compare(ledger, sheet, [row]);
+    if (verdicts[0]?.refusal) throw new BadFields(new Map(verdicts[0].errors));
+    if (verdicts[0]?.status !== "changed") throw new Error("This changes nothing.");
+    const load = await send({ sheet, agreed: verdicts, plan: planOf(parties) });
     if (!load) return;
     await load.done;
     if (load.error) throw load.error;
-    // The client passes over a row that a later revision has overtaken.
-    if (load.count("changed") + load.count("proposed") === 0) throw new Error("Nothing was changed.");
-    setEnd({ proposal: load.ids("proposals")[0] });
+    // The client skips a row that a later revision has overtaken.
+    if (!load.report.changed && !load.report.proposed) throw new Error("Nothing was changed.");
+    setEnd({ proposal: load.report.proposals?.[0] });
   };
   const submit = async () => {
     const value = (await recordIn(shape, written, rulesOf(type, terms))) as Fields;

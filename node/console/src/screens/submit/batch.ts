@@ -2,14 +2,14 @@
 
 import { writeJson } from "minidlt/browser";
 
-import { isObject } from "../../formats/json.js";
-import { type Schema, inlined } from "../../formats/schema-references.js";
+import { pointerTo } from "../../formats/pointer.js";
 import { asError } from "../../ui/load.js";
 import { Observable } from "../../ui/observable.js";
-import { Faults } from "./faults.js";
+import type { FieldError } from "./field-errors.js";
 import { type Column, ReaderUnavailable, type ReadRecord, Reader, type Reading, type Rules } from "./reader.js";
 import { type Row, changedAgain, isChanged, refusalOf, rewritten, withCells } from "./row.js";
 import { UnloadGuard } from "./unload-guard.js";
+import { type Explainer, explainerOf } from "./violations.js";
 
 // Reading goes on in steps of this time, so that the page answers in between.
 const STEP_MS = 40;
@@ -20,23 +20,21 @@ const MAX_FILE_BYTES = 128 << 20;
 export class Batch extends Observable {
   rows: Row[] = [];
   columns: readonly Column[] = [];
-  notes: readonly string[] = [];
+  notes: readonly { readonly code: string | undefined; readonly text: string }[] = [];
   isReading = false;
   /** Why the file is refused as a whole. */
   refusal: Error | undefined;
   file: File | undefined;
-  /** Records that can be submitted, and those with a fault. */
-  good = 0;
+  /** Records that can be submitted, and how many have an error. */
+  ready: readonly Row[] = [];
   bad = 0;
   reading: Reading = {};
   #rules: Rules = { schema: null, private: null };
   /** Whether the type has a key. Then the ledger may have what a row lacks. */
   #isKeyed = false;
   #reader: Reader | undefined;
-  /** Tells all faults of a record, by these rules. */
-  #faults: Faults | undefined;
-  #faultsBy: Rules | undefined;
-  readonly #told = new WeakMap<Row, readonly string[]>();
+  #explain: Explainer = () => [];
+  readonly #errors = new WeakMap<Row, readonly FieldError[]>();
   readonly #unloadGuard = new UnloadGuard();
   /** What was there before the reading that is under way. */
   #before: readonly Row[] = [];
@@ -114,19 +112,15 @@ export class Batch extends Observable {
   }
 
   /** Everything that is wrong with a record, as far as it can be told. */
-  faultsOf(row: Row): readonly string[] {
-    const { fault, cells = [], value } = row;
-    if (fault === null) return [];
-    const known = this.#told.get(row);
-    if (known) return known;
-    const refused = cells.map((cell) => refusalOf(this.columns, cell));
-    // What is no fault by the schema, such as a record that is too large, stands alone.
-    const isMisfit = refused.length > 0 || fault.startsWith("at /");
-    const misfits = isMisfit ? this.#faults?.of(value, new Set(cells.map(([column]) => column))) : undefined;
-    const faults = [...refused, ...(misfits ?? [])];
-    const told = faults.length > 0 ? faults : [fault];
-    this.#told.set(row, told);
-    return told;
+  errorsOf(row: Row): readonly FieldError[] {
+    if (this.#errors.has(row)) return this.#errors.get(row)!;
+    const pointerOf = (name: string) =>
+      this.columns.find((one) => [one.name, one.heading].includes(name))?.path.reduce(pointerTo, "");
+    const cells = new Map(row.cells?.map((cell) => [pointerOf(cell[0]) ?? "", refusalOf(this.columns, cell)]));
+    // The record lacks a cell that was refused, which is no second error.
+    const errors = [...cells, ...this.#explain(row).filter(([pointer]) => !cells.has(pointer))];
+    this.#errors.set(row, errors);
+    return errors;
   }
 
   /** All records, also those that a reading under way has not come to. */
@@ -138,35 +132,14 @@ export class Batch extends Observable {
   #change(at: number, change: (row: Row, reader: Reader) => Row): void {
     const row = this.rows[at];
     if (row === undefined || this.#reader === undefined) return;
-    this.rows[at] = this.#settled(this.#reader, change(row, this.#reader));
+    this.rows[at] = this.#settled(change(row, this.#reader));
     this.#tell();
   }
 
-  /** Prepares a row of a type with a key for the node, which judges it together with its record. */
-  #settled(reader: Reader, row: Row): Row {
-    if (!this.#isKeyed || !isObject(row.value)) return row;
-    // In an export as JSON, these stand among the fields.
-    const { _revision, _owner, ...value } = row.value;
-    if (typeof _revision === "number" && typeof _owner === "string") {
-      return { ...row, ...reader.check(writeJson(value)), _revision, _owner };
-    }
-    const isPart = this.columns.length > 0 && /^at \/[^:]*: missing propert/.test(row.fault ?? "");
+  /** A table may lack fields that its keyed records have. The node checks the merged record. */
+  #settled(row: Row): Row {
+    const isPart = this.#isKeyed && this.columns.length > 0 && !row.cells?.[0] && row.errors?.[0]?.code === "required";
     return isPart ? { ...row, fault: null } : row;
-  }
-
-  async #checker(): Promise<Reader> {
-    if (this.#reader === undefined) {
-      this.#reader = await Reader.load();
-      this.#reader.want(this.#rules);
-    }
-    return this.#reader;
-  }
-
-  async #explain(): Promise<void> {
-    const rules = this.#rules;
-    if (this.#faultsBy === rules) return;
-    const faults = await Faults.load(rules.schema);
-    if (this.#rules === rules) [this.#faults, this.#faultsBy] = [faults, rules];
   }
 
   /** Reads the file, if there is one, and checks the other records anew. */
@@ -179,14 +152,16 @@ export class Batch extends Observable {
     try {
       // A new one for each file, because the memory of the old one would never shrink.
       this.#reader = undefined;
-      const reader = await this.#checker();
-      await this.#explain();
+      const [reader, explain] = await Promise.all([Reader.load(), explainerOf(this.#rules.schema)]);
+      if (!isLast()) return;
+      reader.want(this.#rules);
+      [this.#reader, this.#explain] = [reader, explain];
       const changes = new Map(before.map((row) => [row.place, row]));
       for await (const rows of this.file ? this.#fromFile(reader, this.file, isLast) : []) {
         if (!isLast()) return;
         for (const row of rows) {
           const changed = changes.get(row.place);
-          this.rows.push(this.#settled(reader, changed ? changedAgain(reader, this.columns, row, changed) : row));
+          this.rows.push(this.#settled(changed ? changedAgain(reader, this.columns, row, changed) : row));
         }
         this.#tell();
       }
@@ -214,8 +189,8 @@ export class Batch extends Observable {
     const bytes = new Uint8Array(await file.arrayBuffer());
     await turn();
     if (!isLast()) return;
-    const { columns, notes } = reader.open(bytes, file.name, this.reading);
-    [this.columns, this.notes] = [withPaths(columns, this.#rules.schema), notes];
+    const { columns, notes, noteCodes } = reader.open(bytes, file.name, this.reading);
+    [this.columns, this.notes] = [columns, notes.map((text, at) => ({ code: noteCodes[at], text }))];
     for (let count = STEP; count === STEP;) {
       const end = performance.now() + STEP_MS;
       const rows: ReadRecord[] = [];
@@ -236,21 +211,11 @@ export class Batch extends Observable {
 
   #tell(): void {
     const counted = this.rows.filter((row) => !row.isLeftOut);
-    this.bad = counted.filter(({ fault }) => fault !== null).length;
-    this.good = counted.length - this.bad;
+    this.ready = counted.filter(({ fault }) => fault === null);
+    this.bad = counted.length - this.ready.length;
     this.#unloadGuard.ask(this.isChanged);
     this.tell();
   }
-}
-
-/** A dot in a column's name leads into a field of the schema, unless a field has this very name. */
-function withPaths(columns: readonly Column[], schema: unknown): readonly Column[] {
-  const whole = inlined((schema ?? true) as Schema);
-  const fields = typeof whole === "object" && isObject(whole.properties) ? whole.properties : {};
-  return columns.map((column) => {
-    const path = column.name.split(".");
-    return Object.hasOwn(fields, column.name) || !Object.hasOwn(fields, path[0] ?? "") ? column : { ...column, path };
-  });
 }
 
 /** Lets the page draw and answer. */

@@ -1,20 +1,21 @@
 /** Rows of a type with a key, beside what the ledger has: which are new, which differ, and what is to be signed. */
 
-import { useState } from "preact/hooks";
+import { useMemo, useState } from "preact/hooks";
 
 import { counted } from "../../formats/words.js";
 import type { Terms } from "../../journal/store.js";
+import { useSession } from "../../ledger/session.js";
 import type { RecordType } from "../../registry/record-types.js";
 import { KeyChoice, useKeyring } from "../../signing/key-choice.js";
 import { Action } from "../../ui/action.js";
-import { Mark, Notice } from "../../ui/notice.js";
+import { Mark, Notice, ResourceView } from "../../ui/notice.js";
 import type { Batch } from "./batch.js";
 import { NO_SET_TIME, useKeyedSubmission } from "./keyed-submission.js";
 import type { Load } from "./load.js";
 import { PlanChoice, USUAL_PROPOSAL_TERMS, usePlanner } from "./plan.js";
 import { Rows } from "./rows.js";
-import { type Verdict, setsOf } from "./sheet.js";
-import { useVerdicts } from "./use-verdicts.js";
+import { type Verdict, compare } from "./sheet.js";
+import { useAnswer } from "./use-answer.js";
 
 interface KeyedRowsProps {
   readonly batch: Batch;
@@ -31,22 +32,24 @@ export function KeyedRows(given: KeyedRowsProps) {
 function ComparedRows({ batch, type, terms, begin }: KeyedRowsProps) {
   const send = useKeyedSubmission();
   const [amend, setAmend] = useState(false);
-  const [insist, setInsist] = useState(false);
+  const [force, setForce] = useState(false);
+  const { ledger } = useSession();
   const { privateTo } = terms;
-  const sheet = { type: type.name, privateTo, columns: batch.columns, insist };
-  const { verdicts, waiting, error, again } = useVerdicts(batch, sheet);
-  const all = [...verdicts.values()];
+  const sheet = { type, terms, options: { force, ...(batch.columns.length > 0 && { columns: batch.columns }) } };
+  const inputs = [privateTo?.join(), force];
+  const { answer, isCurrent, loaded, again } = useAnswer(batch, (...rest) => compare(ledger, sheet, ...rest), inputs);
+  const { verdicts: all = [], parties = [] } = answer ?? {};
+  const verdicts = useMemo(() => new Map(all.map((verdict) => [verdict.row, verdict])), [answer]);
   const having = (status: Verdict["status"]) => all.filter((verdict) => verdict.status === status);
-  const [created, changed, refused] = [having("new"), having("changed"), having("refused")];
-  const agreed = [...created, ...changed];
+  const [changed, refused] = [having("changed"), having("refused")];
+  const agreed = all.filter(({ status }) => status === "new" || status === "changed");
   const [chosen, choose] = useState(USUAL_PROPOSAL_TERMS);
-  const plan = usePlanner(terms, chosen)(setsOf(agreed));
+  const plan = usePlanner(terms, chosen)(parties);
   const bad = batch.bad + refused.length;
   const isAny = (kind: string) => refused.some(({ refusal }) => refusal?.kind === kind);
-  const isBusy = batch.isReading || waiting > 0;
-  const isAllThere = !isBusy && all.length > 0 && agreed.length + bad === 0;
+  const isAllThere = isCurrent && all.length > 0 && agreed.length + bad === 0;
   const submit = async () => {
-    const load = await send({ sheet, type, agreed, plan, terms }, all.length - agreed.length);
+    const load = await send({ sheet, agreed, plan }, all.length - agreed.length);
     if (load) begin(load);
   };
   const problem = [
@@ -68,17 +71,12 @@ function ComparedRows({ batch, type, terms, begin }: KeyedRowsProps) {
       )}
       <Rows batch={batch} fields={type.fields} verdicts={verdicts} />
       <PlanChoice plan={plan} isPrivate={privateTo !== undefined} chosen={chosen} choose={choose} />
-      {error && (
-        <div class="notice bad row" role="alert">
-          <span>The rows cannot be compared with the ledger: {error.message}</span>
-          <button onClick={again}>Try again</button>
-        </div>
-      )}
+      {loaded.state === "failed" && <ResourceView of={loaded} again={again} />}
       {!isAllThere && (
         <div class="tally row">
           <span role="status">
-            {batch.isReading ? "Reading … " : waiting > 0 && !error && "Comparing with the ledger … "}
-            {summary.join(", ")}
+            {batch.isReading ? "Reading … " : !isCurrent && loaded.state !== "failed" && "Comparing with the ledger … "}
+            {isCurrent && summary.join(", ")}
           </span>
           {bad > 0 && <Mark tone="bad">{bad.toLocaleString()} refused</Mark>}
           {changed.length > 0 && (
@@ -87,15 +85,15 @@ function ComparedRows({ batch, type, terms, begin }: KeyedRowsProps) {
               Amend {counted(changed.length, "record")}
             </label>
           )}
-          {(insist || ["earlier-revision", "held-privately", "suspicious-key"].some(isAny)) && (
+          {(force || ["earlier-revision", "held-privately", "suspicious-key"].some(isAny)) && (
             <label class="check">
-              <input type="checkbox" checked={insist} onChange={() => setInsist(!insist)} />
+              <input type="checkbox" checked={force} onChange={() => setForce(!force)} />
               Allow rows to restore earlier revisions{!privateTo && ", publish private records,"} or have suspicious
               keys
             </label>
           )}
-          {!isBusy && problem && <span class="quiet small">{problem}</span>}
-          <Action class="main" disabled={isBusy || problem !== undefined} run={submit}>
+          {isCurrent && problem && <span class="quiet small">{problem}</span>}
+          <Action class="main" disabled={!isCurrent || problem !== undefined} run={submit}>
             {plan.sets.length > 0 ? "Sign and propose" : "Sign and submit"}
           </Action>
         </div>

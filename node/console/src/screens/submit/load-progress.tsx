@@ -17,19 +17,18 @@ const LISTED = 100;
 const LINKED = 10;
 
 export function LoadProgress({ load, end }: { readonly load: Load; readonly end: () => void }) {
-  const { sheet, agreed, passedOver, isDone, error } = load;
-  const holders = holdersOf(sheet, useSession().me.identity.organisation);
-  const [created, amended, proposed] = [load.count("new"), load.count("changed"), load.count("proposed")];
-  const meanwhile = load.count("unchanged") + load.count("outdated") + load.count("cancelled");
+  const { sheet, agreed, skipped, report, isDone, error } = load;
+  const holders = holdersOf(sheet.terms, useSession().me.identity.organisation);
+  const { new: created = 0, changed: amended = 0, proposed = 0, declined = 0, transactions: ids = [] } = report;
+  const meanwhile = (report.unchanged ?? 0) + (report.outdated ?? 0) + (report.cancelled ?? 0) + declined;
   const done = created + amended + proposed + meanwhile;
-  const counts = { created, amended, proposed, skipped: passedOver + meanwhile };
+  const counts = { created, amended, proposed, skipped: skipped + meanwhile };
   const summary = Object.entries(counts).flatMap(([what, count]) =>
     count > 0 ? [`${count.toLocaleString()} ${what}`] : [],
   );
   const card = useRef<HTMLElement>(null);
   // The button that had the focus is gone.
   useEffect(() => void (document.activeElement === document.body && card.current?.focus()), []);
-  const ids = load.ids("transactions");
   return (
     <section ref={card} class="card" aria-label="Progress" tabIndex={-1}>
       {(!isDone || error) && (
@@ -47,17 +46,23 @@ export function LoadProgress({ load, end }: { readonly load: Load; readonly end:
           <a href={href("inbox", "yours")}>See who is missing</a>
         </Notice>
       )}
+      {declined > 0 && (
+        <Notice tone="warn">
+          Skipped {counted(declined, "row")} that you proposed before.{" "}
+          <a href={href("inbox", "ended")}>Correct the declined proposal</a>
+        </Notice>
+      )}
       {error && (
         <Notice tone="bad">
           {error.message.replace(/\.?$/, ".")} Compare the rows again: those already on the ledger will be skipped.
         </Notice>
       )}
-      {isDone && !error && proposed === 0 && (
+      {isDone && !error && proposed + declined === 0 && (
         <p>
           {agreed.slice(0, LINKED).map(({ name }, at) => [
             at > 0 && ", ",
-            <a href={href("record", sheet.type, name ?? "", ...holders)}>
-              {agreed.length === 1 && `Open ${sheet.type} `}
+            <a href={href("record", sheet.type.name, name ?? "", ...holders)}>
+              {agreed.length === 1 && `Open ${sheet.type.name} `}
               <bdi>{visible(name ?? "")}</bdi>
             </a>,
           ])}
@@ -80,7 +85,7 @@ export function LoadProgress({ load, end }: { readonly load: Load; readonly end:
       {isDone && (
         <div class="row">
           <button onClick={end}>{error ? "Compare again" : "Submit more"}</button>
-          {!sheet.privateTo && <a href={href("records", sheet.type)}>All records of this type</a>}
+          {!sheet.terms.privateTo && <a href={href("records", sheet.type.name)}>All records of this type</a>}
         </div>
       )}
     </section>

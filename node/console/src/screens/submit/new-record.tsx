@@ -1,6 +1,6 @@
 /** A new record, written in the form of its type. */
 
-import { type Fields, visible } from "minidlt/browser";
+import { visible } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
 import { href } from "../../browser/router.js";
@@ -11,17 +11,17 @@ import type { RecordType } from "../../registry/record-types.js";
 import { activeOrganisations, useRegistry } from "../../registry/registry.js";
 import { KeyChoice, useKeyring } from "../../signing/key-choice.js";
 import { More } from "../../ui/more.js";
-import { BadFields, checkVerdict, recordIn } from "./form/check.js";
+import { BadFields, recordIn } from "./form/check.js";
 import { RecordForm } from "./form/form.js";
 import { shapeOf } from "./form/shape.js";
 import { type FormValue, usualOf } from "./form/value.js";
 import { NO_SET_TIME, useKeyedSubmission } from "./keyed-submission.js";
 import type { Load } from "./load.js";
+import { partiesOf } from "./parties.js";
 import { type Runs, usePlainSubmission } from "./plain-submission.js";
 import { DaysChoice, USUAL_PROPOSAL_TERMS, usePlanner } from "./plan.js";
-import { type Verdict, compare, holdersOf, setsOf } from "./sheet.js";
+import { compare, holdersOf } from "./sheet.js";
 import { rulesOf } from "./terms.js";
-import { NOBODY, partiesOf } from "./use-parties.js";
 
 /** What is half written, by its type. It is kept while the person looks at other screens. */
 const begun = new Map<RecordType | undefined, FormValue>();
@@ -41,39 +41,34 @@ export function NewRecord({ type, terms, begin, load }: NewRecordProps) {
   const [written, setWritten] = useState(begun.get(type) ?? usualOf(shape));
   /** The address of the record that has this key already. */
   const [taken, setTaken] = useState<string>();
-  /** The name of a record whose key the node doubts, and whether the person has confirmed it. */
-  const [doubt, setDoubt] = useState<{ name: string | null; isConfirmed: boolean }>();
+  /** Whether the person has confirmed a suspicious key. Undefined for other keys. */
+  const [isConfirmed, confirm] = useState<boolean>();
   const [chosen, choose] = useState(USUAL_PROPOSAL_TERMS);
   const planOf = usePlanner(terms, chosen);
   const [sendPlain, sendKeyed] = [usePlainSubmission(), useKeyedSubmission()];
   const submitPlain = async (value: unknown) => {
     const rows = [{ place: "The record", value, fault: null }];
-    const parties = type?.policy && isAtHome ? await partiesOf(ledger, terms, rows) : NOBODY;
-    const plan = planOf(parties.sets);
+    const plan = planOf(type?.policy && isAtHome ? await partiesOf(ledger, terms, rows) : []);
     if (plan.problem !== undefined) throw new Error(plan.problem);
-    const runs = await sendPlain({ rows, parties, plan, terms, fields: type?.fields, columns: [] });
+    const runs = await sendPlain({ rows, plan, terms, fields: type?.fields, columns: [] });
     if (typeof runs !== "object") return;
     begun.delete(type);
     begin(runs);
   };
-  const submitKeyed = async (type: RecordType, value: unknown, insist = false): Promise<void> => {
+  const submitKeyed = async (type: RecordType, value: unknown) => {
     if (terms.keepForMs !== undefined) throw new Error(NO_SET_TIME);
-    const sheet = { type: type.name, privateTo: terms.privateTo, columns: [], insist };
-    const [verdict] = (await compare(ledger, sheet, [{ place: "", value, fault: null }])) as [Verdict];
-    const { status, changes = [], name, refusal } = verdict;
-    if (refusal?.kind === "suspicious-key") {
-      // Only after this refusal, because insisting would also publish a private record.
-      if (!insist && doubt?.isConfirmed && doubt.name === name) return submitKeyed(type, value, true);
-      setDoubt({ name, isConfirmed: false });
-    }
+    const sheet = { type, terms, options: { acceptKeys: isConfirmed === true } };
+    const { verdicts, parties } = await compare(ledger, sheet, [{ place: "", value }]);
+    const { status, changes = [], name, refusal, errors } = verdicts[0]!;
+    if (refusal?.kind === "suspicious-key") confirm(false);
     if (name !== null && (status === "refused" ? changes.length > 0 : status !== "new")) {
-      setTaken(href("record", type.name, name, ...holdersOf(sheet, owner)));
+      setTaken(href("record", type.name, name, ...holdersOf(terms, owner)));
       throw new BadFields(
         new Map([[pointerOf(type.keyed?.key.at(-1) ?? ""), "A record with this key already exists."]]),
       );
     }
-    checkVerdict(type, value as Fields, verdict);
-    const loading = await sendKeyed({ sheet, type, agreed: [verdict], plan: planOf(setsOf([verdict])), terms });
+    if (refusal) throw new BadFields(new Map(errors));
+    const loading = await sendKeyed({ sheet, agreed: verdicts, plan: planOf(parties) });
     loading?.follow(() => loading.isDone && !loading.error && begun.delete(type));
     if (loading) load(loading);
   };
@@ -90,7 +85,7 @@ export function NewRecord({ type, terms, begin, load }: NewRecordProps) {
           begun.set(type, written);
           setWritten(written);
           setTaken(undefined);
-          setDoubt(undefined);
+          confirm(undefined);
         }}
         action="Check and sign"
         submit={async () => {
@@ -99,13 +94,9 @@ export function NewRecord({ type, terms, begin, load }: NewRecordProps) {
         }}
         beside={taken && <a href={taken}>Open the existing record</a>}
       >
-        {doubt && (
+        {isConfirmed !== undefined && (
           <label class="check">
-            <input
-              type="checkbox"
-              checked={doubt.isConfirmed}
-              onChange={() => setDoubt({ ...doubt, isConfirmed: !doubt.isConfirmed })}
-            />
+            <input type="checkbox" checked={isConfirmed} onChange={() => confirm(!isConfirmed)} />
             The key is correct: create a new record
           </label>
         )}

@@ -7,14 +7,16 @@ import type { Duplicates } from "../../journal/duplicates.js";
 import type { Terms } from "../../journal/store.js";
 import { useSession } from "../../ledger/session.js";
 import type { RecordType } from "../../registry/record-types.js";
+import { useKeyring } from "../../signing/key-choice.js";
 import { Action } from "../../ui/action.js";
 import { Mark, Notice, ResourceView } from "../../ui/notice.js";
 import type { Batch } from "./batch.js";
+import { partiesOf } from "./parties.js";
 import { type Runs, usePlainSubmission, warningOf } from "./plain-submission.js";
 import { PlanChoice, USUAL_PROPOSAL_TERMS, usePlanner } from "./plan.js";
 import { fieldsOf } from "./row.js";
 import { Rows } from "./rows.js";
-import { useParties } from "./use-parties.js";
+import { useAnswer } from "./use-answer.js";
 
 interface PlainRowsProps {
   readonly batch: Batch;
@@ -24,7 +26,7 @@ interface PlainRowsProps {
 }
 
 export function PlainRows({ batch, type, terms, begin }: PlainRowsProps) {
-  const { journal } = useSession();
+  const { ledger, journal } = useSession();
   const send = usePlainSubmission();
   const [areAllThere, setAllThere] = useState(false);
   // Other records, or corrected ones, may not be there.
@@ -42,31 +44,31 @@ export function PlainRows({ batch, type, terms, begin }: PlainRowsProps) {
     };
   }, [batch.isReading, batch.file]);
 
-  const [parties, askAgain] = useParties(batch, terms, Boolean(type?.policy));
+  // Another organisation's node must not see rows that nobody has agreed to submit.
+  const isAsked = useKeyring().isAtHome && Boolean(type?.policy) && batch.bad === 0;
+  const ask = async () => (isAsked ? partiesOf(ledger, terms, batch.ready) : []);
+  const { answer = [], isCurrent, loaded, again } = useAnswer(batch, ask, [isAsked, type, terms.privateTo?.join()]);
   const [chosen, choose] = useState(USUAL_PROPOSAL_TERMS);
-  const plan = usePlanner(terms, chosen)(parties.state === "ready" ? parties.value.sets : []);
+  const plan = usePlanner(terms, chosen)(isCurrent ? answer : []);
   const submit = async () => {
-    if (parties.state !== "ready") return;
-    const rows = batch.rows.filter(({ isLeftOut }) => !isLeftOut);
     const shown = { plan, terms, fields: type?.fields, columns: fieldsOf(batch.columns) };
-    const runs = await send({ rows, parties: parties.value, file: batch.file?.name, ...shown });
+    const runs = await send({ rows: batch.ready, file: batch.file?.name, ...shown });
     setAllThere(runs === "there");
     if (typeof runs === "object") begin(runs);
   };
-  const unsure = parties.state === "ready" ? undefined : "Checking who must sign …";
+  const unsure = isCurrent || !isAsked ? undefined : "Checking who must sign …";
   const problem = problemOf(batch, terms) ?? unsure ?? plan.problem;
   return (
     <>
       {duplicates && <Notice tone="warn">{warningOf(duplicates, batch.rows.length)}</Notice>}
       {areAllThere && <Notice>All of these records are on the ledger already.</Notice>}
-      <ResourceView of={parties} again={askAgain}>
-        {() => <PlanChoice plan={plan} isPrivate={terms.privateTo !== undefined} chosen={chosen} choose={choose} />}
-      </ResourceView>
+      {loaded.state === "failed" && <ResourceView of={loaded} again={again} />}
+      <PlanChoice plan={plan} isPrivate={terms.privateTo !== undefined} chosen={chosen} choose={choose} />
       <Rows key={batch.file?.name} batch={batch} fields={type?.fields ?? []} />
       <div class="tally row">
         <span role="status">
           {batch.isReading && "Reading … "}
-          {counted(batch.good, "record")} ready
+          {counted(batch.ready.length, "record")} ready
         </span>
         {batch.bad > 0 && <Mark tone="bad">{batch.bad.toLocaleString()} with errors</Mark>}
         {problem !== undefined && <span class="quiet small">{problem}</span>}
@@ -79,10 +81,10 @@ export function PlainRows({ batch, type, terms, begin }: PlainRowsProps) {
 }
 
 /** Why the records cannot be submitted yet. */
-function problemOf({ bad, good }: Batch, terms: Terms): string | undefined {
+function problemOf({ bad, ready }: Batch, terms: Terms): string | undefined {
   const { attachments = [] } = terms;
   if (bad > 0) return "Correct the errors, skip these records, or drop the file again.";
-  if (good === 0) return "There are no records.";
-  if (attachments.length > 0 && good !== 1) return "Attachments belong to a single record.";
+  if (ready.length === 0) return "There are no records.";
+  if (attachments.length > 0 && ready.length !== 1) return "Attachments belong to a single record.";
   return undefined;
 }

@@ -14,7 +14,6 @@ import { ProposalRun } from "./proposal-run.js";
 import type { Row } from "./row.js";
 import { Run } from "./run.js";
 import { attachedInWords } from "./terms.js";
-import type { Parties } from "./use-parties.js";
 
 /** The records that need nobody else, and those that others must sign. */
 export interface Runs {
@@ -24,7 +23,6 @@ export interface Runs {
 
 interface Submission extends Pick<PreviewProps, "plan" | "terms" | "fields" | "columns"> {
   readonly rows: readonly Row[];
-  readonly parties: Parties;
   /** The name of the file that they are from. */
   readonly file?: string | undefined;
 }
@@ -34,10 +32,11 @@ export function usePlainSubmission(): (submission: Submission) => Promise<Runs |
   const session = useSession();
   const { journal } = session;
   const consent = useConsent();
-  return async ({ rows, parties, file, ...shown }) => {
+  return async ({ rows, file, ...shown }) => {
     const { plan, terms } = shown;
-    const asking = rows.filter((row) => parties.asking.has(row));
-    const all = rows.flatMap((row) => (parties.asking.has(row) ? [] : [row.value]));
+    const proposed = new Set(plan.sets.flatMap((set) => set.rows));
+    const asking = rows.filter((_, at) => proposed.has(at));
+    const all = rows.flatMap((row, at) => (proposed.has(at) ? [] : [row.value]));
     const { before, records } = await journal.restOf(file, all);
     // Another window was closed just now, and the screen asks what became of its records.
     if (journal.unknown.length > 0) return undefined;

@@ -1,6 +1,6 @@
 /** Which proposals the prepared records become, and for whom. The node has said whom each record needs. */
 
-import type { Per } from "minidlt/browser";
+import type { Parties, Per } from "minidlt/browser";
 
 import { counted } from "../../formats/words.js";
 import type { Terms } from "../../journal/store.js";
@@ -21,24 +21,15 @@ export interface ProposalTerms {
 
 export const USUAL_PROPOSAL_TERMS: ProposalTerms = { per: "parties", days: USUAL_DAYS };
 
-/** Records that wait for the same people. */
-export interface PartySet {
-  readonly count: number;
-  readonly waitsFor: string;
-}
-
 export interface Plan {
-  readonly sets: readonly PartySet[];
+  readonly sets: readonly Parties[];
   /** For the client. */
   readonly options: { readonly per: Per; readonly lifetimeMs: number };
   /** Why it cannot be carried out. */
   readonly problem: string | undefined;
 }
 
-export function usePlanner(
-  { privateTo, keepForMs }: Terms,
-  chosen: ProposalTerms,
-): (sets: readonly PartySet[]) => Plan {
+export function usePlanner({ privateTo, keepForMs }: Terms, chosen: ProposalTerms): (sets: readonly Parties[]) => Plan {
   const hasRules = useHasAgreementRules();
   const days = hasRules ? chosen.days : 1;
   // The client leaves a private record half of its time on the ledger.
@@ -64,7 +55,7 @@ export function PlanChoice({ plan, isPrivate, chosen, choose }: PlanChoiceProps)
     <section class="card" aria-label="Proposals">
       <h2>Others must sign</h2>
       <div class="columns">
-        {!isPrivate && plan.sets.some(({ count }) => count > 1) && (
+        {!isPrivate && plan.sets.some(({ rows }) => rows.length > 1) && (
           <label>
             One proposal for
             <select
@@ -102,20 +93,21 @@ export function DaysChoice({ chosen, choose }: Pick<PlanChoiceProps, "chosen" | 
 export function PlanView({ of: { sets, options } }: { readonly of: Plan }) {
   if (sets.length === 0) return null;
   const isEach = options.per === "row";
-  const total = isEach ? sets.reduce((sum, { count }) => sum + count, 0) : sets.length;
+  const total = isEach ? sets.reduce((sum, { rows }) => sum + rows.length, 0) : sets.length;
   return (
     <div>
       <p>
         You make {counted(total, "proposal")}, to be signed within {counted(options.lifetimeMs / DAY_MS, "day")}:
       </p>
       <ul class="faults">
-        {sets.map(({ count, waitsFor }, at) => (
+        {sets.map(({ rows, waitsFor }, at) => (
           <li key={at}>
-            {isEach ? counted(count, "proposal") : `1 proposal with ${counted(count, "record")}`} for {waitsFor}
+            {isEach ? counted(rows.length, "proposal") : `1 proposal with ${counted(rows.length, "record")}`} for{" "}
+            {waitsFor}
           </li>
         ))}
       </ul>
-      {!isEach && sets.some(({ count }) => count > MANY) && (
+      {!isEach && sets.some(({ rows }) => rows.length > MANY) && (
         <p class="quiet small">A proposal that is too large for one transaction is split.</p>
       )}
     </div>

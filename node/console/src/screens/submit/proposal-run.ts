@@ -43,16 +43,8 @@ export class ProposalRun extends Observable {
   }
 
   async #propose({ ledger }: Session, options: Plan["options"]): Promise<RowsResult[]> {
-    const { recordType = "", attachments = [], ...terms } = this.terms;
+    const { recordType = "", ...terms } = this.terms;
     const records = this.rows.map(({ value }) => value);
-    if (attachments.length > 0) {
-      const draft = await ledger.draft(records[0], { ...this.terms, lifetimeMs: options.lifetimeMs });
-      const result = { id: draft.id, rows: [0], waitsFor: "" };
-      return ledger.propose(draft).then(
-        () => [result],
-        (error: unknown) => [{ ...result, error: asError(error) }],
-      );
-    }
     const onProgress = (done: number, total: number) => {
       [this.done, this.total] = [done, total];
       this.tell();

@@ -3,7 +3,7 @@
  * WebAssembly. Questions and answers are JSON in its memory.
  */
 
-import { parseJson, writeJson } from "minidlt/browser";
+import { type api, parseJson, writeJson } from "minidlt/browser";
 
 /** How a table is to be read, if the file does not show this clearly. */
 export interface Reading {
@@ -29,8 +29,7 @@ export interface Column {
   /** Its field, with dots if that stands in another. */
   readonly name: string;
   readonly heading: string;
-  /** Where its field stands, if that is in another. */
-  readonly path?: readonly string[];
+  readonly path: readonly string[];
   readonly kind: "text" | "number" | "boolean" | "json";
   /** Whether an empty cell is read as `null`. */
   readonly hasEmptyNulls?: boolean;
@@ -43,6 +42,8 @@ export interface CheckResult {
   readonly cells?: readonly (readonly [column: string, text: string])[];
   /** Why it cannot be submitted. */
   readonly fault: string | null;
+  /** The same as data. */
+  readonly errors?: readonly api.ErrorDetail[];
 }
 
 export interface ReadRecord extends CheckResult {
@@ -99,7 +100,7 @@ async function fetched(): Promise<WebAssembly.Module> {
   return WebAssembly.compile(await response.arrayBuffer());
 }
 
-/** Reads one file, and checks records. */
+/** Reads one file and checks records, or writes one workbook. */
 export class Reader {
   readonly #exports: Exports;
 
@@ -129,27 +130,27 @@ export class Reader {
 
   /** Says what all records must satisfy from now on. */
   want(rules: Rules): void {
-    this.#ask({ want: rules });
+    this.ask({ want: rules });
   }
 
   /** Looks through a whole file. Throws `RefusedFile` if it cannot be read. */
-  open(file: Uint8Array, name: string, reading: Reading): { columns: readonly Column[]; notes: readonly string[] } {
+  open(file: Uint8Array, name: string, reading: Reading) {
     this.#write(file);
     this.#exports.keep();
-    return this.#ask({ open: { name, reading } }) as { columns: Column[]; notes: string[] };
+    return this.ask({ open: { name, reading } }) as { columns: Column[]; notes: string[]; noteCodes: string[] };
   }
 
   /** Returns the next records of the file. Fewer than asked for are the last ones. */
   next(count: number): readonly ReadRecord[] {
-    return this.#ask({ next: { count } }) as ReadRecord[];
+    return this.ask({ next: { count } }) as ReadRecord[];
   }
 
   /** Reads a record that somebody wrote, as JSON. */
   check(text: string): CheckResult {
     try {
-      return this.#ask({ check: { text } }) as CheckResult;
+      return this.ask({ check: { text } }) as CheckResult;
     } catch (error) {
-      if (error instanceof RefusedFile) return { value: undefined, fault: error.message };
+      if (error instanceof RefusedFile) return { value: undefined, fault: error.message, errors: [] };
       throw error;
     }
   }
@@ -160,7 +161,7 @@ export class Reader {
     new Uint8Array(this.#exports.memory.buffer, place, bytes.length).set(bytes);
   }
 
-  #ask(question: object): unknown {
+  ask(question: object): unknown {
     this.#write(new TextEncoder().encode(writeJson(question)));
     const at = this.#exports.answer() >>> 0;
     const { buffer } = this.#exports.memory;

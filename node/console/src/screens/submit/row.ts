@@ -44,7 +44,7 @@ export function withCells(
     const isRefused = retyped.has(name) ? wrong !== undefined : refused.has(name);
     return isRefused && text !== undefined ? [[name, text] as const] : [];
   });
-  const checked = reader.check(nested(fields.map(([column, input]) => [pathOf(column), input])));
+  const checked = reader.check(nested(fields.map(([column, input]) => [column.path, input])));
   const [first] = cells;
   // What cannot be a record has no value. The cells that were read must not be lost with it.
   const value = checked.value === undefined ? row.value : checked.value;
@@ -73,19 +73,15 @@ function nested(cells: readonly (readonly [path: readonly string[], input: Input
   );
 }
 
-export function pathOf({ name, path = [name] }: Column): readonly string[] {
-  return path;
-}
-
 /** The fields at the top level that a table has columns for. */
 export function fieldsOf(columns: readonly Column[]): readonly string[] {
-  return [...new Set(columns.map((column) => pathOf(column)[0] ?? ""))];
+  return [...new Set(columns.map((column) => column.path[0] ?? ""))];
 }
 
 export function valueIn(record: unknown, column: Column): unknown {
   const within = (value: unknown, name: string) =>
     isObject(value) && Object.hasOwn(value, name) ? value[name] : undefined;
-  return pathOf(column).reduce(within, record);
+  return column.path.reduce(within, record);
 }
 
 /** The field that these names lead to, and its title after those of the groups that it stands in. */
@@ -104,7 +100,7 @@ export function refusalOf(columns: readonly Column[], [name, text]: readonly [co
   const { kind = "number" } = columns.find((column) => column.name === name) ?? {};
   // The file may write numbers in another way than people do here.
   const otherwise = kind === "number" ? "is ambiguous. Write it like 1234.5" : "does not fit this field";
-  return `${name}: ${typedCell(kind, text).wrong ?? `“${text}” ${otherwise}`}`;
+  return typedCell(kind, text).wrong ?? `“${text}” ${otherwise}`;
 }
 
 /** What stands in a cell. */

@@ -1,4 +1,4 @@
-/** The records before they are signed, each with its faults, which can be corrected here. */
+/** The records before they are signed, each with its errors, which can be corrected here. */
 
 import { visible } from "minidlt/browser";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
@@ -10,25 +10,15 @@ import { Mark, type Tone } from "../../ui/notice.js";
 import { Pager } from "../../ui/pager.js";
 import type { Batch } from "./batch.js";
 import { ChangeList, ShownValue } from "./changes.js";
-import { type Fault, faultsIn, titled } from "./fault-words.js";
+import { type FieldError, titled } from "./field-errors.js";
 import type { Column } from "./reader.js";
-import { type Row, fieldAt, isChanged, pathOf, textAt, valueIn } from "./row.js";
-import type { Verdict } from "./sheet.js";
+import { type Row, fieldAt, isChanged, textAt, valueIn } from "./row.js";
+import type { SheetRow, Verdict } from "./sheet.js";
 import { type Outcome, Outcomes, outcomeOf } from "./outcomes.js";
 
 /** How many rows are drawn at once. */
 const PAGE = 50;
 const MAX_TEXT = 400;
-
-/** What becomes of a row of a type with a key. */
-const STATES: Readonly<Record<Verdict["status"], string>> = {
-  new: "new",
-  changed: "changed",
-  unchanged: "unchanged",
-  outdated: "amended since it was exported",
-  cancelled: "cancelled",
-  refused: "refused",
-};
 
 const TONES: Partial<Record<Verdict["status"], Tone>> = { new: "good", changed: "warn", refused: "bad" };
 
@@ -37,7 +27,7 @@ interface RowsProps {
   /** Those of the record type. */
   readonly fields: readonly RecordField[];
   /** What the ledger says of rows of a type with a key. */
-  readonly verdicts?: ReadonlyMap<Row, Verdict>;
+  readonly verdicts?: ReadonlyMap<SheetRow, Verdict>;
 }
 
 export function Rows({ batch, fields, verdicts }: RowsProps) {
@@ -76,7 +66,7 @@ export function Rows({ batch, fields, verdicts }: RowsProps) {
               <th>{verdicts ? "Comparison" : <span class="unseen">State</span>}</th>
               {columns?.map((column) => (
                 <th key={column.name} class={classOf(column)}>
-                  <bdi>{visible(fieldAt(fields, pathOf(column)).title)}</bdi>
+                  <bdi>{visible(fieldAt(fields, column.path).title)}</bdi>
                 </th>
               )) ?? <th>Record</th>}
             </tr>
@@ -138,7 +128,7 @@ function RowView({ batch, at, row, verdict, columns, fields, touch }: RowProps) 
   const differs = verdict?.status === "changed";
   // What was corrected can be corrected again.
   const isOpen = !isLeftOut && (isBad || isCorrected);
-  const faults = (!isBad ? [] : refusal ? [refusal.detail] : batch.faultsOf(row)).flatMap(faultsIn);
+  const errors = isBad ? (verdict?.errors ?? batch.errorsOf(row)) : [];
   const status = isBad ? "refused" : verdict?.status;
   const reason = isBad ? `fault-${at}` : undefined;
   const body = useRef<HTMLTableSectionElement>(null);
@@ -157,14 +147,16 @@ function RowView({ batch, at, row, verdict, columns, fields, touch }: RowProps) 
         <td class="quiet">{place}</td>
         <td>
           {isLeftOut && leaveOut}
-          {status && <Mark tone={TONES[status]}>{STATES[status]}</Mark>}{" "}
+          {status && (
+            <Mark tone={TONES[status]}>{status === "outdated" ? "amended since it was exported" : status}</Mark>
+          )}{" "}
           {isCorrected && !isBad && !isLeftOut && <Mark tone="good">corrected</Mark>}
         </td>
         {columns ? (
           columns.map((column) => {
             const { name } = column;
             const text = textAt(row, column);
-            const { field, title } = fieldAt(fields, pathOf(column));
+            const { field, title } = fieldAt(fields, column.path);
             const value = valueIn(row.value, column);
             if (!isOpen) {
               return (
@@ -184,7 +176,7 @@ function RowView({ batch, at, row, verdict, columns, fields, touch }: RowProps) 
                   defaultValue={text}
                   size={Math.min(30, Math.max(6, text.length))}
                   aria-label={`${title}, ${place}`}
-                  aria-invalid={isBad && isAt(row, column, faults)}
+                  aria-invalid={hasError(column, errors)}
                   aria-describedby={reason}
                   onChange={({ currentTarget: { value } }) => change(() => batch.correctCell(at, name, value))}
                 />
@@ -216,7 +208,7 @@ function RowView({ batch, at, row, verdict, columns, fields, touch }: RowProps) 
             <div class="row">
               <div id={reason}>
                 <ul class="bare">
-                  {faults.map((fault) => (
+                  {errors.map((fault) => (
                     <li key={fault.join()}>{titled(fields, fault)}</li>
                   ))}
                 </ul>
@@ -235,8 +227,6 @@ function classOf({ kind }: Column): string {
   return kind === "number" ? "amount" : "";
 }
 
-/** Whether a fault is about this field. */
-function isAt({ cells = [] }: Row, column: Column, faults: readonly Fault[]): boolean {
-  const own = pathOf(column).reduce(pointerTo, "");
-  return cells.some(([name]) => name === column.name) || faults.some(([at]) => `${at}/`.startsWith(`${own}/`));
+function hasError({ path }: Column, errors: readonly FieldError[]): boolean {
+  return errors.some(([pointer]) => `${pointer}/`.startsWith(`${path.reduce(pointerTo, "")}/`));
 }

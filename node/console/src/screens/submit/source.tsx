@@ -51,13 +51,12 @@ export function DropZone({ batch, hint }: DropZoneProps) {
   );
 }
 
-/** That a heading is the title of its field surprises nobody. */
-const isExpected = (note: string) => note.endsWith("--map HEADING=FIELD to override this");
-
 /** Says how the file was read, or why it was not, and lets the person decide what it does not show clearly. */
 export function ReadingNotes({ batch }: { readonly batch: Batch }) {
   const { file, refusal } = batch;
-  const notes = batch.notes.filter((note) => !isExpected(note));
+  // That a heading is the title of its field needs no warning.
+  const expected = batch.notes.flatMap(({ code, text }) => (code === "matched" ? text : []));
+  const notes = batch.notes.flatMap(({ code, text }) => (code === "matched" ? [] : text));
   const said = [refusal?.message ?? "", ...notes].join(" ");
   if (file === undefined) return null;
   return (
@@ -82,7 +81,7 @@ export function ReadingNotes({ batch }: { readonly batch: Batch }) {
         <details open={said.includes("--")}>
           <summary>How the file is read</summary>
           <div class="stack">
-            {batch.notes.filter(isExpected).map((note) => (
+            {expected.map((note) => (
               <p key={note} class="quiet small">
                 {inWordsOfThePage(note)}
               </p>

@@ -1,13 +1,8 @@
 /** Checks what stands in a form as nodes will, before anything is signed. */
 
-import type { Fields, api } from "minidlt/browser";
-
-import { textOf, valuesAt } from "../../../formats/json.js";
-import { pointerOf, pointerTo, stepsOf } from "../../../formats/pointer.js";
-import type { RecordType } from "../../../registry/record-types.js";
-import { faultsIn } from "../fault-words.js";
-import { Faults } from "../faults.js";
+import { pointerTo, stepsOf } from "../../../formats/pointer.js";
 import { Reader, type Rules } from "../reader.js";
+import { explainerOf } from "../violations.js";
 import type { Shape } from "./shape.js";
 import { type FieldFaults, type FormValue, jsonOf } from "./value.js";
 
@@ -23,22 +18,11 @@ export async function recordIn(shape: Shape, written: FormValue, rules: Rules): 
   const { json, faults } = jsonOf(shape, written);
   const reader = await Reader.load();
   reader.want(rules);
-  const { value, fault } = reader.check(json);
-  if (fault === null && faults.size === 0) return value;
-  const all = fault === null ? [] : ((await Faults.load(rules.schema))?.of(value, new Set()) ?? []);
-  const found = (all.length > 0 || fault === null ? all : [fault]).flatMap(faultsIn);
+  const checked = reader.check(json);
+  if (checked.fault === null && faults.size === 0) return checked.value;
+  const found = (await explainerOf(rules.schema))(checked);
   // The schema misses what could not be read. The form knows better why.
   throw new BadFields(new Map([...found, ...faults]));
-}
-
-/** Throws `BadFields` if the node refuses a record with a key, or misses one that it names. */
-export function checkVerdict(type: RecordType, record: Fields, { refusal, awaits = [], name }: api.ComparedRow): void {
-  if (refusal) throw new BadFields(new Map(faultsIn(refusal.detail)));
-  const missing = awaits.find((awaited) => awaited !== name);
-  if (missing === undefined) return;
-  const isIt = (value: unknown) => [missing, missing.replace(/@[^@]*$/, "")].includes(textOf(value));
-  const field = Object.keys(type.keyed?.references ?? {}).find((field) => valuesAt(record, field).some(isIt));
-  throw new BadFields(new Map([[field ? pointerOf(field) : "", `There is no ${type.name} ${missing}.`]]));
 }
 
 /** The place of the input that is nearest to a fault. */

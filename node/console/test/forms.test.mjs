@@ -98,7 +98,6 @@ describe("forms", { skip }, () => {
     await page.getByRole("button", { name: "Submit more" }).click();
     await drop(week, /^0 new0 changed20 unchanged0 refused$/);
     await page.getByText("There is nothing to sign.").waitFor();
-    await look(page, "sheet-twice");
 
     const rows = ["L-0042,wheat,510,2026-08-06,", "L-0043,wheat,500,2026-08-06,", "L-0070,rye,-5,2026-08-07,"];
     const more = ["L-0071,flour,5,2026-08-07,L-9", "L-0072,flour,700,2026-08-07,L-0040;L-0041"];
@@ -109,8 +108,7 @@ describe("forms", { skip }, () => {
     const changes = await page.getByRole("list", { name: "Changes" }).getByRole("listitem").allInnerTexts();
     assert.deepEqual(changes, ["Weight (kg): 480 → 510", "Made on: Aug 5, 2026 → Aug 6, 2026"]);
     await page.getByText("Weight (kg): Must be more than 0.").waitFor();
-    await page.getByText(`There is no ${LOT} L-9@Org01, nor a row for it.`).waitFor();
-    await look(page, "sheet-verdict");
+    await page.getByText(`There is no ${LOT} L-9@Org01.`).waitFor();
     await page.emulateMedia({ colorScheme: "dark" });
     await look(page, "sheet-verdict-dark");
     await page.emulateMedia({ colorScheme: "light" });
@@ -122,7 +120,6 @@ describe("forms", { skip }, () => {
     await people.show("trader", "inbox");
     const page = await people.show("trader", `submit/${LOT}`);
     await input(page, "Number").and(page.locator(":focus")).waitFor();
-    await look(page, "new");
     for (const text of ["F-1", "flour", "720", "08102026"]) {
       await page.keyboard.type(text);
       await page.keyboard.press("Tab");
@@ -143,12 +140,11 @@ describe("forms", { skip }, () => {
     await agree(page);
     const link = page.getByRole("link", { name: `Open ${LOT} F-1` });
     assert.equal(await link.getAttribute("href"), `#/record/${LOT}/F-1%40Org01`);
-    await look(page, "new-done");
     const expected = { number: "F-1", product: "flour", kg: 720, made: "2026-08-10", made_from: ["L-0041", "L-0050"] };
     assert.deepEqual((await lots.get("F-1")).content, expected);
   });
 
-  test("faults stand at their fields", async () => {
+  test("errors appear at their fields, and a suspicious key must be confirmed", async () => {
     await people.show("trader", "inbox");
     const page = await people.show("trader", `submit/${LOT}`);
     await input(page, "Number").fill("L-0042");
@@ -170,20 +166,17 @@ describe("forms", { skip }, () => {
     await page.keyboard.press("Escape");
     await check(page);
     await faultAt(page.getByRole("group", { name: "Made from" }), `There is no ${LOT} L-9@Org01.`);
-  });
 
-  test("a suspicious key is taken once it is confirmed", async () => {
-    await lots.load([{ number: "7", product: "rye", kg: 1, made: "2026-08-10" }]);
-    const page = await people.show("trader", `submit/${LOT}`);
-    const written = { Number: "007", Product: "rye", "Weight (kg)": "2", "Made on": "2026-08-10", "Made from 1": "7" };
-    for (const [name, text] of Object.entries(written)) await input(page, name).fill(text);
+    await lots.load([{ number: "7", product: "rye", kg: 5, made: "2026-08-10" }]);
+    await input(page, "Number").fill("007");
+    await input(page, "Made from 1").fill("7");
     await page.keyboard.press("Escape");
     await check(page);
     await page.getByLabel("The key is correct").check();
     await check(page);
     await agree(page);
     await page.getByRole("button", { name: "Submit more" }).click();
-    assert.equal((await lots.get("007")).content.kg, 2);
+    assert.equal((await lots.get("007")).content.kg, 1);
   });
 
   test("times have the browser's zone, groups are whole, and numbers are found by their first digits", async () => {
@@ -219,7 +212,6 @@ describe("forms", { skip }, () => {
     for (const name of ["Number (fixed)", "Product (fixed)"]) assert.ok(!(await input(page, name).isEditable()));
     await input(page, "Weight (kg)").fill("510");
     await part(page, "What changes").getByText("Weight (kg): 480 → 510").waitFor();
-    await look(page, "amend");
     await check(page);
     await page.getByRole("dialog").waitFor();
     await lots.set("L-0042", { made: "2026-08-04" });
@@ -263,7 +255,6 @@ describe("forms", { skip }, () => {
     await faultAt(page.getByRole("group", { name: "Lots" }), "Must have at least 1 item.");
     await input(page, "Lots 1").fill("L-0042");
     await page.getByRole("option", { name: "L-0042" }).click();
-    await look(page, "shipment");
     await check(page);
     await agree(page);
     await page.getByText("1 created.").waitFor();

@@ -123,7 +123,6 @@ describe("proposals", { skip }, () => {
     await ledger.withdraw(of(52).id);
     await people.show("trader", "inbox/ended");
     await page.getByRole("row", { name: "lot 52" }).getByText("withdrawn", { exact: true }).waitFor();
-    await look(page, "ended");
   });
 
   test("the author corrects one of many records and leaves another out, also with a key", async () => {

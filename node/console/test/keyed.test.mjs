@@ -9,7 +9,9 @@ import { after, before, describe, test } from "node:test";
 import { Failed, Ledger, edits } from "minidlt";
 import { explain } from "minidlt/browser";
 
+import { checkLoads, definitionOf } from "../../clients/typescript/test/core-vectors.mjs";
 import { keyOf, launch, skip } from "./browser.mjs";
+import { bundled } from "./bundled.mjs";
 import { directory, fresh, look, pagesOf, part, setRecordType, sign, spread, unfold } from "./people.mjs";
 
 const [LOT, SHIPMENT] = [fresh("lot"), fresh("shipment")];
@@ -102,6 +104,40 @@ describe("records with a key", { skip }, () => {
   const submit = (page) => page.getByRole("button", { name: "Sign and submit" });
   const others = (page) => page.getByRole("button", { name: "Submit more" }).click();
 
+  test("the console's code previews and loads the shared vectors", async () => {
+    Object.assign(globalThis, { addEventListener: () => undefined, removeEventListener: () => undefined });
+    const { Load, changesOf, compare } = await bundled(`
+      export { changesOf } from "./formats/keys.js";
+      export { Load } from "./screens/submit/load.js";
+      export { compare } from "./screens/submit/sheet.js";
+    `);
+    const name = fresh("vector");
+    const type = { name, ...definitionOf(name) };
+    await setRecordType(type);
+    await checkLoads(ledger, name, async (given, { fields, amend, propose, per }) => {
+      const sheet = { type, terms: {}, options: { columns: fields?.map((field) => ({ path: [field] })) } };
+      const rows = given.map(({ _revision, _owner, ...value }) => ({ value, _revision, _owner }));
+      const { verdicts } = await compare(ledger, sheet, rows);
+      // Where the clients need an option, the console asks the person.
+      const errors = verdicts.flatMap(({ refusal, status, waits_for }, at) => {
+        const kind =
+          refusal?.kind ??
+          (status === "changed" && !amend ? "record-exists" : waits_for && !propose && "policy-not-met");
+        return kind ? [[at, kind]] : [];
+      });
+      if (errors.length > 0) return { errors };
+      const agreed = verdicts.filter(({ edit }) => edit);
+      for (const { edit, changes } of agreed.filter(({ current }) => current)) {
+        assert.deepEqual(new Set(changesOf(edit.before, edit.content)), new Set(changes));
+      }
+      const load = new Load(ledger, sheet, agreed, 0, { per });
+      await load.done;
+      assert.ifError(load.error);
+      for (const { edit, status } of verdicts) if (!edit) load.report[status]++;
+      return load.report;
+    });
+  });
+
   test("a sheet is loaded again: only what is new, and what differs if the person says so", async () => {
     const page = await drop(LOT, sheet("week1.csv", [HEADING, ...lots(300)]));
     await page.getByText("use “Date order” dmy").first().waitFor();
@@ -173,7 +209,6 @@ describe("records with a key", { skip }, () => {
       .getByRole("article", { name: title })
       .getByRole("row", { name: /^status .*packed .*received$/ })
       .waitFor();
-    await look(inbox, "inbox");
     await inbox.getByRole("button", { name: "Read and sign" }).click();
     await inbox.getByRole("dialog", { name: title }).waitFor();
     await sign(inbox, "admin-Org02");
@@ -215,7 +250,6 @@ describe("records with a key", { skip }, () => {
       .first()
       .waitFor();
     await page.getByRole("row", { name: `Cancel ${LOT} L-0300` }).waitFor();
-    await look(page, "ledger");
 
     const search = async (text) => {
       await people.show("trader", "ledger");
@@ -287,7 +321,6 @@ describe("records with a key", { skip }, () => {
     await page.getByRole("heading", { name: `Amend a private ${LOT} of Org01 and Org03: revision 2` }).waitFor();
     await page.getByText("and all its revisions from all holders.").waitFor();
     await page.getByText("This receipt is valid").waitFor();
-    await look(page, "private");
   });
 
   test("a type is told in words, and its form loses nothing of it", async () => {

@@ -6,11 +6,10 @@ import { test } from "node:test";
 import { bundled } from "./bundled.mjs";
 
 const { textAt, withCells } = await bundled(`export { textAt, withCells } from "./screens/submit/row.js"`);
-const { completed } = await bundled(`export { completed } from "./screens/submit/sheet.js"`);
 
 const columns = [
-  { name: "lot", kind: "number" },
-  { name: "buyer", kind: "text" },
+  { name: "lot", path: ["lot"], kind: "number" },
+  { name: "buyer", path: ["buyer"], kind: "text" },
 ];
 
 /** Refuses numbers with more digits than the ledger keeps, as the reader does. */
@@ -27,18 +26,10 @@ test("a cell that no record can hold leaves the others as they were", () => {
   assert.deepEqual([corrected.value, corrected.fault], [{ lot: 8, buyer: "Beta" }, null]);
 });
 
-test("an empty cell is no change to an empty text, but a written null is", () => {
-  const nullable = ["kept", "cleared", "lab.town"].map((name) => ({ path: name.split("."), hasEmptyNulls: true }));
-  const columns = [...nullable, { name: "written" }, { path: ["lab", "room"] }];
-  const record = { kept: "", cleared: "x", written: "", lab: { town: "", room: "", street: "High" } };
-  const row = { kept: null, cleared: null, written: null, lab: { town: null } };
-  assert.deepEqual(completed(row, record, columns), { ...record, cleared: null, written: null });
-});
-
 test("a number that people read in two ways is refused", () => {
   const read = { place: "line 2", value: { lot: 7, buyer: "Beta" }, cells: [], fault: null };
   const lot = (text) => withCells(reader, columns, read, new Map([["lot", text]]));
-  assert.equal(lot("1.250").fault, "lot: “1.250” is ambiguous. Write 1250 or 1.2500");
+  assert.equal(lot("1.250").fault, "“1.250” is ambiguous. Write 1250 or 1.2500");
   for (const [text, value] of Object.entries({ 1250: 1250, "1.2500": 1.25, 0.125: 0.125, 1250.125: 1250.125 })) {
     assert.deepEqual([lot(text).value.lot, lot(text).fault], [value, null], text);
   }

@@ -9,7 +9,7 @@ const { compareFields, fieldsOf, inlined, isSameSchema, jsonOf, partsOf, shapeOf
   export { fieldsOf } from "./formats/schema.js";
   export * from "./formats/schema-changes.js";
   export { inlined } from "./formats/schema-references.js";
-  export { partsOf } from "./screens/submit/faults.js";
+  export { partsOf } from "./screens/submit/violations.js";
   export { shapeOf } from "./screens/submit/form/shape.js";
   export { jsonOf } from "./screens/submit/form/value.js";
 `);

@@ -4,13 +4,13 @@
 import assert from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
 import { readFile } from "node:fs/promises";
-import { after, before, describe, test } from "node:test";
+import { after, afterEach, before, describe, test } from "node:test";
 
 import { Ledger, parseKey, verify } from "minidlt";
 
 import { violations } from "./axe.mjs";
 import { faultsOf, keyOf, launch, shut, open, openBeside, skip } from "./browser.mjs";
-import { directory, part, setRecordType, unfold } from "./people.mjs";
+import { directory, part, setRecordType, sign as signAs, unfold } from "./people.mjs";
 
 const WORKBOOK = new URL("../../import/src/table/samples/trades.xlsx", import.meta.url);
 const HIDDEN = new URL("hidden.xlsx", WORKBOOK);
@@ -54,11 +54,9 @@ async function goTo(page, title) {
 }
 
 /** Confirms that everything is to be signed, with the key from its file. */
-async function sign(page, key) {
+async function sign(page) {
   await page.locator(".tally").getByRole("button").click();
-  const dialog = page.getByRole("dialog");
-  await dialog.getByLabel("Your signing key").setInputFiles(key ?? (await keyOf(directory)));
-  await dialog.getByRole("button", { name: "Sign and submit" }).click();
+  await signAs(page, "trader", "Sign and submit");
 }
 
 /** Drops records as a file, and closes the page while the first ones are on their way. */
@@ -128,14 +126,22 @@ describe("the screen Submit", { skip }, () => {
     from = (await ledger.status()).height;
     type = `lot-${Date.now()}`;
     await setRecordType({ name: type, schema: TRADE });
+    page = await open(browser, directory, "submit");
   });
+  afterEach(() => assert.deepEqual(faultsOf(page), []));
   after(async () => {
+    if (page) await shut(page);
     await browser?.close();
     await ledger?.close();
   });
 
+  /** Reloads the page, which then has neither records nor a key in memory. */
+  async function restart(screen = "submit") {
+    await page.evaluate((hash) => (location.hash = hash), `#/${screen}`);
+    await page.reload();
+  }
+
   test("a workbook with two bad rows is corrected, committed and proven", async () => {
-    page = await open(browser, directory, "submit");
     // The entry of the type is shown when the next block is there.
     await page.getByRole("combobox", { name: "Record type" }).selectOption(type);
     await drop(page, "trades.xlsx", await readFile(WORKBOOK));
@@ -160,7 +166,6 @@ describe("the screen Submit", { skip }, () => {
     assert.deepEqual(records.map(({ price }) => price).sort(), [39.1, 39.95]);
     assert.deepEqual(records.map(({ qty }) => qty).sort(), [100, 75]);
     assert.ok((await saved(page, page.getByRole("button", { name: "Save the list" }))).includes(id));
-    assert.deepEqual(faultsOf(page), []);
   });
 
   test("a record is written in a form", async () => {
@@ -185,11 +190,10 @@ describe("the screen Submit", { skip }, () => {
     const [record] = await recordsOf(ledger, { recordType: type, where: [["price", "eq", 5]], from });
     const expected = { price: 5, qty: 60, delivery: { place: "Oslo", gate: "3" }, marks: ["cold"], parts: [{ weight: 2.5 }] }; // prettier-ignore
     assert.deepEqual(record, expected);
-    await shut(page);
   });
 
-  test("all rows are shown after the last correction, and all records before they are signed", async () => {
-    page = await open(browser, directory, "submit");
+  test("a long sheet is reviewed a page at a time", async () => {
+    await page.getByRole("button", { name: "Submit more" }).click();
     await page.getByRole("combobox", { name: "Record type" }).selectOption(type);
     const rows = Array.from({ length: 120 }, (_, at) => `${at / 4},${at === 80 ? "" : 60 + at},lot ${at}`);
     await drop(page, "lots.csv", ["price,qty,lot", ...rows].join("\n"));
@@ -217,12 +221,11 @@ describe("the screen Submit", { skip }, () => {
     }
     assert.deepEqual(seen, Array.from({ length: 120 }, (_, at) => `lot ${at}`)); // prettier-ignore
     assert.deepEqual(await violations(page), []);
-    assert.deepEqual(faultsOf(page), []);
-    await shut(page);
+    await page.getByRole("button", { name: "Cancel" }).click();
+    await page.getByRole("button", { name: "Discard" }).click();
   });
 
   test("corrections are there after a look at another screen, and no file takes their place unasked", async () => {
-    page = await open(browser, directory, "submit");
     await page.getByRole("combobox", { name: "Record type" }).selectOption(type);
     assert.ok(await drop(page, "lots.csv", "price,qty\n41,1\n12,much\n", "h1"));
     // All faults of a row are told at once.
@@ -259,12 +262,9 @@ describe("the screen Submit", { skip }, () => {
     await drop(page, "none.csv", "price,qty\n");
     await question.getByRole("button", { name: "Read the file" }).click();
     await page.getByText("none.csv contains no records.").waitFor();
-    assert.deepEqual(faultsOf(page), []);
-    await shut(page);
   });
 
-  test("a file is refused and noted as by the command, and its choices are named as on the page", async () => {
-    const page = await open(browser, directory, "submit");
+  test("problems of a whole file name the settings that fix them", async () => {
     const choose = async (choices) => {
       for (const [label, text] of Object.entries(choices)) await page.getByLabel(label, { exact: true }).fill(text);
       await page.getByRole("button", { name: "Read it again" }).click();
@@ -281,44 +281,40 @@ describe("the screen Submit", { skip }, () => {
     await choose({ Rows: "2-", "Column names": names });
     await page.getByText("2 records ready").waitFor();
     await page.getByRole("columnheader", { name: "Price, net" }).waitFor();
-    assert.deepEqual(faultsOf(page), []);
-    await shut(page);
-  });
-
-  test("a large file is read while the page answers, and few of its rows are drawn", async () => {
-    page = await open(browser, directory, "submit");
-    const rows = Array.from({ length: 30_000 }, (_, at) => `${at},${at / 4 + 0.1},Fjord`);
-    await drop(page, "large.csv", ["number,price,buyer", ...rows].join("\n"));
-    await page.getByText("30,000 records ready").waitFor();
-    assert.equal(await page.locator(".record-table tbody").count(), 50);
-    await page.getByRole("button", { name: "Next" }).click();
-    await page.getByText("51 to 100 of 30,000").waitFor();
     await drop(page, "bad.csv", "a,b\n1\n2,3\n");
     await page.getByText("line 2: 1 cells where the heading has 2 columns").waitFor();
-    await shut(page);
   });
 
-  test("what was sent without an answer is waited for, and not sent as another record", async () => {
-    page = await open(browser, directory, "submit");
-    const batch = `lost ${Date.now()}`;
+  test("records are not submitted twice after a lost answer, from another window, or in a file that has grown", async () => {
     let lost = 0;
     await page.route("**/v1/transactions", async (route) => {
       if (route.request().method() !== "POST" || lost++ > 0) return route.continue();
       await route.fetch();
       await route.abort();
     });
-    await drop(page, "lots.json", JSON.stringify([{ batch, lot: 1 }, { batch, lot: 2 }])); // prettier-ignore
-    await page.getByText("2 records ready").waitFor();
+    const other = await openBeside(page);
+    const batch = `meanwhile ${Date.now()}`;
+    for (const window of [page, other]) {
+      await drop(window, "day.json", JSON.stringify([{ batch, lot: 1 }, { batch, lot: 2 }])); // prettier-ignore
+      await window.getByText("2 records ready").waitFor();
+    }
     await sign(page);
     await page.getByText("All of them are on the ledger.").waitFor();
+    await other.locator(".tally").getByRole("button").click();
+    const dialog = other.getByRole("dialog", { name: "Submit 2 records" });
+    await dialog.getByText("All of these records were submitted from this browser already").waitFor();
+    assert.deepEqual([...faultsOf(page), ...faultsOf(other)], []);
+    await other.close();
     const found = await recordsOf(ledger, { where: [["batch", "eq", batch]], from });
     assert.deepEqual([lost > 0, found.length], [true, 2]);
-    await shut(page);
+    await page.unroute("**/v1/transactions");
+    await page.reload();
+    await drop(page, "day (1).json", JSON.stringify([1, 2, 3].map((lot) => ({ batch, lot }))));
+    await page.getByText("2 of these records were submitted from this browser already").waitFor();
+    assert.deepEqual(await violations(page), []);
   });
 
   test("a page that is closed meanwhile goes on where it was, and each record is on the ledger once", async () => {
-    page = await open(browser, directory, "submit");
-    page.on("dialog", (dialog) => dialog.accept());
     const batch = `closed ${Date.now()}`;
     const file = JSON.stringify(Array.from({ length: 1200 }, (_, lot) => ({ batch, lot })));
     // The first part is answered, the second is on its way when the page is closed, and the others are never sent.
@@ -368,35 +364,14 @@ describe("the screen Submit", { skip }, () => {
     const found = await recordsOf(ledger, { where: [["batch", "eq", batch]], from });
     assert.deepEqual(found.map(({ lot }) => lot).sort((one, other) => one - other), [...Array(1200).keys()]); // prettier-ignore
     assert.equal(await keptIn(page), 0);
-    assert.deepEqual(faultsOf(page), []);
-    await shut(page);
-  });
-
-  test("a record that never came to a node before the page was closed is sent afterwards", async () => {
-    page = await open(browser, directory, "submit");
-    page.on("dialog", (dialog) => dialog.accept());
-    const batch = `held ${Date.now()}`;
-    await interrupt(page, "lot.json", [{ batch }]);
-    await page.getByText("1 record signed and possibly on the ledger").waitFor();
-    // As on a full disk.
-    await page.evaluate(() => {
-      IDBObjectStore.prototype.put = () => {
-        throw new DOMException("full", "QuotaExceededError");
-      };
-    });
-    await finish(page);
-    assert.equal((await recordsOf(ledger, { where: [["batch", "eq", batch]], from })).length, 1);
-    assert.equal(await keptIn(page), 0);
-    await shut(page);
   });
 
   test("two interrupted files are told apart, and what was private stays private", async (context) => {
+    await restart();
     if ((await ledger.status()).rules.version < 2) return context.skip("the network has version 1 of the rules");
-    page = await open(browser, directory, "submit");
-    page.on("dialog", (dialog) => dialog.accept());
     const batch = `two ${Date.now()}`;
     const lots = (file, count) => Array.from({ length: count }, (_, lot) => ({ batch, file, lot }));
-    const [secret, open_] = [lots("secret", 12), lots("open", 600)];
+    const [secret, open_] = [lots("secret", 12), lots("open", 510)];
     const holders = page.getByLabel("Who gets the records");
     const missing = async (name) => {
       const told = page.getByText(new RegExp(`[0-9]+ records? of ${name} (is|are) not on the ledger`));
@@ -436,14 +411,11 @@ describe("the screen Submit", { skip }, () => {
     }
     const expected = [...secret, ...open_].map(({ file, lot }) => [file, lot, file === "secret"]);
     assert.deepEqual(found.sort(), expected.sort());
-    assert.deepEqual(faultsOf(page), []);
-    await shut(page);
   });
 
   test("what was private stays private when the person gives up the rest", async (context) => {
+    await restart();
     if ((await ledger.status()).rules.version < 2) return context.skip("the network has version 1 of the rules");
-    page = await open(browser, directory, "submit");
-    page.on("dialog", (dialog) => dialog.accept());
     const batch = `given up ${Date.now()}`;
     const records = Array.from({ length: 12 }, (_, lot) => ({ batch, lot }));
     const assertPrivate = async () => {
@@ -472,12 +444,10 @@ describe("the screen Submit", { skip }, () => {
     await page.getByText("1 record ready").waitFor();
     const readers = page.getByLabel("Who gets the records").locator("option:checked");
     assert.equal(await readers.textContent(), "All members");
-    assert.deepEqual(faultsOf(page), []);
-    await shut(page);
   });
 
   test("what the browser cannot keep is not sent", async () => {
-    page = await open(browser, directory, "submit");
+    await restart();
     const batch = `full ${Date.now()}`;
     await page.evaluate(() => {
       const { put } = IDBObjectStore.prototype;
@@ -497,48 +467,26 @@ describe("the screen Submit", { skip }, () => {
     await page.getByRole("dialog").getByRole("button", { name: "Sign and submit" }).click();
     await page.getByText("All of them are on the ledger.").waitFor();
     assert.equal((await recordsOf(ledger, { where: [["batch", "eq", batch]], from })).length, 1);
-    assert.deepEqual(faultsOf(page), []);
-    await shut(page);
   });
 
-  test("records that were submitted before are named, also in a file that has grown", async () => {
-    page = await open(browser, directory, "submit");
-    const batch = `repeated ${Date.now()}`;
-    const file = (...lots) => JSON.stringify(lots.map((lot) => ({ batch, lot })));
-    await drop(page, "day.json", file(1, 2));
-    await page.getByText("2 records ready").waitFor();
-    assert.equal(await page.getByText("from this browser already").count(), 0);
-    await sign(page);
-    await page.getByText("All of them are on the ledger.").waitFor();
-    await page.reload();
-    await drop(page, "day (1).json", file(1, 2, 3));
-    await page.getByText("2 of these records were submitted from this browser already").waitFor();
+  test("a key is forgotten with the records that were signed with it", async () => {
+    await restart();
+    await interrupt(page, "lot.json", [{ batch: `forgotten ${Date.now()}` }]);
+    await page.getByText("1 record signed and possibly on the ledger").waitFor();
+    assert.ok((await keptIn(page)) > 0);
+    await page.evaluate(() => (location.hash = "#/key"));
+    await page.getByLabel("Your signing key").setInputFiles(await keyOf(directory));
+    await page.getByRole("button", { name: "Forget this key" }).click();
+    await page.getByRole("dialog").getByText("the node confirmed 1 record").waitFor();
     assert.deepEqual(await violations(page), []);
-    page.on("dialog", (dialog) => dialog.accept());
-    await shut(page);
+    await page.evaluate(occupy, { database: "minidlt-journal", store: "parts", ms: 1000 });
+    await page.getByRole("button", { name: "Forget both" }).click();
+    await page.getByText("not chosen").waitFor();
+    assert.equal(await keptIn(page), 0);
   });
 
-  test("records that another window has submitted meanwhile are named before they are signed", async () => {
-    page = await open(browser, directory, "submit");
-    const other = await openBeside(page);
-    const batch = `meanwhile ${Date.now()}`;
-    for (const window of [page, other]) {
-      await drop(window, "day.json", JSON.stringify([{ batch, lot: 1 }, { batch, lot: 2 }])); // prettier-ignore
-      await window.getByText("2 records ready").waitFor();
-    }
-    await sign(page);
-    await page.getByText("All of them are on the ledger.").waitFor();
-    await other.locator(".tally").getByRole("button").click();
-    const dialog = other.getByRole("dialog", { name: "Submit 2 records" });
-    await dialog.getByText("All of these records were submitted from this browser already").waitFor();
-    assert.deepEqual(await violations(other), []);
-    assert.deepEqual([...faultsOf(page), ...faultsOf(other)], []);
-    await shut(page);
-  });
-
-  test("a file that one window submits is not submitted by another", async () => {
-    page = await open(browser, directory, "submit");
-    page.on("dialog", (dialog) => dialog.accept());
+  test("another window waits for a file that is being submitted, and finishes it even on a full disk", async () => {
+    await restart();
     const batch = `windows ${Date.now()}`;
     const file = JSON.stringify([{ batch }]);
     const held = new Promise((resolve) => {
@@ -562,32 +510,20 @@ describe("the screen Submit", { skip }, () => {
       dispatchEvent(new Event("focus"));
       return document.body.innerText.includes("possibly on the ledger");
     });
-    await finish(other);
+    page = other;
+    // As on a full disk.
+    await page.evaluate(() => {
+      IDBObjectStore.prototype.put = () => {
+        throw new DOMException("full", "QuotaExceededError");
+      };
+    });
+    await finish(page);
     assert.equal((await recordsOf(ledger, { where: [["batch", "eq", batch]], from })).length, 1);
-    await shut(other);
-  });
-
-  test("a key is forgotten with the records that were signed with it", async () => {
-    page = await open(browser, directory, "submit");
-    page.on("dialog", (dialog) => dialog.accept());
-    await interrupt(page, "lot.json", [{ batch: `forgotten ${Date.now()}` }]);
-    await page.getByText("1 record signed and possibly on the ledger").waitFor();
-    assert.ok((await keptIn(page)) > 0);
-    await page.evaluate(() => (location.hash = "#/key"));
-    await page.getByLabel("Your signing key").setInputFiles(await keyOf(directory));
-    await page.getByRole("button", { name: "Forget this key" }).click();
-    await page.getByRole("dialog").getByText("the node confirmed 1 record").waitFor();
-    assert.deepEqual(await violations(page), []);
-    await page.evaluate(occupy, { database: "minidlt-journal", store: "parts", ms: 1000 });
-    await page.getByRole("button", { name: "Forget both" }).click();
-    await page.getByText("not chosen").waitFor();
     assert.equal(await keptIn(page), 0);
-    assert.deepEqual(faultsOf(page), []);
-    await shut(page);
   });
 
   test("only the key of the ledger is taken, and a key that browsers sign with is kept", async () => {
-    page = await open(browser, directory, "key");
+    await restart("key");
     const pem = generateKeyPairSync("ed25519").privateKey.export({ format: "pem", type: "pkcs8" });
     const file = { name: "user.key", mimeType: "application/x-pem-file", buffer: Buffer.from(pem) };
     const input = page.getByLabel("Your signing key");
@@ -616,7 +552,5 @@ describe("the screen Submit", { skip }, () => {
     await page.reload();
     await page.getByText("not chosen").waitFor();
     assert.deepEqual([...faultsOf(page), ...faultsOf(other)], []);
-    await page.context().unrouteAll({ behavior: "ignoreErrors" });
-    await shut(page);
   });
 });

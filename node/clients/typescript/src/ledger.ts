@@ -434,7 +434,6 @@ export class Ledger {
       connection: this.#connection,
       proposals: this.#proposals,
       send: (operation, options) => this.send(operation, options),
-      network: () => this.#network(),
       sign: async ({ operation, content, only, endorse, attach }, options, record) => {
         const { endorsers, files, lifetimeMs = this.#lifetimeMs, keepForMs = Infinity } = options;
         const [encoded, lifetime] = [new Encoded(fromBase64(operation)), Math.min(lifetimeMs, keepForMs / 2)];
@@ -442,7 +441,7 @@ export class Ledger {
         const item = content
           ? encode({ transaction: signed.item, content: new Encoded(fromBase64(content)) })
           : signed.item;
-        const custody = only || attach ? { holders: only ?? [], files: new Map(attach ? files : []) } : undefined;
+        const custody = only || files?.size ? { holders: only ?? [], files: new Map(attach ? files : []) } : undefined;
         return new Submission({ ...signed, item }, this.#connection, this.#receipts, record, custody);
       },
       frames: (query, options) => this.#frames(query, options),

@@ -9,15 +9,13 @@ import { BadProof, BadRows, Draft, Failed, Ledger, edits, refusals, verify, veri
 import { Float } from "../dist/encoding/values.js";
 import { explain } from "../dist/proofs/explanation.js";
 import { Submission } from "../dist/submissions/submission.js";
+import { checkLoads, counts, definitionOf } from "./core-vectors.mjs";
 
 const directory = process.env.TEST_USER;
 if (!directory) throw new Error("TEST_USER must name the directory of a user, such as network/users/trader");
 
 const [LOT, SHIPMENT, MEMO] = ["lot", "shipment", "memo"].map((name) => `${name}-${Date.now()}`);
 const schema = { type: "object", properties: { kg: { type: "number", minimum: 0 } } };
-
-/** The counts of a report that are not 0. */
-const counts = (report) => Object.fromEntries(Object.entries(report).filter(([, one]) => Number.isInteger(one) && one));
 
 async function all(source, most = Infinity) {
   const items = [];
@@ -74,20 +72,19 @@ describe("records with a key", () => {
     assert.equal((await all(lots.list({ where: [["farm", "eq", "Hill"]] }))).length, 1100);
   });
 
-  test("load in any order, but not with a damaged key", async () => {
-    // Four fit into a transaction. The first and the last name each other.
-    const rows = [5, 4, 0, 0, 3, 0].map((parent, at) => ({
-      number: `T-${at}`,
-      parent: `T-${parent}`,
-      note: "x".repeat(60_000),
-    }));
-    const report = await shipments.load(rows);
-    assert.deepEqual([report.new, report.transactions.length], [6, 2]);
-    assert.deepEqual((await refusalOf(lots.load([{ number: "4.01235E+12" }]))).kinds, ["0 suspicious-key"]);
+  test("are loaded as the shared vectors say", async () => {
+    const type = `vector-${Date.now()}`;
+    await admin.records(type).define(definitionOf(type), { endorsers: [second.user, third.user] });
+    await checkLoads(ledger, type, (rows, options) =>
+      ledger
+        .records(type)
+        .load(rows, options)
+        .catch((error) => ({ errors: error.faults?.map(({ row, kind }) => [row, kind]) ?? error })),
+    );
   });
 
   test("are not amended by a loader that has lost a race", async () => {
-    const rows = Array.from({ length: 6 }, (_, at) => ({ number: `R-${at}`, note: "x".repeat(60_000) }));
+    const rows = Array.from({ length: 6 }, (_, at) => ({ number: `R-${at}` }));
     const winner = { number: "R-5", note: "first" };
     // The winner comes after the rows were compared, and before the first of them is sent.
     const { start } = Submission.prototype;
@@ -111,6 +108,8 @@ describe("records with a key", () => {
     const floats = { whole: new Float(5), zero: new Float(-0), huge: new Float(-1.2345678901234567e19) };
     const made = await ledger.revise([edits.create(LOT, { number: "B/1 ?", large: 2n ** 64n - 1n, kg: 1, ...floats })]);
     const first = await lots.get("B/1 ?");
+    const [{ current }] = await lots.compare([{ number: "B/1 ?", kg: 2 }]);
+    assert.match((await lots.draft(current, { kg: 2 })).text, /"whole": 5.0,\s+"zero": -0.0/);
     await lots.set(first, { kg: 2 });
     await assert.rejects(lots.set(first, { kg: 3 }), refusals.StaleRevision);
     const { text } = await Draft.sign(ledger.user, { revise: [edits.cancel(await lots.get("B/1 ?@Org01"))] });
@@ -200,7 +199,9 @@ describe("records with a key", () => {
       { number: "P-1", kg: 1 },
       { number: "P-2", kg: 2 },
     ];
-    assert.deepEqual(counts(await own.load(rows)), { new: 2 });
+    let progress;
+    const report = await own.load(rows, { onProgress: (so) => (progress = so) });
+    assert.deepEqual([counts(report), counts(progress), progress.transactions.length], [{ new: 2 }, { new: 2 }, 2]);
     const blocks = await all(ledger.blocks({ start }), (await ledger.status()).height - start + 1);
     const records = blocks.flatMap(({ transactions }) => transactions.flatMap((one) => one.records));
     assert.deepEqual(

@@ -7,6 +7,7 @@ import { decode } from "cbor2";
 import { BadDraft, BadProof, Draft, Unreachable, changesOf, secretKey, toHex, verifyNote } from "minidlt";
 
 import { signNote } from "../dist/proposals/note.js";
+import { vectors as shared } from "./core-vectors.mjs";
 import { closeAll, node, open, problem, status, vectors } from "./nodes.mjs";
 
 const genesis = vectors["genesis bft, as JSON"];
@@ -114,20 +115,10 @@ test("a note holds only for its key, its proposal and its text", async () => {
 });
 
 test("the changes of a correction are all that differs, and no more", async () => {
-  const changes = async (...both) =>
-    changesOf(...(await Promise.all(both.map((operation) => Draft.sign({ ...admin, genesis }, operation)))));
-  const lots = (type, ...contents) => ({ record: { type, contents } });
-  assert.deepEqual(
-    await changes(lots("a", { kg: 1, wet: null }, { kg: 2 }, { kg: 2 }), lots("b", { kg: 2 }, { kg: true })),
-    [
-      { part: "record", row: 1, field: "kg", from: 1, to: true },
-      { part: "record", row: 1, field: "wet", from: null },
-      { part: "record", row: 2, field: "kg", from: 2 },
-      { part: "operation", field: "record.type", from: "a", to: "b" },
-    ],
-  );
-  const edit = (replaces) => ({ revise: [{ type: "a", replaces, before: { kg: 1 }, content: { kg: 2 } }] });
-  assert.deepEqual(await changes(edit(1), edit(2)), [{ part: "operation", row: 0, field: "replaces", from: 1, to: 2 }]);
+  for (const { name, before, after, keys, changes } of shared.changes) {
+    const drafts = await Promise.all([before, after].map((operation) => Draft.sign({ ...admin, genesis }, operation)));
+    assert.deepEqual(changesOf(...drafts, keys), changes, name);
+  }
   const destroyed = await Draft.ofTransaction((await privateProposal()).transaction, genesis);
   assert.throws(() => changesOf(destroyed, destroyed), BadDraft);
 });

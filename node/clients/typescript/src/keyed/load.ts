@@ -87,7 +87,7 @@ export async function preview(table: Table, rows: Rows<unknown>, options: Compar
 export async function load(table: Table, rows: Rows<unknown>, options: LoadOptions): Promise<LoadReport> {
   checkReason(options);
   const { session } = table;
-  const { propose, per, endorsers = [], replaces, reason, onProgress } = options;
+  const { propose, per, endorsers = [], replaces, reason } = options;
   const { attachments, files } = await readAttachments(options.attachments);
   const send = async (transaction: Prepared, isProposal: boolean) => {
     if (isProposal) {
@@ -98,6 +98,13 @@ export async function load(table: Table, rows: Rows<unknown>, options: LoadOptio
     }
     const submission = await session.sign(transaction, { endorsers, files });
     return (await (await submission.start()).committed()).id;
+  };
+  // The core reports each id once.
+  const ids = { transactions: [] as string[], proposals: [] as string[] };
+  const onProgress = (report: LoadReport) => {
+    ids.transactions.push(...report.transactions);
+    ids.proposals.push(...report.proposals);
+    options.onProgress?.({ ...report, ...ids });
   };
   const load = { propose: Boolean(propose), per, endorsers: endorsers.length > 0, replaces: replaces !== undefined };
   return table.run({ load }, rows, { ...sheetOf(options), attachments }, { send, onProgress });

@@ -21,7 +21,6 @@ export interface Session {
   readonly user: User;
   readonly connection: Connection;
   readonly proposals: Proposals;
-  network(): Promise<string | undefined>;
   send(operation: Operation, options: EndorseOptions): Promise<Submission>;
   /** Sends nothing. */
   sign(transaction: Prepared, options: SignOptions, record?: unknown): Promise<Submission>;
@@ -53,11 +52,8 @@ export class Table {
   ): Promise<Result> {
     const { session, type, holders } = this;
     const { name, organisation } = session.user.identity;
-    const json = await jsonOfRows(rows);
-    // Without a genesis file, one can still compare.
-    const network = (await session.network()) ?? "0".repeat(64);
-    const sheet = { ...options, type, holders, network, author: { name, organisation } };
-    return runTask(session.connection, { task, sheet }, json, handlers);
+    const sheet = { ...options, type, holders, author: { name, organisation } };
+    return runTask(session.connection, { task, sheet }, await jsonOfRows(rows), handlers);
   }
 
   /** Signs a transaction for a proposal. */
@@ -75,6 +71,6 @@ export class Table {
   /** Asks the node about an edit, and throws if it is refused. */
   async prepare(edit: api.Edit): Promise<Prepared> {
     checkJson(edit.content ?? null, "content");
-    return { ...(await this.run<Prepared>({ edit: { edit, check: true } }, [])), endorse: true };
+    return this.run({ edit: { edit, check: true } }, []);
   }
 }

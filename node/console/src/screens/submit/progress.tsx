@@ -6,6 +6,7 @@ import { save } from "../../browser/download.js";
 import { clipped, textOf } from "../../formats/json.js";
 import { Action } from "../../ui/action.js";
 import { Notice } from "../../ui/notice.js";
+import { Table } from "../../ui/table.js";
 import { BlockLink, TransactionLink } from "../../ui/values.js";
 import type { Run } from "./run.js";
 
@@ -79,36 +80,20 @@ function Results({ committed }: { readonly committed: readonly Committed[] }) {
   return (
     <section class="card">
       <h2>Transactions</h2>
-      <div class="table">
-        <table>
-          <thead>
-            <tr>
-              <th>Transaction</th>
-              <th>Block</th>
-              <th>Record</th>
-              <th>Receipt</th>
-            </tr>
-          </thead>
-          <tbody>
-            {committed.slice(0, LISTED).map((one) => (
-              <tr key={one.id}>
-                <td>
-                  <TransactionLink id={one.id} />
-                </td>
-                <td>
-                  <BlockLink height={one.height} />
-                </td>
-                <td>
-                  <code>{clipped(one.record, MAX_TEXT)}</code>
-                </td>
-                <td>
-                  <Receipt of={one} />
-                </td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
-      </div>
+      <Table
+        columns={["Transaction", "Block", "Record", "Receipt"]}
+        rows={committed
+          .slice(0, LISTED)
+          .map((one) => ({
+            key: one.id,
+            cells: [
+              <TransactionLink id={one.id} />,
+              <BlockLink height={one.height} />,
+              <code>{clipped(one.record, MAX_TEXT)}</code>,
+              <Receipt of={one} />,
+            ],
+          }))}
+      />
       {committed.length > LISTED && (
         <p class="quiet small">These are the first {LISTED}. The saved list has all of them.</p>
       )}

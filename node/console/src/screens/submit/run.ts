@@ -9,6 +9,7 @@ import { without } from "../../journal/lists.js";
 import type { Log } from "../../journal/log.js";
 import type { Terms } from "../../journal/store.js";
 import { inParallel } from "../../ledger/parallel.js";
+import { Throttle } from "../../ledger/throttle.js";
 import { asError } from "../../ui/load.js";
 import { Observable } from "../../ui/observable.js";
 import { UnloadGuard } from "./unload-guard.js";
@@ -30,7 +31,8 @@ export class Run extends Observable {
   /** Whether the connection broke before all were sent. */
   #isCutShort = false;
   readonly #unloadGuard = new UnloadGuard();
-  #timer: ReturnType<typeof setTimeout> | undefined;
+  /** Thousands of commits a second would keep the page busy. */
+  readonly #updates = new Throttle<void>(TELL_MS, () => this.tell());
 
   constructor(
     readonly ledger: Ledger,
@@ -55,7 +57,7 @@ export class Run extends Observable {
 
   async #work(submit: () => Promise<void>): Promise<void> {
     this.isDone = false;
-    this.#tell();
+    this.#updates.add();
     this.#unloadGuard.ask(true);
     await submit();
     const lost = this.lost;
@@ -64,7 +66,7 @@ export class Run extends Observable {
     if (this.lost.length === 0) await this.log?.end(this.resumed.length > 0 || this.#isCutShort);
     this.#unloadGuard.ask(false);
     this.isDone = true;
-    this.#tell();
+    this.#updates.add();
   }
 
   async #submitAll(): Promise<void> {
@@ -107,7 +109,7 @@ export class Run extends Observable {
   #succeed(committed: Committed): void {
     this.committed.push(committed);
     this.log?.settle(committed.record, true);
-    this.#tell();
+    this.#updates.add();
   }
 
   #fail(record: unknown, reason: Error): void {
@@ -117,14 +119,6 @@ export class Run extends Observable {
       this.refused.push({ record, reason: reason.message });
       this.log?.settle(record, false);
     }
-    this.#tell();
-  }
-
-  /** Thousands of commits a second would keep the page busy. */
-  #tell(): void {
-    this.#timer ??= setTimeout(() => {
-      this.#timer = undefined;
-      this.tell();
-    }, TELL_MS);
+    this.#updates.add();
   }
 }

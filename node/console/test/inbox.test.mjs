@@ -128,11 +128,12 @@ describe("proposals", { skip }, () => {
   test("the author corrects one of many records and leaves another out, also with a key", async () => {
     const keyed = { ...handover, name: fresh("lot"), keyed: { key: ["lot"] } };
     await setRecordType(keyed);
-    const contents = [1, 2, 3].map((lot) => ({ lot, to: "Org02" }));
+    const contents = [1, 2, 3].map((lot) => ({ lot, to: "Org02", kg: lot }));
     const [all, one] = await Promise.all([
       ledger.propose({ record: { type: HANDOVER, contents } }),
       ledger.propose({ revise: [{ type: keyed.name, content: contents[0] }] }),
     ]);
+    let shown;
     const correct = async ({ id }, prepare) => {
       const page = await people.show("trader", `inbox/${id}`);
       await button(page, "Correct").click();
@@ -140,7 +141,9 @@ describe("proposals", { skip }, () => {
       await page.getByLabel("lot", { exact: true }).fill("9");
       await button(page, "Replace the proposal").click();
       await sign(page, "trader");
-      await part(page, "What is corrected").waitFor();
+      const rows = part(page, "What is corrected").getByRole("row");
+      await rows.first().waitFor();
+      shown = await rows.allTextContents();
       const { operation, id: corrected } = await ledger.proposal(
         await page.getByRole("article").getAttribute("data-id"),
       );
@@ -151,8 +154,9 @@ describe("proposals", { skip }, () => {
       await page.getByLabel("Skip this record").check();
       await button(page, "Next").click();
     });
-    assert.deepEqual(record.contents, [{ lot: 9, to: "Org02" }, contents[2]]);
-    assert.deepEqual((await correct(one)).revise, [{ type: keyed.name, content: { lot: 9, to: "Org02" } }]);
+    assert.deepEqual(record.contents, [{ ...contents[1], lot: 9 }, contents[2]]);
+    assert.deepEqual(shown.slice(1, 3), ["record 1: lot29", "removed record 1: kg1no such field"]);
+    assert.deepEqual((await correct(one)).revise, [{ type: keyed.name, content: { ...contents[0], lot: 9 } }]);
   });
 
   test("a private proposal with a file is declined, corrected and signed", async () => {

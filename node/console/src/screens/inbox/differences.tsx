@@ -19,11 +19,9 @@ export function Differences({ before, after }: { readonly before: string; readon
     const notes = proposal.notes?.filter(({ note }) => note.replacement === after.id && note.text !== "");
     const types = await ledger.entries("record-types");
     const keys = Object.fromEntries(types.flatMap(({ name, keyed }) => (keyed ? [[name, keyed.key]] : [])));
-    return { notes, changes: changesOf(draft, after, keys).filter(isNoticeable) };
+    return { notes, changes: described(draft, after, changesOf(draft, after, keys).filter(isNoticeable)) };
   }, [before, after]);
   const { notes = [], changes = [] } = loaded.state === "ready" ? loaded.value : {};
-  const { record, revise } = after.operation;
-  const isOne = (record?.contents ?? revise ?? []).length < 2;
   return (
     <section class="notice stack" aria-label="What is corrected">
       <p>
@@ -32,7 +30,7 @@ export function Differences({ before, after }: { readonly before: string; readon
         {loaded.state === "failed" && `, and cannot be compared with it: ${loaded.error.message}.`}
       </p>
       {loaded.state === "loading" && <p class="quiet loading">Loading …</p>}
-      {changes.length > 0 && <Changes of={changes.map((change) => inWords(change, isOne))} />}
+      {changes.length > 0 && <Changes of={changes} />}
       <Conversation notes={notes} />
     </section>
   );
@@ -47,12 +45,26 @@ function isNoticeable(change: DraftChange): boolean {
   return !(isUntil(change) && Math.abs(Number(change.to) - Number(change.from)) < MINUTE_MS);
 }
 
-function inWords(change: DraftChange, isOne: boolean) {
-  const { part, row, field, from, to } = change;
+function described(before: Draft, after: Draft, changes: readonly DraftChange[]) {
+  const [was = [], is = []] = [before, after].map(
+    ({ operation: { record, revise } }) => record?.contents ?? revise?.map(({ content }) => content),
+  );
+  const lost = new Set(changes.map(({ part, row, field, to }) => to === undefined && `${part} ${row} ${field}`));
+  return changes.map((change) => {
+    const { row, to } = change;
+    if (row === undefined || (was.length < 2 && is.length < 2)) return inWords(change, "");
+    // A removed record has its earlier number, which another one may have now.
+    const isRemoved =
+      to === undefined && Object.keys(was[row] ?? { "": 0 }).every((name) => lost.has(`record ${row} ${name}`));
+    return inWords(change, `${isRemoved ? "removed " : ""}record ${row + 1}: `);
+  });
+}
+
+function inWords(change: DraftChange, place: string) {
+  const { part, field, from, to } = change;
   const time = (ms: unknown) => (typeof ms === "number" ? clock(ms) : "never");
   if (isUntil(change)) return { field: "when it is destroyed", from: time(from), to: time(to) };
   if (part === "attachment") return { field: `the file ${field}`, from: fileInWords(from), to: fileInWords(to) };
-  const place = row === undefined || (isOne && row === 0) ? "" : `record ${row + 1}: `;
   return { field: `${place}${part === "operation" ? `the term ${field}` : field}`, from, to };
 }
 

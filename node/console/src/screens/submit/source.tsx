@@ -140,7 +140,7 @@ const FORMS: Partial<Record<Choice, { readonly pattern: string; readonly title: 
 function inWordsOfThePage(text: string): string {
   return text
     .replace(/(?<=--rows \S+) (?=--names)/, " and ")
-    .replace(/(?<=(?:--[a-z]+|is written) )'((?:[^']|'\\'')*)'/g, (_, value: string) => value.replaceAll("'\\''", "'"))
+    .replace(/(?<=--[a-z]+ | (?='[^']*\\,))'((?:[^']|'\\'')*)'/g, (_, value: string) => value.replaceAll("'\\''", "'"))
     .replace(/--([a-z]+(?:-[a-z]+)?)/g, (flag, name: string) =>
       name in CHOICES ? `“${CHOICES[name as Choice].label}”` : flag,
     );

@@ -229,7 +229,7 @@ describe("records with a key", { skip }, () => {
     await look(page, "superseded");
     await receipt.getByRole("listitem").filter({ hasText: "L-0042" }).getByRole("link").click();
     await part(page, "History").getByRole("link", { name: "Revision 2" }).click();
-    await page.getByRole("heading", { name: `Amend ${LOT} L-0042: kg 480 → 510` }).waitFor();
+    await page.getByRole("heading", { name: `Create 10 records and amend 1 record of type ${LOT}` }).waitFor();
     assert.ok(page.url().endsWith(amended.transaction));
     assert.equal(await page.getByText("superseded").count(), 0);
 
@@ -344,7 +344,7 @@ describe("records with a key", { skip }, () => {
     await look(page, "form");
     await page.getByRole("form").getByRole("button", { name: "Change" }).click();
     await sign(page, "admin");
-    const [{ id, operation }] = await ledger.proposals();
+    const { id, operation } = (await ledger.proposals()).find(({ operation }) => operation?.change);
     const { keyed, indexes, schema, revision } = operation.change.set_record_type;
     assert.deepEqual([keyed, indexes, schema["x-order"].at(-1)], [shipment.keyed, shipment.indexes, "carrier"]);
 

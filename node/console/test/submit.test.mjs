@@ -9,7 +9,7 @@ import { after, afterEach, before, describe, test } from "node:test";
 import { Ledger, parseKey, verify } from "minidlt";
 
 import { violations } from "./axe.mjs";
-import { faultsOf, keyOf, launch, shut, open, openBeside, skip } from "./browser.mjs";
+import { faultsOf, keyOf, launch, shut, open, openBeside, skip, unlessLong } from "./browser.mjs";
 import { directory, part, setRecordType, sign as signAs, unfold } from "./people.mjs";
 
 const WORKBOOK = new URL("../../import/src/table/samples/trades.xlsx", import.meta.url);
@@ -137,6 +137,8 @@ describe("the screen Submit", { skip }, () => {
 
   /** Reloads the page, which then has neither records nor a key in memory. */
   async function restart(screen = "submit") {
+    // What a failed test has left in the journal would fail the others, too.
+    if ((await keptIn(page)) > 0) page = await shut(page).then(() => open(browser, directory));
     await page.evaluate((hash) => (location.hash = hash), `#/${screen}`);
     await page.reload();
   }
@@ -283,6 +285,13 @@ describe("the screen Submit", { skip }, () => {
     await page.getByRole("columnheader", { name: "Price, net" }).waitFor();
     await drop(page, "bad.csv", "a,b\n1\n2,3\n");
     await page.getByText("line 2: 1 cells where the heading has 2 columns").waitFor();
+  });
+
+  test("a large file is read, and few of its rows are drawn", { skip: unlessLong }, async () => {
+    const rows = Array.from({ length: 30_000 }, (_, at) => `${at},${at / 4 + 0.1},Fjord`);
+    await drop(page, "large.csv", ["number,price,buyer", ...rows].join("\n"));
+    await page.getByText("30,000 records ready").waitFor();
+    assert.equal(await page.locator(".record-table tbody").count(), 50);
   });
 
   test("records are not submitted twice after a lost answer, from another window, or in a file that has grown", async () => {

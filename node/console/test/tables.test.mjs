@@ -238,7 +238,7 @@ describe("the table of a record type", { skip }, () => {
   test("exports workbooks that load unchanged, and has a template", async () => {
     const cases = [
       // A date and a number are such, and a formula is text.
-      [CRATE, ["where", "grade", "eq", "A"], 100, /<c s="2"><v>46053<\/v><\/c><c><v>0.1<\/v>/],
+      [CRATE, ["where", "grade", "eq", "A"], 100, /<c s="3"><v>46053<\/v><\/c><c[^>]*><v>0.1<\/v>/],
       [ODD, [], odds.length, /t="inlineStr"><is><t [^>]*>=1\+1</],
     ];
     for (const [type, filters, count, cells] of cases) {

@@ -6,7 +6,7 @@ import { after, before, describe, test } from "node:test";
 import { Ledger } from "minidlt";
 
 import { violations } from "./axe.mjs";
-import { launch, open, skip, unlessLong } from "./browser.mjs";
+import { launch, skip, unlessLong } from "./browser.mjs";
 import { beside, pagesOf, rendered } from "./people.mjs";
 
 const SCREENS = [

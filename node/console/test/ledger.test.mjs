@@ -11,7 +11,7 @@ import { pathToFileURL } from "node:url";
 import { Ledger, hide, readUser, verify } from "minidlt";
 
 import { violations } from "./axe.mjs";
-import { faultsOf, keyOf, launch, open, skip } from "./browser.mjs";
+import { faultsOf, keyOf, launch, skip } from "./browser.mjs";
 import { beside, directory, fresh, pagesOf, setRecordType, sign } from "./people.mjs";
 
 /** Tells the records of this run from those of others. */

@@ -146,8 +146,8 @@ describe("signing", { skip }, () => {
     await dialog.getByLabel("Your signing key").setInputFiles(await keyOf(user));
     await dialog.getByRole("button", { name: "Sign", exact: true }).click();
     const late = await held;
-    await page.unroute("**/v1/transactions");
     await page.reload();
+    await page.unroute("**/v1/transactions");
     const told = page.getByText(`Enrol user ${name}@Org01 as submitter: the node did not respond`);
     await told.waitFor();
     // It stays until somebody has looked.
@@ -263,8 +263,8 @@ describe("signing", { skip }, () => {
     await dialog.getByLabel("Your signing key").setInputFiles(await keyOf(directory));
     await dialog.getByRole("button", { name: "Sign and submit" }).click();
     await held;
-    await page.unroute("**/v1/transactions");
     await page.reload();
+    await page.unroute("**/v1/transactions");
     await page.getByRole("button", { name: "Finish" }).click();
     await page.getByText("All of them are on the ledger.").waitFor();
     const id = await page.locator("td a").first().getAttribute("title");

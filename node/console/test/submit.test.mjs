@@ -338,9 +338,9 @@ describe("the screen Submit", { skip }, () => {
     await page.getByText("1,200 records ready").waitFor();
     await sign(page);
     const late = await held;
-    await page.unroute("**/v1/transactions");
     await page.evaluate(() => (location.hash = "#/overview"));
     await page.reload();
+    await page.unroute("**/v1/transactions");
 
     await page.getByRole("link", { name: "Review and finish" }).click();
     const told = part(page, "Interrupted");

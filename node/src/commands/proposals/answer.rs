@@ -222,7 +222,7 @@ impl Remark {
         let own = session.user.identity.organisation.clone();
         session.only_of(slice::from_ref(&own)).await.map_err(|error| match error {
             ClientError::Usage(_) => {
-                ClientError::Usage(format!("only the parties may read a remark: name a node of {own} with --node"))
+                ClientError::Usage(format!("only the parties may read a comment: specify a node of {own} with --node"))
             }
             error => error,
         })?;

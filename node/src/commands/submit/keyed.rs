@@ -142,9 +142,9 @@ impl Submit {
 
     fn check_flags(&self, name: &Name) -> Result<(), ClientError> {
         let why = match self {
-            Self { blocks: true, .. } => "--blocks is not for them; follow the blocks with minidlt watch",
+            Self { blocks: true, .. } => "--blocks is not supported; follow the blocks with minidlt watch",
             Self { hash, .. } if !hash.is_empty() => "with --hash, a row would never equal its record; leave it out",
-            Self { keep_for: Some(_), .. } => "--keep-for is not for them; they are kept until they are purged",
+            Self { keep_for: Some(_), .. } => "--keep-for is not supported; they are kept until they are purged",
             _ => return Ok(()),
         };
         Err(ClientError::Usage(format!("records of type {name} have a key: {why}")))
@@ -194,7 +194,7 @@ impl Submit {
             let what = "--out takes one private record at a time; choose it with --rows";
             return Err(ClientError::Usage(what.into()).into());
         }
-        let too_many = || ClientError::Usage("--out takes what one transaction holds; take fewer --rows".into());
+        let too_many = || ClientError::Usage("--out is limited to one transaction; select fewer --rows".into());
         let edits = load.edits().await.map_err(Failure::failed)?.ok_or_else(too_many)?;
         let mut signer = self.signer(session, false).await?;
         let signed = if let Some((holders, RowEdit { edit, private, .. })) = holders.zip(edits.first()) {
@@ -222,9 +222,9 @@ fn refuse(objections: &Objections, path: &Path, file: &str) -> Result<(), Client
     }
     let kinds = [
         (differing, "different from the ledger (to amend: --amend)"),
-        (earlier, "as in an earlier revision (to bring that back: --amend --force)"),
+        (earlier, "as in an earlier revision (to restore it: --amend --force)"),
         (private, "held privately (to keep that: --private-to; to publish permanently: --force)"),
-        (suspicious, "with a suspicious key (if it is meant: --accept-keys)"),
+        (suspicious, "with a suspicious key (if intended: --accept-keys)"),
         (count - differing - earlier - private - suspicious, "refused"),
     ];
     let kinds = kinds.iter().filter(|(count, _)| *count > 0);

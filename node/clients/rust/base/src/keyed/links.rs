@@ -58,7 +58,8 @@ async fn step_by_step<E: From<ClientError>>(
                 return Ok(());
             }
             if seen.len() > MAX_WALKED {
-                let what = format!("the links lead to more than {MAX_WALKED} records; these are not all; give --depth");
+                let what =
+                    format!("the links lead to more than {MAX_WALKED} records; the list is incomplete; use --depth");
                 return Err(ClientError::Usage(what).into());
             }
             open.extend(query.depth.is_none_or(|most| depth < most).then(|| (id(&link), depth + 1)));

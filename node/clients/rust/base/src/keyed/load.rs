@@ -74,7 +74,7 @@ impl WaitingRows {
     /// Counts an edit towards the limit.
     pub fn reserve(&mut self, place: Place, edit: &Edit) -> Result<(), ClientError> {
         self.bytes += bytes(edit);
-        let what = || format!("{place}: --propose takes {} MiB of records; take fewer --rows", PROPOSED_BYTES >> 20);
+        let what = || format!("{place}: --propose takes {} MiB of records; select fewer --rows", PROPOSED_BYTES >> 20);
         if self.bytes > PROPOSED_BYTES { Err(ClientError::Usage(what())) } else { Ok(()) }
     }
 }

@@ -87,7 +87,7 @@ impl Batch<'_> {
         let batches = if replaces.is_some() { vec![changes] } else { by_parties(changes) };
         let parts = cut(&batches, sheet.rows_per_transaction(self.most));
         if replaces.is_some() && parts.len() > 1 {
-            return Err(ClientError::Usage("--replaces takes what one proposal holds; take fewer --rows".into()));
+            return Err(ClientError::Usage("--replaces is limited to one proposal; select fewer --rows".into()));
         }
         let (sign, report) = (RefCell::new(sign), RefCell::new(report));
         let send = async |part: &[Change]| {

@@ -5,9 +5,9 @@ use std::{iter::repeat_n, process::Command};
 use serde_json::{Value, json};
 
 use crate::{
-    Cluster,
-    http::{Answer, curl, exchange},
-    process::until,
+    Client, Cluster,
+    http::{Answer, exchange},
+    process::{PATIENCE, until},
     samples::Samples,
 };
 
@@ -42,11 +42,22 @@ impl Cluster {
         command
     }
 
+    /// Sends a GET request as the admin. The status is 0 if the node does not answer.
+    fn try_get(&self, node: usize, path: &str) -> (u16, String) {
+        if self.client_way_in().is_some() {
+            return self.request(node, "admin", path, &[]);
+        }
+        let mut client = Client::new(self, node, "admin").patient();
+        client
+            .request(&format!("GET {path} HTTP/1.1\r\n"), &[], PATIENCE)
+            .unwrap_or_else(|error| (0, error.to_string()))
+    }
+
     /// Sends a GET request that must succeed. Returns the JSON body.
     pub fn get(&self, node: usize, path: &str) -> Value {
-        let answer = self.ask(node, "admin", path, &[]);
-        assert_eq!(answer.status, 200, "GET {path} on node {node}: {answer:?}");
-        answer.json()
+        let (status, body) = self.try_get(node, path);
+        assert_eq!(status, 200, "GET {path} on node {node}: {body}");
+        serde_json::from_str(&body).unwrap_or_else(|error| panic!("{error}: {body}"))
     }
 
     pub fn height(&self, node: usize) -> u64 {
@@ -55,7 +66,7 @@ impl Cluster {
 
     /// Waits until a node answers requests, whether it is ready or not.
     pub fn wait_answers(&self, node: usize) {
-        until(&format!("node {node} answers"), || self.request(node, "admin", "/v1/status", &[]).0 == 200);
+        until(&format!("node {node} answers"), || self.try_get(node, "/v1/status").0 == 200);
     }
 
     /// Returns all blocks of a node from height 1 on.
@@ -96,10 +107,10 @@ impl Cluster {
 
     /// Returns the text of a node's `/metrics`.
     pub fn metrics(&self, node: usize) -> String {
-        let url = format!("{}/metrics", self.health(node));
-        let output = curl(self.command_at(node, "curl").args(["--silent", "--fail", &url]), &[]);
-        assert!(output.status.success(), "GET {url}: {}", output.status);
-        String::from_utf8_lossy(&output.stdout).into_owned()
+        match self.ask_health(node, "/metrics") {
+            Some((200, text)) => text,
+            other => panic!("GET /metrics on node {node}: {other:?}"),
+        }
     }
 
     /// Reads a counter or gauge from a node's `/metrics`, summed over its labels.

@@ -1,11 +1,11 @@
-//! An HTTP client that keeps its connection. A load generator uses it, since starting `curl` for each request would use
+//! An HTTP client that keeps its connection. Loads and polls use it, since starting `curl` for each request would use
 //! most of the machine's time.
 //!
 //! It implements only the part of HTTP/1.1 that the API uses. Each request has its own time limit, independent of the
 //! node's.
 
 use std::{
-    io::{self, BufRead, BufReader, Read, Write},
+    io::{self, BufReader, Write},
     net::{IpAddr, Ipv4Addr, SocketAddr, TcpStream},
     path::PathBuf,
     time::Duration,
@@ -13,12 +13,10 @@ use std::{
 
 use openssl::ssl::{SslConnector, SslFiletype, SslMethod, SslStream, SslVersion};
 
-use crate::{Cluster, PATIENCE};
+use crate::{Cluster, PATIENCE, http::read_answer};
 
 /// Time limit for connecting, and for each read and write of the TLS handshake.
 const CONNECT_WITHIN: Duration = Duration::from_secs(1);
-/// Largest answer that is accepted. A load generator never asks for more.
-const MAX_ANSWER_BYTES: usize = 1 << 20;
 
 /// A user's connection to the API of one node. Its sockets belong to the network namespace of the thread that uses it.
 pub struct Client {
@@ -104,41 +102,4 @@ impl Client {
         stream.set_write_timeout(Some(self.connect_within))?;
         self.connector()?.connect(&self.host, stream).map(BufReader::new).map_err(io::Error::other)
     }
-}
-
-fn read_answer(stream: &mut impl BufRead) -> io::Result<(u16, String)> {
-    let (status, length) = loop {
-        let (status, length) = read_head(stream)?;
-        // Skips interim answers, such as 100.
-        if status >= 200 {
-            break (status, length);
-        }
-    };
-    let length = length.filter(|length| *length <= MAX_ANSWER_BYTES);
-    let mut body = vec![0; length.ok_or_else(|| io::Error::other("an answer without its length, or too long"))?];
-    stream.read_exact(&mut body)?;
-    String::from_utf8(body).map(|body| (status, body)).map_err(io::Error::other)
-}
-
-fn read_head(stream: &mut impl BufRead) -> io::Result<(u16, Option<usize>)> {
-    let first = line(stream)?;
-    let status = first.split(' ').nth(1).and_then(|status| status.parse().ok());
-    let status = status.ok_or_else(|| io::Error::other(format!("not a status line: {first:?}")))?;
-    let mut length = None;
-    loop {
-        let header = line(stream)?;
-        match header.split_once(':') {
-            None => return Ok((status, length)),
-            Some((name, value)) if name.eq_ignore_ascii_case("content-length") => length = value.trim().parse().ok(),
-            Some(_) => {}
-        }
-    }
-}
-
-fn line(stream: &mut impl BufRead) -> io::Result<String> {
-    let mut line = String::new();
-    if stream.take(MAX_ANSWER_BYTES as u64).read_line(&mut line)? == 0 {
-        return Err(io::ErrorKind::UnexpectedEof.into());
-    }
-    Ok(line)
 }

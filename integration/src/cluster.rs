@@ -2,8 +2,8 @@
 
 use std::{
     fs::{self, File},
-    io::Write,
-    net::TcpListener,
+    io::{BufReader, Write},
+    net::{TcpListener, TcpStream},
     path::{Path, PathBuf},
     process::{Child, Command, Output, Stdio},
     sync::atomic::{AtomicU32, Ordering},
@@ -13,9 +13,9 @@ use minidlt_protocol::genesis::Genesis;
 use tempfile::TempDir;
 
 use crate::{
-    http::curl,
+    http::{exchange, read_answer},
     net::{Links, Net, WayIn},
-    process::{command, ended, program, program_at, root, run, signal, until},
+    process::{PATIENCE, command, ended, program, program_at, root, run, signal, until},
 };
 
 /// The range of ports for tests. It lies below the range that systems use for outgoing connections. Otherwise such a
@@ -357,9 +357,20 @@ impl Cluster {
         child.try_wait().expect("a child can be asked").is_some()
     }
 
+    /// Asks a node's health port. Returns the status and the body, or none if the node does not answer.
+    pub(crate) fn ask_health(&self, i: usize, path: &str) -> Option<(u16, String)> {
+        if self.net.is_some() {
+            let answer = exchange(self.command_at(i, "curl").arg(self.health(i) + path), &[]);
+            return (answer.status > 0).then_some((answer.status, answer.body));
+        }
+        let mut stream = TcpStream::connect(("127.0.0.1", self.health_port(i))).ok()?;
+        stream.set_read_timeout(Some(PATIENCE)).ok()?;
+        stream.write_all(format!("GET {path} HTTP/1.1\r\nhost: 127.0.0.1\r\n\r\n").as_bytes()).ok()?;
+        read_answer(&mut BufReader::new(stream)).ok()
+    }
+
     pub fn is_ready(&self, i: usize) -> bool {
-        let url = format!("{}/readyz", self.health(i));
-        curl(self.command_at(i, "curl").args(["--silent", "--fail", &url]), &[]).status.success()
+        matches!(self.ask_health(i, "/readyz"), Some((200, _)))
     }
 
     pub fn wait_ready(&self, i: usize) {
@@ -369,10 +380,8 @@ impl Cluster {
     /// Waits until a node has started, even if it does not vote yet. A node without its vote log becomes ready only
     /// after some more blocks.
     pub fn wait_started(&self, i: usize) {
-        let url = format!("{}/readyz", self.health(i));
-        let says = || curl(self.command_at(i, "curl").args(["--silent", &url]), &[]).stdout;
         until(&format!("node {i} has started"), || {
-            serde_json::from_slice::<serde_json::Value>(&says())
+            serde_json::from_str::<serde_json::Value>(&self.ask_health(i, "/readyz").unwrap_or_default().1)
                 .is_ok_and(|status| status["ready"] == true || status["started"] == true)
         });
     }

@@ -1,7 +1,7 @@
-//! Sends a request with `curl` and reads the answer.
+//! Reads HTTP answers, from `curl` or from a socket.
 
 use std::{
-    io::{self, Write},
+    io::{self, BufRead, Read, Write},
     process::{Command, Output, Stdio},
 };
 
@@ -10,6 +10,8 @@ use serde_json::Value;
 /// Content type of problems (RFC 9457), and the prefix of their `type`.
 const PROBLEM: &str = "application/problem+json";
 const PROBLEM_TYPE: &str = "urn:minidlt:problem:";
+/// Largest answer that is accepted.
+const MAX_ANSWER_BYTES: usize = 1 << 28;
 
 /// An HTTP answer.
 #[derive(Debug)]
@@ -76,4 +78,42 @@ pub fn curl(command: &mut Command, input: &[u8]) -> Output {
         let _unread = pipe.write_all(input);
     }
     child.wait_with_output().expect("curl ends")
+}
+
+/// Returns the status and the body.
+pub(crate) fn read_answer(stream: &mut impl BufRead) -> io::Result<(u16, String)> {
+    let (status, length) = loop {
+        let (status, length) = read_head(stream)?;
+        // Skips interim answers, such as 100.
+        if status >= 200 {
+            break (status, length);
+        }
+    };
+    let length = length.filter(|length| *length <= MAX_ANSWER_BYTES);
+    let mut body = vec![0; length.ok_or_else(|| io::Error::other("an answer without its length, or too long"))?];
+    stream.read_exact(&mut body)?;
+    String::from_utf8(body).map(|body| (status, body)).map_err(io::Error::other)
+}
+
+fn read_head(stream: &mut impl BufRead) -> io::Result<(u16, Option<usize>)> {
+    let first = line(stream)?;
+    let status = first.split(' ').nth(1).and_then(|status| status.parse().ok());
+    let status = status.ok_or_else(|| io::Error::other(format!("not a status line: {first:?}")))?;
+    let mut length = None;
+    loop {
+        let header = line(stream)?;
+        match header.split_once(':') {
+            None => return Ok((status, length)),
+            Some((name, value)) if name.eq_ignore_ascii_case("content-length") => length = value.trim().parse().ok(),
+            Some(_) => {}
+        }
+    }
+}
+
+fn line(stream: &mut impl BufRead) -> io::Result<String> {
+    let mut line = String::new();
+    if stream.take(MAX_ANSWER_BYTES as u64).read_line(&mut line)? == 0 {
+        return Err(io::ErrorKind::UnexpectedEof.into());
+    }
+    Ok(line)
 }

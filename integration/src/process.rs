@@ -119,9 +119,12 @@ pub fn ended(child: &mut Child, what: &str) -> ExitStatus {
 /// event to the test.
 pub fn until(what: &str, mut is_so: impl FnMut() -> bool) {
     let start = Instant::now();
+    let mut asked = start;
     while !is_so() {
         assert!(start.elapsed() < PATIENCE, "not within {} s: {what}", PATIENCE.as_secs());
-        sleep(Duration::from_millis(50));
+        // A costly question must not take the processor from what it waits for.
+        sleep((2 * asked.elapsed()).clamp(Duration::from_millis(20), Duration::from_millis(250)));
+        asked = Instant::now();
     }
 }
 

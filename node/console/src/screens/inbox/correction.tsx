@@ -11,6 +11,7 @@ import { useSession } from "../../ledger/session.js";
 import { Holders } from "../../operations/draft-view.js";
 import { typesOf } from "../../operations/edit-titles.js";
 import { Records } from "../../operations/records.js";
+import { useRecordType } from "../../registry/record-types.js";
 import { WithRegistry, activeOrganisations, useRegistry } from "../../registry/registry.js";
 import { useConsent } from "../../signing/provider.js";
 import { useResource } from "../../ui/load.js";
@@ -45,12 +46,12 @@ interface CorrectionProps {
 
 export function Correction({ of: draft, close }: CorrectionProps) {
   const { ledger } = useSession();
+  const { type = "", records = [] } = recordsOf(draft) ?? {};
+  const [definition, typeAgain] = useRecordType(type);
   const [loaded, again] = useResource(async () => {
-    const { type = "", records = [] } = recordsOf(draft) ?? {};
-    const { value: definition } = await ledger.entry("record-types", type);
     const fetch = async ({ name }: api.Attachment) =>
       new File([(await ledger.proposalAttachment(draft, name)) as BlobPart], name);
-    return { type, records, files: await Promise.all(draft.attachments.map(fetch)), definition };
+    return { type, records, files: await Promise.all(draft.attachments.map(fetch)) };
   }, [draft]);
   return (
     <section class="card form" aria-label="Correct the proposal">
@@ -58,7 +59,9 @@ export function Correction({ of: draft, close }: CorrectionProps) {
       <ResourceView of={loaded} again={again}>
         {(before) => (
           <WithRegistry>
-            <Editor of={draft} before={before} close={close} />
+            <ResourceView of={definition} again={typeAgain}>
+              {(definition) => <Editor of={draft} before={{ ...before, definition }} close={close} />}
+            </ResourceView>
           </WithRegistry>
         )}
       </ResourceView>

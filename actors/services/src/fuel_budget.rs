@@ -38,15 +38,14 @@ impl FuelBudget {
     /// Adjusts the budget to a committed block. It falls at once and rises slowly, so that a few cheap calls do not make
     /// room for many costly ones.
     pub fn adjust(&self, transactions: usize, fuel: u64, took: Duration) {
-        if fuel == 0 {
-            return;
-        }
         let calls_took = took.saturating_sub(TRANSACTION_TIME * transactions as u32);
         let budget = self.get();
-        let next = if calls_took > CALL_TIME {
-            (fuel as f64 * CALL_TIME.div_duration_f64(calls_took)) as u64
-        } else {
+        let next = if calls_took <= CALL_TIME {
             budget + fuel.min(budget) / 8
+        } else if fuel < LEAST_FUEL {
+            budget
+        } else {
+            budget.min((fuel as f64 * CALL_TIME.div_duration_f64(calls_took)) as u64)
         };
         self.0.store(next.clamp(LEAST_FUEL, BLOCK.fuel), Relaxed);
     }
@@ -61,9 +60,12 @@ mod tests {
         let budget = FuelBudget::default();
         budget.adjust(500, BLOCK.fuel, 500 * TRANSACTION_TIME);
         budget.adjust(1, 0, 100 * CALL_TIME);
+        budget.adjust(2, LEAST_FUEL / 4, 100 * CALL_TIME);
         assert_eq!(budget.get(), BLOCK.fuel, "ordinary calls and slow records");
         budget.adjust(500, BLOCK.fuel, 500 * TRANSACTION_TIME + 32 * CALL_TIME);
         assert_eq!(budget.get(), BLOCK.fuel / 32);
+        budget.adjust(1, BLOCK.fuel, 2 * CALL_TIME);
+        assert_eq!(budget.get(), BLOCK.fuel / 32, "one slow call that declares much");
         budget.adjust(1, BLOCK.fuel, Duration::ZERO);
         assert!(budget.get() < BLOCK.fuel / 16, "one cheap call that declares much");
         (0..30).for_each(|_| budget.adjust(1, budget.get(), Duration::ZERO));

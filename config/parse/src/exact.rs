@@ -3,7 +3,7 @@
 //! JSON allows numbers of any length and repeated names. Other parsers round the numbers and drop all but one of the
 //! values without an error, so the ledger would store something else than was sent.
 
-use std::fmt;
+use std::{fmt, iter, ops::Range};
 
 use serde::de::{Deserialize, Deserializer, Error as _, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Number, Value};
@@ -36,7 +36,7 @@ pub fn whole(float: f64) -> Option<Number> {
 /// because some programs write them.
 pub fn parse(bytes: &[u8]) -> Result<Value, ExactError> {
     let text = as_utf_8(bytes);
-    check_numbers(&text)?;
+    number_spans(&text).try_for_each(|span| check_number(&String::from_utf8_lossy(&text[span])))?;
     let UniqueNames(value) = serde_json::from_slice(&text)?;
     Ok(value)
 }
@@ -53,21 +53,22 @@ pub fn number(text: &str) -> Option<Number> {
     }
 }
 
-/// Checks every number in the text. Leaves all other errors to the parser.
-fn check_numbers(bytes: &[u8]) -> Result<(), ExactError> {
-    let mut at = 0;
-    while let Some(byte) = bytes.get(at) {
-        match byte {
-            b'"' => at = end_of_string(bytes, at + 1),
-            b'-' | b'0'..=b'9' => {
-                let length = bytes[at..].iter().take_while(|byte| is_of_number(**byte)).count();
-                check_number(&String::from_utf8_lossy(&bytes[at..at + length]))?;
-                at += length;
+/// Finds the numbers in a JSON text, without checking its syntax.
+pub fn number_spans(bytes: &[u8]) -> impl Iterator<Item = Range<usize>> {
+    let mut at = 0_usize;
+    iter::from_fn(move || {
+        loop {
+            match *bytes.get(at)? {
+                b'"' => at = end_of_string(bytes, at + 1),
+                b'-' | b'0'..=b'9' => {
+                    let start = at;
+                    at += bytes[start..].iter().take_while(|byte| is_of_number(**byte)).count();
+                    return Some(start..at);
+                }
+                _ => at += 1,
             }
-            _ => at += 1,
         }
-    }
-    Ok(())
+    })
 }
 
 /// How often each of these signs stands outside strings. That tells the cost of parsing beforehand.

@@ -2,6 +2,7 @@
 //! numbers, and rounds them without a word. A caller asks for that with `integers=text`, on any path.
 
 use actix_web::{HttpMessage as _, HttpRequest};
+use minidlt_parse::exact::number_spans;
 
 /// How integers beyond 2^53 - 1 are written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -25,39 +26,13 @@ const MOST: &[u8] = b"9007199254740991";
 pub fn as_text(json: &str) -> String {
     let bytes = json.as_bytes();
     let mut text = String::with_capacity(json.len() + json.len() / 16);
-    let (mut copied, mut at) = (0, 0);
-    while let Some(byte) = bytes.get(at) {
-        match byte {
-            b'"' => at = end_of_string(bytes, at + 1),
-            b'-' | b'0'..=b'9' => {
-                let is_of_number = |byte: &u8| matches!(byte, b'0'..=b'9' | b'+' | b'-' | b'.' | b'e' | b'E');
-                let end = at + bytes[at..].iter().take_while(|byte| is_of_number(byte)).count();
-                if is_large(&bytes[at..end]) {
-                    text.push_str(&json[copied..at]);
-                    text.push('"');
-                    text.push_str(&json[at..end]);
-                    text.push('"');
-                    copied = end;
-                }
-                at = end;
-            }
-            _ => at += 1,
-        }
+    let mut copied = 0;
+    for span in number_spans(bytes).filter(|span| is_large(&bytes[span.clone()])) {
+        text.extend([&json[copied..span.start], "\"", &json[span.clone()], "\""]);
+        copied = span.end;
     }
     text.push_str(&json[copied..]);
     text
-}
-
-/// The place after the closing quote.
-fn end_of_string(bytes: &[u8], mut at: usize) -> usize {
-    while let Some(byte) = bytes.get(at) {
-        match byte {
-            b'"' => return at + 1,
-            b'\\' => at += 2,
-            _ => at += 1,
-        }
-    }
-    bytes.len()
 }
 
 fn is_large(number: &[u8]) -> bool {

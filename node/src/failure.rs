@@ -310,9 +310,11 @@ impl From<io::Error> for Failure {
 }
 
 /// Refused arguments, reported in one line.
-#[derive(Debug)]
+#[derive(Debug, Error)]
 pub enum Misuse {
+    #[error("no command was given; choose one of those listed above")]
     NoCommand,
+    #[error("{said}; see '{help}'")]
     Refused { said: String, help: String },
 }
 
@@ -329,17 +331,6 @@ impl Misuse {
         Self::Refused { said, help }
     }
 }
-
-impl fmt::Display for Misuse {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::NoCommand => f.write_str("no command was given; choose one of those listed above"),
-            Self::Refused { said, help } => write!(f, "{said}; see '{help}'"),
-        }
-    }
-}
-
-impl Error for Misuse {}
 
 #[cfg(test)]
 mod tests {

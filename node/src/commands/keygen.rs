@@ -1,9 +1,8 @@
 //! `minidlt keygen`: makes a signing key.
 
 use std::{
-    fmt,
     fs::DirBuilder,
-    io::{self, Write},
+    io::{self, ErrorKind, Write},
     os::unix::fs::DirBuilderExt,
     path::{Path, PathBuf},
 };
@@ -11,6 +10,7 @@ use std::{
 use clap::Args;
 use minidlt_networks::layout::{PRIVATE_DIRECTORY, write_private};
 use minidlt_protocol::crypto::KeyKind;
+use thiserror::Error;
 
 use crate::{failure::Failure, say};
 
@@ -28,38 +28,24 @@ pub struct Keygen {
 }
 
 /// The key file could not be written.
-#[derive(Debug)]
-struct Unwritable {
-    path: PathBuf,
-    error: io::Error,
-}
-
-impl fmt::Display for Unwritable {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.error.kind() {
-            io::ErrorKind::AlreadyExists => write!(f, "{} exists; choose another file", self.path.display()),
-            _ => write!(f, "{} cannot be written: {}", self.path.display(), self.error),
-        }
-    }
-}
-
-impl std::error::Error for Unwritable {}
-
-impl Unwritable {
-    /// Whether another file name would help. Any other error, such as a full disk, is not the user's fault.
-    fn is_misuse(&self) -> bool {
-        use io::ErrorKind::{AlreadyExists, NotFound, PermissionDenied};
-        matches!(self.error.kind(), AlreadyExists | NotFound | PermissionDenied)
-    }
+#[derive(Debug, Error)]
+enum KeyFileError {
+    #[error("{} exists; choose another file", path.display())]
+    Exists { path: PathBuf },
+    #[error("{} cannot be written: {error}", path.display())]
+    Io { path: PathBuf, error: io::Error },
 }
 
 impl Keygen {
     pub fn run(self) -> Result<(), Failure> {
         let key = minidlt_config::generate_key_of(self.kind).map_err(Failure::failed)?;
         let written = make_directory_of(&self.out).and_then(|()| write_private(&self.out, &key.pem));
-        written.map_err(|error| {
-            let unwritable = Unwritable { path: self.out.clone(), error };
-            if unwritable.is_misuse() { Failure::usage(unwritable) } else { Failure::failed(unwritable) }
+        let path = self.out;
+        // It is a usage error only if another file name would help.
+        written.map_err(|error| match error.kind() {
+            ErrorKind::AlreadyExists => Failure::usage(KeyFileError::Exists { path }),
+            ErrorKind::NotFound | ErrorKind::PermissionDenied => Failure::usage(KeyFileError::Io { path, error }),
+            _ => Failure::failed(KeyFileError::Io { path, error }),
         })?;
         writeln!(say::out(), "{}", key.public_key)?;
         Ok(())

@@ -4,7 +4,6 @@ mod documents;
 mod statements;
 
 use std::{
-    fmt,
     io::{self, Write as _},
     path::{Path, PathBuf},
 };
@@ -67,23 +66,14 @@ pub struct VerifyReceipt {
 }
 
 /// What is wrong with a file.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum Flaw {
+    #[error("bad: {0}")]
     Bad(String),
     /// The file could not be read, so nothing is known about a proof in it.
+    #[error("unreadable: {0}")]
     Unreadable(String),
 }
-
-impl fmt::Display for Flaw {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Bad(what) => write!(f, "bad: {what}"),
-            Self::Unreadable(what) => write!(f, "unreadable: {what}"),
-        }
-    }
-}
-
-impl std::error::Error for Flaw {}
 
 impl From<ClientError> for Flaw {
     fn from(error: ClientError) -> Self {

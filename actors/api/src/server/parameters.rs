@@ -4,7 +4,7 @@
 
 use std::{
     borrow::Cow,
-    fmt::{self, Display},
+    fmt::Display,
     future::{Ready, ready},
     iter::Enumerate,
     marker::PhantomData,
@@ -124,7 +124,8 @@ fn explained<T: DeserializeOwned>(value: &Value, at: &str, is_text: bool, error:
 }
 
 /// An error in a value.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
+#[error("{why}")]
 struct ValueError {
     /// The place of the value: names, and positions in lists. It is built only while an error is returned, so correct
     /// input costs nothing.
@@ -133,14 +134,6 @@ struct ValueError {
     found: Option<String>,
     why: String,
 }
-
-impl Display for ValueError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.why)
-    }
-}
-
-impl std::error::Error for ValueError {}
 
 /// What a type expects, in words for people who do not know Rust.
 fn expected(what: &dyn Expected) -> String {

@@ -84,8 +84,10 @@ impl Node {
         let Some(edits) = operation["revise"].as_array() else {
             assert_eq!(transaction["only"], json!(["Org01"]));
             self.private.push(json!([operation["private"], decode::<PrivateContent>(&transaction["content"])]));
+            assert_eq!(transaction["record"], self.private.last().unwrap()[1]["record"]);
             return Ok(Value::Null);
         };
+        assert_eq!(transaction["record"], operation);
         let mut records: BTreeMap<String, Value> =
             edits.iter().map(|edit| (read(&edit["content"]["id"]), edit["content"].clone())).collect();
         let mut parents = records.values().filter_map(|record| record["parent"].as_str());

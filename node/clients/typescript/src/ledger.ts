@@ -434,7 +434,7 @@ export class Ledger {
       connection: this.#connection,
       proposals: this.#proposals,
       send: (operation, options) => this.send(operation, options),
-      sign: async ({ operation, content, only, endorse, attach }, options, record) => {
+      sign: async ({ operation, content, record, only, endorse, attach }, options) => {
         const { endorsers, files, lifetimeMs = this.#lifetimeMs, keepForMs = Infinity } = options;
         const [encoded, lifetime] = [new Encoded(fromBase64(operation)), Math.min(lifetimeMs, keepForMs / 2)];
         const signed = await sign(this.#theSigner(), encoded, lifetime, endorse ? endorsers : []);

@@ -15,7 +15,7 @@ use minidlt_rules::{
     transaction::Operation,
 };
 use serde::de::DeserializeOwned;
-use serde_json::{Value, json};
+use serde_json::{Value, json, to_value};
 use sha2::{Digest as _, Sha256};
 
 use super::exchange::{Exchange, RequestId};
@@ -70,7 +70,8 @@ impl Job {
     pub fn edits(&self, part: &[Change]) -> Result<Value, RequestId> {
         let mut transaction = match part {
             _ if self.holders().is_empty() => {
-                public(&Operation::Revise(part.iter().map(|one| one.edit.clone()).collect()))
+                let operation = Operation::Revise(part.iter().map(|one| one.edit.clone()).collect());
+                public(&operation, &to_value(&operation).map_err(unfit)?)
             }
             [Change { edit, private, .. }] => {
                 self.private(record_of(edit, private).ok_or(Error::Node("another revision"))?, private.clone(), None)?
@@ -88,12 +89,13 @@ impl Job {
             return self.private(record, PrivateFields { keyed: None, ..part[0].private.clone() }, keep_for);
         }
         let (record_type, documents) = (Some(self.sheet.record_type.clone()), self.sheet.options.attachments.clone());
-        Ok(public(&Operation::Record { record_type, contents, documents }))
+        let record = to_value(contents.first()).map_err(unfit)?;
+        Ok(public(&Operation::Record { record_type, contents, documents }, &record))
     }
 
     pub fn private(&self, record: Content, fields: PrivateFields, keep_for: Option<u64>) -> Result<Value, RequestId> {
         let PrivateFields { keyed, needs } = fields;
-        let attach = keyed != Some(PrivateEdit::Secret);
+        let (attach, shown) = (keyed != Some(PrivateEdit::Secret), to_value(&record).map_err(unfit)?);
         let seed = Sha256::digest([&self.seed.as_bytes()[..], &self.exchange.next_number().to_be_bytes()].concat());
         let files = if attach { self.sheet.options.attachments.clone() } else { Vec::new() };
         let content = PrivateContent::new(self.author.clone(), seed.into(), record).with_attachments(files);
@@ -104,13 +106,16 @@ impl Job {
             .map(|one| STANDARD.encode(one));
         // The node that gave the tag has the revision before it.
         let only = if keyed.is_some() { slice::from_ref(&self.author.organisation) } else { self.holders() };
-        Ok(json!({ "operation": operation, "content": content, "only": only, "endorse": false, "attach": attach }))
+        Ok(json!({
+            "operation": operation, "content": content, "record": shown, "only": only, "endorse": false, "attach": attach,
+        }))
     }
 }
 
-fn public(operation: &Operation) -> Value {
+/// `record` tells the user what a submission holds, if its outcome is unknown.
+fn public(operation: &Operation, record: &Value) -> Value {
     let operation = STANDARD.encode(codec::encode(operation));
-    json!({ "operation": operation, "content": null, "only": null, "endorse": false, "attach": true })
+    json!({ "operation": operation, "content": null, "record": record, "only": null, "endorse": false, "attach": true })
 }
 
 fn unfit(reason: impl ToString) -> Error<RequestId> {

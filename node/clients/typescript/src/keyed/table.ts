@@ -23,7 +23,7 @@ export interface Session {
   readonly proposals: Proposals;
   send(operation: Operation, options: EndorseOptions): Promise<Submission>;
   /** Sends nothing. */
-  sign(transaction: Prepared, options: SignOptions, record?: unknown): Promise<Submission>;
+  sign(transaction: Prepared, options: SignOptions): Promise<Submission>;
   frames<Frame extends { readonly height: number }>(query: Query, options: FollowOptions): AsyncIterable<Frame>;
 }
 
@@ -64,7 +64,7 @@ export class Table {
   /** Commits the edit of a record that was read. */
   async commit(edit: api.Edit, options: EndorseOptions): Promise<Committed> {
     if (!this.holders) return (await this.session.send({ revise: [edit] }, options)).committed();
-    const submission = await this.session.sign(await this.prepare(edit), options, edit.content ?? edit.before);
+    const submission = await this.session.sign(await this.prepare(edit), options);
     return (await submission.start(options)).committed();
   }
 

@@ -16,6 +16,7 @@ export type Rows<Content> = Iterable<Content> | AsyncIterable<Content>;
 export interface Prepared {
   readonly operation: string;
   readonly content: string | null;
+  readonly record: unknown;
   /** The organisations whose nodes may receive it. */
   readonly only: readonly string[] | null;
   /** Whether the caller's endorsers and attachments apply to it. */

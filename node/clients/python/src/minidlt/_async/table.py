@@ -37,7 +37,6 @@ class AsyncTable:
     async def commit(self, edit: api.Edit, endorsers: Sequence[User]) -> AsyncCommitted:
         """Commit the edit of a record that was read."""
         task = AsyncTask(self.ledger, self.sheet, endorsers)
-        record = edit.get("content", edit["before"]) if self.holders else {"revise": [edit]}
-        submission = await task.sign(await task.run({"edit": {"edit": edit}}, []), record=record)
+        submission = await task.sign(await task.run({"edit": {"edit": edit}}, []))
         await submission.submit()
         return await submission.committed()

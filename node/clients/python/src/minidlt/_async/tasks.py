@@ -90,7 +90,7 @@ class AsyncTask:
                 await self._answer(self._sent.popleft())
             name, message = "resume", {"replies": [self._replies.popleft()]}
 
-    async def sign(self, transaction: Json, lifetime: float | None = None, record: Json = None) -> AsyncSubmission:
+    async def sign(self, transaction: Json, lifetime: float | None = None) -> AsyncSubmission:
         """Sign a transaction of the core."""
         ledger, operation = self.ledger, cbor2.loads(b64decode(transaction["operation"]))
         lifetime = min(lifetime or ledger._lifetime, self.max_lifetime)
@@ -99,7 +99,8 @@ class AsyncTask:
         if content := transaction["content"]:
             item = cbor2.dumps({"transaction": signed.item, "content": cbor2.loads(b64decode(content))})
             signed = replace(signed, item=item)
-        return AsyncSubmission(ledger, signed, record, transaction["only"], self.files if transaction["attach"] else ())
+        files = self.files if transaction["attach"] else ()
+        return AsyncSubmission(ledger, signed, transaction["record"], transaction["only"], files)
 
     async def _work(self) -> None:
         while self._requests:

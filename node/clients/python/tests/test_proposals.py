@@ -5,6 +5,7 @@ import unittest
 from base64 import b64decode
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from unittest.mock import patch
 
 import cbor2
 from cryptography.hazmat.primitives import serialization
@@ -78,6 +79,24 @@ class Proposals(unittest.TestCase):
         first, second = self.open(FakeNode(self, lambda *_: None), patience=0).sign_all(["0" * 64, "1" * 64])
         self.assertIsInstance(first.error, Unreachable)
         self.assertRegex(str(second.error), "^it was not tried")
+
+    def test_load_names_all_transactions_whose_outcome_is_unknown(self):
+        def answer(_method, path, body):
+            if path.endswith("/compare"):
+                rows = [{"status": "new", "name": row["content"]["id"]} for row in json.loads(body)["rows"]]
+                return 200, {"height": 1, "rows": rows}
+            return None
+
+        def time_out(submission):
+            raise submission._unknown("timed out")
+
+        lots = self.open(FakeNode(self, answer)).records("lot")
+        with (
+            patch.multiple("minidlt.Submission", submit=lambda _: None, committed=time_out),
+            self.assertRaisesRegex(Unreachable, "^timed out$") as raised,
+        ):
+            lots.load([{"id": f"k{at}"} for at in range(1001)])
+        self.assertCountEqual([len(one.record["revise"]) for one in raised.exception.submissions], [1000, 1])
 
     def test_lifetime_is_a_day_before_version_3_of_the_rules(self):
         for status, days in ({}, 1), ({"rules": {"version": 2}}, 1), ({"rules": {"version": 3}}, 14):

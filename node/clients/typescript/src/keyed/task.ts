@@ -92,7 +92,12 @@ export async function runTask<Result, Progress>(
     signal?.throwIfAborted();
     const { requests, progress, done, failed } = ask(question) as Step<Result, Progress>;
     if (progress) onProgress?.(progress);
-    if (failed) throw errors.get(failed.request) ?? errorOf(failed, start.sheet.holders !== undefined);
+    if (failed) {
+      const error = errors.get(failed.request) ?? errorOf(failed, start.sheet.holders !== undefined);
+      const unknown = [...errors.values()].flatMap((one) => (one instanceof LedgerError ? one.submissions : []));
+      if (error instanceof LedgerError) error.submissions = unknown;
+      throw error;
+    }
     if (done) return done;
     for (const request of requests) void reply(request);
     await new Promise<void>((resolve) => (wake = resolve));

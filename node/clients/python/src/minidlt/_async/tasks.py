@@ -114,7 +114,7 @@ class AsyncTask:
             self.errors[request["id"]] = error
             kind = "failed" if isinstance(error, Failed) else getattr(error, "kind", "")
             self._replies.append({"id": request["id"], "error": kind})
-            if isinstance(error, Unreachable | TooManyRequests):
+            if isinstance(error, Unreachable | TooManyRequests) and not isinstance(self._obstacle, Unreachable):
                 self._obstacle = error
 
     async def _perform(self, request: Json) -> str | None:
@@ -145,7 +145,9 @@ class AsyncTask:
 
     def _error(self, failure: Json) -> Exception:
         if "request" in failure:
-            return self._obstacle or self.errors[failure["request"]]
+            cause = self._obstacle or self.errors[failure["request"]]
+            cause.submissions = tuple(one for each in self.errors.values() for one in each.submissions)
+            return cause
         if rows := failure.get("rows"):
             error = BadRows([RowFault(*map(one.get, RowFault._fields)) for one in rows], bool(self.sheet["holders"]))
             error.errors = [each | {"index": one["row"]} for one in rows for each in one["values"].get("errors", ())]

@@ -176,6 +176,9 @@ impl Sheet {
     /// The change of a row that is new or changed. All new values come from the row, and none from the node.
     pub(crate) fn change<E>(&self, row: InputRow, verdict: ComparedRow) -> Result<Change, E> {
         let Options { holders, fields, columns, attachments, .. } = &self.options;
+        if row.given.revision.is_some_and(|named| Some(named) != replaced(&verdict)) {
+            return Err(Error::Node("another revision"));
+        }
         let edit = match (verdict.status, &verdict.current) {
             (RowStatus::New, _) => Edit::create(self.record_type.clone(), row.given.content),
             (_, Some(current)) if current.record_type == self.record_type => {

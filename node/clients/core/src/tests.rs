@@ -225,6 +225,7 @@ fn table_changes_only_what_its_cells_say() {
     };
     assert_eq!(load("Ulm", 0)["done"]["unchanged"], 1);
     assert_eq!(load("Bonn", 0)["failed"]["rows"][0]["code"], "differs");
+    assert_eq!(load("Bonn", 2)["failed"]["node"], "the node answered with another revision");
     assert_eq!(load("Bonn", 1)["done"]["changed"], 1);
     record["at"]["city"] = "Bonn".into();
     assert_eq!(node.records["a"], record);

@@ -201,7 +201,7 @@ fn only_conflicts_are_retried_and_the_winner_of_a_race_is_left_alone() {
 }
 
 #[test]
-fn declined_row_is_proposed_again_only_by_force_or_with_other_files() {
+fn declined_row_is_proposed_again_only_by_force_or_with_other_files_or_endorsers() {
     let (mut node, rows) = (Node::default(), json!([{"id": "a", "to": "Org02", "kg": 5}]));
     node.load(json!({}), &json!([{"id": "a", "to": "Org02", "kg": 5.0}]));
     node.proposals[0]["ended"] = json!({"outcome": "declined"});
@@ -211,6 +211,8 @@ fn declined_row_is_proposed_again_only_by_force_or_with_other_files() {
         assert_eq!(node.load(sheet, &rows)["done"]["proposed"], 1);
         assert_eq!(node.proposals.len(), proposals);
     }
+    node.run(json!({}), json!({"load": {"propose": true, "endorsers": true}}), &rows);
+    assert_eq!(node.proposals.len(), 4);
 }
 
 #[test]

@@ -217,7 +217,8 @@ async fn deliver(job: &Job, load: &Load<'_, Job>, delivery: &Delivery) -> Result
     for page in load.pages(usize::MAX).take_while(|_| delivery.propose) {
         waiting.extend(load.take_waiting(page?, false).await?);
     }
-    if !waiting.is_empty() && !delivery.replaces {
+    // An earlier proposal may lack the endorsers' signatures.
+    if !waiting.is_empty() && !delivery.replaces && !delivery.endorsers {
         earlier = skip_proposed((job, &job.sheet), (&job.author, true), &mut waiting, Value::clone).await?;
     }
     let declined: usize = earlier.extract_if(.., |(one, _)| !one["ended"].is_null()).map(|(_, rows)| rows.len()).sum();

@@ -1,5 +1,7 @@
 import { useEffect, useState } from "preact/hooks";
 
+import { Checkbox } from "../ui/inputs.js";
+
 /** Who waits so long may want to sign all the same. */
 const TIMEOUT_MS = 10_000;
 
@@ -21,10 +23,7 @@ export function JsonConsent({ isFailed, isAccepted, accept }: JsonConsentProps) 
   return (
     <div class="notice warn stack">
       <p>The description could not be loaded. The JSON above shows everything that you are signing.</p>
-      <label class="check">
-        <input type="checkbox" checked={isAccepted} onChange={({ currentTarget }) => accept(currentTarget.checked)} />I
-        have read the JSON and want to sign without a description
-      </label>
+      <Checkbox label="I have read the JSON and want to sign without a description" checked={isAccepted} set={accept} />
     </div>
   );
 }

@@ -6,6 +6,7 @@ import { isMeetable } from "../../registry/policy.js";
 import { PolicyBuilder } from "../../registry/policy-builder.js";
 import { useRegistry } from "../../registry/registry.js";
 import { Form, NameField } from "../../signing/form.js";
+import { Checkbox } from "../../ui/inputs.js";
 import { ModuleField } from "./module-field.js";
 
 interface SetContractProps {
@@ -57,23 +58,19 @@ export function SetContract({ entry, close }: SetContractProps) {
       <NameField label={entry ? `Version (currently ${entry.version})` : "Version"} value={version} set={setVersion} />
       <ModuleField label={entry ? "New module (optional)" : "Module"} set={setModule} />
       {entry && (
-        <label class="check">
-          <input type="checkbox" checked={migrate} onChange={() => setMigrate(!migrate)} />
-          Run the module's migrate function to update the contract's state
-        </label>
+        <Checkbox
+          label="Run the module's migrate function to update the contract's state"
+          checked={migrate}
+          set={setMigrate}
+        />
       )}
       <PolicyBuilder label="Who has to sign each call and each change" use="contract" value={policy} set={setPolicy} />
       {entry?.invokers === undefined && (
-        <label class="check">
-          <input
-            type="checkbox"
-            checked={invokers !== undefined}
-            onChange={({ currentTarget: { checked } }) =>
-              setInvokers(checked ? { organisation, role: "submitter" } : undefined)
-            }
-          />
-          Allow callers other than contract managers
-        </label>
+        <Checkbox
+          label="Allow callers other than contract managers"
+          checked={invokers !== undefined}
+          set={(checked) => setInvokers(checked ? { organisation, role: "submitter" } : undefined)}
+        />
       )}
       {invokers && <PolicyBuilder label="Who may call it" use="callers" value={invokers} set={setInvokers} />}
     </Form>

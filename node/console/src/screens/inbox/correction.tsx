@@ -14,6 +14,7 @@ import { Records } from "../../operations/records.js";
 import { useRecordType } from "../../registry/record-types.js";
 import { WithRegistry, activeOrganisations, useRegistry } from "../../registry/registry.js";
 import { useConsent } from "../../signing/provider.js";
+import { Checkbox } from "../../ui/inputs.js";
 import { useResource } from "../../ui/load.js";
 import { ResourceView } from "../../ui/notice.js";
 import { Pager } from "../../ui/pager.js";
@@ -134,14 +135,11 @@ function Editor({ of: draft, before, close }: EditorProps) {
       {before.records.length > 1 ? (
         <div class="row">
           <Pager count={before.records.length} size={1} first={at} show={show} />
-          <label class="check">
-            <input
-              type="checkbox"
-              checked={leftOut[at] === true}
-              onChange={() => setLeftOut({ ...leftOut, [at]: !leftOut[at] })}
-            />
-            Skip this record
-          </label>
+          <Checkbox
+            label="Skip this record"
+            checked={leftOut[at] === true}
+            set={() => setLeftOut({ ...leftOut, [at]: !leftOut[at] })}
+          />
         </div>
       ) : (
         <Files of={files} set={setFiles} />

@@ -1,3 +1,5 @@
+import { Checkbox } from "../../ui/inputs.js";
+
 interface ColumnsProps {
   readonly fields: readonly string[];
   readonly chosen: readonly string[];
@@ -25,16 +27,12 @@ export function Columns({ fields, chosen, choose }: ColumnsProps) {
       <fieldset class="card" tabIndex={-1}>
         <legend class="unseen">Fields in the table</legend>
         {all.map((field) => (
-          <label class="check" key={field}>
-            <input
-              type="checkbox"
-              checked={chosen.includes(field)}
-              onChange={({ currentTarget: { checked } }) =>
-                choose(checked ? [...chosen, field] : chosen.filter((other) => other !== field))
-              }
-            />
-            <bdi>{field}</bdi>
-          </label>
+          <Checkbox
+            key={field}
+            label={<bdi>{field}</bdi>}
+            checked={chosen.includes(field)}
+            set={(checked) => choose(checked ? [...chosen, field] : chosen.filter((other) => other !== field))}
+          />
         ))}
       </fieldset>
     </details>

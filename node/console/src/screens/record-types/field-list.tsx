@@ -1,6 +1,7 @@
 /** The fields of a type, one below the other, and the same as JSON. */
 
 import { useRegistry } from "../../registry/registry.js";
+import { Checkbox } from "../../ui/inputs.js";
 import { JsonField } from "../../ui/json-field.js";
 import { FieldRow } from "./field-row.js";
 import { type Field, type Fields, KINDS, type Kind, readSchema, schemaOf, withKeyword } from "./fields.js";
@@ -41,20 +42,17 @@ export function FieldList({ type, of: { fields, rest }, set, setSchema, needed, 
           Add a field
         </button>
       </div>
-      <label class="check">
-        <input
-          type="checkbox"
-          checked={rest.additionalProperties === false}
-          onChange={({ currentTarget: { checked } }) =>
-            set({
-              // Else no record could have a field that is only required.
-              fields: checked ? fields.map((field) => ({ ...field, isOther: false })) : fields,
-              rest: withKeyword(rest, "additionalProperties", checked ? false : undefined),
-            })
-          }
-        />
-        Allow no other fields
-      </label>
+      <Checkbox
+        label="Allow no other fields"
+        checked={rest.additionalProperties === false}
+        set={(checked) =>
+          set({
+            // Else no record could have a field that is only required.
+            fields: checked ? fields.map((field) => ({ ...field, isOther: false })) : fields,
+            rest: withKeyword(rest, "additionalProperties", checked ? false : undefined),
+          })
+        }
+      />
       <JsonField label="JSON Schema" value={schemaOf({ fields, rest })} set={setSchema} read={readSchema} />
     </fieldset>
   );

@@ -3,6 +3,7 @@ import { useState } from "preact/hooks";
 
 import { clipped, textOf } from "../../formats/json.js";
 import type { Schema } from "../../formats/schema.js";
+import { Checkbox } from "../../ui/inputs.js";
 import { RemoveButton } from "../../ui/remove-button.js";
 import "./field-row.css";
 import { type Field, KINDS, type Kind, OWN_TYPE, kindOf, titleOfField, withKeyword, withKind } from "./fields.js";
@@ -59,10 +60,7 @@ export function FieldRow({ field, set, remove, kinds, targets }: FieldRowProps) 
         </select>
       </label>
       <div class="row">
-        <label class="check">
-          <input type="checkbox" checked={isRequired} onChange={() => set({ ...field, isRequired: !isRequired })} />
-          required
-        </label>
+        <Checkbox label="required" checked={isRequired} set={() => set({ ...field, isRequired: !isRequired })} />
         <button
           type="button"
           class="plain"

@@ -11,6 +11,7 @@ import { isMeetable } from "../../registry/policy.js";
 import { changeOf, hasTally } from "../../registry/record-type.js";
 import { useRegistry } from "../../registry/registry.js";
 import { Form, NameField } from "../../signing/form.js";
+import { Checkbox } from "../../ui/inputs.js";
 import { Notice } from "../../ui/notice.js";
 import { partiesOf } from "../submit/form/shape.js";
 import { FieldList } from "./field-list.js";
@@ -124,14 +125,11 @@ export function SetRecordType({ entry, close }: SetRecordTypeProps) {
             </>
           )}
           {keyed && !entry && (
-            <label class="check">
-              <input
-                type="checkbox"
-                checked={others.common === true}
-                onChange={() => setOthers({ common: !others.common })}
-              />
-              Keys are unique across all organisations
-            </label>
+            <Checkbox
+              label="Keys are unique across all organisations"
+              checked={others.common === true}
+              set={() => setOthers({ common: !others.common })}
+            />
           )}
           <h3>Signers</h3>
           <Signers
@@ -156,10 +154,12 @@ export function SetRecordType({ entry, close }: SetRecordTypeProps) {
           {hasLaterRules && (
             <>
               <h3>Statements</h3>
-              <label class="check">
-                <input type="checkbox" checked={tally} disabled={hasTally(entry)} onChange={() => setTally(!tally)} />
-                Keep a tally, so that statements can prove that no record is missing (cannot be turned off)
-              </label>
+              <Checkbox
+                label="Keep a tally, so that statements can prove that no record is missing (cannot be turned off)"
+                checked={tally}
+                disabled={hasTally(entry)}
+                set={setTally}
+              />
             </>
           )}
           {kept.length > 0 && (

@@ -6,6 +6,7 @@ import { pointerTo } from "../../formats/pointer.js";
 import { enumerate } from "../../formats/words.js";
 import { PolicyBuilder } from "../../registry/policy-builder.js";
 import { Choices } from "../../signing/form.js";
+import { Checkbox } from "../../ui/inputs.js";
 import { type Field, type Kind, kindOf, titleOfField } from "./fields.js";
 
 /** A key holds texts or whole numbers. */
@@ -84,10 +85,7 @@ export function Signers({ question, label, fields, policy, set }: SignersProps) 
   const usual = parties.length > 1 ? { all: parties } : (parties[0] ?? { majority: "admin" });
   return (
     <>
-      <label class="check">
-        <input type="checkbox" checked={policy !== undefined} onChange={() => set(policy ? undefined : usual)} />
-        {question}
-      </label>
+      <Checkbox label={question} checked={policy !== undefined} set={() => set(policy ? undefined : usual)} />
       {policy && (
         <PolicyBuilder
           label={label}

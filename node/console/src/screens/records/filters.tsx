@@ -10,6 +10,7 @@ import type { RecordField } from "../../formats/record-fields.js";
 import { useSession } from "../../ledger/session.js";
 import { useEntryNames } from "../../registry/entries.js";
 import { wordsOf } from "../../ui/field-value.js";
+import { Checkbox } from "../../ui/inputs.js";
 import { isDated, unknownField } from "./columns.js";
 import { type Filter, TESTS, type View, isFiltered, withFilters } from "./view.js";
 
@@ -99,14 +100,11 @@ export function Filters({ fields, isKeyed, view, show }: FiltersProps) {
           </button>
         )}
         {isKeyed && (
-          <label class="check">
-            <input
-              type="checkbox"
-              checked={view.cancelled !== undefined}
-              onChange={({ currentTarget }) => show({ ...view, cancelled: currentTarget.checked ? "too" : undefined })}
-            />
-            Show cancelled
-          </label>
+          <Checkbox
+            label="Show cancelled"
+            checked={view.cancelled !== undefined}
+            set={(checked) => show({ ...view, cancelled: checked ? "too" : undefined })}
+          />
         )}
         {isFiltered(view) && (
           <button class="plain" onClick={() => close({ filters: [], by: view.by, chart: view.chart })}>

@@ -8,6 +8,7 @@ import { useSession } from "../../ledger/session.js";
 import type { RecordType } from "../../registry/record-types.js";
 import { KeyChoice, useKeyring } from "../../signing/key-choice.js";
 import { Action } from "../../ui/action.js";
+import { Checkbox } from "../../ui/inputs.js";
 import { Mark, Notice, ResourceView } from "../../ui/notice.js";
 import type { Batch } from "./batch.js";
 import { NO_SET_TIME, useKeyedSubmission } from "./keyed-submission.js";
@@ -80,10 +81,7 @@ function ComparedRows({ batch, type, terms, begin }: KeyedRowsProps) {
           </span>
           {bad > 0 && <Mark tone="bad">{bad.toLocaleString()} refused</Mark>}
           {changed.length > 0 && (
-            <label class="check">
-              <input type="checkbox" checked={amend} onChange={() => setAmend(!amend)} />
-              Amend {counted(changed.length, "record")}
-            </label>
+            <Checkbox label={`Amend ${counted(changed.length, "record")}`} checked={amend} set={setAmend} />
           )}
           {(force || ["earlier-revision", "held-privately", "suspicious-key"].some(isAny)) && (
             <label class="check">

@@ -10,6 +10,7 @@ import { useSession } from "../../ledger/session.js";
 import type { RecordType } from "../../registry/record-types.js";
 import { activeOrganisations, useRegistry } from "../../registry/registry.js";
 import { KeyChoice, useKeyring } from "../../signing/key-choice.js";
+import { Checkbox } from "../../ui/inputs.js";
 import { More } from "../../ui/more.js";
 import { BadFields, recordIn } from "./form/check.js";
 import { RecordForm } from "./form/form.js";
@@ -95,10 +96,7 @@ export function NewRecord({ type, terms, begin, load }: NewRecordProps) {
         beside={taken && <a href={taken}>Open the existing record</a>}
       >
         {isConfirmed !== undefined && (
-          <label class="check">
-            <input type="checkbox" checked={isConfirmed} onChange={() => confirm(!isConfirmed)} />
-            The key is correct: create a new record
-          </label>
+          <Checkbox label="The key is correct: create a new record" checked={isConfirmed} set={confirm} />
         )}
         {type?.policy && (
           <More title="If others must sign">

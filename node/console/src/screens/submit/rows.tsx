@@ -6,6 +6,7 @@ import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { clipped, textOf } from "../../formats/json.js";
 import { pointerTo } from "../../formats/pointer.js";
 import type { RecordField } from "../../formats/record-fields.js";
+import { Checkbox } from "../../ui/inputs.js";
 import { Mark, type Tone } from "../../ui/notice.js";
 import { Pager } from "../../ui/pager.js";
 import type { Batch } from "./batch.js";
@@ -52,10 +53,11 @@ export function Rows({ batch, fields, verdicts }: RowsProps) {
       <div class="head">
         <h2>Records</h2>
         {(only ?? usual) && (
-          <label class="check">
-            <input type="checkbox" checked={!only} onChange={() => show(only ? undefined : usual)} />
-            Show all {batch.rows.length.toLocaleString()}
-          </label>
+          <Checkbox
+            label={`Show all ${batch.rows.length.toLocaleString()}`}
+            checked={!only}
+            set={() => show(only ? undefined : usual)}
+          />
         )}
       </div>
       <div class="table" tabIndex={0} role="group" aria-label="Table of records">

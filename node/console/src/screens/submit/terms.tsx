@@ -8,6 +8,7 @@ import type { Terms } from "../../journal/store.js";
 import { useSession } from "../../ledger/session.js";
 import { useNodeStatus } from "../../ledger/status.js";
 import { WithRegistry, activeOrganisations, useRegistry } from "../../registry/registry.js";
+import { Checkbox } from "../../ui/inputs.js";
 import type { Rules } from "./reader.js";
 
 const DAY_MS = 86_400_000;
@@ -77,18 +78,16 @@ function PrivateTerms({ terms, choose }: TermsProps) {
         <legend>These organisations get them, and nobody else</legend>
         <div class="row">
           {organisations.map((name) => (
-            <label key={name} class="check">
-              <input
-                type="checkbox"
-                disabled={name === own}
-                checked={name === own || privateTo.includes(name)}
-                onChange={({ currentTarget: { checked } }) => {
-                  const others = privateTo.filter((other) => other !== name);
-                  choose({ privateTo: checked ? [...others, name] : others });
-                }}
-              />
-              {name}
-            </label>
+            <Checkbox
+              key={name}
+              label={name}
+              disabled={name === own}
+              checked={name === own || privateTo.includes(name)}
+              set={(checked) => {
+                const others = privateTo.filter((other) => other !== name);
+                choose({ privateTo: checked ? [...others, name] : others });
+              }}
+            />
           ))}
         </div>
       </fieldset>

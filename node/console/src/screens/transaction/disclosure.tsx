@@ -3,6 +3,7 @@ import { useState } from "preact/hooks";
 import { save } from "../../browser/download.js";
 import { useSession } from "../../ledger/session.js";
 import { Action } from "../../ui/action.js";
+import { Checkbox } from "../../ui/inputs.js";
 import { Notice } from "../../ui/notice.js";
 
 /** Proves some fields of a private record to somebody who does not hold it. */
@@ -29,17 +30,15 @@ export function Disclosure({ id, fields }: { readonly id: string; readonly field
       <fieldset class="row">
         <legend class="unseen">Fields to prove</legend>
         {fields.map((field) => (
-          <label class="check" key={field}>
-            <input
-              type="checkbox"
-              checked={chosen.includes(field)}
-              onChange={({ currentTarget: { checked } }) => {
-                setDone(undefined);
-                setChosen(checked ? [...chosen, field] : chosen.filter((other) => other !== field));
-              }}
-            />
-            <bdi>{field}</bdi>
-          </label>
+          <Checkbox
+            key={field}
+            label={<bdi>{field}</bdi>}
+            checked={chosen.includes(field)}
+            set={(checked) => {
+              setDone(undefined);
+              setChosen(checked ? [...chosen, field] : chosen.filter((other) => other !== field));
+            }}
+          />
         ))}
       </fieldset>
       <div class="row">

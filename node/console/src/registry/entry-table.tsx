@@ -1,6 +1,7 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 
+import { InputField } from "../ui/inputs.js";
 import { Table } from "../ui/table.js";
 import "./entry-table.css";
 
@@ -30,10 +31,7 @@ export function EntryTable({ label, columns, rows, none }: EntryTableProps) {
   return (
     <section class="card entries" aria-label={label}>
       {rows.length > SEARCHED && (
-        <label>
-          Search by name
-          <input type="search" value={search} onInput={({ currentTarget }) => setSearch(currentTarget.value)} />
-        </label>
+        <InputField label="Search by name" type="search" value={search} set={setSearch} />
       )}
       <Table columns={columns} rows={found.slice(0, limit)} />
       {found.length === 0 && <p class="quiet">No matches.</p>}

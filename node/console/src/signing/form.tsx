@@ -4,6 +4,7 @@ import type { Operation } from "minidlt/browser";
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 
+import { InputField } from "../ui/inputs.js";
 import "./form.css";
 import { useSigning } from "./provider.js";
 
@@ -63,19 +64,17 @@ interface FieldProps<Value> {
 /** The name of an entry, as the ledger takes it. */
 export function NameField({ label, value, set }: FieldProps<string>) {
   return (
-    <label>
-      {label}
-      <input
-        required
-        maxLength={64}
-        pattern="[A-Za-z0-9][A-Za-z0-9._\-]*"
-        title="letters, digits, dots, hyphens and underscores, starting with a letter or digit"
-        autocomplete="off"
-        spellcheck={false}
-        value={value}
-        onInput={({ currentTarget }) => set(currentTarget.value)}
-      />
-    </label>
+    <InputField
+      label={label}
+      required
+      maxLength={64}
+      pattern="[A-Za-z0-9][A-Za-z0-9._\-]*"
+      title="letters, digits, dots, hyphens and underscores, starting with a letter or digit"
+      autocomplete="off"
+      spellcheck={false}
+      value={value}
+      set={set}
+    />
   );
 }
 

@@ -8,6 +8,7 @@ import { save } from "../browser/download.js";
 import { sizeInWords } from "../formats/words.js";
 import { useSession } from "../ledger/session.js";
 import { Action } from "../ui/action.js";
+import { InputField } from "../ui/inputs.js";
 import { Notice } from "../ui/notice.js";
 
 interface ButtonProps {
@@ -80,10 +81,7 @@ export function StatementForm({ name, fields, fetch, children }: FormProps) {
               </label>
             ))}
           </div>
-          <label>
-            Other fields and attachments, separated by commas
-            <input name="others" />
-          </label>
+          <InputField label="Other fields and attachments, separated by commas" name="others" />
         </fieldset>
       )}
       <div class="row">

@@ -5,6 +5,7 @@ import { fieldsOf } from "../formats/schema.js";
 import { useSession } from "../ledger/session.js";
 import { hasTally } from "../registry/record-type.js";
 import { useRecordType } from "../registry/record-types.js";
+import { InputField } from "../ui/inputs.js";
 import { Notice, ResourceView } from "../ui/notice.js";
 import { StatementButton, StatementForm } from "./dialog.js";
 
@@ -52,14 +53,8 @@ function Period({ type }: { readonly type: string }) {
         is missing. Anyone with the genesis file can verify it.
       </p>
       <div class="row">
-        <label>
-          First day, in UTC
-          <input name="first" type="date" min="1970-01-01" max="9999-12-31" />
-        </label>
-        <label>
-          Last day, in UTC
-          <input name="last" type="date" min="1970-01-01" max="9999-12-31" />
-        </label>
+        <InputField label="First day, in UTC" name="first" type="date" min="1970-01-01" max="9999-12-31" />
+        <InputField label="Last day, in UTC" name="last" type="date" min="1970-01-01" max="9999-12-31" />
       </div>
       <p class="quiet small">By default, the period runs from the start of the tally to the latest block.</p>
     </StatementForm>

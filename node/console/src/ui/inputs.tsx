@@ -1,6 +1,6 @@
 /** Form controls that report their value instead of an event. */
 
-import type { ComponentChildren } from "preact";
+import type { ComponentChildren, ComponentProps } from "preact";
 
 interface CheckboxProps {
   readonly label: ComponentChildren;
@@ -14,6 +14,20 @@ export function Checkbox({ label, set, ...attributes }: CheckboxProps) {
     <label class="check">
       <input type="checkbox" {...attributes} onChange={({ currentTarget }) => set(currentTarget.checked)} />
       {label}
+    </label>
+  );
+}
+
+type InputFieldProps = ComponentProps<"input"> & {
+  readonly label: ComponentChildren;
+  readonly set?: (text: string) => void;
+};
+
+export function InputField({ label, set, ...attributes }: InputFieldProps) {
+  return (
+    <label>
+      {label}
+      <input onInput={({ currentTarget }) => set?.(currentTarget.value)} {...attributes} />
     </label>
   );
 }

@@ -2,6 +2,7 @@ import type { Condition } from "minidlt/browser";
 
 import { KINDS } from "../../operations/titles.js";
 import { useEntryNames } from "../../registry/entries.js";
+import { InputField } from "../../ui/inputs.js";
 import { type Query, type QueryInput, valueFor } from "./query.js";
 
 const TESTS: readonly (readonly [test: Condition[1], words: string])[] = [
@@ -40,27 +41,21 @@ export function Filters({ query, fields }: { readonly query: Query; readonly fie
             ))}
           </select>
         </label>
-        <label>
-          Value
-          <input name="value" autocomplete="off" />
-        </label>
+        <InputField label="Value" name="value" autocomplete="off" />
       </fieldset>
-      <label>
-        Author
-        <input name="author" placeholder="trader@Org01" autocomplete="off" defaultValue={query.author} />
-      </label>
+      <InputField
+        label="Author"
+        name="author"
+        placeholder="trader@Org01"
+        autocomplete="off"
+        defaultValue={query.author}
+      />
       <Choice name="organisation" label="Organisation" of={organisations} chosen={query.organisation} />
       <Choice name="recordType" label="Record type" of={types} chosen={query.recordType} />
       <Choice name="contract" label="Contract" of={contracts} chosen={query.contract} />
       <Choice name="operation" label="Operation" of={KINDS} chosen={query.operation} />
-      <label>
-        From
-        <input name="since" type="datetime-local" defaultValue={localOf(query.since)} />
-      </label>
-      <label>
-        Until
-        <input name="until" type="datetime-local" defaultValue={localOf(query.until)} />
-      </label>
+      <InputField label="From" name="since" type="datetime-local" defaultValue={localOf(query.since)} />
+      <InputField label="Until" name="until" type="datetime-local" defaultValue={localOf(query.until)} />
     </div>
   );
 }

@@ -4,6 +4,7 @@ import { useState } from "preact/hooks";
 import { nameOf } from "../../formats/words.js";
 import { get } from "../../ledger/requests.js";
 import { useNodeStatus } from "../../ledger/status.js";
+import { InputField } from "../../ui/inputs.js";
 import { Mark } from "../../ui/notice.js";
 import { Task } from "./task.js";
 
@@ -51,15 +52,13 @@ export function ChainComparison() {
               A block does not include every signature, so other nodes may have it too. Compare its hash with theirs.
             </p>
           )}
-          <label>
-            Hash of this block on another node
-            <input
-              class="mono"
-              value={theirs}
-              spellcheck={false}
-              onInput={({ currentTarget }) => setTheirs(currentTarget.value.trim().toLowerCase())}
-            />
-          </label>
+          <InputField
+            label="Hash of this block on another node"
+            class="mono"
+            value={theirs}
+            spellcheck={false}
+            set={(text) => setTheirs(text.trim().toLowerCase())}
+          />
           {theirs !== "" && (
             <p>
               {theirs === hash ? (
@@ -72,17 +71,15 @@ export function ChainComparison() {
         </div>
       )}
     >
-      <label>
-        Block height
-        <input
-          type="number"
-          min="1"
-          max={status.height}
-          placeholder="latest"
-          value={height}
-          onInput={({ currentTarget }) => setHeight(currentTarget.value)}
-        />
-      </label>
+      <InputField
+        label="Block height"
+        type="number"
+        min="1"
+        max={status.height}
+        placeholder="latest"
+        value={height}
+        set={setHeight}
+      />
     </Task>
   );
 }

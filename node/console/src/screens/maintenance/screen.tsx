@@ -6,6 +6,7 @@ import { get, send } from "../../ledger/requests.js";
 import { useSession } from "../../ledger/session.js";
 import { useNodeStatus } from "../../ledger/status.js";
 import { quorum, useVoters, voting } from "../../registry/voters.js";
+import { InputField } from "../../ui/inputs.js";
 import { useResource } from "../../ui/load.js";
 import { ChainComparison } from "./chain-comparison.js";
 import "./screen.css";
@@ -134,16 +135,14 @@ function Backup({ node }: NodeProps) {
         </p>
       )}
     >
-      <label>
-        Backup name
-        <input
-          required
-          pattern="[A-Za-z0-9][A-Za-z0-9._\-]{0,63}"
-          title="Letters, digits, dots, underscores and hyphens, at most 64"
-          value={directory}
-          onInput={({ currentTarget }) => setDirectory(currentTarget.value)}
-        />
-      </label>
+      <InputField
+        label="Backup name"
+        required
+        pattern="[A-Za-z0-9][A-Za-z0-9._\-]{0,63}"
+        title="Letters, digits, dots, underscores and hyphens, at most 64"
+        value={directory}
+        set={setDirectory}
+      />
     </Task>
   );
 }

@@ -9,6 +9,7 @@ import { ownRoles, signersOf } from "../../registry/policy.js";
 import { isActive, useRegistry } from "../../registry/registry.js";
 import { NODE_ROLES, OWN_ROLE, isOwnRole, roleAllows, roleName } from "../../registry/roles.js";
 import { Choices } from "../../signing/form.js";
+import { InputField } from "../../ui/inputs.js";
 import { rolesToGive } from "./rights.js";
 
 export function userRoleOptions(roles: readonly api.UserRole[]) {
@@ -40,18 +41,16 @@ export function RoleChoice({ value, set }: RoleProps) {
         options={userRoleOptions(rolesToGive(session))}
       />
       {hasRole(session, "admin") && (
-        <label>
-          Custom roles, used only in policies
-          <input
-            placeholder={`such as ${given.length > 0 ? given.join(", ") : "quality, treasurer"}`}
-            pattern={`(${OWN_ROLE}([ ,]+|$))*`}
-            title="lowercase letters, digits, hyphens and underscores; separate roles with commas"
-            autocomplete="off"
-            spellcheck={false}
-            value={typed}
-            onInput={({ currentTarget }) => choose(builtIn, currentTarget.value)}
-          />
-        </label>
+        <InputField
+          label="Custom roles, used only in policies"
+          placeholder={`such as ${given.length > 0 ? given.join(", ") : "quality, treasurer"}`}
+          pattern={`(${OWN_ROLE}([ ,]+|$))*`}
+          title="lowercase letters, digits, hyphens and underscores; separate roles with commas"
+          autocomplete="off"
+          spellcheck={false}
+          value={typed}
+          set={(text) => choose(builtIn, text)}
+        />
       )}
     </>
   );

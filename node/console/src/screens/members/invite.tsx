@@ -8,6 +8,7 @@ import { memberOf, useRegistry } from "../../registry/registry.js";
 import { LinkView } from "../../sign-in/link-view.js";
 import { NameField } from "../../signing/form.js";
 import { Action } from "../../ui/action.js";
+import { InputField } from "../../ui/inputs.js";
 import { asError } from "../../ui/load.js";
 import { Notice } from "../../ui/notice.js";
 import { RoleChoice } from "./choices.js";
@@ -63,15 +64,13 @@ export function InviteUser({ done, close }: { readonly done: () => void; readonl
       <div class="columns">
         <NameField label="User name (stored on the ledger permanently)" value={name} set={setName} />
         {hasRole(session, "admin") && (
-          <label>
-            Display name (can be changed or erased)
-            <input
-              dir="auto"
-              autocomplete="off"
-              value={shown}
-              onInput={({ currentTarget }) => setShown(currentTarget.value)}
-            />
-          </label>
+          <InputField
+            label="Display name (can be changed or erased)"
+            dir="auto"
+            autocomplete="off"
+            value={shown}
+            set={setShown}
+          />
         )}
       </div>
       {isTaken && <Notice tone="warn">User {name} already exists. If they lost a device, open the user below.</Notice>}

@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 
 import { clipped, textOf } from "../../formats/json.js";
 import type { Schema } from "../../formats/schema.js";
-import { Checkbox } from "../../ui/inputs.js";
+import { Checkbox, InputField } from "../../ui/inputs.js";
 import { RemoveButton } from "../../ui/remove-button.js";
 import "./field-row.css";
 import { type Field, KINDS, type Kind, OWN_TYPE, kindOf, titleOfField, withKeyword, withKind } from "./fields.js";
@@ -34,21 +34,16 @@ export function FieldRow({ field, set, remove, kinds, targets }: FieldRowProps) 
   });
   return (
     <div class="field-row" role="group" aria-label={`Field ${name}`}>
-      <label>
-        <span>Field name</span>
-        <input
-          required
-          readOnly={!remove}
-          autocomplete="off"
-          spellcheck={false}
-          value={name}
-          onInput={({ currentTarget }) => set({ ...field, name: currentTarget.value })}
-        />
-      </label>
-      <label>
-        <span>Title</span>
-        <input autocomplete="off" {...text("title")} />
-      </label>
+      <InputField
+        label={<span>Field name</span>}
+        required
+        readOnly={!remove}
+        autocomplete="off"
+        spellcheck={false}
+        value={name}
+        set={(text) => set({ ...field, name: text })}
+      />
+      <InputField label={<span>Title</span>} autocomplete="off" {...text("title")} />
       <label>
         <span>Data type</span>
         <select value={kind} onChange={({ currentTarget }) => set(withKind(field, currentTarget.value as Kind))}>
@@ -177,14 +172,12 @@ function Limits({ kind, schema, put }: LimitsProps) {
     return (
       <>
         {number("maxLength", "maximum length", 0)}
-        <label>
-          pattern
-          <input
-            spellcheck={false}
-            value={(schema.pattern ?? "") as string}
-            onInput={({ currentTarget: { value } }) => put("pattern", value || undefined)}
-          />
-        </label>
+        <InputField
+          label="pattern"
+          spellcheck={false}
+          value={(schema.pattern ?? "") as string}
+          set={(value) => put("pattern", value || undefined)}
+        />
       </>
     );
   }

@@ -11,7 +11,7 @@ import { isMeetable } from "../../registry/policy.js";
 import { changeOf, hasTally } from "../../registry/record-type.js";
 import { useRegistry } from "../../registry/registry.js";
 import { Form, NameField } from "../../signing/form.js";
-import { Checkbox } from "../../ui/inputs.js";
+import { Checkbox, InputField } from "../../ui/inputs.js";
 import { Notice } from "../../ui/notice.js";
 import { partiesOf } from "../submit/form/shape.js";
 import { FieldList } from "./field-list.js";
@@ -89,16 +89,12 @@ export function SetRecordType({ entry, close }: SetRecordTypeProps) {
           {entry && <p class="quiet">Existing records are not changed.</p>}
           <div class="columns">
             {!entry && <NameField label="Name" value={name} set={setName} />}
-            <label>
-              Menu label (optional)
-              <input
-                autocomplete="off"
-                value={(rest.title ?? "") as string}
-                onInput={({ currentTarget: { value } }) =>
-                  edit({ rest: withKeyword(rest, "title", value || undefined) })
-                }
-              />
-            </label>
+            <InputField
+              label="Menu label (optional)"
+              autocomplete="off"
+              value={(rest.title ?? "") as string}
+              set={(value) => edit({ rest: withKeyword(rest, "title", value || undefined) })}
+            />
           </div>
           {isTaken && <p role="status">A record type with this name already exists. Open it to change it.</p>}
           <h3>Fields</h3>

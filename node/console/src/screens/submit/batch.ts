@@ -7,7 +7,7 @@ import { asError } from "../../ui/load.js";
 import { Observable } from "../../ui/observable.js";
 import type { FieldError } from "./field-errors.js";
 import { type Column, ReaderUnavailable, type ReadRecord, Reader, type Reading, type Rules } from "./reader.js";
-import { type Row, changedAgain, isChanged, refusalOf, rewritten, withCells } from "./row.js";
+import { type InputRow, changedAgain, isChanged, refusalOf, rewritten, withCells } from "./row.js";
 import { UnloadGuard } from "./unload-guard.js";
 import { type Explainer, explainerOf } from "./violations.js";
 
@@ -18,7 +18,7 @@ const STEP = 100;
 const MAX_FILE_BYTES = 128 << 20;
 
 export class Batch extends Observable {
-  rows: Row[] = [];
+  rows: InputRow[] = [];
   columns: readonly Column[] = [];
   notes: readonly { readonly code: string | undefined; readonly text: string }[] = [];
   isReading = false;
@@ -26,7 +26,7 @@ export class Batch extends Observable {
   refusal: Error | undefined;
   file: File | undefined;
   /** Records that can be submitted, and how many have an error. */
-  ready: readonly Row[] = [];
+  ready: readonly InputRow[] = [];
   bad = 0;
   reading: Reading = {};
   #rules: Rules = { schema: null, private: null };
@@ -34,10 +34,10 @@ export class Batch extends Observable {
   #isKeyed = false;
   #reader: Reader | undefined;
   #explain: Explainer = () => [];
-  readonly #errors = new WeakMap<Row, readonly FieldError[]>();
+  readonly #errors = new WeakMap<InputRow, readonly FieldError[]>();
   readonly #unloadGuard = new UnloadGuard();
   /** What was there before the reading that is under way. */
-  #before: readonly Row[] = [];
+  #before: readonly InputRow[] = [];
   /** Which reading is the last one. Earlier ones end. */
   #round = 0;
 
@@ -112,7 +112,7 @@ export class Batch extends Observable {
   }
 
   /** Everything that is wrong with a record, as far as it can be told. */
-  errorsOf(row: Row): readonly FieldError[] {
+  errorsOf(row: InputRow): readonly FieldError[] {
     if (this.#errors.has(row)) return this.#errors.get(row)!;
     const pointerOf = (name: string) =>
       this.columns.find((one) => [one.name, one.heading].includes(name))?.path.reduce(pointerTo, "");
@@ -124,12 +124,12 @@ export class Batch extends Observable {
   }
 
   /** All records, also those that a reading under way has not come to. */
-  #known(): readonly Row[] {
+  #known(): readonly InputRow[] {
     const places = new Set(this.rows.map(({ place }) => place));
     return [...this.rows, ...this.#before.filter(({ place }) => !places.has(place))];
   }
 
-  #change(at: number, change: (row: Row, reader: Reader) => Row): void {
+  #change(at: number, change: (row: InputRow, reader: Reader) => InputRow): void {
     const row = this.rows[at];
     if (row === undefined || this.#reader === undefined) return;
     this.rows[at] = this.#settled(change(row, this.#reader));
@@ -137,13 +137,13 @@ export class Batch extends Observable {
   }
 
   /** A table may lack fields that its keyed records have. The node checks the merged record. */
-  #settled(row: Row): Row {
+  #settled(row: InputRow): InputRow {
     const isPart = this.#isKeyed && this.columns.length > 0 && !row.cells?.[0] && row.errors?.[0]?.code === "required";
     return isPart ? { ...row, fault: null } : row;
   }
 
   /** Reads the file, if there is one, and checks the other records anew. */
-  async #read(before: readonly Row[]): Promise<void> {
+  async #read(before: readonly InputRow[]): Promise<void> {
     const round = ++this.#round;
     const isLast = () => this.#round === round;
     this.isReading = this.file !== undefined || before.length > 0;
@@ -224,6 +224,6 @@ function turn(): Promise<void> {
 }
 
 /** Checks a record again that was there before. */
-function checkedAgain(reader: Reader, row: Row): Row {
+function checkedAgain(reader: Reader, row: InputRow): InputRow {
   return { ...row, ...reader.check(row.corrected ?? writeJson(row.value)) };
 }

@@ -1,13 +1,13 @@
 /** How many rows of a sheet are new, changed, unchanged and refused. Each figure shows its rows. */
 
-import type { Row } from "./row.js";
+import type { InputRow } from "./row.js";
 import type { Verdict } from "./sheet.js";
 
 const OUTCOMES = ["new", "changed", "unchanged", "refused"] as const;
 export type Outcome = (typeof OUTCOMES)[number];
 
 /** There is none of a row that is left out, or not compared yet. */
-export function outcomeOf({ fault, isLeftOut }: Row, verdict: Verdict | undefined): Outcome | undefined {
+export function outcomeOf({ fault, isLeftOut }: InputRow, verdict: Verdict | undefined): Outcome | undefined {
   if (isLeftOut) return undefined;
   const status = fault === null ? verdict?.status : "refused";
   return status === "outdated" || status === "cancelled" ? "unchanged" : status;

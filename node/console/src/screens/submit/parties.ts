@@ -1,10 +1,10 @@
 import { BadRows, type Ledger, type Parties } from "minidlt/browser";
 
 import type { Terms } from "../../journal/store.js";
-import type { Row } from "./row.js";
+import type { InputRow } from "./row.js";
 
 /** Asks the node which records of a type without a key other people must sign. */
-export async function partiesOf(ledger: Ledger, terms: Terms, rows: readonly Row[]): Promise<Parties[]> {
+export async function partiesOf(ledger: Ledger, terms: Terms, rows: readonly InputRow[]): Promise<Parties[]> {
   const { recordType = "", privateTo } = terms;
   const records = rows.map(({ value }) => value);
   const all = await ledger.parties(recordType, records, privateTo && { privateTo }).catch((error: unknown) => {

@@ -11,7 +11,7 @@ import { useConsent } from "../../signing/provider.js";
 import { Notice } from "../../ui/notice.js";
 import { type Plan, PlanView } from "./plan.js";
 import { ProposalRun } from "./proposal-run.js";
-import type { Row } from "./row.js";
+import type { InputRow } from "./row.js";
 import { Run } from "./run.js";
 import { attachedInWords } from "./terms.js";
 
@@ -22,7 +22,7 @@ export interface Runs {
 }
 
 interface Submission extends Pick<PreviewProps, "plan" | "terms" | "fields" | "columns"> {
-  readonly rows: readonly Row[];
+  readonly rows: readonly InputRow[];
   /** The name of the file that they are from. */
   readonly file?: string | undefined;
 }

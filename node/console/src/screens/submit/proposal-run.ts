@@ -7,7 +7,7 @@ import type { Session } from "../../ledger/session.js";
 import { asError } from "../../ui/load.js";
 import { Observable } from "../../ui/observable.js";
 import type { Plan } from "./plan.js";
-import type { Row } from "./row.js";
+import type { InputRow } from "./row.js";
 import { UnloadGuard } from "./unload-guard.js";
 
 export class ProposalRun extends Observable {
@@ -19,7 +19,7 @@ export class ProposalRun extends Observable {
 
   constructor(
     session: Session,
-    readonly rows: readonly Row[],
+    readonly rows: readonly InputRow[],
     readonly terms: Terms,
     options: Plan["options"],
   ) {

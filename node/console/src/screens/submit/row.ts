@@ -7,7 +7,7 @@ import type { RecordField } from "../../formats/record-fields.js";
 import { type Input, recordOf, typed } from "./input.js";
 import type { Column, ReadRecord, Reader } from "./reader.js";
 
-export interface Row extends ReadRecord {
+export interface InputRow extends ReadRecord {
   /** What the person made of the whole record, as JSON. */
   readonly corrected?: string;
   /** What the person typed into cells of a table, by the names of the columns. */
@@ -17,12 +17,12 @@ export interface Row extends ReadRecord {
 }
 
 /** Whether the person has worked on it. */
-export function isChanged({ corrected, retyped, isLeftOut }: Row): boolean {
+export function isChanged({ corrected, retyped, isLeftOut }: InputRow): boolean {
   return corrected !== undefined || retyped !== undefined || isLeftOut === true;
 }
 
 /** The record as JSON that a person wrote. */
-export function rewritten(reader: Reader, row: Row, text: string): Row {
+export function rewritten(reader: Reader, row: InputRow, text: string): InputRow {
   return { ...row, cells: [], ...reader.check(text), corrected: text };
 }
 
@@ -30,9 +30,9 @@ export function rewritten(reader: Reader, row: Row, text: string): Row {
 export function withCells(
   reader: Reader,
   columns: readonly Column[],
-  row: Row,
+  row: InputRow,
   retyped: ReadonlyMap<string, string>,
-): Row {
+): InputRow {
   const refused = new Map(row.cells);
   const fields = columns.map((column): readonly [Column, Input] => {
     const [text, before] = [retyped.get(column.name), valueIn(row.value, column)];
@@ -104,7 +104,7 @@ export function refusalOf(columns: readonly Column[], [name, text]: readonly [co
 }
 
 /** What stands in a cell. */
-export function textAt({ cells = [], value, retyped }: Row, column: Column): string {
+export function textAt({ cells = [], value, retyped }: InputRow, column: Column): string {
   const own = retyped?.get(column.name);
   if (own !== undefined) return own;
   const refused = cells.find(([name]) => name === column.name);
@@ -116,8 +116,8 @@ export function changedAgain(
   reader: Reader,
   columns: readonly Column[],
   row: ReadRecord,
-  { corrected, retyped, isLeftOut }: Row,
-): Row {
+  { corrected, retyped, isLeftOut }: InputRow,
+): InputRow {
   const left = { ...row, ...(isLeftOut !== undefined && { isLeftOut }) };
   if (retyped !== undefined) return withCells(reader, columns, left, retyped);
   return corrected === undefined ? left : rewritten(reader, left, corrected);

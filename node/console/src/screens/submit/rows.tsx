@@ -13,7 +13,7 @@ import type { Batch } from "./batch.js";
 import { ChangeList, ShownValue } from "./changes.js";
 import { type FieldError, titled } from "./field-errors.js";
 import type { Column } from "./reader.js";
-import { type Row, fieldAt, isChanged, textAt, valueIn } from "./row.js";
+import { type InputRow, fieldAt, isChanged, textAt, valueIn } from "./row.js";
 import type { SheetRow, Verdict } from "./sheet.js";
 import { type Outcome, Outcomes, outcomeOf } from "./outcomes.js";
 
@@ -42,7 +42,7 @@ export function Rows({ batch, fields, verdicts }: RowsProps) {
   const [near, setNear] = useState(0);
   const hold = useHeld();
   // What the person has worked on stays in sight, so that they see what became of it.
-  const isShown = (row: Row, at: number) => !only || isChanged(row) || only.some((one) => one === outcomes[at]);
+  const isShown = (row: InputRow, at: number) => !only || isChanged(row) || only.some((one) => one === outcomes[at]);
   const places = batch.rows.flatMap((row, at) => (isShown(row, at) ? [at] : []));
   const found = places.findIndex((at) => at >= near);
   const first = Math.floor(Math.max(0, found === -1 ? places.length - 1 : found) / PAGE) * PAGE;
@@ -114,7 +114,7 @@ function useHeld(): (element: Element) => void {
 
 interface RowProps extends Omit<RowsProps, "verdicts"> {
   readonly at: number;
-  readonly row: Row;
+  readonly row: InputRow;
   readonly verdict: Verdict | undefined;
   /** Of a table. */
   readonly columns: readonly Column[] | undefined;

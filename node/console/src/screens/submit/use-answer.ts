@@ -2,12 +2,12 @@ import { type Inputs, useMemo } from "preact/hooks";
 
 import { useResource } from "../../ui/load.js";
 import type { Batch } from "./batch.js";
-import type { Row } from "./row.js";
+import type { InputRow } from "./row.js";
 
 /** Asks about the rows that are ready, and again when they or `inputs` change. Sign only by an answer that is current. */
 export function useAnswer<Answer>(
   { ready, isReading }: Batch,
-  ask: (rows: readonly Row[], signal: AbortSignal) => Promise<Answer>,
+  ask: (rows: readonly InputRow[], signal: AbortSignal) => Promise<Answer>,
   inputs: Inputs,
 ) {
   const question = useMemo(() => ({}), [ready, isReading, ...inputs]);

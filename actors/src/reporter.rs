@@ -183,7 +183,7 @@ impl Handler<Report> for Reporter {
                 self.consider_after(turn, Case { evidence, accusation }, ctx);
             }
             Ok(_) => {}
-            Err(reason) => warn!(error:% = reason; "what the core found to be a lie is no evidence: {reason}"),
+            Err(reason) => warn!(error:% = reason; "the detected equivocation is not valid evidence: {reason}"),
         }
     }
 }

@@ -55,7 +55,7 @@ pub fn refuse_on_panic<T, E: From<Refusal>>(check: impl FnOnce() -> Result<T, E>
 }
 
 fn fault() -> Refusal {
-    Refusal::Malformed("checking it meets a fault of the node's program".into())
+    Refusal::Malformed("checking it caused an internal error".into())
 }
 
 impl Verifier {

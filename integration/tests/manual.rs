@@ -586,6 +586,7 @@ fn manual_uses_standard_terms() {
         ("door", "sign-in page"),
         ("node's word", "unverified"),
         ("rule of blocks", "block validity rule"),
+        ("records with a key", "keyed records"),
     ];
     let mut found = Vec::new();
     for (page, text) in pages().into_iter().filter(|(_, text)| !text.starts_with("<!-- Generated")) {

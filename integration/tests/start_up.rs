@@ -162,7 +162,7 @@ fn foreign_entries_in_a_nodes_directories_are_left_alone() {
     fs::write(data(&cluster, 0).join("index/CURRENT"), "damaged").expect("written");
     cluster.start_node(0);
     cluster.wait_ready(0);
-    assert!(cluster.log(0).contains("is made anew"), "{}", cluster.log(0));
+    assert!(cluster.log(0).contains("is rebuilt"), "{}", cluster.log(0));
     let backup = cluster.ask(0, "admin", "/v1/admin/backup", &["--json", r#"{"directory": "monday"}"#]);
     assert_eq!(backup.status, 200, "{backup:?}");
     cluster.stop_and_verify(0);

@@ -68,7 +68,7 @@ pub trait Ledger: Send + Sync + 'static {
     /// The first keys in `from..to` that ever had a value, at most `limit`, each with its value after a block. The
     /// value is `None` if there was none then.
     fn range_at(&self, from: &[u8], to: &[u8], limit: usize, height: Height) -> Result<Vec<StateRow>, ReadError>;
-    /// The tables of the state, from which records with a key are read.
+    /// The tables of the state, from which keyed records are read.
     fn state(&self) -> SharedReader;
     /// The end of a block that exists.
     fn moment(&self, height: Height) -> Result<Moment, ReadError>;

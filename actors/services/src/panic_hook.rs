@@ -34,7 +34,7 @@ fn note(panic: &PanicHookInfo<'_>) {
     let words = panic.payload().downcast_ref::<&str>().map(|words| format!(" ({words})")).unwrap_or_default();
     log::error!(
         held_back = more;
-        "a panic at {place}{words} ended a request or a connection; the node goes on. This is a fault of the program: \
+        "a panic at {place}{words} ended a request or a connection; the node continues. This is a bug: \
          please report it{more}"
     );
 }

@@ -12,7 +12,7 @@ pub fn warning(me: &Identity, block: &DecidedBlock) -> Option<String> {
     let (subject, id) = accusation?;
     Some(format!(
         "{subject} was signed twice, with different contents: the evidence is transaction {id}. Usually this node runs \
-         twice, for example from a copy of its directory, or was started with an old copy of its record of votes. Stop \
+         twice, for example from a copy of its directory, or was started with an old copy of its vote log. Stop \
          it everywhere, remove signer-0.log and signer-1.log from its data directory, and start it once"
     ))
 }

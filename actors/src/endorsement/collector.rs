@@ -311,7 +311,7 @@ impl Endorsement {
             match taken {
                 Ok(()) if endorsed => drop(self.metrics.endorsements_collected.inc()),
                 Ok(()) => {}
-                Err(bad) => self.pass_over(peer, bad.kind(), &format!("endorses {id}, and is passed over: {bad}")),
+                Err(bad) => self.pass_over(peer, bad.kind(), &format!("endorses {id}, but is skipped: {bad}")),
             }
             self.proceed(&id, &registry);
         }

@@ -48,7 +48,7 @@ pub fn find_record(reader: Reader) -> FindRecord {
 pub struct ContentStore {
     pub vault: Arc<Vault>,
     pub find_record: FindRecord,
-    /// It has the revisions of private records with a key.
+    /// It has the revisions of private keyed records.
     pub state: SharedReader,
     pub custody: Recipient<FetchAttachments>,
 }

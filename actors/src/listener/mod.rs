@@ -196,7 +196,7 @@ impl Listener {
         let counts = heard(me) || registry.nodes.get(me).is_none_or(|node| node.standing != MemberStatus::Revoked);
         let exclusion = members.exclusion(me);
         if let Some(why) = exclusion.as_ref().filter(|_| exclusion != self.exclusion) {
-            log::error!(error:% = why; "{me} is not a node in good standing any more: {why}");
+            log::error!(error:% = why; "{me} is no longer an active node: {why}");
         }
         self.exclusion = exclusion;
         let nodes: BTreeMap<&Identity, &Node> =

@@ -46,7 +46,7 @@ pub enum DisconnectReason {
     #[error("{0}")]
     UnknownRules(UnfitRules),
     /// The other node was suspended or revoked. See `minidlt node history NAME@ORG`.
-    #[error("it is not a node in good standing any more")]
+    #[error("it is no longer an active node")]
     NotEnrolled,
     /// Another node answers at its address. Correct the address, or what listens there.
     #[error("{found} answers where {expected} should")]
@@ -71,7 +71,7 @@ pub enum DisconnectReason {
     #[error("asked to introduce itself, it sends other things, or proves who others are and not who it is")]
     NotIntroduced,
     /// Its membership proof does not hold. Ask its operator. This node catches up from the others.
-    #[error("its introduction does not hold: {0}")]
+    #[error("its membership proof is invalid: {0}")]
     MembershipProof(MembershipProofError),
     #[error("{0}")]
     Message(#[from] MessageError),
@@ -81,7 +81,7 @@ pub enum DisconnectReason {
     #[error(transparent)]
     Frame(#[from] FrameError),
     /// The other node connected again. Normal after network problems.
-    #[error("it connected anew")]
+    #[error("it reconnected")]
     Replaced,
     /// This node's program has a fault. Report the line of its log.
     #[error("this node's program has panicked on it")]

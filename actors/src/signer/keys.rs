@@ -190,7 +190,7 @@ impl Keys {
                 info!(
                     path:% = current.display();
                     "the ledger has a new key for this node, {own}: it is in {} now; the one before is in {}, to be \
-                     destroyed once it is good for nothing any more",
+                     destroyed once it is no longer needed",
                     current.display(),
                     self.files.former().display()
                 );

@@ -416,7 +416,7 @@ impl Sync {
                 if !is_known {
                     return self.ask_below(peer, place);
                 }
-                warn!(peer:%, error:% = reason; "{peer} stands nowhere: {reason}");
+                warn!(peer:%, error:% = reason; "{peer} reported an invalid position: {reason}");
                 return count(&self.metrics.messages_refused, BAD_STANDING);
             }
             if place.height <= self.head && *validators != *self.validators {

@@ -10,7 +10,7 @@ impl Sync {
         let voting = |state, from, reason: Option<String>| VotingStatus { state, from, reason };
         let Some(voter) = self.validators.get(&self.me) else {
             let exclusion = self.members.exclusion(&self.me);
-            let reason = exclusion.unwrap_or_else(|| "this node is no orderer".into());
+            let reason = exclusion.unwrap_or_else(|| "this node is not an orderer".into());
             return voting(VotingState::Following, None, Some(reason));
         };
         if !self.links.keys.borrow().contains(&voter.key) {
@@ -51,7 +51,7 @@ impl Sync {
             }
             Participation::Abstains { shown, needed, others } if others >= needed => {
                 let reason = format!(
-                    "{shown} other validators have shown where they stand, {needed} are needed to know where it may have \
+                    "{shown} other validators have shown their height, {needed} are needed to know where it may have \
                      voted"
                 );
                 voting(VotingState::Abstaining, None, Some(self.without_record(&reason)))

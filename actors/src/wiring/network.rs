@@ -70,7 +70,7 @@ pub fn start(node: &Node, arbiters: &Arbiters, settings: Settings) -> Result<Net
     match record {
         VoteRecord::Kept(from) if next < from => log::warn!(
             height = from.get();
-            "the record of votes goes on at height {from}: blocks {next} and up are fetched from other nodes first"
+            "the vote log continues at height {from}: blocks {next} and up are fetched from other nodes first"
         ),
         VoteRecord::Lost if vote_from.is_none() => log::warn!(
             path:% = node.data_dir.display();

@@ -78,7 +78,7 @@ impl ProposalStore {
             };
             let proposal = stored.and_then(|stored| Proposal::load(stored, network, registry, now).ok());
             let Some(proposal) = proposal.filter(|proposal| Some(proposal.id()) == id) else {
-                log::warn!(path:% = path.display(); "{}: left out, since it is no proposal", path.display());
+                log::warn!(path:% = path.display(); "{}: skipped, since it is not a proposal", path.display());
                 // It does no harm there.
                 let _ = fs::remove_file(&path);
                 continue;

@@ -73,18 +73,18 @@ pub enum RestoreError {
     Copy(#[from] CopyError),
     #[error("the copy is not to be had: {0}. Take another")]
     Bad(VerifyError),
-    #[error("{error}. The same command goes on with what is in {}", path.display())]
+    #[error("{error}. Run the same command to resume from {}", path.display())]
     Unfinished { error: VerifyError, path: PathBuf },
     #[error("the copy cannot be taken: {0}")]
     Open(#[from] OpenError),
     #[error(
-        "the copy ends with block {found}, and the successor goes on from block {} ({}): take one that ends there",
+        "the copy ends with block {found}, and the recovery genesis follows block {} ({}): use one that ends there",
         .last.header.height, .last.hash
     )]
     OtherEnd { found: Height, last: Box<CertifiedHeader> },
     #[error("the genesis file does not fit the ledger: {0}")]
     Recovery(Box<RecoveryGenesisError>),
-    #[error("the record of votes: {0}")]
+    #[error("the vote log: {0}")]
     Votes(#[from] VoteLogError),
     #[error(transparent)]
     Fork(#[from] ForkError),

@@ -46,7 +46,7 @@ pub struct EventsQuery {
     pub contract: Option<Name>,
     /// Only its events of this name.
     pub event: Option<Name>,
-    /// Only the revisions of the records of this type with a key, as `RecordEvents`. With no other parameter but `from`
+    /// Only the revisions of the records of this keyed type, as `RecordEvents`. With no other parameter but `from`
     /// and `where`.
     pub revisions: Option<Name>,
     /// Each block still comes, but only with the transactions that took effect and have a record of this type. Shares and

@@ -138,7 +138,7 @@ pub const INDEX_WAIT: Duration = Duration::from_secs(1);
 pub const COMMITTED_WAIT: Duration = Duration::from_secs(1);
 /// Most revisions in a page of a record's history. A larger `limit` gets 400.
 pub const PAGE_REVISIONS: usize = 100;
-/// Most records with a key in a page; by default [`DEFAULT_PAGE_RECORDS`]. A larger `limit` gets 400.
+/// Most keyed records in a page; by default [`DEFAULT_PAGE_RECORDS`]. A larger `limit` gets 400.
 pub const PAGE_RECORDS: usize = 1_000;
 pub const DEFAULT_PAGE_RECORDS: usize = 100;
 /// Most proposals in a page. A larger `limit` gets 400.

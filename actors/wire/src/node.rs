@@ -18,7 +18,7 @@ use crate::{Endpoint, tagged};
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     let endpoints = [
-        Endpoint::new("getStatus", "GET /v1/status", "Where this node stands")
+        Endpoint::new("getStatus", "GET /v1/status", "This node's status")
             .answers::<Status>(200, "The node, its network, its peers."),
         Endpoint::new("getActivity", "GET /v1/activity", "What this node saw in the last six hours")
             .answers::<Activity>(200, "The samples, the oldest first."),
@@ -33,7 +33,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
     tagged("node", endpoints)
 }
 
-/// Where a node stands.
+/// A node's status.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct Status {
     pub node: Identity,
@@ -44,7 +44,7 @@ pub struct Status {
     pub fork: Option<Fork>,
     /// After a recovery: the network that this one carries on.
     pub predecessor: Option<Origin>,
-    /// Where this chain went on under another id, the oldest first.
+    /// Where this chain continued under another id, the oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub recoveries: Vec<Recovery>,
     /// The height of its last block.
@@ -186,13 +186,13 @@ pub struct Peer {
     pub identity: Identity,
     pub address: String,
     pub state: PeerState,
-    /// The height that it told last.
+    /// The last height that it reported.
     pub height: Option<Height>,
     /// Why it is not connected.
     pub last_error: Option<String>,
     /// How far its clock is ahead of this node's; negative if it is behind. Null if too little was heard of it.
     pub clock_ahead_ms: Option<i64>,
-    /// The version of its program, if it is connected and tells it.
+    /// The version of its program, if it is connected and reports it.
     #[schemars(with = "Option<String>")]
     pub version: Option<Name>,
     /// The validity of the certificate that it showed, while it is connected.

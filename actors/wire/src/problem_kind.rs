@@ -168,7 +168,7 @@ kinds! {
     /// A record does not match the schema of its type. The detail names the record, the place and the reason.
     RecordDoesNotFit("record-does-not-fit", 422, REFUSED)
         => "Correct the record, or compare the program with the current type.",
-    /// The operation `revise` is required for records with a key, and not allowed for others.
+    /// The operation `revise` is required for keyed records, and not allowed for others.
     WrongOperation("wrong-operation", 422, REFUSED) => "See `minidlt record-type show NAME`.",
     /// A record's key is missing, is too long, would change, or appears twice.
     BadRecordKey("bad-record-key", 422, REFUSED) => "Correct the record.",

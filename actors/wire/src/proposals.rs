@@ -48,7 +48,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .variable::<String>("The attachment's name.")
             .answers_bytes(OCTETS, "The file.")
             .problems([ProblemKind::NotFound]),
-        of_one("addNote", "POST /v1/proposals/{id}/notes", "Decline a proposal, remark on it, or replace it")
+        of_one("addNote", "POST /v1/proposals/{id}/notes", "Decline a proposal, comment on it, or replace it")
             .details(
                 "To replace one, sign the corrected transaction, add the note that names it, from version 4 of the \
                  rules on commit a `withdraw` with `replaced`, and only then propose it. So both are never open at once.",
@@ -145,11 +145,11 @@ pub struct WaitingProposal<O = ProposedOperation> {
     pub waits_for: String,
     /// Whether no signature of a person is missing.
     pub complete: bool,
-    /// Why it would be refused now, whoever else signs it. It waits on, for that may change.
+    /// Why it would be refused now, whoever else signs it. It keeps waiting, because that may change.
     pub refusal: Option<Objection>,
     /// Whether a policy asks for the caller's signature, and the caller has not declined.
     pub asks_you: bool,
-    /// The oldest first. Only parties see remarks, at their own nodes. A list has the last four.
+    /// The oldest first. Only parties see comments, at their own nodes. A list has the last four.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<SignedNote>,
     /// The proposal that this one corrects.

@@ -1,4 +1,4 @@
-//! Lists of records with a key: those of a type, and those that links lead to.
+//! Lists of keyed records: those of a type, and those that links lead to.
 
 use minidlt_protocol::{
     keyed::RecordId,

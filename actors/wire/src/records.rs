@@ -1,4 +1,4 @@
-//! Records with a key: their revisions and proofs. `/v1/records`.
+//! Keyed records: their revisions and proofs. `/v1/records`.
 
 pub use minidlt_protocol::rows::{
     ComparedRow, ComparedRows, NeededSigner, PrivateFields, Record, RowStatus, Rows, SheetRow,
@@ -21,7 +21,7 @@ use crate::{
 /// The header of a receipt that says how many of its transaction's revisions later ones have replaced.
 pub const SUPERSEDED_HEADER: &str = "minidlt-superseded";
 
-pub(crate) const TYPE: &str = "A record type with a key.";
+pub(crate) const TYPE: &str = "A keyed record type.";
 pub(crate) const NAME: &str = "`KEY`, or `KEY@OWNER`. A key alone means the record of the caller's organisation, or else of the only \
                     one that has it. The fields of a key have `/` between them, which is written `%2F`.";
 
@@ -45,8 +45,8 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         Endpoint::new("compareRecords", "POST /v1/record-types/{name}/compare", "What would become of these rows")
             .details(
                 "Nothing is submitted. Sign an edit for each row that is `new` or `changed`, and submit them with the \
-                 operation `revise`. If that meets a conflict, compare again. So loading is safe to repeat. If the type \
-                 has no key, each row is `new` or `refused`, and this tells whom it needs.",
+                 operation `revise`. After a conflict, compare again. So loading is safe to repeat. If the type \
+                 has no key, each row is `new` or `refused`, and this shows who must sign it.",
             )
             .variable::<Name>("A record type.")
             .takes::<Rows>()

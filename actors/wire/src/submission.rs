@@ -26,7 +26,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
     let refusals = ProblemKind::all().filter(|kind| kind.is_refusal() && !harmless.contains(kind));
     let endpoints = [
         Endpoint::new("submit", "POST /v1/transactions", "Submit one signed transaction, or many")
-            .details("Submitting the same transaction again is harmless: the answer tells where it stands.")
+            .details("Submitting the same transaction again is harmless: the response gives its status.")
             .query::<SubmitQuery>()
             .takes::<SignedTransaction>()
             .takes_bytes(
@@ -71,7 +71,7 @@ pub struct SubmitQuery {
     /// With `wait`: how long, like `5s` (the default) or `500ms`. Endorsements of peers are collected no longer.
     #[schemars(regex(pattern = "^[0-9]+(ms|s)?$"))]
     pub timeout: Option<String>,
-    /// Submit nothing, and tell what this signed invocation would do. Not with `wait`.
+    /// Submit nothing, and report what this signed invocation would do. Not with `wait`.
     #[serde(default)]
     pub simulate: bool,
 }
@@ -159,7 +159,7 @@ macro_rules! operations {
 
 operations! {
     RecordOperation { record: NewRecords }
-    /// The two statements may stand in either order. Any user may submit evidence.
+    /// The two statements may be in either order. Any user may submit evidence.
     EvidenceOperation { evidence: Evidence }
     ChangeOperation { change: Change }
     ContractOperation { contract: ContractChange }
@@ -207,7 +207,7 @@ pub struct Call {
     /// Null if it is left out.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub arguments: Option<Content>,
-    /// The fuel that it may use. A simulation tells what it needs.
+    /// The fuel that it may use. A simulation shows what it needs.
     #[serde(default = "default_fuel")]
     #[schemars(skip_serializing_if = "is_default_fuel")]
     pub fuel: u64,

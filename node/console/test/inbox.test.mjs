@@ -194,8 +194,8 @@ describe("proposals", { skip }, () => {
     await inbox.getByLabel("Your reason").fill(MARKUP);
     await sign(inbox, SELLER, "Decline");
     await page.getByLabel("Conversation").getByText(MARKUP).waitFor();
-    await button(page, "Add a remark").click();
-    await page.getByLabel("Your remark").fill("Sorry, lot 7.");
+    await button(page, "Add a comment").click();
+    await page.getByLabel("Your comment").fill("Sorry, lot 7.");
     await sign(page, "trader", "Send");
     await inbox.getByLabel("Conversation").getByText("Sorry, lot 7.").waitFor();
     await look(inbox, "declined");

@@ -1,4 +1,4 @@
-// Records with a key in a running network: a sheet is loaded, corrected and loaded again, a step is signed in the inbox, and
+// Keyed records in a running network: a sheet is loaded, corrected and loaded again, a step is signed in the inbox, and
 // the ledger tells what became of each revision.
 
 import assert from "node:assert/strict";
@@ -63,7 +63,7 @@ const lots = (count) =>
   Array.from({ length: count }, (_, at) => `L-${String(at + 1).padStart(4, "0")},${439 + at},2/1/2024,Ely,north,x`);
 const HEADING = "Lot no.,Weight,PICKED,farm.town,farm.field,Remark";
 
-describe("records with a key", { skip }, () => {
+describe("keyed records", { skip }, () => {
   let browser, people, ledger;
   before(async () => {
     browser = await launch();
@@ -279,7 +279,7 @@ describe("records with a key", { skip }, () => {
     );
   });
 
-  test("private records with a key are loaded, and told as far as one may see them", async () => {
+  test("private keyed records are loaded, and told as far as one may see them", async () => {
     const load = async (kg) => {
       const page = await people.show("trader", "submit");
       await unfold(page, "Readers");

@@ -47,7 +47,7 @@ struct ShareCommand {
 /// Delete a private record from the nodes of all holders
 ///
 /// An admin of each holder must sign. The ledger still shows that the record existed, its author and its holders. For a
-/// record with a key, all revisions are deleted and the key cannot be reused.
+/// keyed record, all revisions are deleted and the key cannot be reused.
 #[derive(Debug, clap::Args)]
 struct PurgeCommand {
     #[command(flatten)]

@@ -88,7 +88,7 @@ fn summary(event: &Event) -> Result<String, ClientError> {
     Ok(block_line(&event.read()?))
 }
 
-/// What a block did to records with a key.
+/// What a block did to keyed records.
 async fn edits(event: &Event, session: &Session) -> Result<Vec<String>, ClientError> {
     if !event.text.contains("\"revise\"") {
         return Ok(Vec::new());

@@ -136,8 +136,8 @@ impl Readiness {
         self.members.exclusion(me).or_else(|| {
             let peer = &peers.iter().find(|peer| peer.turned_away)?.identity;
             Some(format!(
-                "{peer} closes each connection with this node: its log says why. If this node is suspended, any other node \
-                 tells: minidlt node show {me} --node URL"
+                "{peer} closes each connection with this node: its log says why. If this node is suspended, ask \
+                 another node: minidlt node show {me} --node URL"
             ))
         })
     }

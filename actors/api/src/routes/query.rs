@@ -53,7 +53,7 @@ impl PagedQuery {
         let (mut limit, mut after, mut field, mut value) = (DEFAULT_PAGE_TRANSACTIONS, None, None, None);
         for (at, (name, text)) in parameters.iter().enumerate() {
             if name != "where" && parameters[..at].iter().any(|(earlier, _)| earlier == name) {
-                return Err(wrong(name, text, "it stands twice"));
+                return Err(wrong(name, text, "it is given twice"));
             }
             match name.as_str() {
                 "where" => question.conditions.push(condition(text)?),
@@ -286,7 +286,7 @@ mod tests {
             ("order=up", "order=up: asc or desc"),
             ("limit=0", "limit=0: from 1 to 100"),
             ("limit=101", "limit=101: from 1 to 100"),
-            ("limit=1&limit=2", "limit=2: it stands twice"),
+            ("limit=1&limit=2", "limit=2: it is given twice"),
             ("author=trader", "author=trader: "),
             ("organisation=a b", "organisation=a b: "),
             ("operation=A", "operation=A: one of record, "),

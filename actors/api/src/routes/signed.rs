@@ -60,7 +60,7 @@ pub fn signature_of(member: &str, text: &str, kind: Option<KeyKind>) -> Result<S
     let (bytes, kind) = (base64(member, text)?, kind.unwrap_or_default());
     Signature::normalise(kind, &bytes).map_err(|_| {
         let forms = if kind == KeyKind::Ed25519 { "64 bytes" } else { "64 bytes (R, S) or DER" };
-        Problem::bad_request(format!("{member}: it is no signature of {kind}, which has {forms}"))
+        Problem::bad_request(format!("{member}: it is not a signature of {kind}, which has {forms}"))
     })
 }
 

@@ -199,7 +199,7 @@ impl Caller {
         if node.administrators == Administrators::All || self.identity.organisation == *own {
             return Ok(());
         }
-        Err(Problem::forbidden(format!("{} is no administrator of {own}, whose node this is", self.identity)))
+        Err(Problem::forbidden(format!("{} is not an administrator of {own}, which runs this node", self.identity)))
     }
 }
 

@@ -99,7 +99,7 @@ pub fn takes_gzip(request: &HttpRequest) -> bool {
 }
 
 fn with_integers_as_text(text: &[u8]) -> Result<Bytes, Problem> {
-    let text = str::from_utf8(text).map_err(|error| Problem::internal(format!("the answer is no text: {error}")))?;
+    let text = str::from_utf8(text).map_err(|error| Problem::internal(format!("the response is not text: {error}")))?;
     Ok(integers::as_text(text).into())
 }
 

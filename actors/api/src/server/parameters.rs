@@ -51,7 +51,7 @@ pub fn query<T: DeserializeOwned>(text: &str) -> Result<T, Problem> {
         let mut given = Map::new();
         for (name, value) in pairs.unwrap_or_default() {
             if given.contains_key(&name) {
-                return wrong(&name, &value, "it stands twice");
+                return wrong(&name, &value, "it is given twice");
             }
             given.insert(name, Value::String(value));
         }
@@ -201,7 +201,7 @@ impl<'de> Part<'de> {
     fn shown(self) -> String {
         // Somebody may have put a private key where a public one belongs. It must not get into logs.
         if matches!(self.value, Value::String(text) if may_be_secret(text)) {
-            return "what stands there".into();
+            return "the value".into();
         }
         match self.value {
             Value::String(text) if self.is_text => clipped(text).into_owned(),
@@ -352,7 +352,7 @@ mod tests {
             ("_from=18446744073709551616", "_from=18446744073709551616: a whole number from 0 on is expected"),
             ("_proof=maybe&_limit=1", "_proof=maybe: true or false is expected"),
             ("_proof=1", "_proof=1: true or false is expected"),
-            ("_limit=1&_limit=2", "_limit=2: it stands twice"),
+            ("_limit=1&_limit=2", "_limit=2: it is given twice"),
             ("form=3", "form is not known here; known are _from, _limit, _proof, _height"),
         ] {
             assert_eq!(query::<Page>(given).unwrap_err().to_string(), format!("bad-request: {said}"), "{given}");

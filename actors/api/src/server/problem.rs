@@ -116,7 +116,7 @@ impl Problem {
 
     /// Only the ledger was looked at.
     pub fn not_committed(id: &Hash) -> Self {
-        Self::not_found(format!("transaction {id} is not on the ledger; /v1/transactions/{id} tells whether it waits"))
+        Self::not_found(format!("transaction {id} is not on the ledger; /v1/transactions/{id} shows if it is pending"))
     }
 
     pub fn method_not_allowed(method: &Method, path: &str) -> Self {
@@ -146,7 +146,7 @@ impl Problem {
 
     pub fn nothing_certified() -> Self {
         let detail = "there is no block yet, and so no header that certifies the state; submit a transaction, and ask \
-                      again when it is committed; until then the genesis file says how things stand";
+                      again when it is committed; until then the genesis file defines the state";
         Self::new(Kind::NothingCertified, detail)
     }
 

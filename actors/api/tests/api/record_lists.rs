@@ -1,4 +1,4 @@
-//! Lists, links, searches and the stream of records with a key, with a real ledger behind the API.
+//! Lists, links, searches and the stream of keyed records, with a real ledger behind the API.
 
 use minidlt_protocol::{
     genesis::TypeDefinition,

@@ -118,7 +118,7 @@ impl Access {
         MemberView { vault: &self.records.vault, now: self.now }
     }
 
-    /// The private records with a key of one type and set of holders, among which this organisation is.
+    /// The private keyed records of one type and set of holders, among which this organisation is.
     pub fn holdings<'a>(
         &'a self,
         state: &'a SharedReader,

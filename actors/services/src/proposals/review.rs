@@ -82,7 +82,7 @@ impl Inbox {
         }
         let verified = proposal.verified_again(&self.network, &registry, self.now());
         // The words of the check may quote the content, and would outlive it.
-        let misfit = "its record type has changed, and the private record no longer fits it; propose it anew";
+        let misfit = "its record type has changed, and the private record no longer fits it; propose it again";
         Some(if self.fits(&verified) { verified } else { self.failed(proposal, misfit) })
     }
 

@@ -67,10 +67,10 @@ fn say(bad: &BadCa, authority: &Authority) {
     let organisation = &bad.organisation;
     match authority.of(organisation).next() {
         Some((other, _)) => log::error!(
-            organisation:%; "{bad}; members of {organisation} are believed by its {other} alone"
+            organisation:%; "{bad}; members of {organisation} are trusted only through its {other}"
         ),
         None => log::error!(
-            organisation:%; "{bad}; nobody of {organisation} is believed until it is given another on the ledger"
+            organisation:%; "{bad}; nobody of {organisation} is trusted until its CA is replaced on the ledger"
         ),
     }
 }

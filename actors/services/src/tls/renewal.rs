@@ -160,14 +160,14 @@ impl Renewal {
                 ),
             }),
             lapse("ca", ca, &|days| {
-                let what = "nobody that it vouches for is believed from then on; replace it on the ledger";
+                let what = "the certificates it issued are not trusted after that; replace it on the ledger";
                 match days {
                     Some(days) => format!("the CA of {organisation} runs out in {days} days: {what}"),
                     None => format!("the CA of {organisation} has run out: {what}"),
                 }
             }),
             lapse("former_ca", former_ca, &|days| {
-                let what = "whom it vouches for needs a certificate of the new one";
+                let what = "certificates it issued must be reissued by the new one";
                 match days {
                     Some(days) => format!("the former CA of {organisation} runs out in {days} days: {what}"),
                     None => format!("the former CA of {organisation} has run out: {what}"),

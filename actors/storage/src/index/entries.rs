@@ -108,7 +108,7 @@ impl<'a> Entries<'a> {
         self.pending.write_if_large()
     }
 
-    /// Adds a transaction by the values in its records, and records with a key by their values and links.
+    /// Adds a transaction by the values in its records, and keyed records by their values and links.
     pub fn add_records(&mut self, place: TransactionPosition, body: &Body) -> Result<(), FollowError> {
         let edits = if let Operation::Revise(edits) = &body.operation { edits.as_slice() } else { &[] };
         for (at, (record_type, content)) in contents(body).into_iter().enumerate() {

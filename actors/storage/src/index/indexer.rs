@@ -114,10 +114,10 @@ impl Indexer {
             match kept.iter().filter_map(|(_, standing)| standing.next.previous()).max() {
                 Some(last) if last > chain.head() => log::info!(
                     height = chain.head().get();
-                    "the index goes up to block {last}, and the ledger only up to block {}: the index is made anew",
+                    "the index goes up to block {last}, and the ledger only up to block {}: the index is rebuilt",
                     chain.head()
                 ),
-                _ => log::warn!("the index is of another chain, and is made anew"),
+                _ => log::warn!("the index belongs to another chain, and is rebuilt"),
             }
             table.empty()?;
             kept.clear();

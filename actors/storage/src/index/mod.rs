@@ -1,4 +1,4 @@
-//! Finds transactions, and records with a key, by their content and links, with indexes that each node makes for itself.
+//! Finds transactions, and keyed records, by their content and links, with indexes that each node makes for itself.
 //!
 //! | module | contains |
 //! |---|---|
@@ -85,7 +85,7 @@ pub trait Chain: Send + Sync + 'static {
     fn locate(&self, id: &Hash) -> Result<Option<Inclusion>, ReadError>;
     /// As of the head or a later block. It is the same `Arc` until it changes.
     fn registry(&self) -> Arc<Registry>;
-    /// The tables of the state, from which records with a key are read.
+    /// The tables of the state, from which keyed records are read.
     fn state(&self) -> SharedReader;
     /// A block as it was committed, if it is one of the latest and still in memory.
     fn recent(&self, _height: Height) -> Option<Arc<DecidedBlock>> {

@@ -86,7 +86,7 @@ const DAMAGED_FILE: &str = "damaged";
 pub enum IndexError {
     #[error("the index {}: {reason}; if that does not pass, start the node again without that directory", path.display())]
     Unusable { path: PathBuf, reason: String },
-    #[error("the index {} is damaged: {reason}; the node makes it anew when it is started again", path.display())]
+    #[error("the index {} is damaged: {reason}; the node rebuilds it at its next start", path.display())]
     Damaged { path: PathBuf, reason: String },
 }
 
@@ -166,7 +166,7 @@ impl Table {
             Err(IndexError::Damaged { reason, .. }) => {
                 log::warn!(
                     path:% = directory.display(), error:% = reason;
-                    "the index {} is made anew: {reason}", directory.display()
+                    "the index {} is rebuilt: {reason}", directory.display()
                 );
                 let unusable = |reason: String| IndexError::Unusable { path: directory.into(), reason };
                 // Only its own files: the directory may be a disk of its own.

@@ -272,7 +272,7 @@ pub(super) fn cut_torn_write(directory: &Path) -> Result<Option<Mark>, OpenError
     if let Some((path, at)) = wal::torn_end(directory, mark.as_ref()).map_err(unfit)? {
         log::warn!(
             path:% = path.display();
-            "{}: the last write, at byte {at}, was torn; nothing had been told of it", path.display()
+            "{}: the last write, at byte {at}, was torn; it had not been acknowledged", path.display()
         );
         wal::cut(&path, at).map_err(unfit)?;
     }

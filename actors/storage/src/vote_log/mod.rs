@@ -89,7 +89,7 @@ pub enum VoteLogError {
     )]
     OtherNetwork,
     #[error(
-        "{path} is damaged: its head does not hold, or is not that of the file beside it, so this node no longer knows \
+        "{path} is damaged: its header is invalid, or does not match the other log file, so this node no longer knows \
          what it signed. {REMEDY}"
     )]
     DamagedHead { path: PathBuf },

@@ -1,4 +1,4 @@
-//! Records with a key in a real ledger: their proofs, and what `verify` notices.
+//! Keyed records in a real ledger: their proofs, and what `verify` notices.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Private records with a key. A node of the user's own organisation provides their tags, and says who must sign.
+//! Private keyed records. A node of the user's own organisation provides their tags, and says who must sign.
 
 use std::collections::BTreeSet;
 

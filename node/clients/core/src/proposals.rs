@@ -43,7 +43,7 @@ pub async fn skip_proposed<H: Host>(
 ) -> Result<Vec<(Value, Vec<usize>)>, H::Error> {
     let mut own = folder(host, "yours", author).await?;
     if !sheet.options.force {
-        // The ledger itself knows committed records with a key. A file with a single record is never half done.
+        // The ledger itself knows committed keyed records. A file with a single record is never half done.
         let may_be_half_done = changes.len() > 1 && !is_keyed;
         let counts = |outcome: &Value| outcome == "declined" || (outcome == "committed" && may_be_half_done);
         // The last ones are matched first.

@@ -100,7 +100,7 @@ impl InputRow {
     pub fn keyed(number: usize, content: Content) -> std::result::Result<Self, String> {
         let members = content.in_place().and_then(|json| json.members()).map_err(|error| error.to_string())?;
         if !members
-            .ok_or("a record with a key is a JSON object")?
+            .ok_or("a keyed record must be a JSON object")?
             .iter()
             .any(|(name, _)| [REVISION, OWNER].contains(name))
         {

@@ -119,7 +119,7 @@ class Stream(unittest.TestCase):
         self.assertEqual(next(following).height, 8)
 
     def test_replaced_chain_is_told(self):
-        why = "block 6 was expected to have the hash a6, and has b6; .* build the copy anew, from block 1"
+        why = "block 6 was expected to have the hash a6, and has b6; .* rebuild the copy, from block 1"
         following = self.open(lambda *_: blocks(5, 6), lambda *_: blocks(7, chain="b")).blocks(start=5)
         self.assertEqual([next(following).height for _ in range(2)], [5, 6])
         with self.assertRaisesRegex(ChainReplaced, why):

@@ -29,7 +29,7 @@ function fieldsIn(content: unknown): ReadonlyMap<string, unknown> {
   return new Map(isObject(content) ? Object.entries(content) : []);
 }
 
-/** What a private transaction does to a record with a key. `secret` is what hides the keys from all but the holders. */
+/** What a private transaction does to a keyed record. `secret` is what hides the keys from all but the holders. */
 type PrivateEdit = "secret" | "create" | "amend" | "cancel";
 
 /** Returns what it does, which revision it makes, and the tag of all revisions, unless its record has no key. */

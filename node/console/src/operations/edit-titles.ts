@@ -1,4 +1,4 @@
-/** What edits do to records with a key, in words. */
+/** What edits do to keyed records, in words. */
 
 import { type api, visible, writeJson } from "minidlt/browser";
 

@@ -1,4 +1,4 @@
-/** The records with a key that a transaction or a proposal is about. */
+/** The keyed records that a transaction or a proposal is about. */
 
 import { type Identity, type api, visible } from "minidlt/browser";
 

@@ -15,7 +15,7 @@ import { editsTitle } from "./edit-titles.js";
 /** Operations as they are searched for, and what to call them. */
 export const KINDS: readonly (readonly [operation: string, words: string])[] = [
   ["record", "Records"],
-  ["revise", "Records with a key"],
+  ["revise", "Keyed records"],
   ["private", "Private records"],
   ["custody", "Private records shared or destroyed"],
   ["invoke", "Contract calls"],

@@ -3,7 +3,7 @@ import type { ComponentChildren } from "preact";
 
 import { href } from "../browser/router.js";
 
-/** What leads to the page of a record with a key. */
+/** What leads to the page of a keyed record. */
 export interface RecordAddress extends Pick<api.KeyedRecord, "type" | "name"> {
   /** Of a private record. */
   readonly holders?: readonly string[] | undefined;

@@ -1,4 +1,4 @@
-//! `minidlt record`: records with a key. `minidlt submit` loads whole sheets of them.
+//! `minidlt record`: keyed records. `minidlt submit` loads whole sheets of them.
 
 mod edit;
 mod links;

@@ -50,14 +50,14 @@ pub struct Submit {
     #[arg(long, conflicts_with_all = ["wait", "blocks", "receipts", "out", "propose"], help_heading = "Submitting")]
     pub check: bool,
     /// Update existing records that differ from their rows
-    #[arg(long, requires = "record_type", help_heading = "Records with a key")]
+    #[arg(long, requires = "record_type", help_heading = "Keyed records")]
     pub amend: bool,
     /// Accept rows that restore an earlier revision, have a suspicious key or publish a private record, and propose
     /// declined or committed rows again
-    #[arg(long = "force", alias = "insist", requires = "record_type", help_heading = "Records with a key")]
+    #[arg(long = "force", alias = "insist", requires = "record_type", help_heading = "Keyed records")]
     pub insist: bool,
     /// Accept new keys that look corrupted or resemble other keys
-    #[arg(long, requires = "record_type", help_heading = "Records with a key")]
+    #[arg(long, requires = "record_type", help_heading = "Keyed records")]
     pub accept_keys: bool,
     /// Wait for the result; exit with 0 only if all records are committed
     #[arg(long, help_heading = "Submitting")]

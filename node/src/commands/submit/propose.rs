@@ -162,7 +162,7 @@ impl Submit {
         Content::from_json(&value)
     }
 
-    /// Proposes those records with a key that people must sign, and leaves the others in the load.
+    /// Proposes those keyed records that people must sign, and leaves the others in the load.
     pub async fn propose_edits(
         &self,
         load: &mut Load<'_>,

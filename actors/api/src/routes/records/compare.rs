@@ -162,7 +162,7 @@ fn held_privately(
     for holdings in private {
         if holdings.has(id)? || !holdings.other_owners(id)?.is_empty() {
             let holders = listed(holdings.holders());
-            let detail = format!("it is private to {holders}; name these holders, or insist to publish it for ever");
+            let detail = format!("it is private to {holders}; name these holders, or use force to publish it for good");
             return Ok(Some(objection(ProblemKind::HeldPrivately.name(), &detail, Vec::new())));
         }
     }

@@ -1,4 +1,4 @@
-//! Records with a key. What their routes share: finding the type, the moment and the record that a request means.
+//! Keyed records. What their routes share: finding the type, the moment and the record that a request means.
 
 pub mod compare;
 mod cursor;

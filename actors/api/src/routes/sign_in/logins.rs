@@ -55,7 +55,7 @@ impl Additions {
         if let Some(NewPasskey { id, public_key }) = &passkey {
             check_size("passkey.id", Some(id))?;
             check_size("passkey.public_key", Some(public_key))?;
-            let kinds = "passkey.public_key: it is no key of ES256, EdDSA or RS256";
+            let kinds = "passkey.public_key: it is not an ES256, EdDSA or RS256 key";
             passkey::public_key(public_key).ok_or_else(|| Problem::bad_request(kinds))?;
         }
         let listed = held.as_ref().and_then(|held| sign_in.listed(held));

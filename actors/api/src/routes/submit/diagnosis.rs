@@ -21,7 +21,7 @@ pub fn problem(state: &State, not_taken: &NotTaken) -> Problem {
     let Some(recovery) = state.lineage.recoveries().iter().find(|one| one.before == *theirs) else { return problem };
     let detail = format!(
         "the network was recovered after block {}, and the transaction was signed with the genesis file from before: \
-         replace that by the members' successor, and sign anew what is not on the ledger",
+         replace that file with the recovery genesis, and sign uncommitted transactions again",
         recovery.height
     );
     problem.with(|problem| problem.detail = detail)

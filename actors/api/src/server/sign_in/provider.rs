@@ -177,7 +177,7 @@ impl Provider {
         nonce: impl NonceVerifier + Copy,
     ) -> Result<Result<Claims, String>, Problem> {
         let Ok(token) = token.parse::<Token>() else {
-            return Ok(Err("is no JWT with iss, sub, aud, iat and exp".into()));
+            return Ok(Err("is not a JWT with iss, sub, aud, iat and exp".into()));
         };
         let audience = if is_bearer { &self.settings.audience } else { &self.settings.client };
         let types = ["JWT", "at+jwt"].map(|name| JsonWebTokenType::new(name.into()).normalize());

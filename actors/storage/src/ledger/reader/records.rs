@@ -1,4 +1,4 @@
-//! Records with a key: the state that they are read from, and their proofs.
+//! Keyed records: the state that they are read from, and their proofs.
 
 use minidlt_protocol::{
     block::Head,

@@ -97,7 +97,7 @@ pub enum VerifyError {
     /// That of [`Blocks::from`], after all blocks before it were found to be right.
     #[error(transparent)]
     Source(SourceError),
-    #[error("{}: no checkpoint to go on from: {reason}. Remove it, or give another directory", path.display())]
+    #[error("{}: no checkpoint to resume from: {reason}. Remove it, or give another directory", path.display())]
     Checkpoint { path: PathBuf, reason: String },
     #[error("{}: the check needs space there, and cannot use it: {reason}", path.display())]
     Scratch { path: PathBuf, reason: String },

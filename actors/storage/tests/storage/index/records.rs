@@ -1,4 +1,4 @@
-//! Compares lists, links and searches of records with a key with a model that keeps all revisions in one list.
+//! Compares lists, links and searches of keyed records with a model that keeps all revisions in one list.
 
 use std::collections::{BTreeMap, BTreeSet};
 

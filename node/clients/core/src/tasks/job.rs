@@ -63,10 +63,10 @@ impl Job {
         let only = self.sheet.options.holders.as_ref().map(|_| [&self.author.organisation]);
         let request = json!({ "method": method, "path": path, "body": body, "only": only });
         let (_, answer) = self.exchange.request("http", request).await?;
-        serde_json::from_slice(answer.as_bytes()).map_err(|_| Error::Node("JSON of another form"))
+        serde_json::from_slice(answer.as_bytes()).map_err(|_| Error::Node("unexpected JSON"))
     }
 
-    /// The transaction of some records with a key.
+    /// The transaction of some keyed records.
     pub fn edits(&self, part: &[Change]) -> Result<Value, RequestId> {
         let mut transaction = match part {
             _ if self.holders().is_empty() => {

@@ -17,7 +17,7 @@ def changes_of(before: Draft, after: Draft, keys: Mapping[str, Sequence[str]] | 
 
     Each difference has a `field`, with `from` unless it is new, and `to` unless it is removed. Its `part` is one of:
 
-    - ``record``: a field of a record; of one that is no map, `field` is empty.
+    - ``record``: a field of a record; of one that is not a map, `field` is empty.
     - ``attachment``: a file by its name, with its `bytes` and `sha256`.
     - ``operation``: anything else, such as ``private.holders``, or the ``replaces`` of an edit.
 

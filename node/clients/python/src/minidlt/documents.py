@@ -33,7 +33,7 @@ def with_documents(operation: Mapping[str, Any], files: Sequence[Attachment]) ->
     if "record" in operation:
         return {"record": {**operation["record"], **named}}
     if len(operation.get("revise", ())) != 1:
-        raise ValueError("attachments belong to a single record with a key")
+        raise ValueError("attachments belong to a single keyed record")
     return {"revise": [{**operation["revise"][0], **named}]}
 
 

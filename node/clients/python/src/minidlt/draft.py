@@ -33,7 +33,7 @@ class Draft:
     """A signed transaction with the endorsements that it has so far. `Ledger.send` submits it."""
 
     text: str = field(repr=False)
-    """What its file holds. That is no private record with attachments: propose such a one."""
+    """The contents of its file. A private record with attachments has no file: propose it instead."""
     network: str
     author: Identity
     operation: dict[str, Any]

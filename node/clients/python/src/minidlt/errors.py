@@ -26,7 +26,7 @@ class LedgerError(Exception):
     submissions: tuple[Any, ...] = ()
     """What may still be committed: `committed()` of each sends the same bytes again, and waits.
 
-    A record that is submitted anew instead may be on the ledger twice. They do not cross processes.
+    A record that is signed again instead may be on the ledger twice. They do not cross processes.
     """
 
     def __reduce__(self) -> tuple[Any, ...]:
@@ -74,9 +74,9 @@ class BadDraft(LedgerError):
 
 
 class ChainReplaced(LedgerError):
-    """The nodes go on from other blocks than those that were read before, or serve another network.
+    """The nodes continue from other blocks than those that were read before, or serve another network.
 
-    This happens when nodes were restored from a backup and went on alone, or if a recovery left out these blocks.
+    This happens when nodes were restored from a backup and continued alone, or if a recovery left out these blocks.
     """
 
 

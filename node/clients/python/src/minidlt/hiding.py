@@ -98,8 +98,8 @@ def _is_torn(path: Path) -> bool:
 
 
 def verify_opening(opening: str, record: Any) -> Opening:
-    """Check what a field of a record was. Raise `BadProof` if the record has not the hash of this.
+    """Check what a field of a record was. Raise `BadProof` if the record does not have its hash.
 
-    The opening is a line of the file, exactly as it stands there. The record is the one on the ledger, with the hash.
+    The opening is a line of the file, exactly as written there. The record is the one on the ledger, with the hash.
     """
     return Opening(**ask({"open": {"opening": opening, "record": plain(record)}}))

@@ -1,4 +1,4 @@
-"""What the ledger holds, as the API tells it."""
+"""What the ledger holds, as the API returns it."""
 
 from __future__ import annotations
 
@@ -37,15 +37,15 @@ class Transaction:
     height: int | None = None
     """The block that it is in, or `None` while it waits for one."""
     result: api.Result | None = None
-    """What came of it. In blocks, `None` if it succeeded and there is no more to tell."""
+    """The result. In blocks, `None` if it succeeded and there are no details."""
     revisions: list[api.RevisionStatus] = field(default_factory=list)
-    """The revisions that it made, and whether they are superseded. Searches tell of matches; blocks never."""
+    """The revisions that it made, and whether they are superseded. Only set for search matches."""
 
     @property
     def records(self) -> list[Any]:
         """Its records, also a private one that the user may see.
 
-        Of a type with a key, the new contents, unless it failed: an amendment is among them, and a cancellation is not.
+        Of a keyed type, the new contents, unless it failed: an amendment is among them, and a cancellation is not.
         """
         if self.result is not None and self.result["status"] == "failed":
             return []
@@ -147,7 +147,7 @@ class Event:
 
 @dataclass(frozen=True)
 class RevisionEvent:
-    """A revision of a record with a key, and the block that made it."""
+    """A revision of a keyed record, and the block that made it."""
 
     height: int
     name: str

@@ -43,7 +43,7 @@ def read_records(given: Iterable[Json], name: str = "records") -> list[Json]:
 
 
 def read_rows(given: Iterable[Mapping[str, Json]]) -> list[Json]:
-    """Copy the rows of a type with a key."""
+    """Copy the rows of a keyed type."""
     rows = read_records(given, "rows")
     for at, one in enumerate(rows):
         if not isinstance(one, dict):

@@ -67,7 +67,7 @@ class Statement:
     def records(self) -> Iterator[dict[str, Any]]:
         """Yield the records of the `entries` as rows, such as for ``pandas.DataFrame(statement.records())``.
 
-        A row has the fields of a record, or as `_content` one that is no map; of a private one those that are
+        A row has the fields of a record, or as `_content` one that is not a map; of a private one those that are
         disclosed. The ledger's own columns begin with ``_``, and hide fields of their names.
 
         Mind the `_action` when you add things up: each revision has a row, also a cancellation.

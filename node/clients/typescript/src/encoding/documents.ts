@@ -16,7 +16,7 @@ export function withDocuments(operation: Structure, files: readonly Attachment[]
   const { record, revise = [] } = operation as { readonly record?: Part; readonly revise?: readonly Part[] };
   const documents = structure(files);
   if (record) return { record: { ...record, documents } };
-  if (revise.length !== 1) throw new TypeError("attachments belong to a single record with a key");
+  if (revise.length !== 1) throw new TypeError("attachments belong to a single keyed record");
   return { revise: [{ ...revise[0], documents }] };
 }
 

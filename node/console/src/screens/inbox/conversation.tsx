@@ -15,7 +15,7 @@ const MAX_NOTE = 1000;
 
 const DEEDS: Readonly<Record<api.NoteKind, string>> = {
   decline: "declined",
-  remark: "remarked",
+  remark: "commented",
   replace: "corrected it",
 };
 
@@ -72,14 +72,14 @@ export function NoteDialog({ kind, id, title, close }: NoteDialogProps) {
   };
   return (
     <Frame
-      title={`${isDecline ? "Decline" : "Remark on"}: ${title}`}
+      title={`${isDecline ? "Decline" : "Comment on"}: ${title}`}
       action={isDecline ? "Decline" : "Send"}
       isReady={text.trim() !== ""}
       {...state}
       sign={send}
       decline={close}
     >
-      <NoteField label={isDecline ? REASON : "Your remark. Only the parties can read it."} text={text} set={setText} />
+      <NoteField label={isDecline ? REASON : "Your comment. Only the parties can read it."} text={text} set={setText} />
       {isDecline && <p class="quiet small">The proposal ends unless others can sign in your place.</p>}
     </Frame>
   );

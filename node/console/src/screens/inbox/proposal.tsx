@@ -149,7 +149,7 @@ function Actions({ proposal, title, correct }: ActionsProps) {
         )}
         {hasNotes && asks_you && <button onClick={() => ask("decline")}>Decline</button>}
         {hasNotes && isOwn && !isDone && correct && <button onClick={correct}>Correct</button>}
-        {hasNotes && <button onClick={() => ask("remark")}>Add a remark</button>}
+        {hasNotes && <button onClick={() => ask("remark")}>Add a comment</button>}
         {user && (
           <button onClick={() => (binds ? void sign({ what: { withdraw: { proposal: id, user } } }) : ask("withdraw"))}>
             {user === author ? "Withdraw" : "Withdraw the signature"}

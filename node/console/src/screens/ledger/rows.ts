@@ -13,7 +13,7 @@ export interface LedgerRow {
   /** The record's place in its transaction. */
   readonly index: number;
   readonly record?: unknown;
-  /** Of a record with a key: what was done to it. A cancellation has no `record`. */
+  /** Of a keyed record: what was done to it. A cancellation has no `record`. */
   readonly edit?: api.Edit;
   /** Whether a later revision has replaced it. Nodes tell that of what was searched for. */
   readonly isSuperseded?: boolean;

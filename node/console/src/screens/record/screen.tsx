@@ -1,4 +1,4 @@
-/** The page of a record with a key: `#/record/TYPE/NAME`, and behind that the holders of a private one. */
+/** The page of a keyed record: `#/record/TYPE/NAME`, and behind that the holders of a private one. */
 
 import { type KeyedRecord, refusals, visible } from "minidlt/browser";
 import { useEffect } from "preact/hooks";

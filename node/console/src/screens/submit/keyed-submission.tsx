@@ -1,4 +1,4 @@
-/** Asks the person about records with a key, and sends them on their way. */
+/** Asks the person about keyed records, and sends them on their way. */
 
 import { counted, enumerate } from "../../formats/words.js";
 import { useSession } from "../../ledger/session.js";
@@ -12,7 +12,7 @@ import { fieldsOf } from "./row.js";
 import type { Sheet, Verdict } from "./sheet.js";
 import { attachedInWords } from "./terms.js";
 
-export const NO_SET_TIME = "Records with a key cannot have a retention period.";
+export const NO_SET_TIME = "Keyed records cannot have a retention period.";
 const SECRET = " If this is their first record of this type, you also create the secret that hides the keys.";
 
 /** The function gives nothing if the person does not sign. */

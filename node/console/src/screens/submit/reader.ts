@@ -49,7 +49,7 @@ export interface CheckResult {
 export interface ReadRecord extends CheckResult {
   /** Such as `line 3`. */
   readonly place: string;
-  /** Of a row that was exported from records with a key. */
+  /** Of a row that was exported from keyed records. */
   readonly _revision?: number;
   readonly _owner?: string;
 }

@@ -118,14 +118,14 @@ class AsyncLedger:
         """Sign a record and submit it.
 
         With `private_to`, only these organisations and the user's own get the record and its `attachments`, and destroy
-        them after `keep_for`. Everybody sees that there is one. Without it, all members get the attachments, for ever:
+        them after `keep_for`. Everybody sees that it exists. Without it, all members get the attachments permanently:
         see `documents`. `endorsers` sign, too, if its type asks for that.
 
         If the answer was lost, raise `Unreachable`. Its `submissions` can be sent again; a new one would be a second
         record.
 
         `before_sending` gets a list with the submission before it is sent for the first time. If it raises an error,
-        nothing is sent. Store the `kept` of the submission, and `resume` goes on with it after your program has ended.
+        nothing is sent. Store the `kept` of the submission, and `resume` continues it after your program has ended.
         """
         terms = record_type, private_to, attachments, keep_for
         submission = await self._sign_record(record, *terms, endorsers=endorsers, lifetime=self._lifetime)
@@ -181,7 +181,7 @@ class AsyncLedger:
         The error has the `record`.
 
         `before_sending` gets the submissions before they are sent for the first time: many at once if `records` is a
-        list, and else one by one. Store the `kept` of each, and `resume` goes on with it if you leave the loop or your
+        list, and else one by one. Store the `kept` of each, and `resume` continues it if you leave the loop or your
         program ends. What it did not get was never sent.
         """
         check_records(records, "submit_all")
@@ -332,7 +332,7 @@ class AsyncLedger:
         return await self._proposals.page(folder=folder, limit=limit, after=after, changes=changes)
 
     async def proposal(self, transaction: str, *, ended: bool = False) -> Draft:
-        """Return a proposal; with `ended`, also if it waits no more.
+        """Return a proposal; with `ended`, even if it has ended.
 
         To sign it, read what it does, endorse it, and propose it again. The `record` of a private one is checked
         against what was signed.
@@ -340,7 +340,7 @@ class AsyncLedger:
         return (await self._proposals.get(transaction, ended))[1]
 
     async def whole_proposal(self, transaction: str, *, ended: bool = False) -> tuple[api.WholeProposal, Draft]:
-        """Return what the node tells of a proposal, such as its notes and how it ended, and the same as `proposal`."""
+        """Return the node's details of a proposal, such as its notes and how it ended, and the same as `proposal`."""
         return await self._proposals.get(transaction, ended)
 
     async def proposal_attachment(self, draft: Draft, name: str) -> bytes:
@@ -449,10 +449,10 @@ class AsyncLedger:
             self._network = bytes.fromhex(await aside(network_of, self.user.genesis))
         return self._network
 
-    # Records with a key
+    # Keyed records
 
     def records(self, record_type: str, *, private_to: Sequence[str] | None = None) -> AsyncKeyedRecords:
-        """Return the records of a type with a key, to load, read and amend them.
+        """Return the records of a keyed type, to load, read and amend them.
 
         With `private_to`, the private ones that exactly these organisations and the user's own hold.
         """
@@ -481,7 +481,7 @@ class AsyncLedger:
         return list(documents_of(await aside((await self.receipt(transaction)).verify)))
 
     async def document(self, transaction: str, name: str) -> bytes:
-        """Return one of them. A node that gives other bytes than were signed is passed over."""
+        """Return one of them. A node that returns bytes other than those signed is skipped."""
         digests = {one["name"]: one["sha256"] for one in await self.documents(transaction)}
         if name not in digests:
             raise ValueError(f"transaction {transaction} has no document of this name: see its documents")
@@ -521,7 +521,7 @@ class AsyncLedger:
         return await (await self.send({"custody": what}, endorsers=endorsers)).committed()
 
     async def disclose(self, transaction: str, fields: Sequence[str]) -> Proof:
-        """Prove some fields of a private record to anybody, and tell nothing of the others."""
+        """Prove some fields of a private record to anybody, without revealing the others."""
         found, receipt = await self._private(transaction), await self.receipt(transaction)
         disclosure = disclose(receipt.text, found["content"], list(fields))
         return Proof(disclosure, self.user.genesis, transaction, receipt.superseded)
@@ -670,13 +670,13 @@ class AsyncLedger:
         With `record_type` or `where`, as in `transactions`, each block has only the transactions with such a record.
         Private records that the node does not show pass by their type alone; shares and purges all do.
 
-        It goes on across a recovery of the network, and warns if the user's genesis file is from before.
+        It continues across a recovery of the network, and warns if the user's genesis file is from before.
 
         Raise `ChainReplaced` if a block does not follow the one before. To have this checked also after a restart of
         your program, store the `hash` of each block, and give that of the last one as `previous`.
 
         Raise `Unreachable` if a block has a private record of the user's organisation, and no node of it shows this
-        in time. Then begin again with this block. If the record is lost for good, go on with ``without_lost=True``: the
+        in time. Then begin again with this block. If the record is permanently lost, pass ``without_lost=True``: the
         block comes, and this transaction has no `records` and is marked as `lost`.
         """
         if previous is not None and start is None:

@@ -135,7 +135,7 @@ class AsyncProposals:
         return await self._note(transaction, self._nodes_for(draft), kind="decline", text=reason)
 
     async def remark(self, transaction: str, text: str) -> api.WholeProposal:
-        """Remark on a proposal."""
+        """Comment on a proposal."""
         return await self._note(transaction, self._own, kind="remark", text=text)
 
     async def sign(self, transaction: str) -> api.WholeProposal:

@@ -1,4 +1,4 @@
-"""The records of one type with a key."""
+"""The records of one keyed type."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ _PAGE = 1000
 
 
 class AsyncKeyedRecords:
-    """The records of one type with a key.
+    """The records of one keyed type.
 
     A record's name is its key, such as ``L-0042``: that of the user's organisation, or else of the only one that has
     this key. ``L-0042@Farm`` names the owner. The fields of a key have ``/`` between them. With a `height` or a `time`,
@@ -77,7 +77,7 @@ class AsyncKeyedRecords:
         With `fields`, the columns of a table, a record keeps the fields that are neither among these nor in its row. A
         row may have the `_revision` and `_owner` of an export. It then cannot undo a later revision.
 
-        What other people must sign is signed by `endorsers`, or proposed with `propose`. Else it is a fault. `per`,
+        What other people must sign is signed by `endorsers`, or proposed with `propose`. Else it is an error. `per`,
         `lifetime`, `replaces` and `reason` are those of `Ledger.propose_all`. Rows that wait in the user's earlier
         proposals are not proposed again, and declined ones only with `insist`.
 
@@ -200,7 +200,7 @@ class AsyncKeyedRecords:
     def _path(self, name: str, *rest: str) -> str:
         # These would lead to another route.
         if text(name, "name") in {"", ".", ".."}:
-            raise ValueError(f"{name!r} is no key")
+            raise ValueError(f"{name!r} is not a key")
         return route("records", self.record_type, name, *rest)
 
     async def _record(self, record: str | api.KeyedRecord) -> api.KeyedRecord:

@@ -23,7 +23,7 @@ _PAUSE = 0.5
 # A node that keeps a connection for so long is well, even if it has no frame to send. But it may be cut off.
 _QUIET = 15.0
 _STATUS = 5.0
-_ANEW = "what was read before may not be on the ledger any more: build the copy anew, from block 1"
+_ANEW = "what was read before may not be on the ledger any more: rebuild the copy, from block 1"
 
 
 class AsyncStream(Generic[Frame]):

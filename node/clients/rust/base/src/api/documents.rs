@@ -19,7 +19,7 @@ pub fn attach(operation: &mut Operation, files: &[AttachmentFile]) -> Result<(),
         _ if files.is_empty() => return Ok(()),
         Operation::Record { documents, .. } => documents,
         Operation::Revise(edits) if edits.len() == 1 => &mut edits[0].documents,
-        _ => return Err(ClientError::Usage("documents belong to records, or to a single record with a key".into())),
+        _ => return Err(ClientError::Usage("documents belong to records, or to a single keyed record".into())),
     };
     *documents = AttachmentFile::named(files);
     Ok(())

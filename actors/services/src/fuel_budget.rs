@@ -17,6 +17,8 @@ use minidlt_protocol::load::BLOCK;
 const CALL_TIME: Duration = Duration::from_millis(20);
 /// What a transaction takes apart from running a contract. Blocks of ordinary calls stay below it, and are never cut.
 const TRANSACTION_TIME: Duration = Duration::from_micros(150);
+/// The most that a byte of the other transactions takes. Blocks that are slow because of records do not cut the budget.
+const BYTE_TIME: Duration = Duration::from_micros(2);
 /// About what the slowest instructions use in [`CALL_TIME`]. If a block with less takes longer, its calls are not the cause.
 const LEAST_FUEL: u64 = 4_000_000;
 
@@ -37,8 +39,8 @@ impl FuelBudget {
 
     /// Adjusts the budget to a committed block. It falls at once and rises slowly, so that a few cheap calls do not make
     /// room for many costly ones.
-    pub fn adjust(&self, transactions: usize, fuel: u64, took: Duration) {
-        let calls_took = took.saturating_sub(TRANSACTION_TIME * transactions as u32);
+    pub fn adjust(&self, transactions: usize, other_bytes: usize, fuel: u64, took: Duration) {
+        let calls_took = took.saturating_sub(TRANSACTION_TIME * transactions as u32 + BYTE_TIME * other_bytes as u32);
         let budget = self.get();
         let next = if calls_took <= CALL_TIME {
             budget + fuel.min(budget) / 8
@@ -58,17 +60,18 @@ mod tests {
     #[test]
     fn fuel_budget_falls_after_slow_calls_and_rises_with_fast_ones() {
         let budget = FuelBudget::default();
-        budget.adjust(500, BLOCK.fuel, 500 * TRANSACTION_TIME);
-        budget.adjust(1, 0, 100 * CALL_TIME);
-        budget.adjust(2, LEAST_FUEL / 4, 100 * CALL_TIME);
+        budget.adjust(500, 0, BLOCK.fuel, 500 * TRANSACTION_TIME);
+        budget.adjust(1, 0, 0, 100 * CALL_TIME);
+        budget.adjust(2, 0, LEAST_FUEL / 4, 100 * CALL_TIME);
+        budget.adjust(20, 1 << 20, 4 * LEAST_FUEL, 50 * CALL_TIME);
         assert_eq!(budget.get(), BLOCK.fuel, "ordinary calls and slow records");
-        budget.adjust(500, BLOCK.fuel, 500 * TRANSACTION_TIME + 32 * CALL_TIME);
+        budget.adjust(500, 0, BLOCK.fuel, 500 * TRANSACTION_TIME + 32 * CALL_TIME);
         assert_eq!(budget.get(), BLOCK.fuel / 32);
-        budget.adjust(1, BLOCK.fuel, 2 * CALL_TIME);
+        budget.adjust(1, 0, BLOCK.fuel, 2 * CALL_TIME);
         assert_eq!(budget.get(), BLOCK.fuel / 32, "one slow call that declares much");
-        budget.adjust(1, BLOCK.fuel, Duration::ZERO);
+        budget.adjust(1, 0, BLOCK.fuel, Duration::ZERO);
         assert!(budget.get() < BLOCK.fuel / 16, "one cheap call that declares much");
-        (0..30).for_each(|_| budget.adjust(1, budget.get(), Duration::ZERO));
+        (0..30).for_each(|_| budget.adjust(1, 0, budget.get(), Duration::ZERO));
         assert_eq!(budget.get(), BLOCK.fuel);
     }
 }

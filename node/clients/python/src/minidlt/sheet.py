@@ -32,7 +32,7 @@ class LoadReport:
     proposals: list[str] = field(default_factory=list, repr=False)
     """The ids of the proposals that hold these rows, also earlier ones."""
     declined: int = 0
-    """Skipped: an earlier proposal with this row was declined. `insist` proposes it again."""
+    """Skipped: an earlier proposal with this row was declined. `force` proposes it again."""
 
 
 def read_records(given: Iterable[Json], name: str = "records") -> list[Json]:

@@ -55,6 +55,7 @@ class AsyncKeyedRecords:
         rows: Iterable[Mapping[str, Json]],
         *,
         amend: bool = False,
+        force: bool = False,
         insist: bool = False,
         accept_keys: bool = False,
         fields: Iterable[str] | None = None,
@@ -70,7 +71,7 @@ class AsyncKeyedRecords:
         """Create the records that are not there, and wait until they are committed. It is always safe to repeat.
 
         All rows are compared before any is signed. Raise `BadRows` if one is refused, has the key of another, differs
-        from its record without `amend`, or without `insist` has a suspicious key, would bring an earlier revision back
+        from its record without `amend`, or without `force` has a suspicious key, would bring an earlier revision back
         or would publish a private record. Rows may name each other in any order. Many rows take several transactions,
         and `on_progress` gets the report after each. `accept_keys` allows suspicious keys, and nothing else.
 
@@ -79,11 +80,11 @@ class AsyncKeyedRecords:
 
         What other people must sign is signed by `endorsers`, or proposed with `propose`. Else it is an error. `per`,
         `lifetime`, `replaces` and `reason` are those of `Ledger.propose_all`. Rows that wait in the user's earlier
-        proposals are not proposed again, and declined ones only with `insist`.
+        proposals are not proposed again, and declined ones only with `force`. `insist` is its earlier name.
 
         `attachments` belong to the only row, if it is new or differs. Of a public one, all members get them.
         """
-        sheet = self._sheet(fields, insist, accept_keys) | {"amend": "all" if amend else "none"}
+        sheet = self._sheet(fields, force or insist, accept_keys) | {"amend": "all" if amend else "none"}
         task = AsyncTask(self._table.ledger, sheet, endorsers, [*map(Path, attachments)], lifetime, replaces, reason)
         how = {"propose": bool(propose), "endorsers": bool(endorsers), "replaces": replaces is not None, "per": per}
         report = LoadReport()
@@ -101,12 +102,13 @@ class AsyncKeyedRecords:
         self,
         rows: Iterable[Mapping[str, Json]],
         *,
+        force: bool = False,
         insist: bool = False,
         accept_keys: bool = False,
         fields: Iterable[str] | None = None,
     ) -> builtins.list[api.ComparedRow]:
         """Return what `load` would make of each row, and submit nothing."""
-        task = AsyncTask(self._table.ledger, self._sheet(fields, insist, accept_keys))
+        task = AsyncTask(self._table.ledger, self._sheet(fields, force or insist, accept_keys))
         verdicts: builtins.list[api.ComparedRow] = await task.run({"compare": {}}, read_rows(rows))
         for verdict in verdicts:
             if current := verdict.get("current"):

@@ -475,7 +475,7 @@ export interface paths {
         };
         /**
          * Who is enrolled, proven from genesis
-         * @description For a node that knows only former members: `minidlt start --introduction`.
+         * @description For a node that knows only former members: `minidlt start --membership-proof`.
          */
         get: operations["getIntroduction"];
         put?: never;
@@ -865,7 +865,7 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Decline a proposal, remark on it, or replace it
+         * Decline a proposal, comment on it, or replace it
          * @description To replace one, sign the corrected transaction, add the note that names it, from version 4 of the rules on commit a `withdraw` with `replaced`, and only then propose it. So both are never open at once.
          */
         post: operations["addNote"];
@@ -932,7 +932,7 @@ export interface paths {
         put?: never;
         /**
          * What would become of these rows
-         * @description Nothing is submitted. Sign an edit for each row that is `new` or `changed`, and submit them with the operation `revise`. If that meets a conflict, compare again. So loading is safe to repeat. If the type has no key, each row is `new` or `refused`, and this tells whom it needs.
+         * @description Nothing is submitted. Sign an edit for each row that is `new` or `changed`, and submit them with the operation `revise`. After a conflict, compare again. So loading is safe to repeat. If the type has no key, each row is `new` or `refused`, and this shows who must sign it.
          */
         post: operations["compareRecords"];
         delete?: never;
@@ -1308,7 +1308,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Where this node stands */
+        /** This node's status */
         get: operations["getStatus"];
         put?: never;
         post?: never;
@@ -1336,7 +1336,7 @@ export interface paths {
         put?: never;
         /**
          * Submit one signed transaction, or many
-         * @description Submitting the same transaction again is harmless: the answer tells where it stands.
+         * @description Submitting the same transaction again is harmless: the response gives its status.
          */
         post: operations["submit"];
         delete?: never;
@@ -1698,7 +1698,7 @@ export interface components {
             /** @description Null if it is left out. */
             arguments?: unknown;
             contract: components["schemas"]["Name"];
-            /** @description The fuel that it may use. A simulation tells what it needs. */
+            /** @description The fuel that it may use. A simulation shows what it needs. */
             fuel?: number;
             function: components["schemas"]["Name"];
             /** @description Who must sign it, besides those whom the contract's policy asks for. */
@@ -2122,7 +2122,7 @@ export interface components {
             proposals?: components["schemas"]["TwoProposals"];
             votes?: components["schemas"]["TwoVotes"];
         };
-        /** @description The two statements may stand in either order. Any user may submit evidence. */
+        /** @description The two statements may be in either order. Any user may submit evidence. */
         EvidenceOperation: {
             evidence: components["schemas"]["Evidence"];
             /** @description One hour if it is left out. More than a day needs version 3 of the rules. */
@@ -2701,7 +2701,7 @@ export interface components {
             certificate: components["schemas"]["Validity"] | null;
             /** @description How far its clock is ahead of this node's; negative if it is behind. Null if too little was heard of it. */
             clock_ahead_ms: number | null;
-            /** @description The height that it told last. */
+            /** @description The last height that it reported. */
             height: number | null;
             /** @description Why it is not connected. */
             last_error: string | null;
@@ -2709,7 +2709,7 @@ export interface components {
             organisation: components["schemas"]["Name"];
             /** @enum {string} */
             state: "connected" | "disconnected";
-            /** @description The version of its program, if it is connected and tells it. */
+            /** @description The version of its program, if it is connected and reports it. */
             version: string | null;
         };
         /** @description It waits for a block. */
@@ -3348,7 +3348,7 @@ export interface components {
             first: string[];
             steps: components["schemas"]["Step"][];
         };
-        /** @description Where a node stands. */
+        /** @description A node's status. */
         Status: {
             certificates: components["schemas"]["Certificates"];
             consensus: components["schemas"]["ConsensusStatus"];
@@ -3373,7 +3373,7 @@ export interface components {
             predecessor: components["schemas"]["Origin"] | null;
             /** @description Private records that the node should hold and has not got yet, counted up to 10,000. */
             private_lacking: number;
-            /** @description Where this chain went on under another id, the oldest first. */
+            /** @description Where this chain continued under another id, the oldest first. */
             recoveries?: components["schemas"]["Recovery"][];
             rules: components["schemas"]["RulesStatus"];
             uptime_s: number;
@@ -3595,13 +3595,13 @@ export interface components {
             endorsers: components["schemas"]["Identity"][];
             expires: components["schemas"]["Time"];
             id: components["schemas"]["Hash"];
-            /** @description The oldest first. Only parties see remarks, at their own nodes. A list has the last four. */
+            /** @description The oldest first. Only parties see comments, at their own nodes. A list has the last four. */
             notes?: components["schemas"]["SignedNote"][];
             /** @description In a list, null if the transaction has more than 4 KiB. */
             operation: components["schemas"]["ProposedOperation"] | null;
             /** @description Empty if it has ended. */
             policies: components["schemas"]["NeededPolicy"][];
-            /** @description Why it would be refused now, whoever else signs it. It waits on, for that may change. */
+            /** @description Why it would be refused now, whoever else signs it. It keeps waiting, because that may change. */
             refusal: components["schemas"]["Refusal"] | null;
             /** @description The proposal that this one corrects. */
             replaces?: components["schemas"]["Hash"];
@@ -3649,13 +3649,13 @@ export interface components {
             id: components["schemas"]["Hash"];
             /** @description What an endorser signs: by Ed25519, or by ECDSA with SHA-256. */
             message: string;
-            /** @description The oldest first. Only parties see remarks, at their own nodes. A list has the last four. */
+            /** @description The oldest first. Only parties see comments, at their own nodes. A list has the last four. */
             notes?: components["schemas"]["SignedNote"][];
             /** @description In a list, null if the transaction has more than 4 KiB. */
             operation: components["schemas"]["ProposedOperation"] | null;
             /** @description Empty if it has ended. */
             policies: components["schemas"]["NeededPolicy"][];
-            /** @description Why it would be refused now, whoever else signs it. It waits on, for that may change. */
+            /** @description Why it would be refused now, whoever else signs it. It keeps waiting, because that may change. */
             refusal: components["schemas"]["Refusal"] | null;
             /** @description The proposal that this one corrects. */
             replaces?: components["schemas"]["Hash"];
@@ -4749,7 +4749,7 @@ export interface operations {
                 from?: number;
                 /** @description Also send a `ProposalsNotice` on reaching the last block, and after each change. Not with `contract`. */
                 proposals?: boolean;
-                /** @description Only the revisions of the records of this type with a key, as `RecordEvents`. With no other parameter but `from` and `where`. */
+                /** @description Only the revisions of the records of this keyed type, as `RecordEvents`. With no other parameter but `from` and `where`. */
                 revisions?: components["schemas"]["Name"];
                 /** @description Each block still comes, but only with the transactions that took effect and have a record of this type. Shares and purges name no type, and are all kept. Not with `view=ids` or `contract`. */
                 type?: components["schemas"]["Name"];
@@ -6005,7 +6005,7 @@ export interface operations {
             };
             header?: never;
             path: {
-                /** @description A record type with a key. */
+                /** @description A keyed record type. */
                 type: components["schemas"]["Name"];
             };
             cookie?: never;
@@ -6068,7 +6068,7 @@ export interface operations {
             };
             header?: never;
             path: {
-                /** @description A record type with a key. */
+                /** @description A keyed record type. */
                 type: components["schemas"]["Name"];
                 /** @description `KEY`, or `KEY@OWNER`. A key alone means the record of the caller's organisation, or else of the only one that has it. The fields of a key have `/` between them, which is written `%2F`. */
                 name: string;
@@ -6131,7 +6131,7 @@ export interface operations {
             };
             header?: never;
             path: {
-                /** @description A record type with a key. */
+                /** @description A keyed record type. */
                 type: components["schemas"]["Name"];
                 /** @description `KEY`, or `KEY@OWNER`. A key alone means the record of the caller's organisation, or else of the only one that has it. The fields of a key have `/` between them, which is written `%2F`. */
                 name: string;
@@ -6200,7 +6200,7 @@ export interface operations {
             };
             header?: never;
             path: {
-                /** @description A record type with a key. */
+                /** @description A keyed record type. */
                 type: components["schemas"]["Name"];
                 /** @description `KEY`, or `KEY@OWNER`. A key alone means the record of the caller's organisation, or else of the only one that has it. The fields of a key have `/` between them, which is written `%2F`. */
                 name: string;
@@ -6268,7 +6268,7 @@ export interface operations {
             };
             header?: never;
             path: {
-                /** @description A record type with a key. */
+                /** @description A keyed record type. */
                 type: components["schemas"]["Name"];
                 /** @description `KEY`, or `KEY@OWNER`. A key alone means the record of the caller's organisation, or else of the only one that has it. The fields of a key have `/` between them, which is written `%2F`. */
                 name: string;
@@ -6327,7 +6327,7 @@ export interface operations {
             };
             header?: never;
             path: {
-                /** @description A record type with a key. */
+                /** @description A keyed record type. */
                 type: components["schemas"]["Name"];
                 /** @description `KEY`, or `KEY@OWNER`. A key alone means the record of the caller's organisation, or else of the only one that has it. The fields of a key have `/` between them, which is written `%2F`. */
                 name: string;
@@ -6835,7 +6835,7 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
-                /** @description Submit nothing, and tell what this signed invocation would do. Not with `wait`. */
+                /** @description Submit nothing, and report what this signed invocation would do. Not with `wait`. */
                 simulate?: boolean;
                 /** @description With `wait`: how long, like `5s` (the default) or `500ms`. Endorsements of peers are collected no longer. */
                 timeout?: string;

@@ -7,27 +7,27 @@ export class BadRequest extends Refused {
   static override readonly kind = "bad-request";
 }
 
-/** The caller shows no client certificate. Show that of a member. */
+/** The caller presented no client certificate. Present a member's certificate. */
 export class CertificateRequired extends Refused {
   static override readonly kind = "certificate-required";
 }
 
-/** At the address for signing in: the caller has no session, or no good token. Sign in, or get a new token from the provider. */
+/** The caller has no session or valid token for the sign-in address. Sign in, or get a new token from the provider. */
 export class SignInRequired extends Refused {
   static override readonly kind = "sign-in-required";
 }
 
-/** A passkey, a link, an invitation or what the provider said does not count. Begin again, or ask for a new invitation. */
+/** The passkey, link, invitation or provider's response is invalid. Start again, or ask for a new invitation. */
 export class SignInRefused extends Refused {
   static override readonly kind = "sign-in-refused";
 }
 
-/** Who has only signed in asks for a change that is not signed in itself. Send the header `minidlt-confirmation`, or use a certificate. */
+/** A signed-in user requested an unsigned change without confirming it. Send the header `minidlt-confirmation`, or use a certificate. */
 export class ConfirmationRequired extends Refused {
   static override readonly kind = "confirmation-required";
 }
 
-/** The caller's certificate or roles do not permit it, or a browser asks for a page of another site. See the caller's roles. The setting `api_origins` can name a site. */
+/** The caller's certificate or roles do not permit it, or the request comes from another site. Check the caller's roles, or add the site to `api_origins`. */
 export class Forbidden extends Refused {
   static override readonly kind = "forbidden";
 }
@@ -37,32 +37,32 @@ export class NotFound extends Refused {
   static override readonly kind = "not-found";
 }
 
-/** The path exists, but not with this method. Use one of those in the header `Allow`. */
+/** The path exists, but not with this method. Use a method listed in the `Allow` header. */
 export class MethodNotAllowed extends Refused {
   static override readonly kind = "method-not-allowed";
 }
 
-/** The body did not come in time. Look at the caller's network. */
+/** The body did not arrive in time. Check the caller's connection. */
 export class RequestTimeout extends Refused {
   static override readonly kind = "request-timeout";
 }
 
-/** The transaction is committed, but the next block, which certifies its result, is not. Ask again in a moment. */
+/** The transaction is committed, but the next block, which certifies its result, is not. Try again in a moment. */
 export class ReceiptNotReady extends Refused {
   static override readonly kind = "receipt-not-ready";
 }
 
-/** A proof was asked for before the first block, or a statement of a time after the last one. Ask again when a block is committed. */
+/** A proof was requested before the first block, or a statement for a time after the last one. Try again when a block is committed. */
 export class NothingCertified extends Refused {
   static override readonly kind = "nothing-certified";
 }
 
-/** The same work is being done already, or a proposal that is to be ended is submitted. Wait for its outcome. */
+/** The same work is already in progress, or the proposal to be ended has been submitted. Wait for its outcome. */
 export class Busy extends Refused {
   static override readonly kind = "busy";
 }
 
-/** The query would have to read too many transactions without an index. Add one of `fields` to the setting `indexes`, ask another node, or ask about fewer blocks. */
+/** The query would have to read too many transactions without an index. Add one of `fields` to the setting `indexes`, try another node, or search fewer blocks. */
 export class NotIndexed extends Refused {
   static override readonly kind = "not-indexed";
 }
@@ -72,37 +72,37 @@ export class AmbiguousKey extends Refused {
   static override readonly kind = "ambiguous-key";
 }
 
-/** A backup is never overwritten. Choose another name, or remove it. */
+/** A backup with this name already exists. Choose another name, or remove it. */
 export class BackupExists extends Refused {
   static override readonly kind = "backup-exists";
 }
 
-/** The body is larger, or a sequence longer, than this route takes. Send less at once. */
+/** The body is larger, or a sequence longer, than this route accepts. Send less at once. */
 export class PayloadTooLarge extends Refused {
   static override readonly kind = "payload-too-large";
 }
 
-/** The route does not take this content type. Set the header `Content-Type` to one that the detail names. */
+/** The route does not accept this content type. Set the header `Content-Type` to one that the detail names. */
 export class UnsupportedMediaType extends Refused {
   static override readonly kind = "unsupported-media-type";
 }
 
-/** The file is not the one that the private record names. It was changed after it was signed for: submit the record anew. */
+/** The file is not the one that the private record names. The file changed after signing: submit the record again. */
 export class BadAttachment extends Refused {
   static override readonly kind = "bad-attachment";
 }
 
-/** A decline, a remark or a replacement is too long, is not signed, or is not for its author to make. The detail says who may say what. */
+/** A decline, a remark or a replacement is too long, is not signed, or is not permitted for its author. The detail says what is permitted. */
 export class BadNote extends Refused {
   static override readonly kind = "bad-note";
 }
 
-/** A queried function failed, wrote, trapped or went over a limit. Check the arguments, or ask the contract's author. */
+/** A queried function failed, wrote, trapped or exceeded a limit. Check the arguments, or ask the contract's author. */
 export class ContractFailed extends Refused {
   static override readonly kind = "contract-failed";
 }
 
-/** A walk along the links of a record would have to read too many records. Ask with `depth=1`, and again for each record that is found, all as of one `height`. */
+/** Following the record's links would read too many records. Ask with `depth=1`, and again for each record that is found, all as of one `height`. */
 export class TooManyLinks extends Refused {
   static override readonly kind = "too-many-links";
 }
@@ -117,32 +117,32 @@ export class CallerShareFull extends Refused {
   static override readonly kind = "caller-share-full";
 }
 
-/** The node failed. Ask its operator: the log says more. */
+/** The node failed. Ask its operator to check the log. */
 export class Internal extends Refused {
   static override readonly kind = "internal";
 }
 
-/** The node is catching up, is stopping, is overloaded, or is still getting a private record. Try another node, or the same again later. `/readyz` and `minidlt status` say more. */
+/** The node is catching up, is stopping, is overloaded, or is still fetching a private record. Try another node, or try again later. See `/readyz` and `minidlt status`. */
 export class NotReady extends Refused {
   static override readonly kind = "not-ready";
 }
 
-/** The node serves as many streams as it may. Try another node, or raise `limits.subscribers`. */
+/** The node has reached its limit of streams. Try another node, or raise `limits.subscribers`. */
 export class TooManySubscribers extends Refused {
   static override readonly kind = "too-many-subscribers";
 }
 
-/** A holder is still getting the attachments of a record. Submit the same transaction again. */
+/** A holder is still fetching the attachments of a record. Submit the same transaction again. */
 export class AttachmentsOnTheirWay extends Refused {
   static override readonly kind = "attachments-on-their-way";
 }
 
-/** It is not a transaction in its one encoding. Correct the program that made it. */
+/** The transaction is malformed or not canonically encoded. Correct the program that made it. */
 export class MalformedTransaction extends Refused {
   static override readonly kind = "malformed-transaction";
 }
 
-/** It is larger than a transaction may be. Put fewer or smaller records into it. */
+/** The transaction exceeds the size limit. Put fewer or smaller records into it. */
 export class OversizedTransaction extends Refused {
   static override readonly kind = "oversized-transaction";
 }
@@ -152,42 +152,42 @@ export class WrongNetwork extends Refused {
   static override readonly kind = "wrong-network";
 }
 
-/** Its time is over. Check the author's clock. Unless it is committed, sign it anew. */
+/** The transaction has expired. Check the author's clock. Unless it is committed, sign it again. */
 export class ExpiredTransaction extends Refused {
   static override readonly kind = "expired-transaction";
 }
 
-/** Its time has not come. Check the author's clock, or submit it later. */
+/** The transaction is dated in the future. Check the author's clock, or submit it later. */
 export class FarFutureTransaction extends Refused {
   static override readonly kind = "far-future-transaction";
 }
 
-/** The author's signature does not hold. Check the key, and what is signed. */
+/** The author's signature is invalid. Check the key, and what is signed. */
 export class BadSignature extends Refused {
   static override readonly kind = "bad-signature";
 }
 
-/** Its ECDSA signature has a high S. Lower S, or submit it alone: then the node does so. */
+/** Its ECDSA signature has a high S. Normalise S, or submit the transaction alone so that the node does it. */
 export class HighSSignature extends Refused {
   static override readonly kind = "high-s-signature";
 }
 
-/** An endorsement does not hold, or is there twice. Have it endorsed anew. */
+/** An endorsement is invalid or duplicated. Have it endorsed again. */
 export class BadEndorsement extends Refused {
   static override readonly kind = "bad-endorsement";
 }
 
-/** The two statements prove no equivocation. Correct the program that made it. */
+/** The two statements do not prove equivocation. Correct the program that made it. */
 export class BadEvidence extends Refused {
   static override readonly kind = "bad-evidence";
 }
 
-/** Its author is no active member. See `minidlt user show NAME@ORG`. */
+/** Its author is not an active member. See `minidlt user show NAME@ORG`. */
 export class UnknownAuthor extends Refused {
   static override readonly kind = "unknown-author";
 }
 
-/** A node signed what only users may. Sign it as a user. */
+/** A node signed an operation reserved for users. Sign it as a user. */
 export class NodeAuthor extends Refused {
   static override readonly kind = "node-author";
 }
@@ -202,7 +202,7 @@ export class RoleMissing extends Refused {
   static override readonly kind = "role-missing";
 }
 
-/** This node is none of the author's gateways. Submit it to one of those in `minidlt user show NAME@ORG`. */
+/** This node is not one of the author's gateways. Submit it to one of those in `minidlt user show NAME@ORG`. */
 export class GatewayNotPermitted extends Refused {
   static override readonly kind = "gateway-not-permitted";
 }
@@ -217,12 +217,12 @@ export class PolicyNotMet extends Refused {
   static override readonly kind = "policy-not-met";
 }
 
-/** No policy asks for this endorsement. Leave it out. */
+/** No policy requires this endorsement. Remove it. */
 export class EndorsementNotNeeded extends Refused {
   static override readonly kind = "endorsement-not-needed";
 }
 
-/** The key of a signer was replaced since it signed. Sign it with the present key. */
+/** The key of a signer was replaced since it signed. Sign it with the current key. */
 export class KeyReplaced extends Refused {
   static override readonly kind = "key-replaced";
 }
@@ -237,32 +237,32 @@ export class WithdrawalNotPermitted extends Refused {
   static override readonly kind = "withdrawal-not-permitted";
 }
 
-/** It is on the ledger. Submitting it again gives its status, and not this problem. Nothing. */
+/** It is on the ledger. Submitting it again returns its status instead of this error. Nothing. */
 export class AlreadyCommitted extends Refused {
   static override readonly kind = "already-committed";
 }
 
-/** It waits for a block. Submitting it again gives its status, and not this problem. Nothing. */
+/** It is waiting for a block. Submitting it again returns its status instead of this error. Nothing. */
 export class AlreadyPending extends Refused {
   static override readonly kind = "already-pending";
 }
 
-/** Too many transactions wait for a block. Submit more slowly. See whether blocks are committed. */
+/** Too many transactions are waiting for a block. Submit more slowly. Check whether blocks are committed. */
 export class MempoolFull extends Refused {
   static override readonly kind = "mempool-full";
 }
 
-/** Too many transactions of this author or its organisation wait for a block. Submit more slowly. */
+/** Too many transactions of this author or its organisation are waiting for a block. Submit more slowly. */
 export class UserShareFull extends Refused {
   static override readonly kind = "user-share-full";
 }
 
-/** Too many transactions wait for the endorsements of peers. Submit more slowly. See whether the peers answer. */
+/** Too many transactions are waiting for endorsements from peers. Submit more slowly. Check whether the peers answer. */
 export class CollectingFull extends Refused {
   static override readonly kind = "collecting-full";
 }
 
-/** Too many transactions of this caller wait for the endorsements of peers. Submit more slowly. */
+/** Too many transactions of this caller are waiting for endorsements from peers. Submit more slowly. */
 export class CollectingShareFull extends Refused {
   static override readonly kind = "collecting-share-full";
 }
@@ -272,52 +272,52 @@ export class UnknownRecordType extends Refused {
   static override readonly kind = "unknown-record-type";
 }
 
-/** The record type takes no records now. See `minidlt record-type show NAME`. */
+/** The record type is suspended. See `minidlt record-type show NAME`. */
 export class RecordTypeSuspended extends Refused {
   static override readonly kind = "record-type-suspended";
 }
 
-/** A record does not fit the schema of its type. The detail names the record, the place and the reason. Correct the record, or compare the program with the type as it is now. */
+/** A record does not match the schema of its type. The detail names the record, the place and the reason. Correct the record, or compare the program with the current type. */
 export class RecordDoesNotFit extends Refused {
   static override readonly kind = "record-does-not-fit";
 }
 
-/** Records with a key take the operation `revise`, and only they do. See `minidlt record-type show NAME`. */
+/** The operation `revise` is required for keyed records, and not allowed for others. See `minidlt record-type show NAME`. */
 export class WrongOperation extends Refused {
   static override readonly kind = "wrong-operation";
 }
 
-/** A record's key is missing, is too long, would change, or stands twice. Correct the record. */
+/** A record's key is missing, is too long, would change, or appears twice. Correct the record. */
 export class BadRecordKey extends Refused {
   static override readonly kind = "bad-record-key";
 }
 
-/** There is a record with this key already. Compare the two. Amend it, or use another key. */
+/** A record with this key already exists. Compare the two. Amend it, or use another key. */
 export class RecordExists extends Refused {
   static override readonly kind = "record-exists";
 }
 
-/** The record is cancelled or purged, which is for ever. Make a new one with another key. */
+/** The record is permanently cancelled or purged. Make a new one with another key. */
 export class RecordCancelled extends Refused {
   static override readonly kind = "record-cancelled";
 }
 
-/** A row would bring back an earlier revision of its record. Use a newer sheet, or insist. */
+/** A row would restore an earlier revision of its record. Use a newer sheet, or force the load (`--force`; `insist` in the clients). */
 export class EarlierRevision extends Refused {
   static override readonly kind = "earlier-revision";
 }
 
-/** A row would be public, and its organisation holds a private record with its key. Name the holders. To publish it for ever, insist. */
+/** A row would be public, and its organisation holds a private record with its key. Name the holders. To publish it permanently, force the load. */
 export class HeldPrivately extends Refused {
   static override readonly kind = "held-privately";
 }
 
-/** A row's new key looks like another key, or like one that a spreadsheet has damaged. Correct the key. If it is meant, set accept_keys. */
+/** A row's new key looks like another key, or like one that a spreadsheet has damaged. Correct the key. If it is intended, set accept_keys. */
 export class SuspiciousKey extends Refused {
   static override readonly kind = "suspicious-key";
 }
 
-/** An amendment changes a field that the type fixes. Leave it as it is, or cancel the record and make a new one. */
+/** An amendment changes a field that the type declares as fixed. Leave it as it is, or cancel the record and make a new one. */
 export class FixedField extends Refused {
   static override readonly kind = "fixed-field";
 }
@@ -337,27 +337,27 @@ export class BadRecordType extends Refused {
   static override readonly kind = "bad-record-type";
 }
 
-/** The name is taken. No name is given twice. Choose another one. */
+/** The name is taken. Names cannot be reused. Choose another one. */
 export class AlreadyThere extends Refused {
   static override readonly kind = "already-there";
 }
 
-/** There is no such entry or record to change. Look at the present state, and sign again. */
+/** There is no such entry or record to change. Review the current state, and sign again. */
 export class NotThere extends Refused {
   static override readonly kind = "not-there";
 }
 
-/** The change was made for an earlier revision. Look at the present state, and sign again. */
+/** The change was made for an earlier revision. Review the current state, and sign again. */
 export class StaleRevision extends Refused {
   static override readonly kind = "stale-revision";
 }
 
-/** The member is revoked, which is for ever. Enrol it under another name. */
+/** The member is permanently revoked. Enrol it under another name. */
 export class Revoked extends Refused {
   static override readonly kind = "revoked";
 }
 
-/** It would change nothing. Nothing: it is so already. */
+/** It would change nothing. No action is needed. */
 export class NoChange extends Refused {
   static override readonly kind = "no-change";
 }
@@ -377,7 +377,7 @@ export class UnknownOrganisation extends Refused {
   static override readonly kind = "unknown-organisation";
 }
 
-/** A gateway is no active node of this network. See `minidlt node list`. */
+/** A gateway is not an active node of this network. See `minidlt node list`. */
 export class UnknownGateway extends Refused {
   static override readonly kind = "unknown-gateway";
 }
@@ -427,7 +427,7 @@ export class NoOrdererLeft extends Refused {
   static override readonly kind = "no-orderer-left";
 }
 
-/** The ledger has as many entries of this kind as it may. The detail names the limit. */
+/** The ledger has reached its limit for entries of this kind. The detail names the limit. */
 export class TooMany extends Refused {
   static override readonly kind = "too-many";
 }
@@ -452,7 +452,7 @@ export class NotAnInvoker extends Refused {
   static override readonly kind = "not-an-invoker";
 }
 
-/** What it approves or withdraws is not proposed any more. Look at the present state, and sign again. */
+/** What it approves or withdraws is not proposed any more. Review the current state, and sign again. */
 export class NotProposed extends Refused {
   static override readonly kind = "not-proposed";
 }
@@ -467,7 +467,7 @@ export class NoMigration extends Refused {
   static override readonly kind = "no-migration";
 }
 
-/** The rules in force do not have this yet. Have the members agree on newer ones: `minidlt rules`. */
+/** The rules in force do not support this yet. Have the members agree on newer ones: `minidlt rules`. */
 export class RulesTooOld extends Refused {
   static override readonly kind = "rules-too-old";
 }
@@ -477,12 +477,12 @@ export class UnfitHolder extends Refused {
   static override readonly kind = "unfit-holder";
 }
 
-/** The author's organisation is none of the holders. Name it as a holder. */
+/** The author's organisation is not one of the holders. Name it as a holder. */
 export class AuthorNoHolder extends Refused {
   static override readonly kind = "author-no-holder";
 }
 
-/** This node is not of a holder, or lacks the content. Submit it with its content, to a node of the author's organisation. */
+/** This node does not belong to a holder, or lacks the content. Submit it with its content, to a node of the author's organisation. */
 export class GatewayNoHolder extends Refused {
   static override readonly kind = "gateway-no-holder";
 }
@@ -497,22 +497,22 @@ export class BadPrivateContent extends Refused {
   static override readonly kind = "bad-private-content";
 }
 
-/** A holder has not confirmed that it has the content, or people have not agreed to destroy it. See whether the holders' nodes are connected. */
+/** A holder has not confirmed that it has the content, or people have not agreed to destroy it. Check whether the holders' nodes are connected. */
 export class PrivateNotHeld extends Refused {
   static override readonly kind = "private-not-held";
 }
 
-/** The node lacks the holders' secret for the keys of private records, or the revision that is to be replaced. Try again in a moment. Else see whether any holder has it. */
+/** The node lacks the holders' secret for the keys of private records, or the revision that is to be replaced. Try again in a moment. Otherwise check whether any holder has it. */
 export class PrivateNotHere extends Refused {
   static override readonly kind = "private-not-here";
 }
 
-/** A share or purge does not fit its private record. The detail says why. */
+/** A share or purge does not match its private record. The detail says why. */
 export class BadCustody extends Refused {
   static override readonly kind = "bad-custody";
 }
 
-/** The private records and documents of the author's organisation take all the room that they may, or the disk is nearly full. Raise `limits.private.organisation_bytes`, have old ones purged, or make room on the disk. */
+/** The private records and documents of the author's organisation have reached their quota, or the disk is nearly full. Raise `limits.private.organisation_bytes`, have old ones purged, or free disk space. */
 export class PrivateShareFull extends Refused {
   static override readonly kind = "private-share-full";
 }
@@ -522,7 +522,7 @@ export class AttachmentMissing extends Refused {
   static override readonly kind = "attachment-missing";
 }
 
-/** An attachment, or all of a record together, are larger than this node takes. Raise `limits.private.attachment_bytes`, or send less. */
+/** An attachment, or the total of a record's attachments, exceeds this node's limit. Raise `limits.private.attachment_bytes`, or send less. */
 export class AttachmentTooLarge extends Refused {
   static override readonly kind = "attachment-too-large";
 }

@@ -827,14 +827,14 @@ class Peer(TypedDict):
     clock_ahead_ms: int | None
     """How far its clock is ahead of this node's; negative if it is behind. Null if too little was heard of it."""
     height: int | None
-    """The height that it told last."""
+    """The last height that it reported."""
     last_error: str | None
     """Why it is not connected."""
     name: Name
     organisation: Name
     state: Literal["connected", "disconnected"]
     version: str | None
-    """The version of its program, if it is connected and tells it."""
+    """The version of its program, if it is connected and reports it."""
 
 
 class Policy(TypedDict):
@@ -1346,7 +1346,7 @@ class Call(TypedDict):
     """Null if it is left out."""
     contract: Name
     fuel: NotRequired[int]
-    """The fuel that it may use. A simulation tells what it needs."""
+    """The fuel that it may use. A simulation shows what it needs."""
     function: Name
     needs: NotRequired[Policy]
     """Who must sign it, besides those whom the contract's policy asks for."""
@@ -1587,7 +1587,7 @@ class Evidence(TypedDict):
 
 
 class EvidenceOperation(TypedDict):
-    """The two statements may stand in either order. Any user may submit evidence."""
+    """The two statements may be in either order. Any user may submit evidence."""
 
     evidence: Evidence
     lifetime_s: NotRequired[int]
@@ -1954,7 +1954,7 @@ class SetRecordType(TypedDict):
 
 
 class Status(TypedDict):
-    """Where a node stands."""
+    """A node's status."""
 
     certificates: Certificates
     consensus: ConsensusStatus
@@ -1980,7 +1980,7 @@ class Status(TypedDict):
     private_lacking: int
     """Private records that the node should hold and has not got yet, counted up to 10,000."""
     recoveries: NotRequired[list[Recovery]]
-    """Where this chain went on under another id, the oldest first."""
+    """Where this chain continued under another id, the oldest first."""
     rules: RulesStatus
     uptime_s: int
     version: str
@@ -2214,13 +2214,13 @@ class WaitingProposal(TypedDict):
     expires: Time
     id: Hash
     notes: NotRequired[list[SignedNote]]
-    """The oldest first. Only parties see remarks, at their own nodes. A list has the last four."""
+    """The oldest first. Only parties see comments, at their own nodes. A list has the last four."""
     operation: ProposedOperation | None
     """In a list, null if the transaction has more than 4 KiB."""
     policies: list[NeededPolicy]
     """Empty if it has ended."""
     refusal: Refusal | None
-    """Why it would be refused now, whoever else signs it. It waits on, for that may change."""
+    """Why it would be refused now, whoever else signs it. It keeps waiting, because that may change."""
     replaces: NotRequired[Hash]
     """The proposal that this one corrects."""
     waits_for: str
@@ -2258,13 +2258,13 @@ class WholeProposal(TypedDict):
     message: str
     """What an endorser signs: by Ed25519, or by ECDSA with SHA-256."""
     notes: NotRequired[list[SignedNote]]
-    """The oldest first. Only parties see remarks, at their own nodes. A list has the last four."""
+    """The oldest first. Only parties see comments, at their own nodes. A list has the last four."""
     operation: ProposedOperation | None
     """In a list, null if the transaction has more than 4 KiB."""
     policies: list[NeededPolicy]
     """Empty if it has ended."""
     refusal: Refusal | None
-    """Why it would be refused now, whoever else signs it. It waits on, for that may change."""
+    """Why it would be refused now, whoever else signs it. It keeps waiting, because that may change."""
     replaces: NotRequired[Hash]
     """The proposal that this one corrects."""
     transaction: SignedTransaction

@@ -12,37 +12,37 @@ class BadRequest(Refused, kind="bad-request"):
 
 
 class CertificateRequired(Refused, kind="certificate-required"):
-    """The caller shows no client certificate.
+    """The caller presented no client certificate.
 
-    Show that of a member.
+    Present a member's certificate.
     """
 
 
 class SignInRequired(Refused, kind="sign-in-required"):
-    """At the address for signing in: the caller has no session, or no good token.
+    """The caller has no session or valid token for the sign-in address.
 
     Sign in, or get a new token from the provider.
     """
 
 
 class SignInRefused(Refused, kind="sign-in-refused"):
-    """A passkey, a link, an invitation or what the provider said does not count.
+    """The passkey, link, invitation or provider's response is invalid.
 
-    Begin again, or ask for a new invitation.
+    Start again, or ask for a new invitation.
     """
 
 
 class ConfirmationRequired(Refused, kind="confirmation-required"):
-    """Who has only signed in asks for a change that is not signed in itself.
+    """A signed-in user requested an unsigned change without confirming it.
 
     Send the header `minidlt-confirmation`, or use a certificate.
     """
 
 
 class Forbidden(Refused, kind="forbidden"):
-    """The caller's certificate or roles do not permit it, or a browser asks for a page of another site.
+    """The caller's certificate or roles do not permit it, or the request comes from another site.
 
-    See the caller's roles. The setting `api_origins` can name a site.
+    Check the caller's roles, or add the site to `api_origins`.
     """
 
 
@@ -56,33 +56,33 @@ class NotFound(Refused, kind="not-found"):
 class MethodNotAllowed(Refused, kind="method-not-allowed"):
     """The path exists, but not with this method.
 
-    Use one of those in the header `Allow`.
+    Use a method listed in the `Allow` header.
     """
 
 
 class RequestTimeout(Refused, kind="request-timeout"):
-    """The body did not come in time.
+    """The body did not arrive in time.
 
-    Look at the caller's network.
+    Check the caller's connection.
     """
 
 
 class ReceiptNotReady(Refused, kind="receipt-not-ready"):
     """The transaction is committed, but the next block, which certifies its result, is not.
 
-    Ask again in a moment.
+    Try again in a moment.
     """
 
 
 class NothingCertified(Refused, kind="nothing-certified"):
-    """A proof was asked for before the first block, or a statement of a time after the last one.
+    """A proof was requested before the first block, or a statement for a time after the last one.
 
-    Ask again when a block is committed.
+    Try again when a block is committed.
     """
 
 
 class Busy(Refused, kind="busy"):
-    """The same work is being done already, or a proposal that is to be ended is submitted.
+    """The same work is already in progress, or the proposal to be ended has been submitted.
 
     Wait for its outcome.
     """
@@ -91,7 +91,7 @@ class Busy(Refused, kind="busy"):
 class NotIndexed(Refused, kind="not-indexed"):
     """The query would have to read too many transactions without an index.
 
-    Add one of `fields` to the setting `indexes`, ask another node, or ask about fewer blocks.
+    Add one of `fields` to the setting `indexes`, try another node, or search fewer blocks.
     """
 
 
@@ -103,21 +103,21 @@ class AmbiguousKey(Refused, kind="ambiguous-key"):
 
 
 class BackupExists(Refused, kind="backup-exists"):
-    """A backup is never overwritten.
+    """A backup with this name already exists.
 
     Choose another name, or remove it.
     """
 
 
 class PayloadTooLarge(Refused, kind="payload-too-large"):
-    """The body is larger, or a sequence longer, than this route takes.
+    """The body is larger, or a sequence longer, than this route accepts.
 
     Send less at once.
     """
 
 
 class UnsupportedMediaType(Refused, kind="unsupported-media-type"):
-    """The route does not take this content type.
+    """The route does not accept this content type.
 
     Set the header `Content-Type` to one that the detail names.
     """
@@ -126,26 +126,26 @@ class UnsupportedMediaType(Refused, kind="unsupported-media-type"):
 class BadAttachment(Refused, kind="bad-attachment"):
     """The file is not the one that the private record names.
 
-    It was changed after it was signed for: submit the record anew.
+    The file changed after signing: submit the record again.
     """
 
 
 class BadNote(Refused, kind="bad-note"):
-    """A decline, a remark or a replacement is too long, is not signed, or is not for its author to make.
+    """A decline, a remark or a replacement is too long, is not signed, or is not permitted for its author.
 
-    The detail says who may say what.
+    The detail says what is permitted.
     """
 
 
 class ContractFailed(Refused, kind="contract-failed"):
-    """A queried function failed, wrote, trapped or went over a limit.
+    """A queried function failed, wrote, trapped or exceeded a limit.
 
     Check the arguments, or ask the contract's author.
     """
 
 
 class TooManyLinks(Refused, kind="too-many-links"):
-    """A walk along the links of a record would have to read too many records.
+    """Following the record's links would read too many records.
 
     Ask with `depth=1`, and again for each record that is found, all as of one `height`.
     """
@@ -170,40 +170,40 @@ class CallerShareFull(Refused, kind="caller-share-full"):
 class Internal(Refused, kind="internal"):
     """The node failed.
 
-    Ask its operator: the log says more.
+    Ask its operator to check the log.
     """
 
 
 class NotReady(Refused, kind="not-ready"):
-    """The node is catching up, is stopping, is overloaded, or is still getting a private record.
+    """The node is catching up, is stopping, is overloaded, or is still fetching a private record.
 
-    Try another node, or the same again later. `/readyz` and `minidlt status` say more.
+    Try another node, or try again later. See `/readyz` and `minidlt status`.
     """
 
 
 class TooManySubscribers(Refused, kind="too-many-subscribers"):
-    """The node serves as many streams as it may.
+    """The node has reached its limit of streams.
 
     Try another node, or raise `limits.subscribers`.
     """
 
 
 class AttachmentsOnTheirWay(Refused, kind="attachments-on-their-way"):
-    """A holder is still getting the attachments of a record.
+    """A holder is still fetching the attachments of a record.
 
     Submit the same transaction again.
     """
 
 
 class MalformedTransaction(Refused, kind="malformed-transaction"):
-    """It is not a transaction in its one encoding.
+    """The transaction is malformed or not canonically encoded.
 
     Correct the program that made it.
     """
 
 
 class OversizedTransaction(Refused, kind="oversized-transaction"):
-    """It is larger than a transaction may be.
+    """The transaction exceeds the size limit.
 
     Put fewer or smaller records into it.
     """
@@ -217,21 +217,21 @@ class WrongNetwork(Refused, kind="wrong-network"):
 
 
 class ExpiredTransaction(Refused, Expired, kind="expired-transaction"):
-    """Its time is over.
+    """The transaction has expired.
 
-    Check the author's clock. Unless it is committed, sign it anew.
+    Check the author's clock. Unless it is committed, sign it again.
     """
 
 
 class FarFutureTransaction(Refused, kind="far-future-transaction"):
-    """Its time has not come.
+    """The transaction is dated in the future.
 
     Check the author's clock, or submit it later.
     """
 
 
 class BadSignature(Refused, kind="bad-signature"):
-    """The author's signature does not hold.
+    """The author's signature is invalid.
 
     Check the key, and what is signed.
     """
@@ -240,33 +240,33 @@ class BadSignature(Refused, kind="bad-signature"):
 class HighSSignature(Refused, kind="high-s-signature"):
     """Its ECDSA signature has a high S.
 
-    Lower S, or submit it alone: then the node does so.
+    Normalise S, or submit the transaction alone so that the node does it.
     """
 
 
 class BadEndorsement(Refused, kind="bad-endorsement"):
-    """An endorsement does not hold, or is there twice.
+    """An endorsement is invalid or duplicated.
 
-    Have it endorsed anew.
+    Have it endorsed again.
     """
 
 
 class BadEvidence(Refused, kind="bad-evidence"):
-    """The two statements prove no equivocation.
+    """The two statements do not prove equivocation.
 
     Correct the program that made it.
     """
 
 
 class UnknownAuthor(Refused, kind="unknown-author"):
-    """Its author is no active member.
+    """Its author is not an active member.
 
     See `minidlt user show NAME@ORG`.
     """
 
 
 class NodeAuthor(Refused, kind="node-author"):
-    """A node signed what only users may.
+    """A node signed an operation reserved for users.
 
     Sign it as a user.
     """
@@ -287,7 +287,7 @@ class RoleMissing(Refused, kind="role-missing"):
 
 
 class GatewayNotPermitted(Refused, kind="gateway-not-permitted"):
-    """This node is none of the author's gateways.
+    """This node is not one of the author's gateways.
 
     Submit it to one of those in `minidlt user show NAME@ORG`.
     """
@@ -308,16 +308,16 @@ class PolicyNotMet(Refused, kind="policy-not-met"):
 
 
 class EndorsementNotNeeded(Refused, kind="endorsement-not-needed"):
-    """No policy asks for this endorsement.
+    """No policy requires this endorsement.
 
-    Leave it out.
+    Remove it.
     """
 
 
 class KeyReplaced(Refused, kind="key-replaced"):
     """The key of a signer was replaced since it signed.
 
-    Sign it with the present key.
+    Sign it with the current key.
     """
 
 
@@ -336,42 +336,42 @@ class WithdrawalNotPermitted(Refused, kind="withdrawal-not-permitted"):
 
 
 class AlreadyCommitted(Refused, kind="already-committed"):
-    """It is on the ledger. Submitting it again gives its status, and not this problem.
+    """It is on the ledger. Submitting it again returns its status instead of this error.
 
     Nothing.
     """
 
 
 class AlreadyPending(Refused, kind="already-pending"):
-    """It waits for a block. Submitting it again gives its status, and not this problem.
+    """It is waiting for a block. Submitting it again returns its status instead of this error.
 
     Nothing.
     """
 
 
 class MempoolFull(Refused, kind="mempool-full"):
-    """Too many transactions wait for a block.
+    """Too many transactions are waiting for a block.
 
-    Submit more slowly. See whether blocks are committed.
+    Submit more slowly. Check whether blocks are committed.
     """
 
 
 class UserShareFull(Refused, kind="user-share-full"):
-    """Too many transactions of this author or its organisation wait for a block.
+    """Too many transactions of this author or its organisation are waiting for a block.
 
     Submit more slowly.
     """
 
 
 class CollectingFull(Refused, kind="collecting-full"):
-    """Too many transactions wait for the endorsements of peers.
+    """Too many transactions are waiting for endorsements from peers.
 
-    Submit more slowly. See whether the peers answer.
+    Submit more slowly. Check whether the peers answer.
     """
 
 
 class CollectingShareFull(Refused, kind="collecting-share-full"):
-    """Too many transactions of this caller wait for the endorsements of peers.
+    """Too many transactions of this caller are waiting for endorsements from peers.
 
     Submit more slowly.
     """
@@ -385,70 +385,70 @@ class UnknownRecordType(Refused, kind="unknown-record-type"):
 
 
 class RecordTypeSuspended(Refused, kind="record-type-suspended"):
-    """The record type takes no records now.
+    """The record type is suspended.
 
     See `minidlt record-type show NAME`.
     """
 
 
 class RecordDoesNotFit(Refused, kind="record-does-not-fit"):
-    """A record does not fit the schema of its type. The detail names the record, the place and the reason.
+    """A record does not match the schema of its type. The detail names the record, the place and the reason.
 
-    Correct the record, or compare the program with the type as it is now.
+    Correct the record, or compare the program with the current type.
     """
 
 
 class WrongOperation(Refused, kind="wrong-operation"):
-    """Records with a key take the operation `revise`, and only they do.
+    """The operation `revise` is required for keyed records, and not allowed for others.
 
     See `minidlt record-type show NAME`.
     """
 
 
 class BadRecordKey(Refused, kind="bad-record-key"):
-    """A record's key is missing, is too long, would change, or stands twice.
+    """A record's key is missing, is too long, would change, or appears twice.
 
     Correct the record.
     """
 
 
 class RecordExists(Refused, kind="record-exists"):
-    """There is a record with this key already.
+    """A record with this key already exists.
 
     Compare the two. Amend it, or use another key.
     """
 
 
 class RecordCancelled(Refused, kind="record-cancelled"):
-    """The record is cancelled or purged, which is for ever.
+    """The record is permanently cancelled or purged.
 
     Make a new one with another key.
     """
 
 
 class EarlierRevision(Refused, kind="earlier-revision"):
-    """A row would bring back an earlier revision of its record.
+    """A row would restore an earlier revision of its record.
 
-    Use a newer sheet, or insist.
+    Use a newer sheet, or force the load (`--force`; `insist` in the clients).
     """
 
 
 class HeldPrivately(Refused, kind="held-privately"):
     """A row would be public, and its organisation holds a private record with its key.
 
-    Name the holders. To publish it for ever, insist.
+    Name the holders. To publish it permanently, force the load.
     """
 
 
 class SuspiciousKey(Refused, kind="suspicious-key"):
     """A row's new key looks like another key, or like one that a spreadsheet has damaged.
 
-    Correct the key. If it is meant, set accept_keys.
+    Correct the key. If it is intended, set accept_keys.
     """
 
 
 class FixedField(Refused, kind="fixed-field"):
-    """An amendment changes a field that the type fixes.
+    """An amendment changes a field that the type declares as fixed.
 
     Leave it as it is, or cancel the record and make a new one.
     """
@@ -476,7 +476,7 @@ class BadRecordType(Refused, kind="bad-record-type"):
 
 
 class AlreadyThere(Refused, kind="already-there"):
-    """The name is taken. No name is given twice.
+    """The name is taken. Names cannot be reused.
 
     Choose another one.
     """
@@ -485,19 +485,19 @@ class AlreadyThere(Refused, kind="already-there"):
 class NotThere(Refused, kind="not-there"):
     """There is no such entry or record to change.
 
-    Look at the present state, and sign again.
+    Review the current state, and sign again.
     """
 
 
 class StaleRevision(Refused, kind="stale-revision"):
     """The change was made for an earlier revision.
 
-    Look at the present state, and sign again.
+    Review the current state, and sign again.
     """
 
 
 class Revoked(Refused, kind="revoked"):
-    """The member is revoked, which is for ever.
+    """The member is permanently revoked.
 
     Enrol it under another name.
     """
@@ -506,7 +506,7 @@ class Revoked(Refused, kind="revoked"):
 class NoChange(Refused, kind="no-change"):
     """It would change nothing.
 
-    Nothing: it is so already.
+    No action is needed.
     """
 
 
@@ -532,7 +532,7 @@ class UnknownOrganisation(Refused, kind="unknown-organisation"):
 
 
 class UnknownGateway(Refused, kind="unknown-gateway"):
-    """A gateway is no active node of this network.
+    """A gateway is not an active node of this network.
 
     See `minidlt node list`.
     """
@@ -602,7 +602,7 @@ class NoOrdererLeft(Refused, kind="no-orderer-left"):
 
 
 class TooMany(Refused, kind="too-many"):
-    """The ledger has as many entries of this kind as it may.
+    """The ledger has reached its limit for entries of this kind.
 
     The detail names the limit.
     """
@@ -639,7 +639,7 @@ class NotAnInvoker(Refused, kind="not-an-invoker"):
 class NotProposed(Refused, kind="not-proposed"):
     """What it approves or withdraws is not proposed any more.
 
-    Look at the present state, and sign again.
+    Review the current state, and sign again.
     """
 
 
@@ -658,7 +658,7 @@ class NoMigration(Refused, kind="no-migration"):
 
 
 class RulesTooOld(Refused, kind="rules-too-old"):
-    """The rules in force do not have this yet.
+    """The rules in force do not support this yet.
 
     Have the members agree on newer ones: `minidlt rules`.
     """
@@ -672,14 +672,14 @@ class UnfitHolder(Refused, kind="unfit-holder"):
 
 
 class AuthorNoHolder(Refused, kind="author-no-holder"):
-    """The author's organisation is none of the holders.
+    """The author's organisation is not one of the holders.
 
     Name it as a holder.
     """
 
 
 class GatewayNoHolder(Refused, kind="gateway-no-holder"):
-    """This node is not of a holder, or lacks the content.
+    """This node does not belong to a holder, or lacks the content.
 
     Submit it with its content, to a node of the author's organisation.
     """
@@ -702,29 +702,29 @@ class BadPrivateContent(Refused, kind="bad-private-content"):
 class PrivateNotHeld(Refused, kind="private-not-held"):
     """A holder has not confirmed that it has the content, or people have not agreed to destroy it.
 
-    See whether the holders' nodes are connected.
+    Check whether the holders' nodes are connected.
     """
 
 
 class PrivateNotHere(Refused, kind="private-not-here"):
     """The node lacks the holders' secret for the keys of private records, or the revision that is to be replaced.
 
-    Try again in a moment. Else see whether any holder has it.
+    Try again in a moment. Otherwise check whether any holder has it.
     """
 
 
 class BadCustody(Refused, kind="bad-custody"):
-    """A share or purge does not fit its private record.
+    """A share or purge does not match its private record.
 
     The detail says why.
     """
 
 
 class PrivateShareFull(Refused, kind="private-share-full"):
-    """The private records and documents of the author's organisation take all the room that they may, or the disk is
-    nearly full.
+    """The private records and documents of the author's organisation have reached their quota, or the disk is nearly
+    full.
 
-    Raise `limits.private.organisation_bytes`, have old ones purged, or make room on the disk.
+    Raise `limits.private.organisation_bytes`, have old ones purged, or free disk space.
     """
 
 
@@ -736,7 +736,7 @@ class AttachmentMissing(Refused, kind="attachment-missing"):
 
 
 class AttachmentTooLarge(Refused, kind="attachment-too-large"):
-    """An attachment, or all of a record together, are larger than this node takes.
+    """An attachment, or the total of a record's attachments, exceeds this node's limit.
 
     Raise `limits.private.attachment_bytes`, or send less.
     """

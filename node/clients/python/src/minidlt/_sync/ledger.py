@@ -30,7 +30,7 @@ from ..operations import signed_form
 from ..parameters import condition, millis
 from ..proofs import Proof, disclose, network_of
 from ..refusals import NotFound, ReceiptNotReady
-from ..sheet import Per
+from ..sheet import Per, read_records
 from ..statements import Statement
 from ..user import User
 from ..values import plain, text
@@ -39,7 +39,6 @@ from .bulk import Bulk, Results, RefusalHandler
 from .connection import Connection, route
 from .io import Records, aside, begin
 from .node import Node
-from .parties import Proposer, parties_of
 from .proposals import Proposals, for_all
 from .reader import Reader, Outcome
 from .records import KeyedRecords
@@ -47,6 +46,7 @@ from .statements import fetch_period
 from .stream import Stream, BlockFrame
 from .submission import Committed, Submission, SendingHook, check, fetch_receipt
 from .table import Table
+from .tasks import Task
 
 # The keys of entries begin so on the ledger.
 _KEYS = {
@@ -119,14 +119,14 @@ class Ledger:
         """Sign a record and submit it.
 
         With `private_to`, only these organisations and the user's own get the record and its `attachments`, and destroy
-        them after `keep_for`. Everybody sees that there is one. Without it, all members get the attachments, for ever:
+        them after `keep_for`. Everybody sees that it exists. Without it, all members get the attachments permanently:
         see `documents`. `endorsers` sign, too, if its type asks for that.
 
         If the answer was lost, raise `Unreachable`. Its `submissions` can be sent again; a new one would be a second
         record.
 
         `before_sending` gets a list with the submission before it is sent for the first time. If it raises an error,
-        nothing is sent. Store the `kept` of the submission, and `resume` goes on with it after your program has ended.
+        nothing is sent. Store the `kept` of the submission, and `resume` continues it after your program has ended.
         """
         terms = record_type, private_to, attachments, keep_for
         submission = self._sign_record(record, *terms, endorsers=endorsers, lifetime=self._lifetime)
@@ -182,7 +182,7 @@ class Ledger:
         The error has the `record`.
 
         `before_sending` gets the submissions before they are sent for the first time: many at once if `records` is a
-        list, and else one by one. Store the `kept` of each, and `resume` goes on with it if you leave the loop or your
+        list, and else one by one. Store the `kept` of each, and `resume` continues it if you leave the loop or your
         program ends. What it did not get was never sent.
         """
         check_records(records, "submit_all")
@@ -276,7 +276,8 @@ class Ledger:
         self, record_type: str, records: Iterable[Json], *, private_to: Sequence[str] | None = None
     ) -> list[Parties]:
         """Group records of a type by the people who must sign them. Raise `BadRows` if the node refuses one."""
-        return parties_of(self._table(record_type, private_to), records)
+        task = Task(self, self._table(record_type, private_to).sheet)
+        return [Parties(**one) for one in task.run({"parties": {}}, read_records(records))]
 
     def propose_all(
         self,
@@ -298,8 +299,17 @@ class Ledger:
 
         Look at the `error` of each result. To repeat all would propose or commit the others twice.
         """
-        table, lifetime = self._table(record_type, private_to), self._proposals.lifetime(lifetime)
-        return Proposer(table, per, keep_for, lifetime, replaces, reason).run(records, on_progress)
+        task = Task(self, self._table(record_type, private_to).sheet, (), (), lifetime, replaces, reason)
+        how: dict[str, Json] = {"per": per, "replaces": replaces is not None}
+        if keep_for is not None:
+            if private_to is None or keep_for <= timedelta(0):
+                raise ValueError("only private records have a term: give private_to, and a positive keep_for")
+            how["keep_for"], task.max_lifetime = int(keep_for.total_seconds() * 1000), keep_for.total_seconds() / 2
+        parts = task.run({"propose_all": how}, read_records(records), lambda counts: on_progress(*counts))
+        return [
+            RowsResult(one["rows"], one["waits_for"], task.ids.get(one["request"]), task.errors.get(one["request"]))
+            for one in parts
+        ]
 
     def proposals(self, *, folder: Folder | None = None) -> list[api.WaitingProposal]:
         """Return all proposals that wait for signatures, or all of a folder.
@@ -323,7 +333,7 @@ class Ledger:
         return self._proposals.page(folder=folder, limit=limit, after=after, changes=changes)
 
     def proposal(self, transaction: str, *, ended: bool = False) -> Draft:
-        """Return a proposal; with `ended`, also if it waits no more.
+        """Return a proposal; with `ended`, even if it has ended.
 
         To sign it, read what it does, endorse it, and propose it again. The `record` of a private one is checked
         against what was signed.
@@ -331,7 +341,7 @@ class Ledger:
         return (self._proposals.get(transaction, ended))[1]
 
     def whole_proposal(self, transaction: str, *, ended: bool = False) -> tuple[api.WholeProposal, Draft]:
-        """Return what the node tells of a proposal, such as its notes and how it ended, and the same as `proposal`."""
+        """Return the node's details of a proposal, such as its notes and how it ended, and the same as `proposal`."""
         return self._proposals.get(transaction, ended)
 
     def proposal_attachment(self, draft: Draft, name: str) -> bytes:
@@ -409,7 +419,12 @@ class Ledger:
             terms["until"] = time.time_ns() // 1_000_000 + int(keep_for.total_seconds() * 1000)
             lifetime = min(lifetime, keep_for.total_seconds() / 2)
         files = tuple(Path(path) for path in attachments)
-        return self._sign_held(terms, record, lifetime, files=files, endorsers=endorsers)
+        attached = tuple(map(attachment_of, files))
+        held = PrivateContent(self.user.identity, secrets.token_bytes(32), plain(record), attached)
+        operation = signed_form({"private": {"root": held.root(), **terms}})
+        signed = sign(self.user, self._network_id(), operation, lifetime, endorsers)
+        item = cbor2.dumps({"transaction": signed.item, "content": held.to_map()})
+        return Submission(self, Signed(signed.id, signed.expires, item), record, terms["holders"], files)
 
     def _needs(self, record_type: str, holders: list[str], record: Json) -> Json:
         """Ask a holder whose signatures a private record needs, if its type looks for them in the content."""
@@ -425,25 +440,6 @@ class Ledger:
             return answer["rows"][0].get("private", {}).get("needs")
         return None
 
-    def _sign_held(
-        self,
-        terms: Mapping[str, Any],
-        record: Json,
-        lifetime: float | None = None,
-        *,
-        files: Sequence[Path] = (),
-        endorsers: Sequence[User] = (),
-    ) -> Submission:
-        attached = tuple(attachment_of(path) for path in files)
-        held = PrivateContent(self.user.identity, secrets.token_bytes(32), plain(record), attached)
-        operation = signed_form({"private": {"root": held.root(), **terms}})
-        lifetime = self._lifetime if lifetime is None else lifetime
-        signed = sign(self.user, self._network_id(), operation, lifetime, endorsers)
-        item = cbor2.dumps({"transaction": signed.item, "content": held.to_map()})
-        # The node that told the tag has the revision before it.
-        holders = [self.user.identity.organisation] if "keyed" in terms else terms["holders"]
-        return Submission(self, Signed(signed.id, signed.expires, item), record, holders, files)
-
     def _holders(self, private_to: Sequence[str]) -> list[str]:
         if isinstance(private_to, str):
             raise TypeError("private_to is a list of organisations")
@@ -454,10 +450,10 @@ class Ledger:
             self._network = bytes.fromhex(aside(network_of, self.user.genesis))
         return self._network
 
-    # Records with a key
+    # Keyed records
 
     def records(self, record_type: str, *, private_to: Sequence[str] | None = None) -> KeyedRecords:
-        """Return the records of a type with a key, to load, read and amend them.
+        """Return the records of a keyed type, to load, read and amend them.
 
         With `private_to`, the private ones that exactly these organisations and the user's own hold.
         """
@@ -486,7 +482,7 @@ class Ledger:
         return list(documents_of(aside((self.receipt(transaction)).verify)))
 
     def document(self, transaction: str, name: str) -> bytes:
-        """Return one of them. A node that gives other bytes than were signed is passed over."""
+        """Return one of them. A node that returns bytes other than those signed is skipped."""
         digests = {one["name"]: one["sha256"] for one in self.documents(transaction)}
         if name not in digests:
             raise ValueError(f"transaction {transaction} has no document of this name: see its documents")
@@ -526,7 +522,7 @@ class Ledger:
         return (self.send({"custody": what}, endorsers=endorsers)).committed()
 
     def disclose(self, transaction: str, fields: Sequence[str]) -> Proof:
-        """Prove some fields of a private record to anybody, and tell nothing of the others."""
+        """Prove some fields of a private record to anybody, without revealing the others."""
         found, receipt = self._private(transaction), self.receipt(transaction)
         disclosure = disclose(receipt.text, found["content"], list(fields))
         return Proof(disclosure, self.user.genesis, transaction, receipt.superseded)
@@ -675,13 +671,13 @@ class Ledger:
         With `record_type` or `where`, as in `transactions`, each block has only the transactions with such a record.
         Private records that the node does not show pass by their type alone; shares and purges all do.
 
-        It goes on across a recovery of the network, and warns if the user's genesis file is from before.
+        It continues across a recovery of the network, and warns if the user's genesis file is from before.
 
         Raise `ChainReplaced` if a block does not follow the one before. To have this checked also after a restart of
         your program, store the `hash` of each block, and give that of the last one as `previous`.
 
         Raise `Unreachable` if a block has a private record of the user's organisation, and no node of it shows this
-        in time. Then begin again with this block. If the record is lost for good, go on with ``without_lost=True``: the
+        in time. Then begin again with this block. If the record is permanently lost, pass ``without_lost=True``: the
         block comes, and this transaction has no `records` and is marked as `lost`.
         """
         if previous is not None and start is None:

@@ -108,7 +108,7 @@ class Node:
         try:
             return cast(Answer, dict(answer.json()))
         except (ValueError, TypeError) as error:
-            raise Unanswered("its answer is no JSON object") from error
+            raise Unanswered("its answer is not a JSON object") from error
 
     def is_of(self, organisations: Collection[str]) -> bool:
         """Whether one of these runs it. Raise `Untrusted` if it says so, and does not prove it.

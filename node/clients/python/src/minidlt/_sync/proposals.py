@@ -112,7 +112,7 @@ class Proposals:
         lifetime: float | None = None,
     ) -> api.WholeProposal:
         """Propose a draft, or add its endorsements to those that are there."""
-        check_replacement(replaces, reason, 1)
+        check_reason(replaces, reason)
         if not isinstance(draft, Draft):
             draft = aside(partial(Draft.sign, lifetime=self.lifetime(lifetime)), self._user, draft)
         elif lifetime is not None:
@@ -136,7 +136,7 @@ class Proposals:
         return self._note(transaction, self._nodes_for(draft), kind="decline", text=reason)
 
     def remark(self, transaction: str, text: str) -> api.WholeProposal:
-        """Remark on a proposal."""
+        """Comment on a proposal."""
         return self._note(transaction, self._own, kind="remark", text=text)
 
     def sign(self, transaction: str) -> api.WholeProposal:
@@ -196,12 +196,10 @@ class Proposals:
         return self._connection.json(path, method="POST", only=only, **request)
 
 
-def check_replacement(replaces: str | None, reason: str, proposals: int) -> None:
-    """Refuse to replace a proposal by more than one, or by none."""
+def check_reason(replaces: str | None, reason: str) -> None:
+    """Refuse a reason without a proposal to replace."""
     if replaces is None and reason:
         raise ValueError("a reason is for a replacement: give replaces")
-    if replaces is not None and proposals != 1:
-        raise ValueError(f"replaces: these rows make {proposals} proposals, and must make one")
 
 
 def for_all(

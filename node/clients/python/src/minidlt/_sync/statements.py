@@ -102,7 +102,7 @@ def _fetch(
 
 def _destination(path: Path) -> Path:
     if path.is_symlink() or (path.exists() and not path.is_file()):
-        raise ValueError(f"{path} is no ordinary file: name one")
+        raise ValueError(f"{path} is not a regular file: name one")
     return path.absolute()
 
 

@@ -24,7 +24,7 @@ _PAUSE = 0.5
 # A node that keeps a connection for so long is well, even if it has no frame to send. But it may be cut off.
 _QUIET = 15.0
 _STATUS = 5.0
-_ANEW = "what was read before may not be on the ledger any more: build the copy anew, from block 1"
+_ANEW = "what was read before may not be on the ledger any more: rebuild the copy, from block 1"
 
 
 class Stream(Generic[Frame]):
@@ -126,7 +126,7 @@ class Stream(Generic[Frame]):
             if self._was_served and self._next > height + 1:
                 raise ChainReplaced(f"{recovered}, without the later ones; {_ANEW}")
             self._network, self._former = served, {one["before"] for one in recoveries}
-            advice = "this stream goes on; to submit, replace the genesis file by the members' successor"
+            advice = "this stream continues; to submit, install the new genesis file"
             warnings.warn(f"{recovered}: {advice}", RuntimeWarning, stacklevel=5)
         self._was_served = True
 

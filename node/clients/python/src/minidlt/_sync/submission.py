@@ -52,7 +52,7 @@ class Committed:
     height: int
     """The block."""
     result: api.Result = field(repr=False)
-    """What came of it; for a contract's call also what it returned."""
+    """The result; for a contract's call also what it returned."""
     record: Json
     """What was submitted: the record, or the operation."""
     _ledger: Session = field(repr=False, compare=False)
@@ -246,7 +246,7 @@ class Submission:
         if status["height"] >= height:
             raise Rejected(
                 f"transaction {self.id} is not committed, and never will be: the network was recovered after block "
-                f"{height}; sign it anew, with the members' successor as the genesis file"
+                f"{height}; sign it again, using the recovery genesis file"
             ) from refusal
 
 

@@ -10,12 +10,12 @@ export class LedgerError extends Error {
   /** Why a record, a change or a call was refused or failed, as data: code, position, field and values. */
   declare readonly errors: readonly api.ErrorDetail[];
 
-  constructor(message: string, options?: ErrorOptions & { readonly errors?: readonly api.ErrorDetail[] | undefined }) {
+  constructor(message: string, options?: ErrorOptions, errors: readonly api.ErrorDetail[] = []) {
     super(message, options);
     this.name = new.target.name;
     // Not a plain member, so that it is not printed with every error. `submission.ts` declares it.
     Object.defineProperty(this, "submissions", { value: [], writable: true });
-    Object.defineProperty(this, "errors", { value: options?.errors ?? [] });
+    Object.defineProperty(this, "errors", { value: errors });
   }
 }
 
@@ -64,7 +64,7 @@ export class Failed extends LedgerError {
     readonly reason: string,
     errors?: readonly api.ErrorDetail[],
   ) {
-    super(`transaction ${transaction} in block ${height} failed: ${reason}`, { errors });
+    super(`transaction ${transaction} in block ${height} failed: ${reason}`, {}, errors);
   }
 }
 
@@ -150,7 +150,7 @@ export class Refused extends LedgerError {
     /** The address of the node. */
     readonly node?: string,
   ) {
-    super([problem.title ?? "Refused", problem.detail].filter(Boolean).join(": "), { errors: problem.errors });
+    super([problem.title ?? "Refused", problem.detail].filter(Boolean).join(": "), {}, problem.errors);
     this.kind = kindOf(problem);
     this.status = problem.status ?? 0;
   }

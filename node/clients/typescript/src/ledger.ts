@@ -9,7 +9,7 @@ import { checked, documentsIn } from "./encoding/documents.js";
 import { askedJson, memberAsWritten, parseJson, writeJson } from "./encoding/json.js";
 import type { Operation } from "./encoding/operation.js";
 import { contentToSend, copyOf, rootOf } from "./encoding/private-content.js";
-import { type Member, type Signer, sign } from "./encoding/transaction.js";
+import { type Member, type Signer, sign, signAny } from "./encoding/transaction.js";
 import { isBytes } from "./encoding/values.js";
 import { LedgerError, type Refused } from "./errors.js";
 import type { Fields } from "./keyed/record.js";
@@ -437,7 +437,7 @@ export class Ledger {
       sign: async ({ operation, content, record, only, endorse, attach }, options) => {
         const { endorsers, files, lifetimeMs = this.#lifetimeMs, keepForMs = Infinity } = options;
         const [encoded, lifetime] = [new Encoded(fromBase64(operation)), Math.min(lifetimeMs, keepForMs / 2)];
-        const signed = await sign(this.#theSigner(), encoded, lifetime, endorse ? endorsers : []);
+        const signed = await signAny(this.#theSigner(), encoded, lifetime, endorse ? endorsers : []);
         const item = content
           ? encode({ transaction: signed.item, content: new Encoded(fromBase64(content)) })
           : signed.item;

@@ -36,7 +36,16 @@ export interface Signer extends Member {
 }
 
 /** Signs an operation, and has others endorse it. It is committed within its lifetime or never. */
-export async function sign(
+export const sign: (
+  signer: Signer | Promise<Signer>,
+  operation: Operation,
+  lifetimeMs: number | Promise<number>,
+  endorsers?: readonly Member[],
+  documents?: () => Promise<readonly Attachment[]>,
+) => Promise<Signed> = signAny;
+
+/** The same, also for an operation that the client core has encoded. */
+export async function signAny(
   signer: Signer | Promise<Signer>,
   operation: Operation | Encoded,
   lifetimeMs: number | Promise<number>,

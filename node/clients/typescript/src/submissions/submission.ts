@@ -294,6 +294,6 @@ function isSame(one: api.Identity, other: api.Identity): boolean {
 /** Returns the error for a transaction that no block will hold. */
 export function neverCommitted(outcome: api.Dumped | api.Rejected): LedgerError {
   return outcome.status === "rejected"
-    ? new Rejected(`transaction ${outcome.id} became invalid: ${outcome.reason}`, { errors: outcome.errors })
+    ? new Rejected(`transaction ${outcome.id} became invalid: ${outcome.reason}`, {}, outcome.errors)
     : new Expired(`transaction ${outcome.id} was not committed in time: ${outcome.detail}`);
 }

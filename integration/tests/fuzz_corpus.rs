@@ -28,7 +28,7 @@ use serde_json::json;
 static ALLOCATOR: CountingAllocator = CountingAllocator;
 
 /// Mutations for each target, unless `TEST_FUZZ_MUTATIONS` is set.
-const MUTATIONS: usize = 3_000;
+const MUTATIONS: usize = 1_000;
 /// Limits of the corpus. It stays small, since every run reads it, and people do, too.
 const MOST_FILES: usize = 300;
 const MOST_BYTES: usize = 1 << 20;

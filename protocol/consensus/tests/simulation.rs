@@ -24,7 +24,8 @@ use simulation::{
     world::{Block, NETWORK, Report, identity, key, run},
 };
 
-const SEEDS: u64 = 400;
+/// A few for each scenario. The long run has thousands.
+const SEEDS: u64 = 48;
 /// With this many seeds, rare events must happen at least once.
 const MANY: u64 = 2_000;
 

@@ -181,6 +181,8 @@ client_for_python() {
         "$python/ruff" format --check --quiet .
         "$python/python" generate.py --check
         "$python/mypy"
+        "$python/ruff" check --quiet --config pyproject.toml "$root"/integration/imports.py
+        "$python/mypy" "$root/integration/imports.py"
         PYTHONPATH=src "$python/python" -m unittest discover --start-directory tests
     )
 }

@@ -266,8 +266,11 @@ fn failed_on_every_node(cluster: &Cluster) {
         [("trap", "it trapped: unreachable code, as a panic reaches"), ("spin", "its fuel is used up")]
     {
         let said = refused(cluster, "trader", &["contract", "invoke", "keeper", function, "--fuel", "60000"]);
-        assert!(said.contains("contract keeper is not invoked: block ") && said.contains(reason), "{said}");
-        let digits = said.rsplit_once(": block ").expect("its block").1.split(' ').next().expect("its height");
+        assert!(
+            said.contains("contract keeper is not invoked: the transaction failed") && said.contains(reason),
+            "{said}"
+        );
+        let digits = said.rsplit_once(" in block ").expect("its block").1.split(':').next().expect("its height");
         cluster.wait_agreed();
         let block = cluster.get(0, &format!("/v1/blocks/{digits}"));
         let result = &block["content"][0]["result"];

@@ -201,7 +201,7 @@ fn demo_ends_and_shows_the_reason_if_a_node_ends_early() {
     let mut demo = Foreground::start(workspace.demo(&[]));
     assert_eq!(demo.end(), Some(1), "{:?}", demo.seen);
     let [.., why, stopped] = &demo.seen[..] else { panic!("{:?}", demo.seen) };
-    assert!(why.starts_with("minidlt: node1 ended: data_dir: "), "{why}");
+    assert!(why.starts_with("minidlt: node1 exited: data_dir: "), "{why}");
     assert!(why.contains(&format!("{} is in use", log.display())), "{why}");
     assert!(why.ends_with(&format!("its full log is in {}", network.join("node1/node.log").display())), "{why}");
     assert_eq!(stopped, "stopped: 1 nodes");

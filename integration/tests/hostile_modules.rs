@@ -94,7 +94,7 @@ fn hostile_contract_does_not_affect_other_transactions() {
         let known = load.known();
         let call = ["contract", "invoke", "harmful", function, "--fuel", &MAX_FUEL.to_string()];
         let said = refused(&cluster, "trader", &call);
-        assert!(said.contains(": block ") && said.contains(reason), "committed as failed: {said}");
+        assert!(said.contains("failed in block ") && said.contains(reason), "committed as failed: {said}");
         until("others' transactions are committed", || load.known() > known);
     }
     assert_eq!(done(&cluster, "trader", &["contract", "state", "harmful"]), "", "nothing of it is left");

@@ -224,7 +224,7 @@ fn records_of_other_owners_are_not_overlooked(chain: &Chain) {
             "miller",
             &format!("record {command} lot L-1"),
             0,
-            &["only about lot L-1@Mill", "key is used by L-1@Farm"],
+            &["only to lot L-1@Mill", "key is used by L-1@Farm"],
         );
         assert!(!chain.run("miller", &format!("record {command} lot L-1@Mill"), 0, &[]).contains("applies only to"));
     }

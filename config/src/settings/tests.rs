@@ -115,10 +115,10 @@ fn endorse_setting_is_a_word_or_a_list() {
     let long = format!("[{}x]", "x, ".repeat(1_000));
     let write = "write everything, nothing or a list such as [record-type/trade, contract/settlement]";
     for (text, expected) in [
-        ("trade", &*format!("\"trade\" is nothing to endorse; {write}")),
-        ("[]", &*format!("\"[]\" is nothing to endorse; {write}")),
-        ("[trade]", &*format!("\"trade\" is nothing to endorse; {write}")),
-        ("[policy/orderers]", &*format!("\"policy/orderers\" is nothing to endorse; {write}")),
+        ("trade", &*format!("\"trade\" cannot be endorsed; {write}")),
+        ("[]", &*format!("\"[]\" cannot be endorsed; {write}")),
+        ("[trade]", &*format!("\"trade\" cannot be endorsed; {write}")),
+        ("[policy/orderers]", &*format!("\"policy/orderers\" cannot be endorsed; {write}")),
         (&*long, "1001 is out of range; use a value from 1 to 1000"),
         ("7", "neither a word nor a list of types of records and contracts; correct it"),
     ] {

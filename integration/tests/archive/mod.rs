@@ -137,7 +137,7 @@ fn archive_goes_on_across_a_recovery() {
     expect(&cluster, None, "verify backup --genesis backup/genesis-0.yaml", 2, "does not continue");
     let [newest, away] = ["backup/genesis-1.yaml", "away.yaml"].map(|name| place(&cluster, name));
     fs::rename(&newest, &away).unwrap();
-    expect(&cluster, None, "verify backup", 1, "put back backup/genesis-1.yaml");
+    expect(&cluster, None, "verify backup", 1, "restore backup/genesis-1.yaml");
     fs::rename(away, newest).unwrap();
     cluster.kill_node(0);
     fs::remove_dir_all(cluster.node(0).join("data")).unwrap();

@@ -307,7 +307,7 @@ fn table_without_a_heading_is_refused() {
         "1.200,50",
     ] {
         let said = refused(&format!("Hamburg,\"{value}\"\nBremen,\"{value}\"\n"));
-        assert!(said.contains(&format!("line 1: {value:?} stands where")) && said.contains("--names"), "{said}");
+        assert!(said.contains(&format!("line 1: {value:?} appears where")) && said.contains("--names"), "{said}");
     }
     assert!(refused("2.3.26;A;1\n3.3.26;B;2\n4.3.26;C;3\nSumme;;6\n").contains("add a heading"));
     let (_, notes) = read_with_notes("A-17,Hamburg\nB-180,Kiel\n", &Options::default()).unwrap();

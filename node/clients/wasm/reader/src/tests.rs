@@ -24,7 +24,7 @@ fn bad_rows_stand_among_the_good_ones() {
     let (mut reader, answer) = opened("trades.csv", "ISIN,price\nA,27.0\nB,-1\nC,much\n", schema);
     assert_eq!(
         answer["columns"][1],
-        json!({"name": "price", "heading": "price", "kind": "number", "hasEmptyNulls": false})
+        json!({"name": "price", "path": ["price"], "heading": "price", "kind": "number", "hasEmptyNulls": false})
     );
     let rows = ask(&mut reader, json!({"next": {"count": 2}}));
     assert_eq!(rows[0], json!({"place": "line 2", "value": {"ISIN": "A", "price": 27}, "cells": [], "fault": null}));
@@ -43,7 +43,7 @@ fn tables_meet_their_type_as_in_submit() {
     let answer = ask(&mut reader, json!({"open": {"name": "lots.csv", "reading": reading}}));
     assert_eq!(
         answer["columns"][1],
-        json!({"name": "lots", "heading": "Chargen", "kind": "json", "hasEmptyNulls": false})
+        json!({"name": "lots", "path": ["lots"], "heading": "Chargen", "kind": "json", "hasEmptyNulls": false})
     );
     let row = &ask(&mut reader, json!({"next": {"count": 2}}))[0];
     assert_eq!((&row["value"], &row["_revision"]), (&json!({"kg": 5, "lots": ["L-1", "L-2"]}), &json!(3)));

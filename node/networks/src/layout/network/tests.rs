@@ -367,9 +367,7 @@ fn founding_refuses_bad_files_of_founders() {
     let stranger = Founder { organisation: "Org03".parse().unwrap(), ..second.clone() };
     assert!(refused(&[first.clone(), second.clone(), stranger]).starts_with("Org03 is not an organisation"));
     let ahead = Founder { created: now().plus_millis(60_000), ..second.clone() };
-    assert!(
-        refused(&[first.clone(), ahead]).starts_with("the file of Org02 differs from this clock by more than 30 s")
-    );
+    assert!(refused(&[first.clone(), ahead]).contains("the file of Org02 differs from this clock by more than 30 s"));
     let borrowed = Founder { ca: first.ca.clone(), ..second };
     assert!(refused(&[first, borrowed]).contains("has the key of Org01's ca"));
     assert!(!directories[0].join("genesis.yaml").exists());

@@ -269,6 +269,8 @@ fn times_and_amounts_count_by_value(chain: &Chain) {
     load(&respelled.replace("4.10", "4.1"), 0, "1 amended, 1 unchanged");
     chain.run("farmer", "record list sale --where article:eq:4.1", 0, &["2026-04-02T10:00:00Z", "100.00"]);
     load(&respelled, 2, "bring back revision 1");
+    let hints = ["means midnight UTC", "write true or false"];
+    chain.run("farmer", "record list sale --where paid:eq:2026-04-01 --where article:eq:Yes", 0, &hints);
     chain.run("farmer", "record list sale --at 9999-01-01", 0, &["is in the future", "100.00"]);
     assert!(!chain.run("farmer", "record list sale --at 2001-01-01", 0, &[]).contains("future"));
 }

@@ -103,6 +103,18 @@ fn doubt(condition: &str, known: &[String]) -> Option<String> {
     }
 }
 
+/// Why a condition may have found nothing, if its value is written as in a spreadsheet.
+fn hint(condition: &str) -> Option<String> {
+    let (field, value) = condition.split_once(":eq:").or_else(|| condition.split_once(":le:"))?;
+    match value.to_lowercase().as_str() {
+        "yes" | "no" => Some(format!("if {field} is a boolean, write true or false instead of {value}")),
+        day if day.len() == 10 && day.contains('-') && minidlt_client::time::parse_time(day).is_ok() => Some(format!(
+            "if {field} is a time, {day} means midnight UTC; for the whole day, use ge:{day} and lt with the next day"
+        )),
+        _ => None,
+    }
+}
+
 impl List {
     pub fn run(self) -> Result<(), Failure> {
         self.conditions.iter().filter_map(|condition| comma(condition)).for_each(say::warn);
@@ -130,6 +142,7 @@ impl List {
         let mut records = pages.next().await?;
         if records.is_empty() {
             say::note(format_args!("no {} found", self.record_type));
+            self.conditions.iter().filter_map(|condition| hint(condition)).for_each(say::note);
         }
         while !records.is_empty() {
             for record in &records {

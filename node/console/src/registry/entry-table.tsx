@@ -30,9 +30,7 @@ export function EntryTable({ label, columns, rows, none }: EntryTableProps) {
   if (rows.length === 0) return <p class="quiet">{none}</p>;
   return (
     <section class="card entries" aria-label={label}>
-      {rows.length > SEARCHED && (
-        <InputField label="Search by name" type="search" value={search} set={setSearch} />
-      )}
+      {rows.length > SEARCHED && <InputField label="Search by name" type="search" value={search} set={setSearch} />}
       <Table columns={columns} rows={found.slice(0, limit)} />
       {found.length === 0 && <p class="quiet">No matches.</p>}
       {found.length > limit && (

@@ -82,17 +82,15 @@ function Results({ committed }: { readonly committed: readonly Committed[] }) {
       <h2>Transactions</h2>
       <Table
         columns={["Transaction", "Block", "Record", "Receipt"]}
-        rows={committed
-          .slice(0, LISTED)
-          .map((one) => ({
-            key: one.id,
-            cells: [
-              <TransactionLink id={one.id} />,
-              <BlockLink height={one.height} />,
-              <code>{clipped(one.record, MAX_TEXT)}</code>,
-              <Receipt of={one} />,
-            ],
-          }))}
+        rows={committed.slice(0, LISTED).map((one) => ({
+          key: one.id,
+          cells: [
+            <TransactionLink id={one.id} />,
+            <BlockLink height={one.height} />,
+            <code>{clipped(one.record, MAX_TEXT)}</code>,
+            <Receipt of={one} />,
+          ],
+        }))}
       />
       {committed.length > LISTED && (
         <p class="quiet small">These are the first {LISTED}. The saved list has all of them.</p>

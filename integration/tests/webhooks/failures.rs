@@ -178,7 +178,11 @@ fn events_sort_after_those_that_a_recovery_has_left_out() {
     make_recovery(&cluster);
     // The old network goes on for a while, and only `late` sees that.
     cluster.start_all();
-    (1..3).for_each(|at| drop(commit_numbers(&cluster, at..at + 1)));
+    for at in 1..3 {
+        commit_numbers(&cluster, at..at + 1);
+        // With an empty block after each, this chain gets longer than the recovered one.
+        cluster.wait_agreed();
+    }
     configure(&cluster, &[("late", receiver.port, records)]);
     let mut sender = deliver(&cluster, "trader", &[]);
     says(&mut sender, &["it has all events"]);

@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
 """Fails if imports form a cycle, or if a crate uses files of a later top-level folder. Compiles nothing.
 
-Rust: at each level of a crate's module tree, sibling modules, each with its submodules, must not depend on each other in a
-cycle. A re-exported name counts where it is defined. As in Rust's own privacy rules, a submodule is part of its parent, and
-may use what the parent defines. TypeScript and Python: files must not form a cycle, not even through types. Tests are exempt.
+Rust: at each level of a crate's module tree, sibling modules, each with its submodules, must not depend on each other
+in a cycle. A re-exported name counts where it is defined. As in Rust's own privacy rules, a submodule is part of its
+parent, and may use what the parent defines. TypeScript and Python: files must not form a cycle, not even through
+types. Tests are exempt.
 """
 
 import ast
@@ -129,7 +130,7 @@ class Crate:
     def edges(self) -> Iterator[Edge]:
         for module, path, where in self.uses:
             target = self.resolve(module, path) or ()
-            for depth, (one, other) in enumerate(zip(module, target)):
+            for depth, (one, other) in enumerate(zip(module, target, strict=False)):
                 if one != other:
                     parent = os.path.join(self.folder, *module[:depth])
                     yield f"{parent}/{one}", f"{parent}/{other}", f"{where} {'::'.join(path)}"

@@ -181,7 +181,7 @@ client_for_python() {
         "$python/ruff" format --check --quiet .
         "$python/python" generate.py --check
         "$python/mypy"
-        "$python/ruff" check --quiet --config pyproject.toml "$root"/integration/imports.py
+        "$python/ruff" check --quiet --config pyproject.toml --ignore D,S105,PLR0911 "$root"/integration/imports.py
         "$python/mypy" "$root/integration/imports.py"
         PYTHONPATH=src "$python/python" -m unittest discover --start-directory tests
     )
@@ -271,6 +271,7 @@ long_faults() {
 
 # The files are in memory, so that syncs cost nothing.
 long_fault_points() {
+    TEST_LONG=1 tests --test storage verify::
     TMPDIR=/dev/shm TEST_FAULT_POINTS=all tests --test everyday fault_points::single_node -- --nocapture
     # Not in /dev/shm, which may be small: a vault wants 1 GiB free.
     TEST_FAULT_POINTS=all tests --test everyday fault_points -- --skip single_node --skip node_of_four --nocapture

@@ -150,8 +150,8 @@ fn verify_detects_any_changed_byte_of_a_stored_value() {
     for family in FAMILIES {
         let (handle, rows) = (db.cf_handle(family).unwrap(), rows(&db, family));
         assert!(!rows.is_empty(), "{family}");
-        let times = if family == "blocks" || family == "certificates" { 250 } else { 120 };
-        for _ in 0..times {
+        let times = if family == "blocks" || family == "certificates" { 25 } else { 12 };
+        for _ in 0..if std::env::var_os("TEST_LONG").is_some() { 10 * times } else { times } {
             let (key, value) = &rows[random.below(rows.len())];
             let mut flipped = value.clone();
             flip_byte(&mut random, &mut flipped);

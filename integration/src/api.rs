@@ -11,9 +11,6 @@ use crate::{
     samples::Samples,
 };
 
-/// The content type of one encoded transaction.
-pub const CBOR: &str = "application/cbor";
-
 impl Cluster {
     /// Sends a request to a node's API as a user. Returns the HTTP status and the body.
     pub fn request(&self, node: usize, user: &str, path: &str, extra: &[&str]) -> (u16, String) {

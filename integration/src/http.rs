@@ -7,6 +7,8 @@ use std::{
 
 use serde_json::Value;
 
+/// The content type of one encoded transaction.
+pub const CBOR: &str = "application/cbor";
 /// Content type of problems (RFC 9457), and the prefix of their `type`.
 const PROBLEM: &str = "application/problem+json";
 const PROBLEM_TYPE: &str = "urn:minidlt:problem:";

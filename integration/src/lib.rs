@@ -54,13 +54,13 @@ mod reference;
 pub mod released;
 mod samples;
 
-pub use api::{CBOR, heights_of};
+pub use api::heights_of;
 pub use author::{Author, now, secret_key};
 pub use client::Client;
 pub use clock::Clock;
 pub use cluster::{Cluster, Mode, free_base_port};
 pub use foreground::Foreground;
-pub use http::{Answer, curl};
+pub use http::{Answer, CBOR, curl};
 pub use line::{Delivery, Line, Route};
 pub use load::{Load, Plan};
 pub use memory::{Fate, Memory, Place};

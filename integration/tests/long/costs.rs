@@ -19,6 +19,8 @@ use serde_json::{Map, Value, json};
 const NODES: usize = 4;
 const CONNECTIONS: usize = 4;
 const MOST_SLOWDOWN: u32 = 3;
+/// Calls with the default fuel are not charged to a share. They fill each block up to its budget of fuel.
+const MOST_SLOWDOWN_BY_CALLS: u32 = 20;
 const MOST_GROWTH_MIB: u64 = 100;
 /// How often the other member commits.
 const PACE: Duration = Duration::from_millis(50);
@@ -148,11 +150,13 @@ fn costly_inputs_of_one_member_neither_slow_the_others_nor_fill_their_memory() {
     println!("idle: {idle:.1?}; peaks {before:?} MiB");
     // All nodes work off the member's burst at once, on the cores of one machine. It is reported, and counts for memory.
     count("burst_latency_us", flood(&cluster, INPUTS[0]).as_micros());
-    let worst = INPUTS.map(|input| flood(&cluster, input)).into_iter().max().expect("there are inputs");
+    let [charged @ .., calls] = INPUTS.map(|input| flood(&cluster, input));
+    let worst = charged.into_iter().max().expect("there are inputs");
     let growth =
         (0..NODES).map(|node| cluster.peak_memory(node).saturating_sub(before[node])).max().expect("there are nodes");
     count("idle_latency_us", idle.as_micros());
     count("worst_latency_us", worst.as_micros());
+    count("calls_latency_us", calls.as_micros());
     count("growth_mib", growth);
-    assert!(worst <= MOST_SLOWDOWN * idle && growth <= MOST_GROWTH_MIB);
+    assert!(worst <= MOST_SLOWDOWN * idle && calls <= MOST_SLOWDOWN_BY_CALLS * idle && growth <= MOST_GROWTH_MIB);
 }

@@ -27,7 +27,10 @@ fn bad_rows_stand_among_the_good_ones() {
         json!({"name": "price", "path": ["price"], "heading": "price", "kind": "number", "hasEmptyNulls": false})
     );
     let rows = ask(&mut reader, json!({"next": {"count": 2}}));
-    assert_eq!(rows[0], json!({"place": "line 2", "value": {"ISIN": "A", "price": 27}, "cells": [], "fault": null}));
+    assert_eq!(
+        rows[0],
+        json!({"place": "line 2", "value": {"ISIN": "A", "price": 27}, "cells": [], "fault": null, "errors": []})
+    );
     assert_eq!(rows[1]["fault"], "at /price: must be > 0 but got -1");
     let rows = ask(&mut reader, json!({"next": {"count": 2}}));
     assert_eq!((rows.as_array().unwrap().len(), &rows[0]["cells"]), (1, &json!([["price", "much"]])));

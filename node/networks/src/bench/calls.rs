@@ -22,7 +22,11 @@ use minidlt_protocol::{
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{commit::commit, error::BenchError, users::Users};
+use super::{
+    commit::{all_reach, commit},
+    error::BenchError,
+    users::Users,
+};
 
 const MAX_FILE_BYTES: usize = 1 << 20;
 /// The version that the bench gives to its contracts, to recognise them.
@@ -158,7 +162,9 @@ impl Call {
 
     /// The fuel that the call needs, as a simulation by its author shows.
     async fn fuel(&self, contract: &Name, number: &str, users: &mut Users) -> Result<u64, BenchError> {
-        let (node, _) = &users.session(&self.by)?.first_alive().await?;
+        let session = users.session(&self.by)?;
+        all_reach(&session.nodes, users.height).await;
+        let (node, _) = &session.first_alive().await?;
         let endorsers = self.by.iter().skip(1).map(|name| Ok(users.settings(name)?.identity.to_string()));
         let endorsers = endorsers.collect::<Result<Vec<_>, BenchError>>()?.join(",");
         let arguments = numbered(&self.arguments, number);

@@ -20,12 +20,14 @@ use super::{error::BenchError, users::Users};
 const BEHIND: Duration = Duration::from_secs(30);
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// Commits a transaction that must succeed, and waits until all nodes have its block: the next one may go to another
-/// node.
+/// Commits a transaction that must succeed, and waits until the author's nodes have its block.
 pub async fn commit(users: &mut Users, by: &[String], operation: Operation, what: &str) -> Result<(), BenchError> {
     let (id, bytes) = users.sign(by, operation, now())?;
     let nodes = users.session(by)?.nodes;
-    all_reach(&nodes, succeed(&nodes, &id, &bytes, what).await?).await;
+    // The previous transaction may have gone to another organisation's node.
+    all_reach(&nodes, users.height).await;
+    users.height = succeed(&nodes, &id, &bytes, what).await?;
+    all_reach(&nodes, users.height).await;
     Ok(())
 }
 

@@ -8,7 +8,7 @@ use minidlt_protocol::{
     crypto::SecretKey,
     limits::MAX_LIFETIME_MILLIS,
     transaction::{Endorsement, Operation, TransactionBytes, open, statement_of},
-    types::{Hash, Timestamp},
+    types::{Hash, Height, Timestamp},
 };
 
 use super::error::BenchError;
@@ -18,6 +18,8 @@ pub struct Users {
     directory: PathBuf,
     known: BTreeMap<String, Account>,
     notices: Notices,
+    /// The block of the last transaction that any of them committed.
+    pub height: Height,
 }
 
 struct Account {
@@ -29,7 +31,7 @@ struct Account {
 impl Users {
     /// `directory` holds one directory for each user.
     pub fn of(directory: PathBuf, notices: Notices) -> Self {
-        Self { directory, known: BTreeMap::new(), notices }
+        Self { directory, known: BTreeMap::new(), notices, height: Height::GENESIS }
     }
 
     pub fn settings(&mut self, name: &str) -> Result<&UserSettings, BenchError> {

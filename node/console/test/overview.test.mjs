@@ -177,14 +177,16 @@ describe("the overview", { skip }, () => {
     await page.route("**/v1/policies", hold, { times: 1 });
     const asked = page.waitForRequest("**/v1/policies");
     await page.getByRole("button", { name: "Propose version 7" }).click();
-    await asked;
+    const request = await asked;
+    // A response's `finished` has no timeout, and never resolves if its request is cancelled.
+    const end = (event) => page.waitForEvent(event, (one) => one === request);
+    const ended = Promise.any([end("requestfinished"), end("requestfailed")]);
     await page.evaluate(() => (location.hash = "#/users/trader@Org01"));
     await page.getByRole("button", { name: "Suspend" }).click();
     const dialog = page.getByRole("dialog", { name: "Suspend user trader@Org01" });
     await dialog.waitFor();
-    const answered = page.waitForResponse("**/v1/policies");
     goOn();
-    await (await answered).finished();
+    await ended;
     await rendered(page);
     assert.equal(await dialog.count(), 1);
     await shut(page);

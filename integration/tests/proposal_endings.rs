@@ -83,7 +83,8 @@ impl Office {
 
     fn say(&self, (node, user): (usize, &str), id: &Hash, kind: NoteKind, text: &str) -> Answer {
         let Author { identity, network, key } = Author::of(&self.0, user);
-        let note = Note { created: now(), by: identity, kind, text: text.into(), replacement: None };
+        let replacement = (kind == NoteKind::Replace).then(|| text.parse().expect("an id"));
+        let note = Note { created: now(), by: identity, kind, text: text.into(), replacement };
         let signature = STANDARD.encode(key.sign(&note.statement(&network, id)).as_bytes());
         let body = json!({"note": note, "signature": signature}).to_string();
         self.0.ask(node, user, &format!("/v1/proposals/{id}/notes"), &["--json", &body])
@@ -211,4 +212,54 @@ fn both_sides_are_told_why_a_proposal_ends_and_only_they_get_remarks() {
     office.ends(&orphan, "failed", "its author trader@Org01 is revoked");
     let counts = office.0.ask(2, BUYER, "/v1/proposals", &[]).json()["counts"].clone();
     assert_eq!(counts, json!({"asks_you": 0, "yours": 0, "others": 0, "ended": 4}));
+}
+
+#[test]
+fn replacement_is_shown_only_once_the_original_is_withdrawn_on_the_ledger() {
+    let office = Office::start();
+    let (seller, buyer) = (Author::of(&office.0, SELLER), Author::of(&office.0, BUYER));
+    let seen = |id: &Hash| office.seen((2, BUYER), id);
+    let propose = |kg: u64| {
+        let body = seller.body_of(kg, &json!({"record": {"type": "order", "contents": [{"kg": kg}]}}));
+        assert_eq!(office.propose(0, SELLER, &seller.sign(&body)).status, 202);
+        let id = id_of(&body.network, &codec::encode(&body));
+        until("the buyer has it", || seen(&id)["id"] == json!(id));
+        (id, body)
+    };
+    let submit = |bytes: &[u8]| {
+        let body = format!("@{}", office.file("transaction.cbor", bytes));
+        let flags = ["--header", &format!("content-type: {CBOR}"), "--data-binary", &body];
+        office.0.ask(0, SELLER, "/v1/transactions", &flags)
+    };
+    let withdraw = |id: &Hash| {
+        let withdrawal = json!({"withdraw": {"proposal": id, "user": seller.identity, "replaced": true}});
+        let body = seller.body_of(9, &withdrawal);
+        if submit(&seller.sign(&body)).status < 300 {
+            let path = format!("/v1/transactions/{}", id_of(&body.network, &codec::encode(&body)));
+            until("the withdrawal is decided", || office.0.ask(0, SELLER, &path, &[]).json()["status"] != "pending");
+            office.0.wait_agreed();
+        }
+    };
+    // The author names a replacement, and withdraws nothing.
+    let [committed, withdrawn] = [1, 3].map(|kg| {
+        let ((old, body), (new, _)) = (propose(kg), propose(kg + 1));
+        assert_eq!(office.say((2, SELLER), &old, NoteKind::Replace, &new.to_string()).status, 200);
+        assert_eq!([&seen(&new)["replaces"], &seen(&old)["ended"], &seen(&old)["notes"]], [&Value::Null; 3]);
+        (old, new, seller.sign_with(&body, [&buyer]))
+    });
+
+    let (old, new, copy) = committed;
+    assert_eq!(office.0.ask(0, SELLER, &format!("/v1/proposals/{old}/withdraw"), &["--request", "POST"]).status, 200);
+    office.ends(&old, "withdrawn", "a copy can be committed");
+    submit(&copy);
+    office.ends(&old, "committed", "committed in block");
+    withdraw(&old);
+    assert_eq!(seen(&new)["replaces"], Value::Null);
+
+    let (old, new, copy) = withdrawn;
+    withdraw(&old);
+    office.ends(&old, "replaced", "replaced by");
+    assert_eq!(seen(&old)["ended"]["reason"], format!("replaced by proposal {new}"));
+    assert_eq!(seen(&new)["replaces"], json!(old));
+    assert_eq!(submit(&copy).problem(), "signature-withdrawn");
 }

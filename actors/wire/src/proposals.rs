@@ -152,7 +152,7 @@ pub struct WaitingProposal<O = ProposedOperation> {
     /// The oldest first. Only parties see comments, at their own nodes. A list has the last four.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<SignedNote>,
-    /// The proposal that this one corrects.
+    /// The proposal that this one corrects. From rules version 4 on, it is named only once it is withdrawn on the ledger.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replaces: Option<Hash>,
     /// What became of it, if it waits no more.

@@ -10,6 +10,7 @@ use minidlt_protocol::{
     proposals::{Ending, NotKept, Outcome, Proposal, is_final},
     transaction::Refusal,
     types::{Hash, Identity, Timestamp},
+    withdrawal::{self, mark_of},
 };
 use minidlt_storage::{fatal, proposals::ProposalStore, vault::Vault};
 
@@ -48,6 +49,13 @@ impl Inbox {
     /// What the withdrawals on the ledger make of a proposal. `None` if it stays as it is.
     pub fn after_withdrawals(&self, proposal: &Proposal) -> Option<Proposal> {
         sure(proposal.after_withdrawals(&*self.ledger.state(), &self.members.registry(), self.now()))
+    }
+
+    /// Whether the rules have withdrawals, and this node's ledger has none of the author's signature. The proposal may then
+    /// be committed, now or later, whatever its author or another node says.
+    pub fn lacks_withdrawal(&self, id: &Hash, author: &Identity) -> bool {
+        let registry = self.members.registry();
+        registry.rules >= withdrawal::SINCE && sure(mark_of(id, author, &*self.ledger.state(), &registry)).is_none()
     }
 
     fn failed(&self, proposal: &Proposal, reason: impl ToString) -> Proposal {

@@ -7,7 +7,7 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_protocol::{
     draft::Draft,
     private::PrivateContent,
-    proposals::{NotKept, Proposal},
+    proposals::{NotKept, NoteKind, Outcome, Proposal},
     registry::{MemberStatus, Registry},
     transaction::{Readable, open},
     types::{Hash, Identity, Timestamp},
@@ -122,7 +122,19 @@ impl Viewer {
         let waiting = proposal.ending().is_none().then_some(transaction);
         let policies = waiting.map(|waiting| waiting.explain(&self.registry)).unwrap_or_default();
         let refusal = waiting.map(|waiting| refusal(&self.state, waiting, &self.registry, complete)).transpose()?;
-        let replaces = self.state.api.proposals.inbox.store.now().replaced_by(proposal);
+        let inbox = &self.state.api.proposals.inbox;
+        // A signer relies on the original being void, so the author's note is not enough.
+        let is_void = |id: &Hash| !inbox.lacks_withdrawal(id, &transaction.author);
+        let replaces = inbox.store.now().replaced_by(proposal);
+        let notes = proposal.notes_for(&self.who.organisation);
+        let notes = notes.filter(|one| one.note.kind != NoteKind::Replace || is_void(&transaction.id));
+        let mut ended = proposal.ending().cloned();
+        if let Some(ending) = &mut ended
+            && matches!(ending.outcome, Outcome::Replaced | Outcome::Withdrawn)
+            && !is_void(&transaction.id)
+        {
+            ending.reason.push_str(", but not on the ledger: a copy can be committed until it expires");
+        }
         Ok(WaitingProposal {
             id: transaction.id,
             author: transaction.author.clone(),
@@ -136,9 +148,9 @@ impl Viewer {
             complete,
             refusal: waiting.and_then(|_| self.suspension(&transaction.author)).or(refusal.flatten()),
             asks_you: proposal.asks(&self.who, &self.registry),
-            notes: proposal.notes_for(&self.who.organisation).cloned().collect(),
-            replaces,
-            ended: proposal.ending().cloned(),
+            notes: notes.cloned().collect(),
+            replaces: replaces.filter(is_void),
+            ended,
         })
     }
 }

@@ -90,6 +90,7 @@ fn handovers_become_one_proposal_for_each_receiver() {
         0,
         "2 proposals withdrawn",
     );
+    run(&cluster, SENDER, &format!("receipt {} --timeout 1s", &theirs[0][..64]), 1, "has ended: withdrawn by Org01");
     write_sheet(&cluster, 1, 0);
     let replace = format!("submit sheet.csv --type handover --propose --replaces {}", &lines[0][..64]);
     let said = run(&cluster, SENDER, &replace, 0, "2 records wait in 1 proposal");
@@ -102,6 +103,7 @@ fn handovers_with_a_proposal_each_are_signed_at_once_but_for_one() {
     write_sheet(&cluster, 40, 1);
     let propose = "submit sheet.csv --type lot --propose --per row";
     run(&cluster, SENDER, "submit sheet.csv --type lot", 1, "an admin of Org02 or a submitter of Org02; use --propose");
+    run(&cluster, SENDER, &format!("{propose} --check"), 0, "81 new, 0 unchanged");
     let said = run(&cluster, SENDER, propose, 0, "80 records wait in 80 proposals");
     assert!(said.contains("1 new, 0 unchanged"), "{said}");
     assert_eq!(run(&cluster, SENDER, propose, 0, "").matches("proposed before").count(), 80);
@@ -118,6 +120,13 @@ fn handovers_with_a_proposal_each_are_signed_at_once_but_for_one() {
     cluster.wait_agreed();
     run(&cluster, SENDER, "submit sheet.csv --type lot --check", 0, "1 new, 80 unchanged");
     run(&cluster, SENDER, "proposals list --ended", 0, "admin-Org02@Org02 declined: it is wet");
+
+    for (note, is_changed) in [("dry", false), ("dry", false), ("damp", true)] {
+        fs::write(cluster.directory.path().join("sheet.csv"), format!("number,to,note\nH-6,Org02,{note}\n"))
+            .expect("written");
+        let said = run(&cluster, SENDER, propose, 0, "proposed");
+        assert_eq!(said.contains("--replaces"), is_changed, "{said}");
+    }
 }
 
 #[test]

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use minidlt_client::{
     ClientError, NodeClient,
-    api::transactions::TransactionOutcome,
+    api::{proposals::missing, transactions::TransactionOutcome},
     keyed::listed,
     proofs::receipts::{Expectation, fetch, not_found},
     time::parse_duration,
@@ -46,6 +46,9 @@ impl ReceiptCommand {
     pub fn run(self) -> Result<(), Failure> {
         self.proof.run(async |node, genesis| {
             let fetched = fetch(node, &self.id, genesis, Expectation::Nothing, self.timeout).await;
+            if fetched.is_err() {
+                note_if_proposed(node, &self.id).await;
+            }
             let receipt = fetched.map_err(|error| not_found(error, &self.id))?;
             warn_if_superseded(node, &self.id).await;
             if self.disclose.is_empty() {
@@ -55,6 +58,15 @@ impl ReceiptCommand {
             let disclosed = disclose(&receipt, &content, &self.disclose.concat(), genesis);
             disclosed.map_err(|error| ClientError::Usage(format!("--disclose: {error}")))
         })
+    }
+}
+
+/// Explains a missing receipt by the status of the proposal.
+async fn note_if_proposed(node: &NodeClient, id: &Hash) {
+    let Ok(whole) = node.proposal_or_ended(id).await else { return };
+    match &whole.proposal.ended {
+        Some(ending) => say::note(format_args!("proposal {id} has ended: {}", ending.reason)),
+        None => say::note(format_args!("proposal {id} waits for {}", missing(&whole.proposal))),
     }
 }
 

@@ -151,6 +151,7 @@ impl Column {
             (true, true) => "a number that can be stored exactly; use --decimal to set the decimal separator",
             (true, false) => "a number that can be stored exactly",
             (false, true) => "a number; use --decimal to set the decimal separator",
+            (false, false) if has_unit(text) => WITHOUT_UNIT,
             (false, false) => "a number",
         })
     }
@@ -167,7 +168,11 @@ impl Column {
             _ if self.is_exported && !self.is_said => None,
             _ => number::decimal_text(&text, self.decimal),
         };
-        plain.map(Value::from).ok_or("a decimal number such as 1250.00; use --decimal to set the decimal separator")
+        plain.map(Value::from).ok_or_else(|| match is_number(&text) {
+            true => "a decimal number such as 1250.00; use --decimal to set the decimal separator",
+            false if has_unit(&text) => WITHOUT_UNIT,
+            false => "a decimal number such as 1250.00",
+        })
     }
 
     fn list(&self, cell: &Cell, item: &Shape) -> Result<Value, String> {
@@ -200,6 +205,14 @@ fn truth(text: &str) -> Option<bool> {
 
 fn is_number(text: &str) -> bool {
     [Decimal::Point, Decimal::Comma].into_iter().any(|sign| number::known(text, Some(sign)).is_some())
+}
+
+const WITHOUT_UNIT: &str = "a number; remove the currency or unit, or move it to its own column";
+
+/// Whether a text is a number with a currency code or a unit: `12,50 EUR`, `USD 5`, `3 %`.
+fn has_unit(text: &str) -> bool {
+    let bare = text.trim().trim_matches(|sign: char| sign.is_alphabetic() || sign == '%');
+    bare != text.trim() && is_number(bare)
 }
 
 /// A text that is written as JSON.

@@ -181,6 +181,8 @@ fn decimal_comma_is_used_only_if_unambiguous() {
     assert!(said.contains("line 4: \"1.500\" in column \"q\"") && said.contains("--decimal"), "{said}");
     let said = quantities("t,q\nA,1.55 %\n").unwrap_err();
     assert!(said.contains("\"1.55 %\"") && !said.contains("--decimal"), "{said}");
+    let said = quantities("t;q\nA;12,50 EUR\n").unwrap_err();
+    assert!(said.contains("remove the currency or unit") && !said.contains("--decimal"), "{said}");
 }
 
 #[test]

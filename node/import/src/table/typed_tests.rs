@@ -230,6 +230,7 @@ fn decimal_texts_are_read_like_numbers_and_keep_their_digits() {
     assert_eq!(prices("(1,250.00)", long, &priced), Ok(json!(["-1250.00", long])));
     assert!(prices("1.250", "3", &priced).unwrap_err().contains("two ways"));
     assert!(prices("3", "soon", &priced).unwrap_err().contains("not a decimal number"));
+    assert!(prices("3", "12.50 EUR", &priced).unwrap_err().contains("remove the currency or unit"));
     let verbatim = Options { kinds: [("price".into(), Kind::Text)].into(), ..priced };
     assert_eq!(prices("1.250", "25,10", &verbatim), Ok(json!(["1.250", "25,10"])));
 }

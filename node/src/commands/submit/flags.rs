@@ -47,7 +47,7 @@ pub struct Submit {
     /// The input file, or - for standard input
     pub file: PathBuf,
     /// Validate the file and preview its first records without submitting
-    #[arg(long, conflicts_with_all = ["wait", "blocks", "receipts", "out", "propose"], help_heading = "Submitting")]
+    #[arg(long, conflicts_with_all = ["wait", "blocks", "receipts", "out"], help_heading = "Submitting")]
     pub check: bool,
     /// Update existing records that differ from their rows
     #[arg(long, requires = "record_type", help_heading = "Keyed records")]

@@ -114,7 +114,7 @@ impl Submit {
         let people = survey.waits_for.clone().map(NeedsPeople);
         if self.check {
             survey.first.iter().try_for_each(|record| writeln!(say::out(), "{record}"))?;
-            people.iter().for_each(say::note);
+            people.iter().filter(|_| !self.propose).for_each(say::note);
             return Ok(writeln!(say::out(), "{counts}, if it is submitted; nothing was")?);
         }
         if counts == Counts::default() {
@@ -131,7 +131,7 @@ impl Submit {
             (Some(people), ..) if !self.propose => return Err(Failure::failed(people)),
             (None, ..) if self.replaces.is_none() => {}
             _ => {
-                self.propose_edits(&mut load, &sheet, attached, session).await?;
+                self.propose_edits(&mut load, (&sheet, record_type), attached, session).await?;
                 if load.left() == 0 && load.ids.is_empty() {
                     return Ok(());
                 }

@@ -1,7 +1,8 @@
 //! `minidlt submit`: signs records and submits them.
 
 mod check;
-pub mod flags;
+pub mod duplicates;
+mod flags;
 mod keyed;
 pub mod outcome;
 mod propose;

@@ -29,6 +29,7 @@ use thiserror::Error;
 
 use super::{
     check::check_holders,
+    duplicates::warn_of_duplicates,
     flags::{Per, Submit},
 };
 use crate::{
@@ -166,7 +167,7 @@ impl Submit {
     pub async fn propose_edits(
         &self,
         load: &mut Load<'_>,
-        sheet: &Sheet<'_>,
+        (sheet, definition): (&Sheet<'_>, &RecordType),
         attached: &[AttachmentFile],
         session: &Session,
     ) -> Result<(), Failure> {
@@ -174,6 +175,9 @@ impl Submit {
         let rows = load.take_changes(self.replaces.is_some(), &mut progress).await;
         progress.finish();
         let (rows, most) = (rows.map_err(Failure::failed)?, self.records_per_transaction.unwrap_or(COMPARED_ROWS));
+        if self.replaces.is_none() {
+            warn_of_duplicates(&node, (sheet.record_type, definition), &rows, &load.places).await;
+        }
         let first = Sending { most, in_order: true, before_proposals: true };
         let signer = self.signer(session, false).await?;
         load.send(slice::from_ref(&node), signer, first, &mut ()).await.map_err(Failure::failed)?;

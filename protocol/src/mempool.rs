@@ -208,12 +208,9 @@ impl Mempool {
     /// of the one that has waited longest since a block had something of theirs. An author whose next transaction does
     /// not fit is passed over, and the others go on. This cannot keep a large transaction waiting for ever: its author
     /// has then waited longer than those who went on, and comes before them in the next blocks.
-    pub fn pick(&self, created: Timestamp, registry: &Registry) -> Vec<SharedTransaction> {
-        self.pick_within(u64::MAX, created, registry)
-    }
-
-    /// The same, with a budget of fuel that only the first call may exceed.
-    pub fn pick_within(&self, fuel: u64, created: Timestamp, registry: &Registry) -> Vec<SharedTransaction> {
+    ///
+    /// `fuel` is a budget that only the first call may exceed.
+    pub fn pick(&self, fuel: u64, created: Timestamp, registry: &Registry) -> Vec<SharedTransaction> {
         let mut lines: Vec<_> = self.by_author.values().map(|own| own.line(created).peekable()).collect();
         let first = lines.iter_mut().enumerate().filter_map(|(at, line)| line.peek().map(|(since, _)| (0, *since, at)));
         let mut turns: BinaryHeap<_> = first.map(Reverse).collect();

@@ -171,10 +171,11 @@ impl CpuShares {
     }
 
     /// Notes the time that a block took, and gives back what its transactions have prepaid beyond their part of it.
-    pub fn settle_block<'a>(&self, block: impl Iterator<Item = &'a Transaction>, took: Duration) {
-        let (calls, others): (Vec<_>, Vec<_>) = block.partition(|one| one.fuel() > 0);
-        let total: u64 = calls.iter().map(|call| call.fuel()).sum();
-        self.fuel_budget.adjust(calls.len() + others.len(), others.iter().map(|one| one.size()).sum(), total, took);
+    pub fn settle_block<'a>(&self, block: impl Iterator<Item = &'a Transaction> + Clone, took: Duration) {
+        let calls = block.clone().filter(|one| one.fuel() > 0);
+        let other_bytes = block.clone().filter(|one| one.fuel() == 0).map(|one| one.size()).sum();
+        let total: u64 = calls.clone().map(|call| call.fuel()).sum();
+        self.fuel_budget.adjust(block.count(), other_bytes, total, took);
         for call in calls {
             let Some(price) = fuel_price(call).filter(|_| lock(&self.prepaid_calls).remove(&call.id)) else { continue };
             let unused = price.saturating_sub(took.mul_f64(call.fuel() as f64 / total as f64).saturating_sub(FREE));

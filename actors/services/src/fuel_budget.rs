@@ -2,6 +2,8 @@
 //!
 //! Ordinary calls use little of the fuel that they declare, so a block may declare much. Calls that use all of it would
 //! keep everybody waiting for seconds. The budget therefore follows the time that the last blocks took.
+//!
+//! The constants are estimates: real times depend on the machine. They affect how full a block is, never its validity.
 
 use std::{
     sync::{
@@ -15,11 +17,11 @@ use minidlt_protocol::load::BLOCK;
 
 /// Limit: the processor time that the calls in one block should take. Further calls wait for the next blocks.
 const CALL_TIME: Duration = Duration::from_millis(20);
-/// What a transaction takes apart from running a contract. Blocks of ordinary calls stay below it, and are never cut.
+/// Estimated time of a transaction apart from running a contract. Ordinary calls should stay below it.
 const TRANSACTION_TIME: Duration = Duration::from_micros(150);
-/// The most that a byte of the other transactions takes. Blocks that are slow because of records do not cut the budget.
+/// A high estimate for a byte of the other transactions, so that slow records should not cut the budget.
 const BYTE_TIME: Duration = Duration::from_micros(2);
-/// About what the slowest instructions use in [`CALL_TIME`]. If a block with less takes longer, its calls are not the cause.
+/// Estimated fuel of the slowest instructions in [`CALL_TIME`]. A block with less is assumed to be slow for other reasons.
 const LEAST_FUEL: u64 = 4_000_000;
 
 /// Cheap to clone.

@@ -370,7 +370,7 @@ impl Handler<SelectTransactions> for Mempool {
 
     fn handle(&mut self, SelectTransactions { created }: SelectTransactions, _: &mut Self::Context) -> Self::Result {
         let fuel = self.links.members.cpu_shares().fuel_budget.get();
-        let mut picked = self.pool.pick_within(fuel, created, &self.registry);
+        let mut picked = self.pool.pick(fuel, created, &self.registry);
         let mut committed = self.are_committed(&picked).into_iter();
         // A transaction may have been committed while its module was being compiled. It then entered the pool too late,
         // and leaves it here.

@@ -81,7 +81,7 @@ fn withdrawal_voids_the_same_signatures_in_its_own_block_and_in_later_ones() {
         let both = [market.withdrawal(by, of), market.order(endorsers)];
         let mut pool = Mempool::default();
         both.iter().for_each(|one| pool.insert(one.clone(), NOW).unwrap());
-        assert_eq!(pool.pick(NOW, &market.ledger.registry), both[..if void.is_some() { 1 } else { 2 }]);
+        assert_eq!(pool.pick(u64::MAX, NOW, &market.ledger.registry), both[..if void.is_some() { 1 } else { 2 }]);
         let together = market.check(&both);
         assert_eq!(market.commit(&both[..1]), [ExecutionResult::Ok]);
         for verdict in [together, market.check(&both[1..])] {

@@ -244,13 +244,12 @@ fn replacement_is_shown_only_once_the_original_is_withdrawn_on_the_ledger() {
     let [committed, withdrawn] = [1, 3].map(|kg| {
         let ((old, body), (new, _)) = (propose(kg), propose(kg + 1));
         assert_eq!(office.say((2, SELLER), &old, NoteKind::Replace, &new.to_string()).status, 200);
-        assert_eq!([&seen(&new)["replaces"], &seen(&old)["ended"], &seen(&old)["notes"]], [&Value::Null; 3]);
+        assert_eq!([&seen(&new)["replaces"], &seen(&old)["notes"]], [&Value::Null; 2]);
+        office.ends(&old, "replaced", "a copy can be committed");
         (old, new, seller.sign_with(&body, [&buyer]))
     });
 
     let (old, new, copy) = committed;
-    assert_eq!(office.0.ask(0, SELLER, &format!("/v1/proposals/{old}/withdraw"), &["--request", "POST"]).status, 200);
-    office.ends(&old, "withdrawn", "a copy can be committed");
     submit(&copy);
     office.ends(&old, "committed", "committed in block");
     withdraw(&old);

@@ -18,7 +18,7 @@ use crate::{
     state::{ExecutionResult, StateError, StateReader},
     transaction::{Effect, Endorsement, Refusal, Transaction, TransactionBytes, open},
     types::{Hash, Height, Identity, Name, Timestamp},
-    withdrawal::{self, Mark, mark_of},
+    withdrawal::{Mark, mark_of},
 };
 
 /// Signatures of people: of which organisation, and in which role.
@@ -244,10 +244,7 @@ impl Proposal {
 
     /// Ends it if its notes say so.
     fn settled(self, registry: &Registry, now: Timestamp) -> Self {
-        // Where the ledger has withdrawals, only one of these ends it as replaced. The note just names the replacement.
-        let is_replaced = self.outcome() == Some(Outcome::Replaced)
-            || (registry.rules < withdrawal::SINCE && self.can_be_withdrawn());
-        if let Some(replacement) = self.replacements().next().filter(|_| is_replaced) {
+        if let Some(replacement) = self.replacements().next().filter(|_| self.can_be_withdrawn()) {
             let reason = format!("replaced by proposal {replacement}");
             let is_known = self.ending().is_some_and(|ending| ending.reason == reason);
             return if is_known { self.clone() } else { self.ended(Ending::new(Outcome::Replaced, now, reason)) };
@@ -331,9 +328,8 @@ impl Proposal {
         }
         Ok(match (mark_of(&self.id(), &self.transaction().author, reader, registry)?, self.waiting()) {
             // The note that names the replacement may come later.
-            (Some(Mark::Replaced), _) => (self.outcome() != Some(Outcome::Replaced)).then(|| {
-                self.ended(Ending::new(Outcome::Replaced, now, "replaced by its author")).settled(registry, now)
-            }),
+            (Some(Mark::Replaced), _) => (self.outcome() != Some(Outcome::Replaced))
+                .then(|| self.ended(Ending::new(Outcome::Replaced, now, "replaced by its author"))),
             (Some(_), _) => self.withdrawn(now).ok(),
             (None, Some(known)) => match known.not_withdrawn(&known.endorsements, reader, registry)? {
                 left if left == known.endorsements => None,

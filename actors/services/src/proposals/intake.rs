@@ -112,7 +112,6 @@ impl Inbox {
         copy: &ProposalCopy,
     ) -> Result<(), NotKept> {
         let (registry, now, mut left_out) = (self.members.registry(), self.now(), None);
-        let is_known = bare.is_none();
         let mut merged = |known: &Proposal| {
             let mut merged = self.endorsed(known, endorsements)?;
             for note in &copy.notes {
@@ -121,9 +120,7 @@ impl Inbox {
                     Err(refusal) => drop(left_out.get_or_insert(refusal)),
                 }
             }
-            // A replaced one is sent as declined, perhaps before this node has the block with its withdrawal.
-            let awaits_withdrawal = is_known && merged.replacements().next().is_some();
-            if copy.declined && !awaits_withdrawal && merged.can_be_stopped_by(from, &registry) {
+            if copy.declined && merged.can_be_stopped_by(from, &registry) {
                 merged =
                     merged.ended(Ending::new(Outcome::Declined, now, format!("declined, as a node of {from} says")));
             }

@@ -428,7 +428,7 @@ fn failures(vectors: &mut Vectors) {
         assert_eq!(old.details(), [error]);
     }
     assert_eq!(Stop::TooDeep { by_count: true }.detail(), Stop::TooDeep { by_count: false }.detail());
-    coded(vectors, "policy", &ChangeRefused::Policy { name: "orderers", missing: "an admin".into() }.detail());
+    coded(vectors, "policy", &ChangeRefused::Policy { name: "orderers", missing: "admin of A".into() }.detail());
     coded(vectors, "long value", &ChangeRefused::Address("€".repeat(400)).detail());
     let stale = EditRefusal::Stale { named: 1, found: 2 }.of(3, &"lot \"é\\\n\u{1f}");
     let outcome = coded(vectors, "edit", &stale.details()[0]);

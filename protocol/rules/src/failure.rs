@@ -9,9 +9,10 @@ use crate::{
     contract::{ContractRefused, Stop},
     detail::{ErrorDetail, TERMS, coded, term},
     evidence::EvidenceRejected,
-    governance::ChangeRefused,
+    governance::{ChangeRefused, ca::CaRefused},
     keyed::EditRefusal,
     private::PrivateRefused,
+    registry::{DefinitionError, PolicyError},
     result::ExecutionResult,
 };
 use minidlt_core::types::{Height, RulesVersion};
@@ -42,7 +43,31 @@ const GROUPS: [(Templates, &str, Option<&str>); 8] = [
     (ChangeRefused::TEMPLATES, "*", None),
 ];
 
-/// Values that are English and so are not stored, and what a message says in their place.
+/// The phrases in which policies are explained. Rules 1 to 3 hash them, so they never change.
+const PHRASES: Templates = &[
+    ("member", "{role} of {organisation}"),
+    ("members", "{count} people as {role} of {organisation} ({signed} signed)"),
+    ("majority", "{role} of {least} of the {count} organisations ({signed} signed)"),
+    ("role", "role {role}"),
+    ("more", "{count} more"),
+    ("contract-or-policy", "contract '{name}' or policy '{policy}'"),
+    ("contract-and-policy", "contract '{name}' and policy '{policy}'"),
+    ("contract", "contract '{name}'"),
+    ("call", "this call"),
+    ("network", "the network's organisations"),
+    ("unknown-organisation", "{organisation} is no organisation of this network"),
+    ("no-member", "nobody of {organisation} is {role}"),
+    ("too-few-members", "{count} people of {organisation} must sign as {role}, and it has only {found}"),
+    (
+        "majority-too-large",
+        "a majority of {count} organisations is {least}, and a transaction can have {limit} endorsements",
+    ),
+    ("no-majority", "{found} of {count} organisations have a {role}, which is no majority"),
+    ("too-few-parts", "{least} of {count} are needed, and {cause}"),
+];
+const CAUSES: [Templates; 4] = [PolicyError::TEMPLATES, DefinitionError::TEMPLATES, CaRefused::TEMPLATES, PHRASES];
+
+/// Values that are English and so are stored as lists of causes, and what a message says if the list is empty.
 const PROSE: [(&str, &str); 3] = [("reason", "is not valid"), ("missing", "signatures"), ("of", "this operation")];
 
 impl ExecutionResult {
@@ -52,7 +77,9 @@ impl ExecutionResult {
             return Self::Failed { reason: sentence(error) };
         }
         let mut values = flat(error);
-        values.retain(|name, _| lookup(&PROSE, name).is_none());
+        for (name, _) in PROSE {
+            encode_causes(name, &mut values);
+        }
         Self::Failed { reason: serde_json::to_string(&values).unwrap_or_default() }
     }
 
@@ -99,9 +126,52 @@ fn sentence(error: &ErrorDetail) -> String {
     fill(before, &values) + &error.message + &fill(after, &values)
 }
 
+/// Replaces a text with the codes of its causes in `NAME.0`, `NAME.1`, …, and their values in `NAME.0.role` and the like.
+fn encode_causes(name: &str, values: &mut Values) {
+    let mut rest = values.remove(name);
+    for at in 0_usize.. {
+        let Some((code, mut own)) = rest.as_deref().and_then(first_cause) else { break };
+        rest = own.remove("cause");
+        // Which characters a message escapes depends on the compiler's version of Unicode.
+        own.retain(|_, value| value.is_ascii() && !value.contains('\\'));
+        values.insert(format!("{name}.{at}"), code.into());
+        values.extend(own.into_iter().map(|(key, value)| (format!("{name}.{at}.{key}"), value)));
+    }
+}
+
+/// The cause that a text starts with. The rest of the text is in `cause`.
+fn first_cause(text: &str) -> Option<(&'static str, Values)> {
+    let fits = |own: &Values| {
+        own.iter().all(|(name, value)| matches!(name.as_str(), "cause" | "entry" | "list") || !value.contains(' '))
+    };
+    CAUSES.concat().into_iter().find_map(|(code, phrase)| {
+        let ends = ["", ", {cause}", "; {cause}", " and {cause}"];
+        Some((code, ends.iter().filter_map(|end| scan(&format!("{phrase}{end}"), text)).find(fits)?))
+    })
+}
+
+/// The text that [`encode_causes`] replaced.
+fn decode_causes(name: &str, values: &Values) -> Option<String> {
+    let mut text = String::new();
+    for at in 0_usize.. {
+        let Some(code) = values.get(&format!("{name}.{at}")) else { break };
+        text += match (name, code.as_str()) {
+            _ if at == 0 || text.ends_with(' ') => "",
+            (_, "more") => " and ",
+            ("missing", _) => ", ",
+            _ => "; ",
+        };
+        let phrase = lookup(&CAUSES.concat(), code)?.replace("{cause}", "");
+        text += &fill(&phrase.replace('{', &format!("{{{name}.{at}.")), values);
+    }
+    (!text.is_empty()).then_some(text)
+}
+
 fn decode(reason: &str) -> Option<ErrorDetail> {
     let mut values: Values = serde_json::from_str(reason).ok()?;
     let code = values.remove("code")?;
+    let causes = PROSE.map(|(name, _)| Some((name.to_owned(), decode_causes(name, &values)?)));
+    values.extend(causes.into_iter().flatten());
     let message = templates(&code, &values).map_or_else(|| reason.into(), |(message, _)| fill(message, &values));
     Some(values.iter().fold(ErrorDetail::new(&code, &message), |error, (name, value)| error.with(name, value)))
 }
@@ -154,6 +224,24 @@ fn scan(template: &str, text: &str) -> Option<Values> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn causes_are_stored_without_english_and_read_as_under_rules_3() {
+        let name = || "lot".parse().unwrap();
+        let missing = "admin of A, 2 people as admin of B (1 signed), admin of C and 3 more".into();
+        let lacking = "1 of 2 are needed, and nobody of A is admin; B is no organisation of this network".into();
+        let repeated = DefinitionError::Repeated { list: "key", entry: "id".into() };
+        for error in [
+            ContractRefused::Policy { of: "contract 'lot' and policy 'organisations'".into(), missing }.detail(),
+            ChangeRefused::BadPolicy { name: name(), reason: PolicyError::Unmeetable(lacking) }.detail(),
+            ChangeRefused::BadType { name: name(), reason: repeated }.detail(),
+            ChangeRefused::BadCa { organisation: name(), reason: CaRefused::NotMarked }.detail(),
+        ] {
+            let stored = ExecutionResult::failed(&error, RulesVersion::FOURTH);
+            assert!(matches!(&stored, ExecutionResult::Failed { reason } if !reason.contains(' ')), "{stored:?}");
+            assert_eq!(stored.readable(), ExecutionResult::failed(&error, RulesVersion::THIRD));
+        }
+    }
 
     #[test]
     fn every_message_is_read_back_as_its_code_and_values() {

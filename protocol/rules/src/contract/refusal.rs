@@ -34,8 +34,10 @@ pub enum ContractRefused {
 coded! { ContractRefused:
     Author(author) => "author-inactive", "{author} is not a user in good standing";
     Unknown(name) => "unknown-contract", "there is no contract '{name}' on this ledger";
+    Inactive { name, standing } if *standing == ContractStatus::Proposed => "contract-proposed",
+        "contract '{name}' is {standing}: it cannot be called until it is approved";
     Inactive { name, standing } => "contract-inactive",
-        "contract '{name}' is {standing}: it cannot be called until it is {needed}", needed = way_out(*standing);
+        "contract '{name}' is {standing}: it cannot be called until it is enabled";
     Function { name, function } => "unknown-function", "contract '{name}' has no function '{function}'";
     Migration(name) => "migration-called", "function 'migrate' of contract '{name}' is run by an update alone";
     Invoker { name, author, missing } => "not-an-invoker",
@@ -81,12 +83,5 @@ impl ContractRefused {
             Self::BadPolicy { .. } => "bad-policy",
             Self::TooMany { .. } => "too-many",
         }
-    }
-}
-
-fn way_out(standing: ContractStatus) -> &'static str {
-    match standing {
-        ContractStatus::Proposed => "approved",
-        ContractStatus::Active | ContractStatus::Disabled | ContractStatus::Stopped => "enabled",
     }
 }

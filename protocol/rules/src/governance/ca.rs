@@ -18,24 +18,29 @@ use der::{
 };
 use thiserror::Error;
 
+use crate::detail::coded;
+
 /// Why an organisation cannot have this CA. In a block, this message is part of the result, which all nodes certify: do
 /// not change it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub enum CaRefused {
-    #[error("holds a private key, which is for nobody else to see")]
     PrivateKey,
-    #[error("holds no certificate in PEM")]
     None,
-    #[error("holds more in PEM than one certificate")]
     More,
-    #[error("cannot be read")]
     Unreadable,
-    #[error("is not self-signed")]
     NotSelfSigned,
-    #[error("is not marked as a certificate authority (basicConstraints CA:TRUE)")]
     NotMarked,
-    #[error("may not issue certificates (keyUsage without keyCertSign)")]
     MayNotIssue,
+}
+
+coded! { CaRefused:
+    PrivateKey => "private-key", "holds a private key, which is for nobody else to see";
+    None => "no-certificate", "holds no certificate in PEM";
+    More => "several-certificates", "holds more in PEM than one certificate";
+    Unreadable => "unreadable", "cannot be read";
+    NotSelfSigned => "not-self-signed", "is not self-signed";
+    NotMarked => "not-a-ca", "is not marked as a certificate authority (basicConstraints CA:TRUE)";
+    MayNotIssue => "may-not-issue", "may not issue certificates (keyUsage without keyCertSign)";
 }
 
 const BEGIN: &str = "-----BEGIN CERTIFICATE-----";

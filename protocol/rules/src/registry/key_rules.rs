@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::Policy;
+use crate::detail::coded;
 use minidlt_core::{
     codec::clip,
     private::is_false,
@@ -78,20 +79,28 @@ pub struct Step {
 /// Why the key, the references, the states or the indexes of a type are refused. The texts are in results of blocks.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum DefinitionError {
-    #[error("'{list}' has {count} entries; it needs from {least} to {most}")]
     Count { list: &'static str, count: usize, least: usize, most: usize },
-    #[error("'{list}' has {entry:?} twice")]
     Repeated { list: &'static str, entry: String },
-    #[error("'{list}' has {entry:?}; a name has 1 to {MAX_FIELD_BYTES} bytes and no control character")]
     Name { list: &'static str, entry: String },
-    #[error("'{list}' has {entry:?}; name a field without a slash before it, and a field within it as `outer.inner`")]
     Pointer { list: &'static str, entry: String },
-    #[error("'references' names the type '{0}', which is not there or has no key; set that type first")]
     Target(Name),
-    #[error("the field of 'states' is in 'key' or 'fixed', so it could never change")]
     FixedState,
-    #[error("'key' and 'common' can be given only to a new type, and never change; make a type with another name")]
     OtherKey,
+}
+
+coded! { DefinitionError:
+    Count { list, count, least, most } => "list-length",
+        "'{list}' has {count} entries; it needs from {least} to {most}";
+    Repeated { list, entry } => "entry-repeated", "'{list}' has {entry:?} twice";
+    Name { list, entry } => "bad-name",
+        "'{list}' has {entry:?}; a name has 1 to {limit} bytes and no control character", limit = MAX_FIELD_BYTES;
+    Pointer { list, entry } => "name-is-pointer",
+        "'{list}' has {entry:?}; name a field without a slash before it, and a field within it as `outer.inner`";
+    Target(name) => "unknown-target",
+        "'references' names the type '{name}', which is not there or has no key; set that type first";
+    FixedState => "fixed-state", "the field of 'states' is in 'key' or 'fixed', so it could never change";
+    OtherKey => "key-changed",
+        "'key' and 'common' can be given only to a new type, and never change; make a type with another name";
 }
 
 impl KeyRules {

@@ -20,6 +20,7 @@ use serde_json::Value;
 use thiserror::Error;
 
 use super::{OWN_ROLES_SINCE, Registry, SignerRole};
+use crate::detail::coded;
 use minidlt_core::{
     limits::{MAX_ENDORSEMENTS, MAX_NAMED_PARTS, MAX_POLICY_DEPTH, MAX_POLICY_PARTS},
     types::{Identity, Name, RulesVersion},
@@ -48,30 +49,36 @@ pub enum Policy {
 /// Why a policy is refused.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum PolicyError {
-    #[error("nested deeper than {MAX_POLICY_DEPTH} levels")]
     TooDeep,
-    #[error("at_least {at_least} of {count}: it must be between 1 and the number of parts")]
     AtLeast { at_least: usize, count: usize },
-    #[error("a list without parts, which would allow everything or nothing")]
     Empty,
-    #[error("organisation_in {0:?}: only a record type's policy has contents to look in")]
     NoContents(String),
-    #[error("organisation_in {0:?} is not a JSON pointer: it begins with '/' (RFC 6901)")]
     Pointer(String),
-    #[error(
-        "{count} parts, at most {MAX_POLICY_PARTS} may be in one; 'majority' counts organisations without naming them"
-    )]
     TooLarge { count: usize },
-    #[error("{count} parts look into records with 'organisation_in', at most {MAX_NAMED_PARTS} may")]
     TooManyNamed { count: usize },
-    #[error("it could never be met: {0}")]
     Unmeetable(String),
-    #[error("count {0}: it must be between 1 and {MAX_POLICY_PARTS}")]
     Count(usize),
-    #[error("'count' asks for people, and {0} is a node's role")]
     CountOfNodes(SignerRole),
-    #[error("nobody has the role {0}; correct it, or give it to a user first")]
     UnheldRole(SignerRole),
+}
+
+coded! { PolicyError:
+    TooDeep => "policy-too-deep", "nested deeper than {limit} levels", limit = MAX_POLICY_DEPTH;
+    AtLeast { at_least, count } => "bad-at-least",
+        "at_least {at_least} of {count}: it must be between 1 and the number of parts";
+    Empty => "empty-policy", "a list without parts, which would allow everything or nothing";
+    NoContents(entry) => "no-contents",
+        "organisation_in {entry:?}: only a record type's policy has contents to look in";
+    Pointer(entry) => "bad-pointer", "organisation_in {entry:?} is not a JSON pointer: it begins with '/' (RFC 6901)";
+    TooLarge { count } => "policy-too-large",
+        "{count} parts, at most {limit} may be in one; 'majority' counts organisations without naming them",
+        limit = MAX_POLICY_PARTS;
+    TooManyNamed { count } => "too-many-named",
+        "{count} parts look into records with 'organisation_in', at most {limit} may", limit = MAX_NAMED_PARTS;
+    Unmeetable(cause) => "unmeetable", "it could never be met: {cause}";
+    Count(count) => "bad-count", "count {count}: it must be between 1 and {limit}", limit = MAX_POLICY_PARTS;
+    CountOfNodes(role) => "count-of-nodes", "'count' asks for people, and {role} is a node's role";
+    UnheldRole(role) => "unheld-role", "nobody has the role {role}; correct it, or give it to a user first";
 }
 
 impl Policy {

@@ -229,6 +229,18 @@ fn not_here(page: &FoundTransactions<Value>) -> usize {
     page.lacking.unwrap_or_default() + page.transactions.iter().filter(is_empty).count()
 }
 
+/// Why a condition may have found nothing, if its value is written as in a spreadsheet.
+pub fn hint(condition: &str) -> Option<String> {
+    let (field, value) = condition.split_once(":eq:").or_else(|| condition.split_once(":le:"))?;
+    match value.to_lowercase().as_str() {
+        "yes" | "no" => Some(format!("if {field} is a boolean, write true or false instead of {value}")),
+        day if day.len() == 10 && day.contains('-') && minidlt_client::time::parse_time(day).is_ok() => Some(format!(
+            "if {field} is a time, {day} means midnight UTC; for the whole day, use ge:{day} and lt with the next day"
+        )),
+        _ => None,
+    }
+}
+
 /// What to write instead of a condition that has a number with a comma. Nodes compare this as text, and so find no number.
 pub fn comma(condition: &str) -> Option<String> {
     let (before, value) = condition.rsplit_once(':').unwrap_or_default();

@@ -21,7 +21,7 @@ use serde_json::json;
 
 use super::{read::View, state};
 use crate::{
-    commands::transactions::comma,
+    commands::transactions::{comma, hint},
     failure::{Failure, Interruption},
     flags::{connect::ConnectNode, export, values::count},
     progress::Meter,
@@ -99,18 +99,6 @@ fn doubt(condition: &str, known: &[String]) -> Option<String> {
             Some(format!("the schema has no field {field:?}; it has {}", known.join(", ")))
         }
         [Some(1 | 2), Some(1 | 2), Some(4)] => Some(format!("{value} is compared as text; write a date as 2026-01-31")),
-        _ => None,
-    }
-}
-
-/// Why a condition may have found nothing, if its value is written as in a spreadsheet.
-fn hint(condition: &str) -> Option<String> {
-    let (field, value) = condition.split_once(":eq:").or_else(|| condition.split_once(":le:"))?;
-    match value.to_lowercase().as_str() {
-        "yes" | "no" => Some(format!("if {field} is a boolean, write true or false instead of {value}")),
-        day if day.len() == 10 && day.contains('-') && minidlt_client::time::parse_time(day).is_ok() => Some(format!(
-            "if {field} is a time, {day} means midnight UTC; for the whole day, use ge:{day} and lt with the next day"
-        )),
         _ => None,
     }
 }

@@ -15,7 +15,7 @@ use minidlt_protocol::{
 use super::{
     hiding::Openings,
     journal::{Backlog, Fate, Header, Journal, interrupted, open, path_for},
-    matching::{Counts, Unmatched, count},
+    matching::{Counts, Mismatches, count},
 };
 use crate::{
     error::ClientError,
@@ -111,7 +111,7 @@ impl Checkpoint {
     pub fn is_as_it_was(&self) -> bool {
         // The journal of another submission is begun anew, also if nothing of it is left.
         let fits = |of: &JournalFile| {
-            self.left.transactions.is_empty() || self.left.misfits(&of.records) == Unmatched::default()
+            self.left.transactions.is_empty() || self.left.misfits(&of.records) == Mismatches::default()
         };
         self.of.as_ref().is_none_or(|of| of.is_alike && of.fewer.is_none() && fits(of))
     }
@@ -140,7 +140,7 @@ impl Checkpoint {
             // They may have been refused because they hold too many records. All others are sent again unchanged.
             self.left.transactions.retain(|_, earlier| earlier.fate != Fate::Unknown || earlier.records.len() <= most);
         }
-        let Unmatched { gone, loose } = self.left.misfits(&of.records);
+        let Mismatches { gone, loose } = self.left.misfits(&of.records);
         if let Some((at, number)) = gone.first() {
             let record = self.left.record(*at, *number);
             let record = record.map_err(|reason| unusable(&of.file, &of.path, &reason))?;

@@ -12,7 +12,7 @@ pub type Counts = HashMap<Hash, usize>;
 
 /// Earlier transactions with records that the file does not have.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct Unmatched {
+pub struct Mismatches {
     /// The records that are missing in the file although a node has them: the transaction, and the number in it.
     pub gone: Vec<(u64, usize)>,
     /// Transactions that no node is known to have.
@@ -27,8 +27,8 @@ pub fn count(digests: impl IntoIterator<Item = Hash>) -> Counts {
 
 impl Backlog {
     /// Compares the transactions with the file. Committed ones take their records first.
-    pub fn misfits(&self, file: &Counts) -> Unmatched {
-        let (mut free, mut found) = (file.clone(), Unmatched::default());
+    pub fn misfits(&self, file: &Counts) -> Mismatches {
+        let (mut free, mut found) = (file.clone(), Mismatches::default());
         let mut transactions: Vec<_> = self.transactions.iter().collect();
         transactions.sort_by_key(|(_, earlier)| earlier.fate);
         for (at, earlier) in transactions {
@@ -83,7 +83,7 @@ mod tests {
                 let (id, network, expires) = (Hash::ZERO, Hash::ZERO, Timestamp::default());
                 left.transactions.insert(at, Entry { id, network, expires, records, fate: *fate, length: 0 });
             }
-            let Unmatched { gone, loose } = left.misfits(&count(file.iter().copied().map(record)));
+            let Mismatches { gone, loose } = left.misfits(&count(file.iter().copied().map(record)));
             (gone, loose)
         };
         let none = (vec![], vec![]);

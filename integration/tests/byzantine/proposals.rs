@@ -1,13 +1,13 @@
 //! Invalid blocks from the Byzantine node when it is the proposer. It also proposes valid blocks in the same way, and
 //! these are committed. So an invalid block fails only because of its fault.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, iter, time::Duration};
 
-use minidlt_integration::{Author, Cluster, Delivery, now, until};
+use minidlt_integration::{Author, Cluster, Delivery, Route, now, until};
 use minidlt_protocol::{
     block::CompactBlock,
     codec,
-    consensus::ConsensusMessage,
+    consensus::{ConsensusMessage, PolkaCertificate},
     crypto::SecretKey,
     governance::{Change, ChangeUser, RemoveOrganisation},
     limits::{CLOCK_WINDOW_MILLIS, MAX_BLOCK_TRANSACTIONS},
@@ -17,13 +17,14 @@ use minidlt_protocol::{
     registry::MemberStatus,
     transaction::{Body, Operation, SignedTransaction, TransactionBytes, id_of, open},
     types::{Hash, Height, Identity, Round, Timestamp},
-    vote::Proposal,
+    vote::{CommitSignature, Phase, Proposal, Vote},
 };
 use serde_json::json;
 
 use super::{
     BYZANTINE, HONEST,
     counts::Counts,
+    honest_three,
     node::{ByzantineNode, Turn},
 };
 
@@ -321,4 +322,31 @@ fn proposes_two(cluster: &Cluster, counts: &Counts, byzantine: &ByzantineNode, p
         kinds.contains("\"proposal\"")
     };
     until("all have it recorded", || HONEST.iter().all(recorded));
+}
+
+#[test]
+fn block_of_another_round_waits_for_its_polka() {
+    let (mut cluster, _load) = honest_three();
+    let (byzantine, [node, second, third]) = (ByzantineNode::among(&cluster), HONEST);
+    let mut pen = Pen { author: Author::of(&cluster, "trader"), nonce: 1 << 48 };
+    let mut offer = Offer::of(&byzantine.turn(), vec![pen.transaction()]);
+    // Alone, the node stays in this round.
+    [second, third].into_iter().for_each(|other| cluster.kill_node(other));
+    offer.block.header.round = Round::new(4);
+    let (height, round, block) = (turn_of(&offer), Round::ZERO, offer.block.header.hash(&byzantine.network));
+    // A node fetches the transactions only if it accepts the header.
+    let is_fetch =
+        |heard: Delivery| matches!(heard.content, Content::Pool(PoolContent::Get { block: of, .. }) if of == block);
+    propose(&byzantine, node, &offer);
+    until("the block waits", || cluster.log(node).contains("must wait for a quorum's prevotes"));
+    assert!(!iter::from_fn(|| byzantine.next(Duration::ZERO)).any(is_fetch), "it was accepted without a polka");
+
+    let signatures = [BYZANTINE, second, third].map(|voter| {
+        let signed =
+            Route::of(&cluster, voter, node).vote(Vote { phase: Phase::Prevote, height, round, block: Some(block) });
+        CommitSignature { voter: signed.voter, signature: signed.signature }
+    });
+    let polka = ConsensusMessage::Polka(PolkaCertificate { height, round, block, signatures: signatures.into() });
+    byzantine.say(node, &Content::Consensus(ConsensusContent::ConsensusMessage(polka)));
+    byzantine.listen("the block's transactions are fetched", |_, heard| is_fetch(heard).then_some(()));
 }

@@ -43,6 +43,8 @@ fn private_records_are_copied_on_request_and_deleted_in_time() {
 
     site.expect(&["sql", "select terms from deal_private"], 2, "need --private");
     site.expect(&["sql", "--private", "select terms from deal_private"], 0, "terms\nsecret of D-1, amended\n");
+    let select = "select terms from deal_private where _created = strftime('%Y-%m-%dT%H:%M:%fZ', _created)";
+    site.expect(&["sql", "--private", select], 0, "secret of D-1, amended");
     assert!(here.join(".cache").exists() && !is_somewhere(&here.join(".cache"), b"secret of"));
 
     let mut mirrors = [POSTGRES, SQLITE].map(|to| site.follow(to, &["--private"]));

@@ -55,3 +55,36 @@ fn query_sums_exactly_writes_each_format_and_changes_nothing() {
     site.expect(&["sql", "select count(*) from fee"], 1, "--offline queries the copy as it is");
     site.expect(&["sql", "select count(*) as n from fee", "--offline"], 0, "n\n3\n");
 }
+
+#[test]
+fn query_compares_times_as_instants_and_amounts_as_numbers() {
+    let text = |format| json!({"type": "string", "format": format});
+    let fields = json!({"sold": text("date-time"), "amount": text("decimal"), "kg": {"type": "number"}, "code": {"type": "string"}});
+    let site = Site::start(json!({"sale": {"schema": {"properties": fields}}}));
+    site.record(
+        "sale",
+        json!([
+            {"code": "07", "sold": "2026-03-01T08:30:00+02:00", "amount": "25.10", "kg": 9},
+            {"code": "7", "sold": "2026-03-01T07:00:00Z", "amount": "100.50", "kg": u64::MAX},
+        ]),
+    );
+    for (condition, code) in [
+        ("sold >= '2026-03-01T08:00:00+01:00'", "7"),
+        ("'2026-03-01T07:00:00Z' > sold", "07"),
+        ("sold in ('2026-03-01 07:00:00', 'never')", "7"),
+        ("sold between '2026-03' and '2026-03-01 07:30:00+01'", "07"),
+        ("amount > '100'", "7"),
+        ("amount = '25.100'", "07"),
+        ("kg < '10'", "07"),
+        ("code = '7'", "7"),
+    ] {
+        let select = format!("select group_concat(code) as found from sale where {condition}");
+        site.expect(&["sql", &select, "--format", "csv"], 0, &format!("found\n{code}\n"));
+    }
+    site.expect(&["sql", "select kg from sale where kg > '10'"], 0, "18446744073709551615");
+    for (table, time) in [("sale", "_created"), ("ledger_blocks", "created"), ("ledger_current", "created")] {
+        let select =
+            format!("select min({time} = strftime('%Y-%m-%dT%H:%M:%f+01:00', {time}, '+1 hour')) as n from {table}");
+        site.expect(&["sql", &select, "--offline"], 0, "n\n1\n");
+    }
+}

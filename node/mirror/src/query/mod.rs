@@ -1,5 +1,6 @@
 //! Queries of a copy in SQLite. They can change nothing.
 
+mod comparison;
 mod sum;
 
 use std::{
@@ -56,7 +57,7 @@ impl LocalCopy {
         thread::spawn(move || {
             let (Self(mut connection), mut to_begin) = (self, Some(to_begin));
             let begin = |columns| drop(to_begin.take().map(|sender| sender.send(columns)));
-            let ended = prepare(&mut connection, flag)
+            let ended = prepare(&mut connection, &select, flag)
                 .and_then(|()| run(&connection, &select, begin, |row| to_reader.blocking_send(Ok(row)).is_ok()));
             let failure = ended.err().map(|error| explain(&connection, &error));
             // The log of the file is tidied before the program may end.
@@ -85,8 +86,9 @@ impl Answer {
     }
 }
 
-fn prepare(connection: &mut Connection, is_rounded: Arc<AtomicBool>) -> Result<(), Error> {
+fn prepare(connection: &mut Connection, select: &str, is_rounded: Arc<AtomicBool>) -> Result<(), Error> {
     sum::add_to(connection, is_rounded)?;
+    comparison::add_to(connection, select)?;
     connection.execute_batch(&format!("pragma query_only = on; pragma hard_heap_limit = {QUERY_BYTES}"))?;
     // A misspelt column in quotes would otherwise be taken for a text.
     connection.set_db_config(rusqlite::config::DbConfig::SQLITE_DBCONFIG_DQS_DML, false)?;

@@ -1,6 +1,5 @@
 //! `minidlt sql`: brings a local copy up to date, and queries it.
 
-mod literals;
 mod output;
 
 use std::{
@@ -68,7 +67,6 @@ impl SqlCommand {
         if self.private && !query.to_lowercase().contains("_private") {
             say::warn("private records are only in views such as invoice_private, and this query names none");
         }
-        literals::warnings(&query).into_iter().for_each(say::warn);
         block_on(async {
             let session = self.connect.session(&self.node)?;
             let path = self.copy.clone().map_or_else(|| cache(&session), Ok)?;

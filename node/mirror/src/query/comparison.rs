@@ -1,0 +1,80 @@
+//! Makes columns of times and numbers compare with quoted values as they do in PostgreSQL. Temporary views hide the
+//! stored ones, so the file needs nothing that other programs lack.
+
+use std::{borrow::Cow, collections::BTreeSet};
+
+use rusqlite::{Connection, Error};
+
+use crate::database::identifier;
+
+/// Each table and view that can be hidden, with its definition if it is temporary.
+const SOURCES: &str = "
+    select name, sql from temp.sqlite_schema where type = 'view' union all
+    select name, null from main.sqlite_schema
+    where type in ('table', 'view') and name not in (select name from temp.sqlite_schema)";
+/// The columns of one, each with its type in PostgreSQL where that is known.
+const COLUMNS: &str = "
+    select p.name, case
+        when p.name in ('_created', '_replaced', '_until')
+            or ?1 glob 'ledger_*' and p.name in ('created', 'replaced', 'until') then 'timestamptz'
+        else (select c.kind from main.ledger_columns c join main.ledger_views v using (type) where c.name = p.name
+            and ?1 in (v.name, v.name || '_history', v.name || '_private', v.name || '_private_history'))
+    end from pragma_table_info(?1) p order by p.cid";
+/// A time in the stored form. An offset may lack its minutes.
+const STORED_TIME: &str = "
+    select coalesce(strftime('%Y-%m-%d %H:%M:%f', upper(?1)), strftime('%Y-%m-%d %H:%M:%f', upper(?1) || ':00'))
+    where date(substr(?1, 1, 10), '+0 days') = substr(?1, 1, 10)";
+
+/// Changes only the columns that `query` names, because there may be thousands.
+pub fn add_to(connection: &Connection, query: &str) -> Result<(), Error> {
+    let parser = Connection::open_in_memory()?;
+    connection.create_collation("instant", move |a, b| stored_time(&parser, a).cmp(&stored_time(&parser, b)))?;
+    let query = query.to_ascii_lowercase();
+    let words: BTreeSet<&str> = query.split(|letter: char| !letter.is_alphanumeric() && letter != '_').collect();
+    // Integers from 2^63 on are text, which a numeric affinity may round. So only queries that need one get it.
+    let quotes_number =
+        query.split('\'').any(|part| part.trim().parse::<f64>().is_ok_and(|n| n.abs() < i64::MAX as f64));
+    let wrap = |(name, kind): &(String, Option<String>)| {
+        let column = identifier(name);
+        match kind.as_deref().filter(|_| words.contains(name.as_str()))? {
+            "timestamptz" => Some(format!("{column} collate instant as {column}")),
+            // The first term gives the value, and the last one the affinity. A cast would round those integers.
+            "numeric" if quotes_number => {
+                Some(format!("(select {column} union all select cast(null as numeric)) as {column}"))
+            }
+            _ => None,
+        }
+    };
+    for (name, sql) in pairs(connection, SOURCES, [])?.iter().filter(|(name, _)| words.contains(name.as_str())) {
+        let (view, columns) = (identifier(name), pairs(connection, COLUMNS, [name])?);
+        if columns.iter().any(|column| wrap(column).is_some()) {
+            let list =
+                Vec::from_iter(columns.iter().map(|one| wrap(one).unwrap_or_else(|| identifier(&one.0)))).join(", ");
+            let select = sql.as_ref().and_then(|sql| sql.get(sql.find("select ")?..));
+            let source = select.map_or_else(|| format!("main.{view}"), |select| format!("({select})"));
+            connection.execute_batch(&format!(
+                "drop view if exists temp.{view}; create temp view {view} as select {list} from {source}"
+            ))?;
+        }
+    }
+    Ok(())
+}
+
+fn pairs(
+    connection: &Connection,
+    select: &str,
+    values: impl rusqlite::Params,
+) -> Result<Vec<(String, Option<String>)>, Error> {
+    connection.prepare(select)?.query_map(values, |row| Ok((row.get(0)?, row.get(1)?)))?.collect()
+}
+
+/// SQLite parses the time, as it does in the views. Other text stays as it is.
+fn stored_time<'a>(parser: &Connection, text: &'a str) -> Cow<'a, str> {
+    if matches!(text.as_bytes().get(10..), Some([b' ', _, _, b':', _, _, b':', _, _, b'.', _, _, b'0'..=b'9'])) {
+        return text.into();
+    }
+    let time = parser
+        .prepare_cached(STORED_TIME)
+        .and_then(|mut select| select.query_row([text], |row| row.get::<_, String>(0)));
+    time.map_or(Cow::Borrowed(text), Cow::Owned)
+}

@@ -81,6 +81,7 @@ fn query_compares_times_as_instants_and_amounts_as_numbers() {
         let select = format!("select group_concat(code) as found from sale where {condition}");
         site.expect(&["sql", &select, "--format", "csv"], 0, &format!("found\n{code}\n"));
     }
+    site.expect(&["sql", "select sum(amount) > '100' from sale"], 0, "write a number without quotes");
     site.expect(&["sql", "select kg from sale where kg > '10'"], 0, "18446744073709551615");
     for (table, time) in [("sale", "_created"), ("ledger_blocks", "created"), ("ledger_current", "created")] {
         let select =

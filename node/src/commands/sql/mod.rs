@@ -67,6 +67,11 @@ impl SqlCommand {
         if self.private && !query.to_lowercase().contains("_private") {
             say::warn("private records are only in views such as invoice_private, and this query names none");
         }
+        if let Some(literal) = quoted_bound(&query) {
+            say::warn(format!(
+                "a computed value is compared with '{literal}' as text; write a number without quotes, and a time in UTC, as in '2026-01-31 08:00:00.000'"
+            ));
+        }
         block_on(async {
             let session = self.connect.session(&self.node)?;
             let path = self.copy.clone().map_or_else(|| cache(&session), Ok)?;
@@ -146,4 +151,18 @@ fn cache(session: &Session) -> Result<PathBuf, ClientError> {
     made.map_err(|reason| ClientError::File { path: directory.clone(), action: "be made", reason })?;
     let founding = session.user.genesis.at(Height::GENESIS);
     Ok(directory.join(format!("{}-{}.sqlite", founding.network, &founding.id().to_string()[..16])))
+}
+
+/// A quoted number or time that bounds an aggregate, as in `sum(kg) > '100'`. SQLite knows only the types of columns.
+fn quoted_bound(query: &str) -> Option<&str> {
+    let parts: Vec<&str> = query.split('\'').collect();
+    let follows_aggregate = |before: &str| {
+        let call = before.trim_end_matches([' ', '<', '>', '=']).strip_suffix(')').and_then(|it| it.rsplit_once('('));
+        call.is_some_and(|(name, _)| ["sum", "avg", "count", "min", "max"].iter().any(|one| name.ends_with(one)))
+    };
+    let is_typed = |literal: &str| literal.parse::<f64>().is_ok() || literal.get(10..11) == Some("T");
+    parts
+        .chunks_exact(2)
+        .find(|pair| follows_aggregate(&pair[0].to_lowercase()) && is_typed(pair[1]))
+        .map(|pair| pair[1])
 }

@@ -297,7 +297,7 @@ long_keycloak() {
     fi
     npm run --silent --prefix node/clients/typescript build
     TEST_KEYCLOAK="$place/keycloak-$version" TEST_PROGRAM="$CARGO_TARGET_DIR/release/minidlt" TEST_BASE_PORT=21001 \
-        node --test node/console/test/keycloak.test.mjs
+        node --test --test-timeout=1200000 node/console/test/keycloak.test.mjs
 }
 
 # Also the limits that take minutes to meet, or thousands of connections.

@@ -25,6 +25,9 @@ use serde_json::{Value, json};
 
 use crate::{rotation::replace_key, websocket::python};
 
+/// Ends a `node --test` that hangs.
+pub const TEST_TIMEOUT: &str = "--test-timeout=1200000";
+
 /// A Python with the client from this repository.
 pub fn python_client(cluster: &Cluster) -> Command {
     let mut command = Command::new(python());
@@ -107,7 +110,7 @@ fn typescript_client_passes_its_own_tests_with_a_network() {
     cluster.start_all();
     let tests = root().join("node/clients/typescript/test");
     let mut command = node(&cluster);
-    command.args(["--test", "--test-concurrency=1"]);
+    command.args(["--test", TEST_TIMEOUT, "--test-concurrency=1"]);
     let files = ["network", "keyed", "agreement", "browser-network"];
     command.args(files.map(|file| tests.join(format!("{file}.test.mjs"))));
     run(command.env("TEST_USER", cluster.user("trader")).env("TEST_ORIGIN", origin));

@@ -4,11 +4,13 @@ use std::{fs, process::Command};
 
 use minidlt_integration::{Cluster, Mode, binary, commands::done, free_base_port, root, run};
 
-use crate::clients::node;
+use crate::clients::TEST_TIMEOUT;
 
 /// Runs some of the console's test files as a user, one after the other. One process loads Playwright only once.
 pub fn tests(cluster: &Cluster, names: &[&str], user: &str) -> Command {
-    let mut command = node(cluster);
+    // Node.js has a timeout of its own only with `--test`.
+    let mut command = Command::new("timeout");
+    command.args(["--foreground", "--verbose", "--kill-after=10", "30m", "node"]).current_dir(cluster.directory.path());
     for name in names {
         command.arg("--import").arg(root().join(format!("node/console/test/{name}.test.mjs")));
     }
@@ -57,7 +59,7 @@ fn console_handles_proposals_forms_and_sample_sheets() {
 /// A test that sets so many nodes up itself.
 fn with_own_nodes(name: &str, nodes: usize) -> Command {
     let mut command = Command::new("node");
-    command.arg("--test").arg(root().join(format!("node/console/test/{name}.test.mjs")));
+    command.args(["--test", TEST_TIMEOUT]).arg(root().join(format!("node/console/test/{name}.test.mjs")));
     command.env("TEST_PROGRAM", binary()).env("TEST_BASE_PORT", free_base_port(nodes).to_string());
     command
 }

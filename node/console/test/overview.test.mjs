@@ -13,6 +13,16 @@ const HOUR = 3_600_000;
 const WHY = "it cannot be reached: Connection refused (os error 111)";
 const lost = (peer) => Object.assign(peer, { state: "disconnected", height: null, last_error: WHY });
 
+/** Waits until such a response has ended. A response's `finished` has no timeout, and hangs if it is cancelled. */
+function received(page, matches) {
+  const isAnswered = async (request) => {
+    // The page may have closed since.
+    const response = await request.response().catch(() => null);
+    return response !== null && matches(response);
+  };
+  return Promise.any(["requestfinished", "requestfailed"].map((event) => page.waitForEvent(event, isAnswered)));
+}
+
 /** Changes the node's status like this, and waits until the page has received it. */
 async function showWith(page, change) {
   await page.route("**/v1/status", async (route) => {
@@ -20,7 +30,7 @@ async function showWith(page, change) {
     change(status);
     await route.fulfill({ headers: { "x-changed": "yes" }, json: status });
   });
-  await (await page.waitForResponse((response) => "x-changed" in response.headers())).finished();
+  await received(page, (response) => "x-changed" in response.headers());
   await page.getByText("this node, version").waitFor();
   await rendered(page);
 }
@@ -154,10 +164,10 @@ describe("the overview", { skip }, () => {
       status: 403,
       detail: "you are suspended",
     };
-    const refused = page.waitForResponse((response) => response.status() === 403);
+    const refused = received(page, (response) => response.status() === 403);
     await page.route("**/v1/status", (route) => route.fulfill({ status: 403, json }));
     // The time without an answer begins with it.
-    await (await refused).finished();
+    await refused;
     await rendered(page);
     await page.clock.setSystemTime(Date.now() + 20_000);
     await page.getByText(/^This node has not responded since .* Reason: you are suspended\.$/).first().waitFor(); // prettier-ignore

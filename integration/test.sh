@@ -211,6 +211,18 @@ console() {
     )
 }
 
+# Python's checks use one core, so they run beside the others. Their output waits in the pipe.
+clients_and_console() {
+    client_for_python 2>&1 | {
+        say "-- the client for TypeScript"
+        client_for_typescript </dev/null
+        say "-- the console"
+        console </dev/null
+        say "-- the client for Python"
+        cat
+    }
+}
+
 # Tests of whole nodes run the program. It is built as by node/launch.sh.
 what_tests_of_nodes_need() {
     step "packages for Python" ensure_python_packages
@@ -226,9 +238,7 @@ everyday() {
     step "the modules of WebAssembly are those of the source" node/clients/wasm/build.sh --check
     step "examples in the SDK's documentation" cargo test --release --locked --doc -p minidlt-contract
     what_tests_of_nodes_need
-    step "the client for Python" client_for_python
-    step "the client for TypeScript" client_for_typescript
-    step "the console" console
+    step "the clients and the console" clients_and_console
     local programs
     mapfile -t programs < <(everyday_programs)
     step "all other tests: compiling" tests "${programs[@]}" --no-run
@@ -271,12 +281,11 @@ long_faults() {
 
 # The files are in memory, so that syncs cost nothing.
 long_fault_points() {
-    TEST_LONG=1 tests --test storage verify::
     TMPDIR=/dev/shm TEST_FAULT_POINTS=all tests --test everyday fault_points::single_node -- --nocapture
     # Not in /dev/shm, which may be small: a vault wants 1 GiB free.
     TEST_FAULT_POINTS=all tests --test everyday fault_points -- --skip single_node --skip node_of_four --nocapture
     TMPDIR=/dev/shm TEST_FAULT_POINTS=120 tests --test everyday fault_points::node_of_four -- --nocapture
-    TEST_ALL_INSTANTS=1 tests --test everyday questions -- --nocapture
+    TEST_LONG=1 TEST_ALL_INSTANTS=1 tests --test everyday questions -- --nocapture
 }
 
 long_fuzzing() { TEST_FUZZ_SECONDS=60 integration/faults.sh fuzzing; }
@@ -335,6 +344,13 @@ long_schemas() {
 
 # As many seeds as two cores can do in half an hour. integration/faults.sh takes more.
 long_simulation() { TEST_SIMULATED_SEEDS="${TEST_SIMULATED_SEEDS:-6000}" integration/faults.sh simulation; }
+
+# The tests that take a sample every day, at their full size.
+long_sizes() {
+    TEST_LONG=1 tests --lib ledger::wal::
+    TEST_LONG=1 tests --test storage --test proofs
+    TEST_LONG=1 tests --test everyday -- released:: records:: private::committed keys::
+}
 
 long_typescript_versions() {
     npm run --silent --prefix node/clients/typescript build

@@ -173,6 +173,14 @@ impl Cluster {
         file
     }
 
+    /// Like [`Self::trades`], with only the first ones.
+    pub fn first_trades(&self, count: usize) -> PathBuf {
+        let file = self.trades();
+        let all = fs::read_to_string(&file).expect("the trades");
+        fs::write(&file, all.split_inclusive('\n').take(1 + count).collect::<String>()).expect("written");
+        file
+    }
+
     pub fn user(&self, name: &str) -> PathBuf {
         self.network().join("users").join(name)
     }

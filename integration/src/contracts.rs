@@ -28,10 +28,16 @@ pub fn build(contracts: &Path, into: &Path) -> PathBuf {
     into.to_owned()
 }
 
+/// The variable by which a test passes [`built`] to a process that continues it.
+pub(crate) const BUILT_VARIABLE: &str = "TEST_BUILT_CONTRACTS";
+
 /// Returns the directory of the built examples. They are built once for each test program.
 pub fn built() -> &'static Path {
     static BUILT: OnceLock<PathBuf> = OnceLock::new();
-    BUILT.get_or_init(|| build(&examples(), &target().join("tmp/contracts")))
+    BUILT.get_or_init(|| match std::env::var_os(BUILT_VARIABLE) {
+        Some(directory) => directory.into(),
+        None => build(&examples(), &target().join("tmp/contracts")),
+    })
 }
 
 /// Source directory of the example contracts.

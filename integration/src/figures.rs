@@ -24,3 +24,13 @@ pub fn knob(name: &str, ordinary: u64) -> u64 {
     let Ok(text) = std::env::var(name) else { return ordinary };
     text.parse().unwrap_or_else(|error| panic!("{name}={text}: {error}"))
 }
+
+/// Whether tests run at their full size.
+pub fn is_long() -> bool {
+    std::env::var_os("TEST_LONG").is_some()
+}
+
+/// Chooses the size of a test: `long` if `TEST_LONG` is set.
+pub fn size(everyday: usize, long: usize) -> usize {
+    if is_long() { long } else { everyday }
+}

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use crate::{
     Answer, Author, CBOR, Cluster, alone,
     commands::{done, minidlt},
+    contracts::{BUILT_VARIABLE, built},
     now, program, root, run, until,
 };
 
@@ -48,7 +49,7 @@ pub fn with_each(commits: &[String], name: &str, test: impl FnOnce(Cluster) + Se
         let mut again = Command::new("faketime");
         again.args(["-m", "-f", &format!("{seconds:+}")]).env("FAKETIME_DONT_FAKE_MONOTONIC", "1");
         again.arg(env::current_exe().expect("this program")).args(["--exact", name, "--nocapture"]);
-        let said = run(again.env(CHOSEN, commit));
+        let said = run(again.env(CHOSEN, commit).env(BUILT_VARIABLE, built()));
         assert!(said.contains(" 1 passed"), "no test is called {name}: {said}");
         println!("release {commit}: {said}");
     }

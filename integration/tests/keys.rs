@@ -6,7 +6,7 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_integration::{
     Author, CBOR, Cluster, Mode, binary,
     commands::{agree, done, minidlt, refused},
-    run, secret_key, until,
+    figures, run, secret_key, until,
 };
 use minidlt_protocol::{
     evidence::Evidence,
@@ -19,12 +19,13 @@ use serde_json::{Value, json};
 const NODES: usize = 4;
 const ENDORSERS: &[&str] = &["admin-Org02", "admin-Org03"];
 
-/// Submits the sample trades, and verifies their receipts with the genesis alone.
+/// Submits sample trades, and verifies their receipts with the genesis alone.
 fn trades(cluster: &Cluster, name: &str) {
     let receipts = cluster.directory.path().join(name).display().to_string();
-    let trades = cluster.trades().display().to_string();
+    let count = figures::size(40, 560);
+    let trades = cluster.first_trades(count).display().to_string();
     let said = done(cluster, "trader", &["submit", "--wait", "--receipts", &receipts, &trades]);
-    assert!(said.contains("560 committed, 0 rejected, 0 dumped"), "{said}");
+    assert!(said.contains(&format!("{count} committed, 0 rejected, 0 dumped")), "{said}");
     let files = fs::read_dir(&receipts).expect("receipts").map(|entry| entry.expect("a receipt").path());
     let genesis = cluster.network().join("genesis.yaml");
     run(Command::new(binary()).arg("verify-receipt").arg("--genesis").arg(genesis).args(files.take(20)));

@@ -12,7 +12,7 @@ use std::{
 use minidlt_integration::{
     Author, CBOR, Cluster, Mode, binary,
     commands::{agree, done, keygen, minidlt, refused},
-    secret_key, until,
+    figures, secret_key, until,
 };
 use minidlt_protocol::{
     draft::Draft,
@@ -449,12 +449,12 @@ fn private_record_is_not_shared_by_who_may_not_read_it() {
 /// Kills and wipes holders' nodes while records are submitted to them.
 #[test]
 fn committed_private_records_survive_kills_and_lost_disks() {
-    const EACH: usize = 1_000;
+    let each = figures::size(300, 1_000);
     let mut cluster = network();
     let faults = [(2, false), (0, false), (2, true)];
     for (round, (node, is_wiped)) in faults.into_iter().enumerate() {
         let path = cluster.directory.path().join(format!("{round}.jsonl"));
-        let lines = (0..EACH).map(|n| format!("{}\n", json!({"price": SECRET, "round": round, "number": n})));
+        let lines = (0..each).map(|n| format!("{}\n", json!({"price": SECRET, "round": round, "number": n})));
         fs::write(&path, lines.collect::<String>()).expect("written");
         let submission = |cluster: &Cluster| {
             let mut command = Command::new(binary());
@@ -481,7 +481,7 @@ fn committed_private_records_survive_kills_and_lost_disks() {
     let all = chain.iter().flat_map(|block| block["content"].as_array().expect("transactions"));
     let private = all.filter(|transaction| transaction["operation"].get("private").is_some());
     let ids: Vec<&str> = private.filter_map(|transaction| transaction["id"].as_str()).collect();
-    assert_eq!(ids.len(), faults.len() * EACH, "each once");
+    assert_eq!(ids.len(), faults.len() * each, "each once");
     for (node, user) in [(0, "trader"), (2, "admin-Org03")] {
         until("nothing is lacking", || cluster.get(node, "/v1/status")["private_lacking"] == 0);
         for id in ids.iter().step_by(37) {

@@ -1,4 +1,4 @@
-//! Queries and exports on four nodes. Nodes with different indexes give the same answers, even if they were killed
+//! Queries and exports. Nodes with different indexes give the same answers, even if they were killed
 //! while they built an index. An export that is killed repeatedly has the same result as one that is not.
 
 use std::{
@@ -66,9 +66,9 @@ fn ask_all(cluster: &Cluster, question: &str) -> Vec<Value> {
 /// Submits many records, so that there is enough to index.
 fn submit_many(cluster: &Cluster) {
     let file = cluster.directory.path().join("many.jsonl");
-    let place = |number: u32| if number.is_multiple_of(2) { "x:y" } else { "z" };
+    let place = |number: usize| if number.is_multiple_of(2) { "x:y" } else { "z" };
     let line = |number| json!({"number": number, "group": number % 50, "at": {"place": place(number)}});
-    let lines: String = (0..30_000).map(|number| line(number).to_string() + "\n").collect();
+    let lines: String = (0..figures::size(5_000, 30_000)).map(|number| line(number).to_string() + "\n").collect();
     fs::write(&file, lines).expect("written");
     let records = ["submit", "--wait", "--records-per-transaction", "200", "--as"];
     run(program(&[]).args(records).arg(cluster.user("trader")).arg(&file));
@@ -257,7 +257,7 @@ fn numbers_come_out_as_they_went_in(cluster: &Cluster) {
 
 #[test]
 fn export_that_is_killed_continues_and_is_complete() {
-    let cluster = Cluster::start(NODES, Mode::Bft);
+    let cluster = Cluster::start(figures::size(1, NODES), Mode::Bft);
     grow(&cluster, 400);
     let head = cluster.wait_agreed();
     let kinds: [&[&str]; 5] = [

@@ -11,7 +11,7 @@ use std::{
 use minidlt_integration::{
     Cluster, Mode, binary,
     commands::{agree, done, keygen, minidlt},
-    until,
+    figures, until,
 };
 
 /// Enough rows that the test can stop the submission before all are committed.
@@ -25,8 +25,8 @@ fn file(cluster: &Cluster, name: &str, content: &str) -> String {
 }
 
 /// Writes a table of identical rows. Each of them is a separate trade.
-fn trades(cluster: &Cluster, name: &str) -> String {
-    file(cluster, name, &format!("ISIN,qty\n{}", "US0378331005,100\n".repeat(ROWS)))
+fn trades(cluster: &Cluster, name: &str, rows: usize) -> String {
+    file(cluster, name, &format!("ISIN,qty\n{}", "US0378331005,100\n".repeat(rows)))
 }
 
 fn submit(cluster: &Cluster, words: &[&str]) -> Child {
@@ -47,7 +47,7 @@ fn interrupted(cluster: &Cluster, words: &[&str]) {
 #[test]
 fn interrupted_submission_is_resumed_without_duplicates() {
     let mut cluster = Cluster::start(4, Mode::Bft);
-    let path = trades(&cluster, "trades.csv");
+    let path = trades(&cluster, "trades.csv", ROWS);
     interrupted(&cluster, &[&path]);
     let said = done(&cluster, "trader", &["submit", "--wait", &path]);
     assert!(said.contains("resuming an interrupted submission: "), "{said}");
@@ -55,7 +55,7 @@ fn interrupted_submission_is_resumed_without_duplicates() {
 
     // The signed transactions have expired by now. The program must find out which were committed, and submit the
     // others again.
-    let path = trades(&cluster, "short.csv");
+    let path = trades(&cluster, "short.csv", ROWS);
     let lifetime = Duration::from_secs(3);
     interrupted(&cluster, &["--lifetime", "3s", &path]);
     let killed = Instant::now();
@@ -95,12 +95,14 @@ fn lost(cluster: &mut Cluster, path: &str) {
 
 #[test]
 fn interrupted_submission_goes_on_after_its_author_has_another_key() {
+    // More than `lost` waits for.
+    let rows = figures::size(2500, ROWS);
     let mut cluster = Cluster::start(4, Mode::Bft);
     let [first, second] = ["first.key", "second.key"].map(|name| cluster.directory.path().join(name));
     fs::copy(cluster.user("trader").join("user.key"), &first).expect("copied");
     keygen(&cluster, &second);
-    let all = format!("{ROWS} committed, 0 rejected, 0 dumped");
-    let path = trades(&cluster, "trades.csv");
+    let all = format!("{rows} committed, 0 rejected, 0 dumped");
+    let path = trades(&cluster, "trades.csv", rows);
     lost(&mut cluster, &path);
     replace_key(&cluster, &second);
     let said = done(&cluster, "trader", &["submit", "--wait", &path]);
@@ -109,14 +111,14 @@ fn interrupted_submission_goes_on_after_its_author_has_another_key() {
     assert!(!said.contains("warning"), "the key is right: {said}");
 
     // The user gets a former key back. What it signed counts again, but other transactions have taken its place.
-    let path = trades(&cluster, "more.csv");
+    let path = trades(&cluster, "more.csv", rows);
     lost(&mut cluster, &path);
     replace_key(&cluster, &first);
     let journal = cluster.directory.path().join(".more.csv.submission");
     let signed = || fs::metadata(&journal).expect("a journal").len();
     let before = signed();
     let mut run = submit(&cluster, &[&path]);
-    until("records are signed anew", || signed() > before + (ROWS as u64) * 50);
+    until("records are signed anew", || signed() > before + (rows as u64) * 50);
     run.kill().expect("it was running");
     run.wait().expect("it ends");
     replace_key(&cluster, &second);
@@ -124,7 +126,7 @@ fn interrupted_submission_goes_on_after_its_author_has_another_key() {
     assert!(said.contains(&all), "{said}");
     cluster.wait_agreed();
     let verified = cluster.stop_and_verify(0);
-    assert!(verified.contains(&format!("{} transactions", 2 * ROWS + 3)), "nothing is there twice: {verified}");
+    assert!(verified.contains(&format!("{} transactions", 2 * rows + 3)), "nothing is there twice: {verified}");
 }
 
 #[test]

@@ -223,7 +223,7 @@ fn nothing_that_is_sent_to_a_port_harms_the_node() {
     let load = Load::start(&cluster, Plan { through: &[1, 2, VICTIM], per_second: 10, ..Plan::default() });
     let (mut random, cap) = (Random::seeded(), cluster.peak_memory(VICTIM) + GROWTH);
     let mut attacks = floods();
-    attacks.extend((0..knob("TEST_ATTACKS", 100)).map(|_| chosen(&mut random)));
+    attacks.extend((0..knob("TEST_ATTACKS", 25)).map(|_| chosen(&mut random)));
     for (number, attack) in attacks.iter().enumerate() {
         let (slowly, victim) = (random.below(4) == 0, &cluster);
         thread::scope(|scope| {

@@ -9,7 +9,7 @@ use minidlt_integration::{
     Cluster, Load, Memory, Plan, checker,
     commands::{agree, done, minidlt},
     contracts::{built, deploy},
-    now, program,
+    figures, now, program,
     released::{
         NODES, check_private_records, commits, expected, has_private_records, renew_certificates, set_keyed_type,
         use_records_with_a_key, with_each,
@@ -33,6 +33,17 @@ fn receipts(cluster: &Cluster) -> impl Iterator<Item = PathBuf> {
     fs::read_dir(cluster.network().join("receipts")).expect("receipts").map(|entry| entry.expect("one").path())
 }
 
+/// One receipt of each kind, with its file. Receipts with the same block and signers prove the same of the state.
+fn distinct_receipts(cluster: &Cluster) -> BTreeMap<PathBuf, Value> {
+    let mut kinds = BTreeMap::new();
+    for path in receipts(cluster) {
+        let receipt: Value = serde_json::from_slice(&fs::read(&path).expect("it is read")).expect("JSON");
+        kinds.insert((receipt["height"].as_u64(), receipt["signers"].to_string()), (path, receipt));
+    }
+    assert!(kinds.len() >= 5, "{}", kinds.len());
+    kinds.into_values().collect()
+}
+
 fn proves_offline(cluster: &Cluster) {
     let network = cluster.network();
     let genesis = network.join("genesis.yaml");
@@ -42,8 +53,13 @@ fn proves_offline(cluster: &Cluster) {
     assert!(backup.starts_with("ok: "), "{backup}");
 
     let disclosure = has_private_records(cluster).then(|| network.join("disclosure.json"));
-    let proofs: Vec<PathBuf> = receipts(cluster).chain([network.join("proof.json")]).chain(disclosure).collect();
-    assert!(proofs.len() > 560, "{}", proofs.len());
+    let mut proofs: Vec<PathBuf> = receipts(cluster).collect();
+    assert!(proofs.len() >= 560, "{}", proofs.len());
+    if !figures::is_long() {
+        proofs = distinct_receipts(cluster).into_keys().collect();
+    }
+    proofs.push(network.join("proof.json"));
+    proofs.extend(disclosure);
     let said = run(program(&[]).arg("verify-receipt").arg("--genesis").arg(genesis).args(&proofs));
     assert_eq!(said.lines().filter(|line| line.starts_with("ok: ")).count(), proofs.len(), "{said}");
     assert_eq!(said.contains(r#", result ok, "price": 27.18"#), has_private_records(cluster), "{said}");
@@ -85,11 +101,16 @@ fn says_the_same(cluster: &Cluster) {
     assert_eq!(found.lines().filter(|line| line.starts_with("block ")).count(), there, "{found}");
 }
 
+fn new_records() -> usize {
+    figures::size(40, 200)
+}
+
 /// Submits records through all four nodes, a record that needs endorsements, and calls of the existing contract.
 fn commits_more(cluster: &Cluster) -> Memory {
     let votes = |i| cluster.get(i, "/v1/status")["voting"]["state"] == "voting";
     until("all four vote", || (0..NODES).all(votes));
-    let load = Load::start(cluster, Plan { per_second: 100, most: 200, ..Plan::default() });
+    let most = new_records() as u64;
+    let load = Load::start(cluster, Plan { per_second: 100, most, ..Plan::default() });
     let sale = cluster.network().join("sale.json").display().to_string();
     done(cluster, "trader", &["submit", "--wait", "--type", "trade", &sale]);
 
@@ -101,7 +122,7 @@ fn commits_more(cluster: &Cluster) -> Memory {
         let found = done(cluster, "trader", &["contract", "query", "registry", "find", &hash]);
         assert!(found.contains(&format!("\"title\":\"document {number}\"")), "{found}");
     }
-    until("all is submitted, and its fate known", || load.known() >= 200);
+    until("all is submitted, and its fate known", || load.known() >= most);
     load.finish()
 }
 
@@ -210,12 +231,7 @@ fn old_values(cluster: &Cluster) -> Vec<Value> {
 fn proves_the_same_once_pruned(cluster: &Cluster, values: &[Value]) {
     let height = cluster.wait_agreed();
     until("it has pruned", || cluster.metric(0, "minidlt_pruned_height") >= height as f64);
-    let read = |path| serde_json::from_slice::<Value>(&fs::read(path).expect("it is read")).expect("JSON");
-    // Receipts with the same block and signers prove the same of the state.
-    let kind = |receipt: &Value| (receipt["height"].as_u64(), receipt["signers"].to_string());
-    let kinds: BTreeMap<_, _> = receipts(cluster).map(read).map(|receipt| (kind(&receipt), receipt)).collect();
-    assert!(kinds.len() >= 5, "{}", kinds.len());
-    for then in kinds.values() {
+    for then in distinct_receipts(cluster).values() {
         let now = cluster.get(0, &format!("/v1/transactions/{}/receipt", then["id"].as_str().expect("an id")));
         // Its certificates may be another node's.
         assert_eq!(now["signers"], then["signers"]);
@@ -229,7 +245,9 @@ fn proves_the_same_once_pruned(cluster: &Cluster, values: &[Value]) {
 fn released_network_is_restored_and_fetched() {
     const RESTORED: usize = 0;
     const EMPTY: usize = 2;
-    with_each(&commits(), "released::released_network_is_restored_and_fetched", |mut cluster| {
+    // The data of 0.3.0 has the most features.
+    let releases = if figures::is_long() { commits() } else { vec!["0556a389".to_owned()] };
+    with_each(&releases, "released::released_network_is_restored_and_fetched", |mut cluster| {
         let data = |node: usize| cluster.node(node).join("data");
         fs::rename(data(RESTORED).join("ledger"), cluster.directory.path().join("ledger")).expect("it is moved away");
         let backup = cluster.network().join("backup");
@@ -284,6 +302,6 @@ fn released_network_is_opened_and_continues() {
         proves_the_same_once_pruned(&cluster, &values);
         is_copied(&cluster);
         let verdict = checker::check(&mut cluster, &memory);
-        assert!(verdict.transactions > 570 + 200, "{verdict:?}");
+        assert!(verdict.transactions > 570 + new_records(), "{verdict:?}");
     });
 }

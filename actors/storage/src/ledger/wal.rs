@@ -353,7 +353,8 @@ mod tests {
     #[test]
     fn damaged_log_is_distinguished_from_a_torn_write() {
         let (log, second) = log();
-        for bit in (0..8 * log.len()).filter(|bit| bit % 97 == 0 || (second..second + 7).contains(&(bit / 8))) {
+        let step = if std::env::var_os("TEST_LONG").is_some() { 97 } else { 997 };
+        for bit in (0..8 * log.len()).filter(|bit| bit % step == 0 || (second..second + 7).contains(&(bit / 8))) {
             let mut flipped = log.clone();
             flipped[bit / 8] ^= 1 << (bit % 8);
             assert!(matches!(judge(&flipped), End::Damaged(_)), "{bit}: {:?}", judge(&flipped));

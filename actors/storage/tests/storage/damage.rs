@@ -16,7 +16,7 @@ use minidlt_storage::ledger::{
 };
 use tempfile::{TempDir, tempdir};
 
-use crate::support::Network;
+use crate::{size::size, support::Network};
 
 /// The units that a disk and an operating system write as a whole, in bytes.
 const SECTORS: [usize; 2] = [512, 4_096];
@@ -138,7 +138,7 @@ fn log_of(directory: &Path) -> (PathBuf, Vec<u8>) {
 fn torn_write_is_cut_off_whichever_parts_are_missing() {
     // Within one block of the file, and over several.
     for transactions in [2, 150] {
-        LoggedLedger::new(transactions).heals_without_any_part(12, &format!("{transactions} transactions"));
+        LoggedLedger::new(transactions).heals_without_any_part(size(4, 12), &format!("{transactions} transactions"));
     }
 }
 
@@ -170,7 +170,7 @@ fn torn_write_is_cut_off_despite_a_fake_record_in_its_data() {
             LoggedLedger::ending(|network, head| vec![network.record(head, &serde_json::json!({ "text": text }))]);
         let found = logged.log.windows(planted.len()).filter(|window| *window == planted.as_bytes()).count();
         assert_eq!(found, 1, "it is in the log as it is");
-        logged.heals_without_any_part(24, &format!("planted after {before} characters"));
+        logged.heals_without_any_part(size(6, 24), &format!("planted after {before} characters"));
     }
 }
 

@@ -15,5 +15,6 @@ mod replay;
 mod restore;
 #[path = "../../../tests/support/seed.rs"]
 mod seed;
+mod size;
 mod support;
 mod verify;

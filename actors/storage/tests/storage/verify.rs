@@ -26,6 +26,7 @@ use tempfile::{TempDir, tempdir};
 
 use crate::{
     random::Random,
+    size::size,
     support::{self, Network, identity},
 };
 
@@ -151,7 +152,7 @@ fn verify_detects_any_changed_byte_of_a_stored_value() {
         let (handle, rows) = (db.cf_handle(family).unwrap(), rows(&db, family));
         assert!(!rows.is_empty(), "{family}");
         let times = if family == "blocks" || family == "certificates" { 25 } else { 12 };
-        for _ in 0..if std::env::var_os("TEST_LONG").is_some() { 10 * times } else { times } {
+        for _ in 0..size(times, 10 * times) {
             let (key, value) = &rows[random.below(rows.len())];
             let mut flipped = value.clone();
             flip_byte(&mut random, &mut flipped);
@@ -175,9 +176,13 @@ fn verify_detects_moved_missing_and_added_entries() {
     let mut cases = 0;
     for family in FAMILIES {
         let (handle, rows) = (db.cf_handle(family).unwrap(), rows(&db, family));
-        for (key, value) in &rows {
+        let step = size(4, 1);
+        for (at, (key, value)) in rows.iter().enumerate() {
             let mut other = key.clone();
             flip_byte(&mut random, &mut other);
+            if !at.is_multiple_of(step) && at + 1 < rows.len() {
+                continue;
+            }
             db.delete_cf(handle, key).unwrap();
             let dropped = ledger.verify().expect_err("an entry is missing").to_string();
             db.put_cf(handle, &other, value).unwrap();
@@ -272,7 +277,7 @@ fn receipt_with_any_changed_byte_is_refused() {
     let ledger = Ledger::new();
     let mut random = Random::new(SEED);
     let mut found = BTreeMap::<String, u32>::new();
-    let times = 3_000;
+    let times = size(300, 3_000);
     for flip in 0..times {
         let receipt = &ledger.receipts[random.below(ledger.receipts.len())];
         let mut bytes = receipt.to_text().into_bytes();
@@ -292,7 +297,7 @@ fn verify_detects_changed_bytes_in_table_files() {
     let files: Vec<PathBuf> = files(ledger.dir.path()).into_keys().collect();
     let tables: Vec<_> = files.iter().filter(|path| path.extension().is_some_and(|ext| ext == "sst")).collect();
     assert_eq!(tables.len(), FAMILIES.len());
-    let (mut noticed, times) = (0, 400);
+    let (mut noticed, times) = (0, size(40, 400));
     for flip in 0..times {
         let path = tables[random.below(tables.len())];
         let kept = fs::read(path).unwrap();
@@ -338,7 +343,7 @@ fn truncated_log_opens_at_a_whole_block() {
     let (log, bytes) = kept.iter().find(|(path, _)| path.extension().is_some_and(|end| end == "log")).unwrap();
     let mut random = Random::new(SEED);
     let mut heads = BTreeMap::<u64, u32>::new();
-    for case in 0..40 {
+    for case in 0..size(10, 40) {
         let cut = dir.path().join(format!("cut{case}"));
         fs::create_dir(&cut).unwrap();
         for (path, bytes) in &kept {

@@ -193,8 +193,9 @@ fn receipt_base64_has_one_form() {
 /// Every byte of the text, with a few of its bits flipped.
 #[test]
 fn receipt_with_any_flipped_byte_is_refused() {
+    let step = if std::env::var_os("TEST_LONG").is_some() { 1 } else { 5 };
     let text = RECEIPT.to_text().into_bytes();
-    for at in 0..text.len() {
+    for at in (0..text.len()).step_by(step) {
         // These flip upper and lower case, change to a neighbouring digit, and make the text invalid UTF-8.
         for flip in [0x20, 0x01, 0x80] {
             let mut changed = text.clone();

@@ -10,6 +10,7 @@ use serde_json::json;
 use super::{World, ask, at_least, below, equals, finish, with};
 use crate::{
     seed::{random, sequences},
+    size::size,
     support::{ADMIN, BROKER, TRADER},
 };
 
@@ -40,7 +41,7 @@ fn a_long_range_is_answered_whole_and_in_order(index: &Index, total: u64) {
 /// and `rare` repeats itself.
 fn ranges_lead_to_what_they_hold(index: &Index, total: u64) {
     let mut random = random();
-    for _ in 0..sequences(200) {
+    for _ in 0..sequences(size(40, 200)) {
         let (field, values) = [("number", total), ("rare", 7_000)][random.below(2)];
         let least = random.below(values as usize) as u64;
         let widest = [50, values as usize][random.below(2)];

@@ -323,6 +323,12 @@ long_mirror() {
 # Skips the tests in the mode in which they run every day.
 long_modes() { tests --test modes -- --skip main_job:: --skip fifth_organisation:: --skip rotation::; }
 
+long_old_clients() {
+    local commit=0556a389 old
+    old="$(integration/upgrade.sh --build "$commit")"
+    integration/old-clients.sh "$CARGO_TARGET_DIR/release/minidlt" "$old" "$commit"
+}
+
 long_package() { integration/package.sh; }
 
 long_race() { TEST_RACE_KEYS=10000 tests --test everyday race:: -- --nocapture; }

@@ -2,7 +2,8 @@
 # Upgrades networks of earlier releases under load, node by node, to the program of today, and back. Then it prints what
 # was measured.
 #
-#   integration/upgrade.sh [COMMIT…]     the releases with data in integration/data/released, or those that are named
+#   integration/upgrade.sh [COMMIT…]       the releases with data in integration/data/released, or those that are named
+#   integration/upgrade.sh --build COMMIT  only builds that release's program, and prints its path
 #
 # The program of each commit is built once, and kept. It links the RocksDB that was built for the program of today.
 set -euo pipefail
@@ -45,6 +46,11 @@ earlier_program() {
 ensure_build_tools
 # shellcheck disable=SC2086 # CARGO_FLAGS: more flags for cargo
 cargo build --release --locked ${CARGO_FLAGS:-} -p minidlt
+if [ "${1:-}" = --build ]; then
+    earlier_program "$2" >&2
+    echo "$programs/$2/minidlt"
+    exit
+fi
 [ "$#" -gt 0 ] || mapfile -t releases < <(releases)
 for commit in "${releases[@]:-$@}"; do
     earlier_program "$commit"

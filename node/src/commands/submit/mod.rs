@@ -1,8 +1,8 @@
 //! `minidlt submit`: signs records and submits them.
 
 mod check;
-pub mod duplicates;
-mod flags;
+mod duplicates;
+pub mod flags;
 mod keyed;
 pub mod outcome;
 mod propose;

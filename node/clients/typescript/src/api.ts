@@ -3603,7 +3603,7 @@ export interface components {
             policies: components["schemas"]["NeededPolicy"][];
             /** @description Why it would be refused now, whoever else signs it. It keeps waiting, because that may change. */
             refusal: components["schemas"]["Refusal"] | null;
-            /** @description The proposal that this one corrects. */
+            /** @description The proposal that this one corrects. From rules version 4 on, it is named only once it is withdrawn on the ledger. */
             replaces?: components["schemas"]["Hash"];
             /** @description The people who are missing, in words: `a submitter of Retailer`. Empty if nobody is, or it has ended. */
             waits_for: string;
@@ -3657,7 +3657,7 @@ export interface components {
             policies: components["schemas"]["NeededPolicy"][];
             /** @description Why it would be refused now, whoever else signs it. It keeps waiting, because that may change. */
             refusal: components["schemas"]["Refusal"] | null;
-            /** @description The proposal that this one corrects. */
+            /** @description The proposal that this one corrects. From rules version 4 on, it is named only once it is withdrawn on the ledger. */
             replaces?: components["schemas"]["Hash"];
             transaction: components["schemas"]["SignedTransaction"];
             /** @description The people who are missing, in words: `a submitter of Retailer`. Empty if nobody is, or it has ended. */

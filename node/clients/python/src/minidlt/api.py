@@ -2222,7 +2222,7 @@ class WaitingProposal(TypedDict):
     refusal: Refusal | None
     """Why it would be refused now, whoever else signs it. It keeps waiting, because that may change."""
     replaces: NotRequired[Hash]
-    """The proposal that this one corrects."""
+    """The proposal that this one corrects. From rules version 4 on, it is named only once it is withdrawn on the ledger."""
     waits_for: str
     """The people who are missing, in words: `a submitter of Retailer`. Empty if nobody is, or it has ended."""
 
@@ -2266,7 +2266,7 @@ class WholeProposal(TypedDict):
     refusal: Refusal | None
     """Why it would be refused now, whoever else signs it. It keeps waiting, because that may change."""
     replaces: NotRequired[Hash]
-    """The proposal that this one corrects."""
+    """The proposal that this one corrects. From rules version 4 on, it is named only once it is withdrawn on the ledger."""
     transaction: SignedTransaction
     waits_for: str
     """The people who are missing, in words: `a submitter of Retailer`. Empty if nobody is, or it has ended."""

@@ -26,7 +26,11 @@ fn python_and_typescript_load_nearly_as_fast_as_the_command_line() {
         command.args(arguments).current_dir(root()).env("PYTHONPATH", "node/clients/python/src");
         command
     };
-    let command_line = seconds("command_line", || program(&["submit", "--type", "lot", "--as"]));
+    let command_line = seconds("command_line", || {
+        let mut command = program(&[]);
+        command.args(["submit", "--type", "lot", "--as"]);
+        command
+    });
     let python = seconds("python", || other(&python, &["-c", PYTHON]));
     let typescript = seconds("typescript", || other("node", &["--input-type=module", "-e", TYPESCRIPT]));
     let factor = if figures::knob("TEST_SPEED_TARGETS", 0) == 1 { 1.5 } else { 5.0 };

@@ -154,7 +154,7 @@ for package in json.load(sys.stdin)["packages"]:
 
 # features CARGO-TREE-ARGUMENT…: prints the dependencies, each with its features, one a line.
 features() {
-    cargo tree --locked --prefix none --no-dedupe --format '{p} {f}' "$@" | sed 's/ (\*)$//' | sort -u
+    cargo tree --locked --prefix none --format '{p} {f}' "$@" | sed 's/ (\*)$//' | sort -u
 }
 
 # same_features: if tests need other features of a dependency than the program, cargo compiles it twice, and our crates,

@@ -160,6 +160,8 @@ ensure_build_tools() {
 ensure_python_packages() {
     local place="${XDG_CACHE_HOME:-$HOME/.cache}/minidlt/python" pinned=integration/clients/requirements.txt
     export TEST_PYTHON="$place/bin/python"
+    # Without cached bytecode, each process compiles its libraries for over a second.
+    export PYTHONDONTWRITEBYTECODE="" PYTHONPYCACHEPREFIX="$place/bytecode"
     python3 -c 'import ensurepip' 2>/dev/null || install_packages python3-venv
     if ! { "$TEST_PYTHON" -c '' 2>/dev/null && cmp --silent "$pinned" "$place/installed.txt"; }; then
         python3 -m venv --clear "$place"

@@ -331,6 +331,8 @@ long_old_clients() {
 
 long_package() { integration/package.sh; }
 
+long_private() { TEST_PRIVATE_ROUNDS=40 tests --test everyday private_types::leaks:: -- --nocapture; }
+
 long_race() { TEST_RACE_KEYS=10000 tests --test everyday race:: -- --nocapture; }
 
 long_python_versions() {

@@ -9,7 +9,7 @@ use minidlt_parse::{
 use minidlt_protocol::{
     genesis::TypeDefinition,
     record_type::Schema,
-    registry::{KeyRules, Policy, States},
+    registry::{KeyRules, Policy, Privacy, States},
     transaction::Content,
     types::{Name, RulesVersion},
 };
@@ -59,6 +59,21 @@ struct RawType {
     /// have a `policy` in place of `amend`, `fields` that may change with it, and `documents: true` if it may add
     /// files.
     states: Option<States>,
+    /// Makes new records private. `holders` lists organisations, or fields that name one: `[/seller, /buyer]`. `readers`
+    /// lists organisations that get each revision after its commit. It needs `key`, and cannot be removed.
+    #[serde(default, deserialize_with = "privacy")]
+    private: Option<Privacy>,
+}
+
+/// An empty `private:` must not pass for a public type.
+fn privacy<'de, D: serde::Deserializer<'de>>(source: D) -> Result<Option<Privacy>, D::Error> {
+    let written = Value::deserialize(source)?;
+    let is_known = |fields: &&Value| {
+        fields.as_object().is_some_and(|it| it.keys().all(|key| key == "holders" || key == "readers"))
+    };
+    let privacy = Some(&written).filter(is_known).and_then(|fields| Privacy::deserialize(fields).ok());
+    let expected = "private needs a list `holders`, and may have a list `readers`, as in {holders: [/seller, /buyer]}";
+    privacy.map(Some).ok_or_else(|| serde::de::Error::custom(expected))
 }
 
 /// A schema as its author wrote it, and with the order of its fields noted in it.
@@ -101,7 +116,7 @@ impl TypeFile {
         let wrong = |key: &str, what: String| {
             ConfigError::key(key, Origin::File(path.to_owned()), Problem::Wrong(one_line(&what)))
         };
-        let RawType { schema, key, common, policy, amend, cancel, fixed, references, indexes, tally, states } =
+        let RawType { schema, key, common, policy, amend, cancel, fixed, references, indexes, tally, states, private } =
             parse_yaml(path, &read_text(path, MAX_FILE_BYTES)?)?;
         let schema = match schema {
             yaml_serde::Value::String(file) => SchemaFile::load(&path.with_file_name(file))?,
@@ -110,12 +125,13 @@ impl TypeFile {
                 .map_err(|error| wrong("schema", error.to_string()))?,
             _ => return Err(wrong("schema", "it is neither the path of a file nor a schema".into())),
         };
-        let rules = KeyRules { key: vec![], common, amend, cancel, fixed, references, states };
+        let rules = KeyRules { key: vec![], common, amend, cancel, fixed, references, states, private };
+        let tally = tally || rules.has_readers();
         let keyed = match key {
             Some(key) => Some(KeyRules { key, ..rules }),
             None if rules == KeyRules::default() => None,
             None => {
-                let what = "it is missing, and common, amend, cancel, fixed, references and states need one";
+                let what = "it is missing, and common, amend, cancel, fixed, references, states and private need one";
                 return Err(wrong("key", what.into()));
             }
         };
@@ -146,8 +162,11 @@ impl TypeFile {
             }
         }
         let policies = self.policy.iter().chain(self.keyed.iter().flat_map(KeyRules::policies));
-        let first_steps = policies.flat_map(Policy::pointers).filter_map(|pointer| pointer.split('/').nth(1));
-        named.extend(first_steps.map(|step| ("organisation_in", step.replace("~1", "/").replace("~0", "~"))));
+        let holders = self.keyed.iter().flat_map(|rules| &rules.private).flat_map(Privacy::pointers);
+        let pointers = policies.flat_map(Policy::pointers).map(|pointer| ("organisation_in", pointer));
+        for (list, pointer) in pointers.chain(holders.map(|pointer| ("private", pointer))) {
+            named.extend(pointer.split('/').nth(1).map(|step| (list, step.replace("~1", "/").replace("~0", "~"))));
+        }
         named
     }
 
@@ -207,6 +226,9 @@ mod tests {
             ("key: [number], references: {lines.lots: lot}", "no field \"lines.lots\"; \"lines\" has lot"),
             ("key: [number], references: {lot: lot}", "no field \"lot\""),
             ("policy: {organisation_in: /to, role: peer}", "no field \"to\""),
+            ("private: {holders: [Org01]}", "it is missing"),
+            ("key: [number], private: {holders: [/buyer]}", "no field \"buyer\""),
+            ("key: [number], private: {holders: [Org01], converted: true}", "the ledger sets"),
             ("keys: [number]", "unknown field `keys`"),
             ("fixed: [number]", "it is missing"),
             ("key: [number], states: {field: status, first: [packt], steps: []}", "cannot be \"packt\""),

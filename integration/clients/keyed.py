@@ -15,10 +15,11 @@ from itertools import islice
 from pathlib import Path
 
 from minidlt import AsyncLedger, BadProof, BadRows, Failed, Ledger, LoadReport, Refused, edits, refusals, verify_record
-from minidlt import is_document_of, verify_statement
+from minidlt import Draft, is_document_of, verify_statement
 
 USERS = Path(sys.argv.pop())
 LOT, SHIPMENT, MEMO, DEAL, FEE = (f"{name}-{time.time_ns()}" for name in ("lot", "shipment", "memo", "deal", "fee"))
+INVOICE = f"invoice-{time.time_ns()}"
 VECTOR = f"vector-{time.time_ns()}"
 VECTORS = json.loads((Path(__file__).parents[2] / "node/clients/core/vectors.json").read_text("utf-8").replace("$TYPE", VECTOR))
 SCHEMA = {"type": "object", "properties": {"kg": {"type": "number", "minimum": 0}}}
@@ -49,6 +50,9 @@ class Keyed(unittest.TestCase):
         fee = {"properties": {"fee": {"format": "decimal"}}}
         admin.records(FEE).define({"schema": fee, "keyed": {"key": ["number"]}}, endorsers=endorsers)
         admin.records(VECTOR).define(VECTORS["type"], endorsers=endorsers)
+        keyed = {"key": ["number"], "private": {"holders": ["Org01", "/to"]}}
+        keyed["amend"] = {"organisation": "Org03", "role": "admin"}
+        admin.records(INVOICE).define({"schema": SCHEMA, "keyed": keyed}, endorsers=endorsers)
         [shown] = [one for one in admin.entries("record-types") if one["name"] == DEAL]
         admin.records(DEAL).define(shown | {"schema": SCHEMA}, endorsers=endorsers)
 
@@ -236,15 +240,32 @@ class Keyed(unittest.TestCase):
         self.assertEqual(counts(own.load(sheet, amend=True, endorsers=endorsers)), {"changed": 1, "unchanged": 1})
 
         first = own.get("Q-1")
-        self.assertRaisesRegex(ValueError, "the record is private", edits.cancel, first)
-        self.assertRaisesRegex(ValueError, "other holders", self.shipments.cancel, first)
+        self.assertRaisesRegex(ValueError, "is private", Draft.sign, ledger.user, {"revise": [edits.cancel(first)]})
         own.set(first, {"kg": 3}, endorsers=endorsers)
         self.assertRaises(refusals.StaleRevision, own.set, first, {"kg": 4}, endorsers=endorsers)
         next(self.third.blocks(own.cancel("Q-1", endorsers=endorsers).height))
         history = self.third.records(SHIPMENT, private_to=["Org01"]).history("Q-1")
         told = [(one["content"]["kg"], one["cancelled"]) for one in history]
         self.assertEqual(told, [(1, False), (3, False), (3, True)])
-        self.assertRaises(refusals.NotFound, self.shipments.get, "Q-1")
+        self.assertEqual(self.shipments.get("Q-1")["holders"], ["Org01", "Org03"])
+        self.assertEqual(list(self.shipments.list(("number", "eq", "Q-2"))), [])
+
+    def test_private_type_needs_no_holders(self) -> None:
+        ledger, invoices = self.ledger, self.ledger.records(INVOICE)
+        rows = [{"number": f"I-{kg}", "to": "Org03", "kg": kg} for kg in range(2)]
+        [batch] = invoices.load(rows).transactions
+        self.assertEqual(ledger.transaction(batch).records, rows)
+        self.assertNotRegex(self.refusal(invoices, [rows[0] | {"kg": 77}], ["0 record-exists"]), "77|I-0")
+        one, other = invoices.list()
+        self.assertEqual(ledger.disclose(other["private_id"], ["kg"]).verify().details["fields"], {"kg": 1})
+
+        mixed = [edits.set(one, {"kg": 5}), edits.set(other, {"kg": 6}), edits.create(LOT, {"number": "F-1"})]
+        coming, draft = invoices.follow(), ledger.proposal(ledger.propose({"revise": mixed})["id"])
+        self.assertEqual(([row["kg"] for row in draft.record], draft.holders), ([5, 6], ["Org01", "Org03"]))
+        ledger.propose(draft.endorse(self.third.user))
+        ledger.receipt(next(coming).json["private_id"]).verify()
+        self.assertEqual(invoices.prove("I-0", disclose=["kg"]).verify().record["content"], {"number": "I-0", "kg": 5})
+        self.assertEqual(invoices.statement("I-0", "invoice.statement").details["holders"], draft.holders)
 
 
 unittest.main()

@@ -15,6 +15,14 @@ pub fn minidlt(cluster: &Cluster, user: &str, words: &[&str]) -> (i32, String) {
     (status.code().expect("it ends by itself"), said)
 }
 
+/// Runs a command line, which is split at its spaces. It must exit with this code, and print all these parts.
+#[track_caller]
+pub fn expect(cluster: &Cluster, user: &str, line: &str, code: i32, parts: &[&str]) -> String {
+    let (ended, said) = minidlt(cluster, user, &Vec::from_iter(line.split(' ')));
+    assert!(ended == code && parts.iter().all(|part| said.contains(part)), "{line}: {ended}, {parts:?}:\n{said}");
+    said
+}
+
 /// Runs a command that must succeed. Returns its output.
 pub fn done(cluster: &Cluster, user: &str, words: &[&str]) -> String {
     let (code, said) = minidlt(cluster, user, words);

@@ -62,6 +62,10 @@ impl StateReader for Records {
 }
 
 impl RecordReader for Records {
+    fn id_with_prefix(&self, prefix: &[u8]) -> Result<Option<Hash>, StateError> {
+        Ok(self.0.keys().find(|id| id.as_bytes().starts_with(prefix)).copied())
+    }
+
     fn committed(&self, id: &Hash) -> Result<Option<CommittedTransaction>, StateError> {
         Ok(self.0.get(id).cloned())
     }

@@ -1,4 +1,5 @@
 //! Records with a key through the command line: what the manual's examples leave out, above all what is refused.
+//! Everything runs with public types, and again with private ones.
 
 use std::{fs, thread};
 
@@ -10,32 +11,52 @@ use minidlt_client::{
 };
 use minidlt_integration::{
     Cluster, Mode,
-    commands::{agree, minidlt},
-    program, root, run,
+    commands::{agree, expect},
+    program, root, run, until,
 };
 use minidlt_protocol::genesis::Genesis;
 use serde_json::{Value, json};
 
 const LOTS: &str = "number,product,kg,made\n";
 
-/// A farm and a mill, with the types of the food chain. Both use one node, so each sees at once what the other did.
+/// A farm and a mill, with the types of the food chain.
 fn network_file() -> String {
     let types = root().join("node/samples/food").display().to_string();
-    let rest = "roles: [admin, policyinvoker, submitter], gateways: [node0]";
+    let roles = "roles: [admin, policyinvoker, submitter]";
     format!(
         "organisations: [Farm, Mill]\nnodes: [{{organisation: Farm}}, {{organisation: Mill}}]\n\
-         users: [{{name: farmer, organisation: Farm, {rest}}}, {{name: miller, organisation: Mill, {rest}}}]\n\
+         users: [{{name: admin, organisation: Farm, {roles}}}, {{name: farmer, organisation: Farm, {roles}}}, \
+         {{name: miller, organisation: Mill, {roles}}}]\n\
          record_types: {{lot: {types}/lot.yaml, shipment: {types}/shipment.yaml}}\n"
     )
 }
 
-struct Chain(Cluster);
+/// A network, and the `private` of all its types.
+struct Chain(Cluster, Option<Value>);
 
 impl Chain {
-    fn start() -> Self {
+    fn start(is_private: bool) -> Self {
         let mut cluster = Cluster::init_from(&network_file(), 2, Mode::Bft);
+        let private = is_private.then(|| json!({"holders": ["Farm", "Mill"]}));
+        cluster.change_genesis(|genesis| {
+            for rules in genesis.record_types.values_mut().filter_map(|one| one.keyed.as_mut()) {
+                rules.private = serde_json::from_value(json!(private)).expect("holders");
+            }
+        });
         cluster.start_all();
-        Self(cluster)
+        Self(cluster, private)
+    }
+
+    /// Marks each place where the two kinds of type differ.
+    fn either<T>(&self, public: T, private: T) -> T {
+        if self.1.is_some() { private } else { public }
+    }
+
+    fn write_type(&self, name: &str, mut file: Value) {
+        if let Some(private) = &self.1 {
+            file["private"] = private.clone();
+        }
+        self.write(name, file);
     }
 
     fn path(&self, name: &str) -> String {
@@ -50,15 +71,13 @@ impl Chain {
         fs::read_to_string(self.path(name)).expect("a file")
     }
 
-    /// Runs a command, in which `./` is the directory of the test. It must end with this code, and say all these parts.
+    /// The miller has a node of their own, and takes turns with the farmer.
     #[track_caller]
     fn run(&self, user: &str, command: &str, code: i32, parts: &[&str]) -> String {
-        let words: Vec<String> = command.split(' ').map(|word| word.replace("./", &self.path(""))).collect();
-        let (ended, said) = minidlt(&self.0, user, &words.iter().map(String::as_str).collect::<Vec<_>>());
-        assert!(
-            ended == code && parts.iter().all(|part| said.contains(part)),
-            "{command}: {ended}, {parts:?}:\n{said}"
-        );
+        let catch_up = || until("both have all blocks", || user == "farmer" || self.0.height(0) == self.0.height(1));
+        catch_up();
+        let said = expect(&self.0, user, command, code, parts);
+        catch_up();
         said
     }
 
@@ -69,24 +88,35 @@ impl Chain {
     }
 
     fn record(&self, name: &str) -> Value {
-        serde_json::from_str(&self.run("farmer", &format!("record show {name} --json"), 0, &[])).expect("JSON")
+        let said = self.run("farmer", &format!("record show {name} --json"), 0, &[]);
+        serde_json::Deserializer::from_str(&said).into_iter::<Value>().next().expect("a record").expect("JSON")
     }
 }
 
-#[test]
-fn keyed_records_are_loaded_amended_and_refused_by_commands() {
-    let chain = Chain::start();
-    sheets_are_loaded_whole_or_not_at_all(&chain);
-    exports_cannot_undo_what_others_changed(&chain);
-    people_are_asked_in_words(&chain);
-    records_of_other_owners_are_not_overlooked(&chain);
-    types_are_replaced_with_care(&chain);
-    times_and_amounts_count_by_value(&chain);
-    large_amendments_take_several_transactions(&chain);
-    loser_of_a_race_leaves_the_winner_alone(&chain);
-    two_at_once_load_each_row_once(&chain);
-    suspicious_keys_are_created_only_on_purpose(&chain);
-    rows_load_in_any_order(&chain);
+/// Makes a test of each list of steps, in the modules `public` and `private`.
+macro_rules! for_both_kinds {
+    ($($name:ident: $($step:ident),+;)+) => {
+        for_both_kinds!(@ public, false, $($name: $($step),+;)+);
+        for_both_kinds!(@ private, true, $($name: $($step),+;)+);
+    };
+    (@ $module:ident, $is_private:literal, $($name:ident: $($step:ident),+;)+) => {
+        mod $module {$(
+            #[test]
+            fn $name() {
+                let chain = super::Chain::start($is_private);
+                $(super::$step(&chain);)+
+            }
+        )+}
+    };
+}
+
+for_both_kinds! {
+    records_are_loaded_amended_and_refused: sheets_are_loaded_whole_or_not_at_all, exports_cannot_undo_what_others_changed,
+        people_are_asked_in_words, records_of_other_owners_are_not_overlooked;
+    types_decide_how_values_count: types_are_replaced_with_care, times_and_amounts_count_by_value,
+        large_amendments_take_several_transactions;
+    races_have_one_winner: loser_of_a_race_leaves_the_winner_alone, two_at_once_load_each_row_once;
+    keys_and_references_are_checked: suspicious_keys_are_created_only_on_purpose, rows_load_in_any_order;
 }
 
 #[test]
@@ -134,7 +164,12 @@ fn sheets_are_loaded_whole_or_not_at_all(chain: &Chain) {
     chain.run("farmer", "record show lot L-3", 1, &["there is no lot L-3"]);
     chain.load("number,kg\nL-1,510\n", "--amend", 0, &["line 2: amends lot L-1: kg 480 → 510", "0 new, 1 amended"]);
     assert_eq!(chain.record("lot L-1")["content"]["product"], "wheat", "a field without a column stays");
-    chain.run("farmer", &format!("receipt {id} --out ./r.json"), 0, &["1 of lot L-1@Farm is superseded by revision 2"]);
+    chain.run(
+        "farmer",
+        &format!("receipt {id} --out ./r.json"),
+        0,
+        &[chain.either("1 of lot L-1@Farm is", "1 of lot "), "superseded by revision 2"],
+    );
     let genesis = chain.0.network().join("genesis.yaml").display().to_string();
     let verified = chain.0.minidlt(&["verify-receipt", &chain.path("r.json"), "--genesis", &genesis]).stdout;
     assert!(String::from_utf8_lossy(&verified).contains("does not show whether its revisions are still current"));
@@ -173,8 +208,18 @@ fn exports_cannot_undo_what_others_changed(chain: &Chain) {
     chain.run("farmer", "record cancel lot L-2", 0, &["cancels lot L-2", "the lot cancelled in block"]);
     chain.run("farmer", "record history lot L-2", 0, &["  created {", "  kg 300 → 301  ", "  cancelled  "]);
     chain.run("farmer", "record set lot L-2 kg=1", 1, &["it was cancelled"]);
-    chain.run("farmer", "export records --format csv --out ./all.csv", 0, &["7 records of blocks"]);
-    chain.run("farmer", "transactions --where number:eq:L-2", 0, &["amends lot L-2: kg 300 → 301 (superseded by"]);
+    chain.run(
+        "farmer",
+        "export records --format csv --out ./all.csv",
+        0,
+        &[chain.either("7 records of blocks", "8 records of blocks")],
+    );
+    chain.run(
+        "farmer",
+        "transactions --where number:eq:L-2",
+        0,
+        &[chain.either("amends lot L-2: kg 300 → 301 (superseded by", "\"kg\":301")],
+    );
 }
 
 fn people_are_asked_in_words(chain: &Chain) {
@@ -190,20 +235,27 @@ fn people_are_asked_in_words(chain: &Chain) {
     chain.run("farmer", "record set shipment S-1 stauts=received", 2, &["the schema has no field \"stauts\""]);
     chain.write("late.csv", "number,dispatched\nS-1,2026-08-09\n");
     chain.run("farmer", "submit ./late.csv --type shipment --amend", 1, &["submitter of Mill", "--propose"]);
-    let words = "amends shipment S-1: dispatched \"2026-08-07\" → \"2026-08-09\"";
+    let public = "amends shipment S-1: dispatched \"2026-08-07\" → \"2026-08-09\"";
+    // The list does not look up the content that a private amendment replaces.
+    let words = chain.either(public, "\"2026-08-09\"");
     chain.run("farmer", "submit ./late.csv --type shipment --amend --out ./late.json", 0, &["once it is sent"]);
-    chain.run("miller", "endorse ./late.json", 0, &[words]);
+    chain.run("miller", "endorse ./late.json", 0, &[public]);
     let said = chain.run("farmer", "submit ./late.csv --type shipment --amend --propose", 0, &["submitter of Mill"]);
     let id = &said.split_once("proposals sign ").expect("an id").1[..64];
+    until("the proposal arrives", || chain.0.request(1, "miller", &format!("/v1/proposals/{id}"), &[]).0 == 200);
     chain.run("miller", "proposals list --mine", 0, &[words]);
-    chain.run("miller", &format!("proposals sign {id}"), 0, &[words, "the shipment amended in block"]);
+    chain.run("miller", &format!("proposals sign {id}"), 0, &[public, "the shipment amended in block"]);
     chain.run(
         "miller",
         "record links lot L-1 --depth 1",
         0,
         &["1  lot F-1@Farm  names", "1  shipment S-1@Farm  names"],
     );
-    assert!(!chain.run("miller", "record links lot L-1 --at 1", 0, &[]).contains("S-1"));
+    let earlier = format!("record links lot L-1 --at {}", chain.record("lot F-1")["height"]);
+    assert!(!chain.run("miller", &earlier, 0, &["F-1"]).contains("S-1"));
+    chain.write("origin.txt", "Field 7");
+    chain.run("farmer", "record attach lot F-2 ./origin.txt", 0, &["adds documents to lot F-2"]);
+    assert_eq!(chain.record("lot F-2")["documents"][0]["name"], "origin.txt");
 }
 
 fn records_of_other_owners_are_not_overlooked(chain: &Chain) {
@@ -239,7 +291,7 @@ fn times_and_amounts_count_by_value(chain: &Chain) {
     let [time, decimal] = ["date-time", "decimal"].map(|format| json!({"type": "string", "format": format}));
     let fields = json!({"sold": time, "paid": time, "price": decimal, "article": {"type": "string"}});
     let sale = json!({"schema": {"properties": fields}, "key": ["sold"], "fixed": ["paid"], "indexes": ["price"]});
-    chain.write("sale.yaml", sale);
+    chain.write_type("sale.yaml", sale);
     agree(&chain.0, 0, &["record-type", "set", "sale", "--from", &chain.path("sale.yaml")], "farmer", &["miller"]);
     let load = |sheet: &str, code, said: &str| {
         chain.write("sales.csv", sheet);
@@ -279,9 +331,14 @@ fn types_are_replaced_with_care(chain: &Chain) {
     let place = json!({"type": "object", "properties": {"city": {"type": "string"}, "zip": {"type": "string"}}});
     let place = json!({"allOf": [place, {"required": ["city", "zip"]}]});
     let schema = json!({"properties": {"id": {"type": "string"}, "note": {"type": "string"}, "place": place}});
-    chain.write("silo.yaml", json!({"schema": schema, "key": ["id"], "fixed": ["id"], "indexes": ["note"]}));
+    chain.write_type("silo.yaml", json!({"schema": schema, "key": ["id"], "fixed": ["id"], "indexes": ["note"]}));
     agree(&chain.0, 0, &["record-type", "set", "silo", "--from", &chain.path("silo.yaml")], "farmer", &["miller"]);
-    chain.run("farmer", "record-type list", 0, &["key id  indexes note", "lots → lot  states in status"]);
+    chain.run(
+        "farmer",
+        "record-type list",
+        0,
+        &[chain.either("key id  indexes note", "key id  private to Farm"), "lots → lot  states in status"],
+    );
     chain.write("silo.json", json!({"id": "A", "place": {"city": "Ulm\u{1b}[2J", "zip": "1"}}));
     chain.run("farmer", "submit ./silo.json --type silo", 0, &["1 new"]);
     // An empty cell is no change to a missing field, and a member without a column stays.
@@ -297,14 +354,14 @@ fn types_are_replaced_with_care(chain: &Chain) {
     assert!(!chain.read("silos.csv").contains('"'), "{}", chain.read("silos.csv"));
     chain.run("farmer", "submit ./silos.csv --type silo", 0, &["0 new, 1 unchanged"]);
 
-    chain.write("silo.yaml", json!({"schema": {"required": ["id"]}, "key": ["id"]}));
+    chain.write_type("silo.yaml", json!({"schema": {"required": ["id"]}, "key": ["id"]}));
     let set = "record-type set silo --from ./silo.yaml --out ./type.json";
     chain.run("farmer", set, 0, &["this removes `fixed: [\"id\"]`", "this removes `indexes: [\"note\"]`"]);
     chain.run("farmer", &format!("{set} --keep"), 0, &[]);
     assert!(chain.read("type.json").contains("\"fixed\"") && chain.read("type.json").contains("\"indexes\""));
-    chain.write("silo.yaml", json!({"schema": schema, "key": ["id"], "references": {"note": "lot"}}));
+    chain.write_type("silo.yaml", json!({"schema": schema, "key": ["id"], "references": {"note": "lot"}}));
     chain.run("farmer", set, 0, &["get its links only when they are amended"]);
-    chain.write("silo.yaml", json!({"schema": schema, "key": ["note"]}));
+    chain.write_type("silo.yaml", json!({"schema": schema, "key": ["note"]}));
     chain.run("farmer", set, 2, &["silo.yaml: ", "never change"]);
 }
 
@@ -394,7 +451,8 @@ fn rows_load_in_any_order(chain: &Chain) {
     private["holders"] = json!(["Farm", "Mill"]);
     chain.write("private.jsonl", private);
     chain.run("farmer", "submit ./private.jsonl", 2, &["export of a private record"]);
-    chain.run("farmer", "submit ./private.jsonl --type lot", 2, &["export of a private record"]);
+    let (code, part) = chain.either((2, "export of a private record"), (0, "1 unchanged"));
+    chain.run("farmer", "submit ./private.jsonl --type lot", code, &[part]);
     chain.run("farmer", "submit ./private.jsonl --private-to Mill --check", 0, &["1 record can be submitted"]);
 
     // The farm has T-1 and T-2. The mill brings a T-1 of its own.

@@ -127,7 +127,7 @@ fn by_library(cluster: &Cluster, file: &Path, options: &Value) -> String {
             let changes = load.take_changes(false, &mut ()).await.unwrap();
             let first = Sending { most, in_order: true, before_proposals: true };
             load.send(&session.nodes, signer(), first, &mut ()).await.unwrap();
-            let sign = |part: &[Change]| sheet.sign(&mut signer(), part);
+            let sign = |part: &[Change]| signer().sign_changes(part);
             batch.propose_changes((changes, &load.places), sign, report).await.unwrap();
         } else {
             // As programs for release 0.3 do it.

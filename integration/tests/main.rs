@@ -46,6 +46,7 @@ mod organisations_cas;
 mod people;
 mod private;
 mod private_keys;
+mod private_types;
 mod proof;
 mod proposal_endings;
 mod proposals;

@@ -322,24 +322,35 @@ fn manual_contract_is_deployed_called_and_queried() {
 #[test]
 fn manual_private_record_is_shown_disclosed_shared_and_purged() {
     let cluster = Cluster::start(4, Mode::Bft);
-    let printed = type_in(&cluster, &marked("node/docs/use/private-records.md", PRIVATE, &[]));
-    assert!(cluster.directory.path().join("invoices/invoice.txt").exists());
-    let record = r#"{"ISIN":"US0378331005","date":"2026-12-21","price":27.18,"volume":100}"#;
+    let script = marked("node/docs/use/private-records.md", PRIVATE, &[]);
+    let afterwards = r#"
+        minidlt receipt $id --disclose price --out price.json $seller
+        minidlt verify-receipt price.json --genesis network/genesis.yaml
+        command minidlt private show $id $buyer || echo "not for Org02"
+        minidlt record list invoice $seller
+    "#;
+    let printed = type_in(&cluster, &[PATIENTLY, &script, afterwards].concat());
+    assert!(cluster.directory.path().join("notes/note.txt").exists());
     let expected = [
-        "1 committed, 0 rejected, 0 dumped",
-        record,
-        "not for Org02",
-        "1 new, 0 unchanged",
-        "revision 2  block ",
-        "amount 2718 → 2500",
-        r#", result ok, "price": 27.18, "date": "2026-12-21""#,
-        " shared in block ",
+        "2 new, 0 unchanged",
+        "INV-17@Org01  revision 1, private to Org01, Org02  {",
+        "read by Org04; Org03 joins",
+        "invoice INV-17@Org01, revision 2, ",
+        r#""bank": "Org03""#,
+        "ok: revision 1 of invoice INV-18@Org01 is the current one at ",
+        r#": {"amount":950,"number":"INV-18"}"#,
         " purged in block ",
+        r#"{"price":27.18,"volume":100}"#,
+        " shared in block ",
+        r#", result ok, "price": 27.18"#,
+        "not for Org02",
+        "INV-17@Org01  revision 2, private to Org01, Org02, Org03  {",
     ];
     let mut rest = printed.as_str();
     for part in expected {
         rest = rest.split_once(part).unwrap_or_else(|| panic!("{part} comes next: {printed}")).1;
     }
+    assert!(!printed.contains("INV-18@Org01  revision"), "it is filtered out, and then purged: {printed}");
 }
 
 /// A script is faster than people: their nodes may not have a proposal yet. So they try again.

@@ -249,6 +249,7 @@ fn private_record_is_shared_and_then_destroyed_by_all_its_holders() {
     assert!((0..3).all(|node| keys(node).iter().any(|byte| *byte != 0)));
     let said = refused(&cluster, "admin", &["private", "purge", &id]);
     assert!(said.contains("signatures are missing for the private record: admin of Org03"), "{said}");
+    assert!(said.contains("use --propose to collect signatures"), "{said}");
     agree(&cluster, 0, &["private", "purge", &id], "admin", &["admin-Org03"]);
     until("the keys are destroyed", || (0..NODES).all(|node| keys(node).iter().all(|byte| *byte == 0)));
     let said = refused(&cluster, "trader", &["private", "show", &id]);

@@ -151,8 +151,15 @@ fn two_holders_load_one_sheet_at_once(market: &Market) {
     assert_eq!(said.concat().matches("transaction ").count(), 3, "each key has one winner: {said:?}");
     market.private(BUYER, load, 0, "0 new, 3 unchanged");
 
-    let said = market.run(SELLER.0, load, 2, "3 records held privately (to keep that: --private-to;");
-    assert!(said.contains("deal D-2: it is private to Org01, Org03"), "{said}");
+    market.run(SELLER.0, load, 0, "0 new, 3 unchanged");
+    market.write("more.jsonl", format!("{}{}", sheet.concat(), deal("D-9", PRICE)));
+    let said = market.run(
+        SELLER.0,
+        "submit ./more.jsonl --type deal",
+        2,
+        "3 records held privately (to keep that: --private-to;",
+    );
+    assert!(said.contains("deal D-2: it is private, and the new rows would be public"), "{said}");
     market.run(SELLER.0, &format!("{load} --force --check"), 0, "3 new");
     market.write("edits.json", json!(["D-9", "D-2"].map(|key| json!({"type": "deal", "create": deal(key, "1")}))));
     market.run(SELLER.0, "record apply ./edits.json", 2, "deal D-2 is held privately");
@@ -184,7 +191,7 @@ fn loser_of_a_race_is_no_record(market: &Market) {
     let creation = PrivateEdit::Create { tag: market.tag("D-4") };
     let item = |seed| {
         let (transaction, content) = market.signed(seed, creation, &deal("D-4", &format!("bid {seed}")));
-        codec::encode(&WithContent { transaction: transaction.into(), content })
+        codec::encode(&WithContent { transaction: transaction.into(), content: content.into() })
     };
     let both = [item(1), item(2)].concat();
     let answer = market.0.post(0, SELLER.0, "?wait=committed&timeout=30s", "application/cbor-seq", &both).json();
@@ -201,7 +208,7 @@ fn loser_of_a_race_is_no_record(market: &Market) {
     // The refusal of this step names the present state. It is for whoever sends it.
     let void = json!({"number": "D-2", "buyer": "Org03", "price": PRICE, "status": "void"});
     let (transaction, content) = market.signed(4, PrivateEdit::Amend { tag: market.tag("D-2"), replaces: 1 }, &void);
-    let item = codec::encode(&WithContent { transaction: transaction.into(), content });
+    let item = codec::encode(&WithContent { transaction: transaction.into(), content: content.into() });
     let refusals = [SELLER.0, "admin-Org04"].map(|user| market.0.post(0, user, "", CBOR, &item).problem());
     assert_eq!(refusals, ["bad-step", "gateway-no-holder"]);
 }
@@ -211,7 +218,7 @@ fn buyer_accepts_in_person(market: &Market) {
     market.private(SELLER, &accept, 1, "needs the signature of an admin of Org03; use --propose ");
     market.private(SELLER, &format!("{accept} --out ./accept.json"), 0, "status \"offered\" → \"accepted\"");
     let said = market.private(SELLER, &format!("{accept} --propose"), 0, "waits for an admin of Org03");
-    let id = said.split_whitespace().last().expect("an id");
+    let id = &said.split_once("proposals sign ").expect("an id").1[..64];
     let shown = || market.attempt(BUYER.0, &format!("proposals show {id}")).1;
     until("the buyer sees what it changes", || {
         shown().contains(&format!("amends {KEY}: status \"offered\" → \"accepted\""))

@@ -67,7 +67,7 @@ impl Office {
         let operation = Operation::Private(PrivateRecord { record_type: "order".parse().ok(), ..private }.into());
         let body = Body { operation, ..author.body(number.into(), &Value::Null) };
         let id = id_of(&body.network, &codec::encode(&body));
-        let whole = codec::encode(&WithContent { transaction: author.sign(&body).into(), content });
+        let whole = codec::encode(&WithContent { transaction: author.sign(&body).into(), content: content.into() });
         assert_eq!(self.propose(1, "admin-Org02", &whole).problem(), "gateway-no-holder");
         assert_eq!(self.propose(0, SELLER, &whole).problem(), "attachment-missing");
         let upload = ["--upload-file", &self.file("terms.pdf", PDF)];

@@ -50,7 +50,8 @@ fn statements_prove_a_past_period_after_pruning_new_validators_and_a_recovery() 
         format!("fails minidlt statement --type trade --until {} --out none $trader; test ! -e none", end + 60_000);
     says(&cluster, &late, &["the last block is of "]);
     let slips = "fails minidlt statement --type trade --since 20270101 --out none $trader
-        fails minidlt statement --type lot --key L-18 --out none $trader
+        fails minidlt statement --type lot --key L-19 --out none $trader
+        minidlt statement --type lot --key L-18 --out found $trader
         minidlt statement --type trade --disclose prise --out slip $trader 2>&1
         $verify slip trades.statement 2>&1";
     says(&cluster, slips, &["with its dashes", "with --private-to", "check the spelling", "warning: the periods of "]);

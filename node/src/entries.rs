@@ -116,10 +116,12 @@ fn type_line(listed: &ListedRecordType) -> String {
     let ListedRecordType { name, policy, keyed, indexes, tally_since, standing, revision } = listed;
     let policy = policy.as_ref().map_or("no policy".into(), |policy| json!(policy).to_string());
     let mut more = String::new();
-    if let Some(KeyRules { key, common, references, states, .. }) = keyed {
+    if let Some(KeyRules { key, common, references, states, private, .. }) = keyed {
         more += &format!("  {}key {}", if *common { "common " } else { "" }, names(key));
         more.extend(references.iter().map(|(field, target)| format!("  {field} → {target}")));
         more.extend(states.iter().map(|states| format!("  states in {}", states.field)));
+        more.extend(private.iter().map(|it| format!("  private to {}", names(&it.holders))));
+        more.extend(private.iter().flat_map(|it| &it.readers).map(|reader| format!("  read by {reader}")));
     }
     more.extend((!indexes.is_empty()).then(|| format!("  indexes {}", names(indexes))));
     more.extend(tally_since.map(|_| "  tally"));

@@ -60,7 +60,7 @@ pub fn edits_told(
     revisions: &[RevisionStatus],
     keys: &Keys,
 ) -> Option<Vec<String>> {
-    let edits = Vec::<Edit>::deserialize(transaction["operation"].get("revise")?).ok()?;
+    let edits = Vec::<Edit>::deserialize(edits_of(transaction)?).ok()?;
     let author = Identity::deserialize(&transaction["author"]).ok()?;
     let edits: Vec<&Edit> = if places.is_empty() {
         edits.iter().collect()
@@ -72,6 +72,11 @@ pub fn edits_told(
         keys.tell(edit, &author.organisation) + &since
     });
     Some(listed(lines, TOLD_EDITS))
+}
+
+/// The public edits of a transaction, also in a batch.
+pub fn edits_of(transaction: &Value) -> Option<&Value> {
+    transaction["operation"].get("revise").or_else(|| transaction["operation"]["batch"].get("edits"))
 }
 
 /// What has become of a revision, if it is no longer current.

@@ -22,7 +22,7 @@ use crate::{
     contract::{Invocation, explain_call},
     crypto::{PublicKey, Signature},
     limits::{MAX_PROPOSED, MAX_PROPOSED_BYTES, MAX_REFUSAL_BYTES},
-    private::{PrivateRefused, WithContent},
+    private::WithContent,
     registry::{NodeRole, Registry},
     transaction::{Effect, Endorsement, Refusal, Transaction, TransactionBytes},
     types::{Hash, Identity, Name},
@@ -76,10 +76,8 @@ impl Reason {
 impl From<&Refusal> for Reason {
     fn from(refusal: &Refusal) -> Self {
         match refusal {
-            // These quote keys and contents, and the gateway may not be a holder's.
-            Refusal::Private(PrivateRefused::Edit(_)) => {
-                Self::new(refusal.kind(), "the rules of its type do not allow this content of the private record")
-            }
+            // The gateway may not be a holder's.
+            Refusal::Private(refused) => Self::new(refusal.kind(), &refused.redacted()),
             _ => Self::new(refusal.kind(), &refusal.to_string()),
         }
     }
@@ -426,7 +424,7 @@ fn as_if_signed(endorser: Identity) -> Endorsement {
 
 /// Whether a node may refuse for this reason only because it lacks a block that the gateway has.
 fn is_by_ledger(kind: &str) -> bool {
-    const KINDS: [&str; 19] = [
+    const KINDS: [&str; 21] = [
         "bad-endorsement",
         "bad-reference",
         "bad-signature",
@@ -446,6 +444,8 @@ fn is_by_ledger(kind: &str) -> bool {
         "unknown-contract",
         "unknown-function",
         "unknown-record-type",
+        "wrong-holders",
+        "wrong-readers",
     ];
     KINDS.contains(&kind)
 }

@@ -26,12 +26,12 @@ use minidlt_rules::{
     evidence::{self, EvidenceRecord, UnverifiedEvidence},
     failure::Failure,
     governance::{self, Change},
-    keyed::{self, Moment, Origin},
+    keyed::{Moment, Origin},
     private::{CustodyChange, PrivateRecord},
     registry::{EntryKey, Registry},
     tagged::TagTable,
     tally::{self, Journal, PurgeEntry, purge_key},
-    transaction::{Effect, Transaction, private_record},
+    transaction::{Effect, Transaction},
     withdrawal::Withdrawal,
 };
 
@@ -94,8 +94,7 @@ pub fn execute<'a, R: RecordReader + Send + Sync + 'static>(
         let outcome = match &transaction.effect {
             // Records do not change the state. Being in the block is their effect.
             Effect::Records { .. } => ExecutionResult::Ok,
-            Effect::Private(private) => state.private(private, transaction)?,
-            Effect::Revise(_) => state.revise(transaction)?,
+            Effect::Revise { .. } => state.revise(transaction)?,
             Effect::Custody(change) => state.custody(change, transaction)?,
             Effect::Evidence(accusation) => state.record(accusation, head.height.next(), transaction.id)?,
             Effect::Change(change) => state.change(change, transaction, position),
@@ -184,33 +183,27 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
     fn revise(&mut self, transaction: &Transaction) -> Result<ExecutionResult, StateError> {
         let edits = transaction.edits().map_err(|error| StateError(error.to_string()))?;
         let origin = origin(transaction, self.head, self.created, self.before);
-        Ok(match keyed::apply(&edits, &origin, &**self.reader, &mut self.writes)? {
+        Ok(match transaction.revise(&edits, &origin, &**self.reader, &mut self.writes)? {
             Ok(()) => ExecutionResult::Ok,
             Err(conflict) => self.failed(conflict.details()),
         })
-    }
-
-    /// Makes the next revision of a private record with a key. Its holders have checked all that needs the content.
-    fn private(&mut self, private: &PrivateRecord, transaction: &Transaction) -> Result<ExecutionResult, StateError> {
-        let origin = origin(transaction, self.head, self.created, self.before);
-        let written = TagTable::at(&**self.reader, origin.head).with(&self.writes).execute(private, &origin)?;
-        Ok(self.write(written.map_err(|refused| refused.details())))
     }
 
     /// Checks a change of who holds a private record against that record. The ledger shows this change; the state has
     /// nothing of it, except that a purge ends a record with a key, and is noted for statements.
     fn custody(&mut self, change: &CustodyChange, transaction: &Transaction) -> Result<ExecutionResult, StateError> {
         // When a ledger is checked, the reader also has blocks that come later.
-        let found = self.reader.committed(change.record())?.filter(|found| found.height <= self.head.height);
-        let private = found.and_then(|found| private_record(&found.transaction));
+        let found = self.reader.private_record(change.record())?;
+        let private = found.filter(|(_, found)| found.height <= self.head.height).map(|(private, _)| private);
+        let origin = origin(transaction, self.head, self.created, self.before);
+        let table = TagTable::at(&**self.reader, origin.head).with(&self.writes);
+        let holders = private.as_ref().map(|private| table.holders_of(private)).transpose()?.unwrap_or_default();
         let checked = match self.signers(transaction) {
             None => Err("its author may not sign any more"),
-            Some(_) => change.check_record(private.as_ref(), &transaction.author),
+            Some(_) => change.check_record(private.as_ref(), &holders, &transaction.author),
         };
         let written = match (checked, change, &private) {
             (Ok(()), CustodyChange::Purge(purge), Some(private)) => {
-                let origin = origin(transaction, self.head, self.created, self.before);
-                let table = TagTable::at(&**self.reader, origin.head).with(&self.writes);
                 let written = table.purge((&purge.record, private), &origin)?;
                 if written.is_ok() {
                     self.note_purge((&purge.record, private), transaction.id)?;

@@ -9,8 +9,8 @@ use crate::{
     genesis::Recovery,
     private::{Attachment, PrivateContent},
     state::ExecutionResult,
-    transaction::{Body, Content, Endorsement, Refusal, SignedTransaction, TransactionBytes, id_of, open},
-    types::{Hash, Height, Identity, Round, RulesVersion, Timestamp},
+    transaction::{Body, Content, Endorsement, Operation, Refusal, SignedTransaction, TransactionBytes, id_of, open},
+    types::{Hash, Height, Identity, Name, Round, RulesVersion, Timestamp},
     vote::Certificate,
 };
 
@@ -29,6 +29,15 @@ pub struct TransactionView {
     /// The files that belong to it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub attachments: Vec<Attachment>,
+    /// With the `content` of a keyed record: its key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key: Option<String>,
+    /// The organisation that created the record, with `key`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub owner: Option<Name>,
+    /// For a batch: its private records, in their order.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub private: Vec<PrivateView>,
     pub signature: Signature,
     /// Signatures of others over the id.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -38,28 +47,70 @@ pub struct TransactionView {
     pub result: Option<ExecutionResult>,
 }
 
+/// A private record of a batch.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "BatchRecord")]
+pub struct PrivateView {
+    /// The id by which it is shown, shared, disclosed and purged.
+    pub private_id: Hash,
+    /// As the `content` of a transaction.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "minidlt_rules::optional::present")]
+    #[schemars(schema_with = "object_or_null")]
+    pub content: Option<Option<Content>>,
+    /// The files that belong to it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub attachments: Vec<Attachment>,
+    /// With `content`: the record's key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key: Option<String>,
+    /// The organisation that created the record, with `key`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub owner: Option<Name>,
+}
+
 fn object_or_null(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
     schemars::json_schema!({ "oneOf": [{ "type": "object", "additionalProperties": true }, { "type": "null" }] })
 }
 
 impl TransactionView {
-    /// Shows the content of a private record.
-    pub fn show(&mut self, private: PrivateContent) {
-        self.content = Some(Some(private.record));
-        self.attachments = private.attachments;
+    /// Shows the content of the private record at this position, or that it must be asked for by itself.
+    pub fn show(&mut self, at: usize, private: Option<PrivateContent>) {
+        let (content, attachments) = private.map(|private| (private.record, private.attachments)).unzip();
+        let shown = (Some(content), attachments.unwrap_or_default());
+        match self.private.get_mut(at) {
+            Some(row) => (row.content, row.attachments) = shown,
+            None => (self.content, self.attachments) = shown,
+        }
+    }
+
+    /// What it shows of each private record, in a batch or not.
+    pub fn private_views(&self) -> Vec<PrivateView> {
+        let Operation::Private(_) = self.body.operation else { return self.private.clone() };
+        let Self { id, content, attachments, key, owner, .. } = self.clone();
+        vec![PrivateView { private_id: id, content, attachments, key, owner }]
     }
 
     pub fn of(network: &Hash, bytes: &TransactionBytes) -> Result<Self, Refusal> {
-        let (SignedTransaction { body: raw, signature, endorsements }, body) = open(bytes.as_slice())?;
-        Ok(Self {
-            id: id_of(network, &raw),
+        let (signed, body) = open(bytes.as_slice())?;
+        Ok(Self::new(id_of(network, &signed.body), signed, body))
+    }
+
+    pub fn new(id: Hash, SignedTransaction { signature, endorsements, .. }: SignedTransaction, body: Body) -> Self {
+        let hidden =
+            |(private_id, _)| PrivateView { private_id, content: None, attachments: vec![], key: None, owner: None };
+        let private = body.operation.private_ids(id).filter(|(private_id, _)| *private_id != id).map(hidden).collect();
+        Self {
+            id,
+            private,
+            key: None,
+            owner: None,
             body,
             content: None,
             attachments: Vec::new(),
             signature,
             endorsements,
             result: None,
-        })
+        }
     }
 }
 

@@ -27,7 +27,7 @@ use minidlt_protocol::{
     endorsement::{Answer, EndorsementContent, Reason, Verdict},
     evidence::{Evidence, state_key},
     genesis::make_restart_genesis,
-    governance::{Change, ChangeRefused, SetRecordType},
+    governance::{AcceptRecordType, Change, ChangeRefused, SetRecordType},
     hiding,
     keyed::{EditRefusal, Moment, Origin},
     membership::{MEMBERSHIP_PROOF_VERSION, MembershipProof},
@@ -35,6 +35,7 @@ use minidlt_protocol::{
     message::{Alive, ConsensusContent, Content, Message, PoolContent, PrivateMessage, Recipient, SyncContent},
     private::{
         Attachment, CustodyChange, Disclosure, PrivateContent, PrivateEdit, PrivateRecord, Purge, Share, WithContent,
+        private_id,
     },
     proposals::{Note, NoteKind, ProposalCopy, ProposalDigest, ProposalMessage, SignedNote},
     receipt::CertifiedHeader,
@@ -313,10 +314,11 @@ fn private(vectors: &mut Vectors, network: &Network) {
         registry: &network.registry,
     };
     let created = PrivateRecord { keyed: Some(PrivateEdit::Create { tag }), ..amended };
-    let written = TagTable::at(&state::Empty, head).execute(&created, &origin).expect("read");
+    let written = TagTable::at(&state::Empty, head).execute((&created, None), &origin).expect("read");
     let (key, entry) = written.expect("it is free").expect("it has a key");
     vectors.text("state, private record, key", key.escape_ascii().to_string());
     vectors.text("state, private record", hex::encode(entry.expect("an entry")));
+    private_types(vectors, network, &created, &origin);
     let purge = Purge { record: Hash::ZERO, holders: typed.holders.clone() };
     for (name, operation) in [
         ("body, private", Operation::Private(private_record().into())),
@@ -327,7 +329,7 @@ fn private(vectors: &mut Vectors, network: &Network) {
         vectors.encoded(name, &Body { operation, ..network.body(TRADER.0, 1) });
     }
     let transaction = (&network.private(private_record())).into();
-    let with_content = codec::encode(&WithContent { transaction, content: content.clone() });
+    let with_content = codec::encode(&WithContent { transaction, content: content.clone().into() });
     let draft = Draft::of(with_content.into(), &network.id);
     vectors.text("private record, as a file", draft.expect("it is of this network").to_text().expect("it is small"));
     let network = Network::by_second_rules();
@@ -335,9 +337,10 @@ fn private(vectors: &mut Vectors, network: &Network) {
     let (transaction, shared) = (TransactionBytes::from(&signed), network.shared(&signed));
     vectors.encoded(
         "private record, submitted",
-        &WithContent { transaction: transaction.clone(), content: content.clone() },
+        &WithContent { transaction: transaction.clone(), content: content.clone().into() },
     );
-    let proposed = EndorsementContent::ProposePrivate(vec![WithContent { transaction, content: content.clone() }]);
+    let proposed =
+        EndorsementContent::ProposePrivate(vec![WithContent { transaction, content: content.clone().into() }]);
     vectors.encoded("content, propose private", &Content::Endorsement(proposed));
     vectors.encoded("content, private get", &Content::Private(PrivateMessage::Get(vec![shared.id])));
     vectors.encoded("content, private got", &Content::Private(PrivateMessage::Got(vec![(shared.id, content.clone())])));
@@ -352,13 +355,41 @@ fn private(vectors: &mut Vectors, network: &Network) {
     let statement = note.statement(&network.id, &shared.id);
     vectors.text("note, digest", statement.digest().to_string());
     let notes = vec![SignedNote { note, signature: common::key(TRADER.1).sign(&statement) }];
-    let copy =
-        ProposalCopy { transaction: shared.bytes.clone(), notes, content: Some(content.clone()), declined: false };
+    let copy = ProposalCopy {
+        transaction: shared.bytes.clone(),
+        notes,
+        content: Some(content.clone().into()),
+        declined: false,
+    };
     vectors.encoded("content, proposals copies", &Content::Proposals(ProposalMessage::Copies(vec![copy])));
     let receipt = network.receipt(&network.chain(&[vec![shared], vec![]]), 0, 0);
     let disclosure = Disclosure::new(receipt, &content, &["price".into()]).expect("the field is there");
     disclosure.verify(&network.genesis).expect("it holds");
     vectors.text("disclosure", disclosure.to_text());
+}
+
+fn private_types(vectors: &mut Vectors, network: &Network, created: &PrivateRecord, origin: &Origin<'_>) {
+    let moved = PrivateRecord {
+        keyed: Some(PrivateEdit::Amend { tag: *created.keyed.unwrap().tag().unwrap(), replaces: 1 }),
+        holders: ["Org01", "Org02", "Org03"].map(name).into(),
+        readers: vec![name("Org04")],
+        first_holders: created.holders.clone(),
+        joining: vec![name("Org02")],
+        leaving: vec![name("Org03")],
+        ..created.clone()
+    };
+    vectors.encoded("private record, moved", &moved);
+    let table = TagTable::at(&state::Empty, Moment::LATEST);
+    let first = state::Writes::from_iter(table.execute((created, None), origin).unwrap().unwrap());
+    let (key, entry) = table.with(&first).execute((&moved, Some(0)), origin).unwrap().unwrap().unwrap();
+    vectors.text("state, private record, moved, key", key.escape_ascii().to_string());
+    vectors.bytes("state, private record, moved", entry.unwrap());
+    let operation = Operation::revising(vec![food::create("lot", json!({"number": "L-1", "kg": 480}))], vec![moved]);
+    vectors.encoded("body, batch", &Body { operation, ..network.body(TRADER.0, 1) });
+    vectors.text("private id, index 999", private_id(&Hash::from_bytes([0xc4; 32]), Some(999)).to_string());
+    let (holders, readers) = (vec!["/bank".into()], vec![name("Org04")]);
+    let accept = AcceptRecordType { name: name("trade"), organisation: name("Org01"), holders, readers };
+    vectors.encoded("change, accept_record_type", &Change::AcceptRecordType(accept));
 }
 
 fn chain(network: &Network) -> Vec<CertifiedBlock> {

@@ -12,6 +12,7 @@ use std::{
 
 use minidlt_protocol::{
     contract::DEFAULT_FUEL,
+    private::PrivateContents,
     registry::Registry,
     transaction::{Refusal, Transaction, Weight},
     types::{Hash, Name},
@@ -32,6 +33,8 @@ const FREE: Duration = Duration::from_millis(2);
 /// Records that are accepted also get this for each byte, which is what ordinary ones may take. Their weight is only an
 /// upper bound.
 const FREE_NANOS_PER_BYTE: u64 = 250;
+/// Each private record of an accepted batch also gets this, for its root, its tag and its lookups.
+const FREE_NANOS_PER_CONTENT: u64 = 500_000;
 /// Limit: how many transactions a node remembers as paid for. Beyond it, one of them is forgotten.
 const REMEMBERED_PAYMENTS: usize = 1 << 16;
 /// The most that a unit of fuel takes, and a unit of a module's work.
@@ -91,6 +94,19 @@ impl CpuShares {
             transaction.check_cost(registry)?;
             check(transaction)
         })
+    }
+
+    /// Makes the checks of its private contents.
+    pub fn check_contents<T>(
+        &self,
+        payer: &Payer,
+        (transaction, contents): (&Transaction, &PrivateContents),
+        registry: &Registry,
+        check: impl FnOnce() -> Result<T, Refusal>,
+    ) -> Result<T, Refusal> {
+        let nanos = contents.len() as u64 * FREE_NANOS_PER_CONTENT + contents.size() as u64 * FREE_NANOS_PER_BYTE;
+        let free = FREE + Duration::from_nanos(if transaction.is_batch() { nanos } else { 0 });
+        self.spend_beyond(free, payer, transaction.content_weight(contents, registry), check)
     }
 
     /// Who pays for checking a proposal that another node passes on: its author, but only once. Otherwise that node could

@@ -19,7 +19,7 @@ use minidlt_protocol::{
 };
 use minidlt_storage::ledger::{
     ChangePosition, Outline,
-    reader::{Inclusion, ReadError, Reader},
+    reader::{CommittedPrivate, Inclusion, ReadError, Reader},
 };
 use tokio::sync::watch;
 
@@ -31,6 +31,7 @@ pub trait Ledger: Send + Sync + 'static {
     /// The execution results of committed transactions, in the order of `ids`.
     fn outcomes(&self, ids: &[Hash]) -> Result<Vec<ExecutionResult>, ReadError>;
     fn transaction(&self, id: &Hash) -> Result<Option<(Inclusion, TransactionBytes)>, ReadError>;
+    fn private_record(&self, id: &Hash) -> Result<Option<CommittedPrivate>, ReadError>;
     /// A block from height 1 on.
     fn block(&self, height: Height) -> Result<Option<Block>, ReadError>;
     /// A block as it was committed, if it is one of the latest and still in memory.
@@ -100,6 +101,10 @@ impl Ledger for Reader {
 
     fn transaction(&self, id: &Hash) -> Result<Option<(Inclusion, TransactionBytes)>, ReadError> {
         self.transaction(id)
+    }
+
+    fn private_record(&self, id: &Hash) -> Result<Option<CommittedPrivate>, ReadError> {
+        self.private_record(id)
     }
 
     fn block(&self, height: Height) -> Result<Option<Block>, ReadError> {

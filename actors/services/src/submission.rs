@@ -1,14 +1,14 @@
 //! A transaction as a user submits or proposes it.
 
 use minidlt_protocol::{
-    private::{PrivateContent, WithContent},
+    private::{PrivateContents, WithContent},
     transaction::{Refusal, TransactionBytes},
 };
 
-/// A submitted transaction, with the content if it holds a private record.
+/// A submitted transaction, with the contents of its private records.
 pub struct Submission {
     pub transaction: TransactionBytes,
-    pub content: Option<PrivateContent>,
+    pub content: Option<PrivateContents>,
 }
 
 impl From<TransactionBytes> for Submission {

@@ -13,14 +13,18 @@
 
 use std::{
     collections::BTreeMap,
+    sync::Arc,
     time::{Duration, Instant},
 };
 
-use actix::{ActorFutureExt, AsyncContext, Context, Handler, ResponseActFuture, WrapFuture, fut};
+use actix::{ActorFutureExt, AsyncContext, Context, Handler, Recipient, ResponseActFuture, WrapFuture, fut};
 use futures_util::future::join_all;
 use minidlt_protocol::{message::PrivateMessage, private::ContentId, types::Identity};
-use minidlt_services::{messages::custody::FetchAttachments, metrics::count};
-use minidlt_storage::vault::{AttachmentError, IncomingAttachment, MissingAttachment, PIECE_BYTES};
+use minidlt_services::{blocking, messages::custody::FetchAttachments, metrics::count};
+use minidlt_storage::{
+    fatal,
+    vault::{AttachmentError, IncomingAttachment, MissingAttachment, PIECE_BYTES, Vault},
+};
 use tokio::sync::oneshot;
 
 use super::{
@@ -308,4 +312,25 @@ impl Handler<FetchAttachments> for Custody {
     fn handle(&mut self, FetchAttachments { id, from }: FetchAttachments, _: &mut Self::Context) -> Self::Result {
         self.fetch_all(id, from, usize::MAX)
     }
+}
+
+/// Has the attachments of a transaction's contents fetched, until those of one do not come. Returns that content if the
+/// cause is a lack of room.
+pub(crate) async fn fetch_attachments(
+    custody: Recipient<FetchAttachments>,
+    vault: Arc<Vault>,
+    ids: Vec<ContentId>,
+    from: Identity,
+) -> Option<ContentId> {
+    for id in ids {
+        if !custody.send(FetchAttachments { id, from: from.clone() }).await.ok()? {
+            return Some(id);
+        }
+        let vault = vault.clone();
+        let missing = blocking::run(move || vault.missing(&id)).await.ok()?;
+        if !missing.unwrap_or_else(|error| fatal::stop(error)).is_empty() {
+            break;
+        }
+    }
+    None
 }

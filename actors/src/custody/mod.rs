@@ -7,7 +7,7 @@
 //! ```
 //!
 //! A node that endorses a private record has its content before the record is on the ledger (`endorsement`). The other
-//! nodes of its organisation get it here, and so does a node that has lost its disk. Each content is checked against the
+//! nodes of its organisation get it here, and so do readers and a node that has lost its disk. Each content is checked against the
 //! root on the ledger. Attachments come piece by piece ([`fetch`]). Documents go the same way, with all organisations as
 //! their holders.
 
@@ -44,6 +44,7 @@ use minidlt_services::{
 use minidlt_storage::{fatal, ledger::reader::Reader, vault::Vault};
 use tokio::sync::watch;
 
+pub(crate) use self::fetch::fetch_attachments;
 use self::{
     fetch::Fetches,
     worker::{Asks, ContentCounts, SearchProgress, Worker},
@@ -73,6 +74,8 @@ pub struct Custody {
     connected: BTreeSet<Identity>,
     /// The last of the contents that were asked for. The next ones come after it.
     asked: Option<ContentId>,
+    /// The records of the latest requests. The first answer to those leads to the next, so no node sets the pace.
+    awaited: BTreeSet<Hash>,
     /// Whether it is being found out what to ask for, and whether to do that again afterwards.
     is_asking: bool,
     ask_again: bool,
@@ -105,6 +108,7 @@ impl Custody {
             metrics,
             connected: BTreeSet::new(),
             asked: None,
+            awaited: BTreeSet::new(),
             is_asking: false,
             ask_again: false,
             all_asked: false,
@@ -171,6 +175,7 @@ impl Custody {
         ctx.spawn(asked.map(|Asks { lacking, last, is_all, contents, attachments }, actor, ctx| {
             actor.is_asking = false;
             actor.metrics.private_lacking.set(lacking as i64);
+            actor.awaited = contents.values().flatten().copied().collect();
             for (peer, ids) in contents {
                 actor.send(peer, PrivateMessage::Get(ids), ctx);
             }
@@ -243,6 +248,7 @@ impl Custody {
 
     /// Keeps contents that a node sent.
     fn take(&self, peer: Identity, got: Vec<(Hash, PrivateContent)>, ctx: &mut Context<Self>) {
+        let first = got.first().map(|(id, _)| *id);
         let kept = self.blocking(move |worker| worker.keep(got)).into_actor(self);
         ctx.spawn(kept.map(move |ContentCounts { good, bad }, actor, ctx| {
             if bad > 0 {
@@ -254,7 +260,8 @@ impl Custody {
                 }
             }
             actor.under_way.remove(&(peer, MessageKind::Got));
-            if good > 0 {
+            if good > 0 && (actor.asked.is_none() || first.is_some_and(|id| actor.awaited.contains(&id))) {
+                actor.awaited.clear();
                 actor.ask(ctx);
             }
         }));

@@ -11,18 +11,20 @@ use minidlt_protocol::{
     limits::{MAX_PROPOSED, MAX_PROPOSED_BYTES},
     private::{ContentId, CustodyChange, PrivateContent, PrivateRecord, check_root},
     tagged::TagTable,
-    transaction::{Kind, Operation, id_of, open},
+    transaction::{Kind, id_of, open},
     types::{Hash, Height, Identity, Name, Timestamp},
 };
 use minidlt_services::{clock, members::Members};
 use minidlt_storage::{
-    ledger::reader::{ReadError, Reader},
+    ledger::reader::{CommittedPrivate, ReadError, Reader},
     vault::{Event, FetchedContent, MissingAttachment, Vault, VaultError},
 };
 use thiserror::Error;
 
 /// Most blocks that are searched at a time.
 const BLOCKS_AT_ONCE: u64 = 64;
+/// With so many events, no further block is added to them.
+const EVENTS_AT_ONCE: usize = 16_384;
 /// The progress is written down at least after so many blocks.
 const WRITE_DOWN_EVERY: u64 = 1_024;
 /// Limit: up to this number, private records that the node lacks are counted.
@@ -108,7 +110,7 @@ impl Worker {
             reached = head.height;
         }
         for _ in 0..BLOCKS_AT_ONCE {
-            if reached >= head.height {
+            if reached >= head.height || events.len() >= EVENTS_AT_ONCE {
                 break;
             }
             reached = reached.next();
@@ -143,7 +145,10 @@ impl Worker {
         let mut events = Vec::new();
         if let Some(block) = self.reader.recent(height) {
             for transaction in &block.transactions {
-                events.extend(self.event_of(|| transaction.id, transaction.effect.kind(), head)?);
+                events.extend(self.events_of_private(&transaction.id, transaction.private_ids(), head)?);
+                if let Kind::Custody(change) = transaction.effect.kind() {
+                    events.extend(self.changed(transaction.id, change, head)?);
+                }
                 events.extend(self.event_of_documents(|| transaction.id, transaction.documents())?);
             }
             return Ok(events);
@@ -153,24 +158,30 @@ impl Worker {
             let (signed, body) =
                 open(bytes.as_slice()).map_err(|error| ReadError(format!("block {height}: {error}")))?;
             let id = || id_of(&body.network, &signed.body);
-            events.extend(self.event_of(id, body.operation.kind(), head)?);
+            if let Kind::Custody(change) = body.operation.kind() {
+                events.extend(self.changed(id(), change, head)?);
+            } else if !body.operation.private_records().is_empty() {
+                let id = id();
+                events.extend(self.events_of_private(&id, body.operation.private_ids(id), head)?);
+            }
             events.extend(self.event_of_documents(id, body.documents(id))?);
         }
         Ok(events)
     }
 
-    fn event_of(&self, id: impl FnOnce() -> Hash, kind: Kind<'_>, head: &Head) -> Result<Vec<Event>, DiskError> {
-        match kind {
-            Kind::Private(private) => Ok(match self.held(id(), private, head) {
-                // No purge would find the content of one that lost a race.
-                Some(Event::Held { id, .. }) if private.keyed.is_some() && self.has_failed(&id.record)? => {
-                    vec![Event::Purged(id.record)]
-                }
-                held => Vec::from_iter(held),
-            }),
-            Kind::Custody(change) => self.changed(id(), change, head),
-            _ => Ok(vec![]),
+    fn events_of_private<'a>(
+        &self,
+        transaction: &Hash,
+        records: impl Iterator<Item = (Hash, &'a PrivateRecord)>,
+        head: &Head,
+    ) -> Result<Vec<Event>, DiskError> {
+        let mut ours =
+            records.filter(|(_, private)| private.recipients().any(|one| *one == self.organisation)).peekable();
+        // No purge would find the contents of a transaction that lost a race.
+        if ours.peek().is_some_and(|(_, private)| private.keyed.is_some()) && self.has_failed(transaction)? {
+            return Ok(ours.map(|(id, _)| Event::Purged(id)).collect());
         }
+        Ok(ours.filter_map(|(id, private)| Self::held(id, private, head)).collect())
     }
 
     /// All organisations hold documents for ever, unless their transaction has failed.
@@ -189,10 +200,9 @@ impl Worker {
         Ok(self.reader.locate(id)?.is_none_or(|located| !located.outcome.is_ok()))
     }
 
-    fn held(&self, id: Hash, private: &PrivateRecord, head: &Head) -> Option<Event> {
+    fn held(id: Hash, private: &PrivateRecord, head: &Head) -> Option<Event> {
         let is_over = private.until.is_some_and(|until| until < head.created);
-        let is_ours = private.holders.contains(&self.organisation) && !is_over;
-        is_ours.then_some(Event::Held { id: ContentId { record: id, root: private.root }, until: private.until })
+        (!is_over).then_some(Event::Held { id: ContentId { record: id, root: private.root }, until: private.until })
     }
 
     /// Changes that failed say nothing.
@@ -207,8 +217,7 @@ impl Worker {
                 revisions.map_err(ReadError::from)?.into_iter().map(Event::Purged).collect()
             }
             CustodyChange::Share(share) if share.with == self.organisation => {
-                let holders = vec![share.with.clone()];
-                Vec::from_iter(self.held(*change.record(), &PrivateRecord { holders, ..private }, head))
+                Vec::from_iter(Self::held(share.record, &private, head))
             }
             CustodyChange::Share(share) => {
                 let (record, with) = (share.record, share.with.clone());
@@ -230,21 +239,24 @@ impl Worker {
         Ok(endorsers.any(|one| one.organisation == body.author.organisation && registry.nodes.contains_key(one)))
     }
 
-    /// The private record of a committed transaction, or its documents.
+    /// A committed private record, or the documents of a transaction.
     fn committed(&self, id: &Hash) -> Result<Option<CommittedRecord>, DiskError> {
+        if let Some(CommittedPrivate { by, is_ok, record: mut private, .. }) = self.reader.private_record(id)? {
+            // Readers get only what took effect, also in the moment before the rest is destroyed.
+            private.readers.retain(|_| is_ok);
+            return Ok(Some(CommittedRecord { by, private, is_public: false }));
+        }
         let Some((_, bytes)) = self.reader.transaction(id)? else { return Ok(None) };
         let (signed, body) = open(bytes.as_slice()).map_err(|error| ReadError(format!("transaction {id}: {error}")))?;
         let (documents, by) = (body.documents(|| *id), body.author.organisation);
-        Ok(match body.operation {
-            Operation::Private(private) => Some(CommittedRecord { by, private: *private, is_public: false }),
-            _ => documents.and_then(|content| content.root().ok()).map(|root| {
-                let holders = signed.endorsements.into_iter().map(|one| one.endorser.organisation).collect();
-                CommittedRecord { by, private: PrivateRecord::new(root, holders), is_public: true }
-            }),
-        })
+        Ok(documents.and_then(|content| content.root().ok()).map(|root| {
+            let holders = signed.endorsements.into_iter().map(|one| one.endorser.organisation).collect();
+            CommittedRecord { by, private: PrivateRecord::new(root, holders), is_public: true }
+        }))
     }
 
-    /// Which nodes to ask for which of the contents that are lacking. Nodes of this organisation come first.
+    /// Which nodes to ask for which of the contents that are lacking. Nodes of this organisation come first. A backlog is
+    /// spread over all nodes that may have it, so that each request brings progress if one of them answers.
     pub fn whom_to_ask(
         &self,
         me: &Identity,
@@ -252,32 +264,34 @@ impl Worker {
         after: Option<ContentId>,
         rounds: usize,
     ) -> Result<Asks, DiskError> {
-        let mut lacking = self.vault.lacking(after.as_ref(), MAX_PROPOSED)?;
+        let mut lacking = self.vault.lacking(after.as_ref(), COUNTED)?;
         let begins_again = lacking.is_empty() && after.is_some();
         if begins_again {
-            lacking = self.vault.lacking(None, MAX_PROPOSED)?;
+            lacking = self.vault.lacking(None, COUNTED)?;
         }
-        let last = lacking.last().filter(|_| lacking.len() == MAX_PROPOSED).copied();
-        let mut asks = Asks {
-            lacking: self.vault.count_lacking(COUNTED)?,
-            last,
-            is_all: begins_again || last.is_none(),
-            ..Asks::default()
-        };
-        if !lacking.is_empty() && !self.vault.has_room()? {
-            return Ok(Asks { last: None, is_all: true, ..asks });
+        let count = if lacking.len() == COUNTED { COUNTED } else { self.vault.count_lacking(COUNTED)? };
+        let (mut asks, mut asked) = (Asks { lacking: count, is_all: true, ..Asks::default() }, 0);
+        if lacking.is_empty() || connected.is_empty() || !self.vault.has_room()? {
+            return Ok(asks);
         }
-        for id in lacking {
+        // What no connected node has takes no place in a request.
+        for (at, &id) in lacking.iter().enumerate() {
+            if asked == MAX_PROPOSED || at + 1 == COUNTED {
+                return Ok(Asks { last: Some(lacking[at - 1]), is_all: begins_again, ..asks });
+            }
             let Some(CommittedRecord { private, is_public, .. }) = self.committed(&id.record)? else { continue };
             let is_own = |peer: &&Identity| peer.organisation == me.organisation;
             let own = connected.iter().filter(is_own);
             let later = [self.vault.shared_with(&id.record)?, self.vault.claimed_by(&id.record)?].concat();
             let holders = [private.holders, later].concat();
             let others = connected.iter().filter(|peer| holders.contains(&peer.organisation) && !is_own(peer));
+            let reads = |peer: &&Identity| is_public || private.readers.contains(&peer.organisation);
             let rest =
-                connected.iter().filter(|peer| is_public && !holders.contains(&peer.organisation) && !is_own(peer));
+                connected.iter().filter(|peer| reads(peer) && !holders.contains(&peer.organisation) && !is_own(peer));
             let all: Vec<&Identity> = own.chain(others).chain(rest).collect();
-            let Some(peer) = rounds.checked_rem(all.len()).and_then(|at| all.get(at)).copied() else { continue };
+            let turn = rounds + if count > MAX_PROPOSED { asked } else { 0 };
+            let Some(peer) = turn.checked_rem(all.len()).and_then(|at| all.get(at)).copied() else { continue };
+            asked += 1;
             if id.root == private.root {
                 asks.contents.entry(peer.clone()).or_default().push(id.record);
                 continue;
@@ -291,7 +305,8 @@ impl Worker {
     /// Whether nodes of this organisation may have what belongs to a record on the ledger.
     fn may_have(&self, organisation: &Name, record: &Hash, committed: &CommittedRecord) -> Result<bool, DiskError> {
         // Nodes of this organisation may have what it holds, however it came to hold it.
-        let is_named = *organisation == self.organisation || committed.private.holders.contains(organisation);
+        let is_named =
+            *organisation == self.organisation || committed.private.recipients().any(|one| one == organisation);
         Ok(committed.is_public || is_named || self.vault.shared_with(record)?.contains(organisation))
     }
 

@@ -8,6 +8,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque, btree_map::Entry},
     mem,
+    time::Duration,
 };
 
 use actix::{ActorFutureExt, AsyncContext, Context, Handler, ResponseFuture, WrapFuture};
@@ -15,6 +16,7 @@ use futures_util::future::join_all;
 use minidlt_protocol::{
     block::SharedTransaction,
     endorsement::{Answer, Collection, Next, Verdict},
+    limits::MAX_BATCH_RECORDS,
     registry::Registry,
     transaction::Refusal,
     types::{Hash, Identity},
@@ -40,6 +42,8 @@ const MAX_COLLECTING_KIB: usize = 64 << 10;
 /// Limit: most questions that are remembered when their answers are no longer needed. The answer to an older one counts
 /// as `unasked-endorsement`.
 const MAX_TAKEN_BACK: usize = 16_384;
+/// Limit: further time to collect endorsements for each row of a request's batches, up to the rows of one full batch.
+const TIME_PER_ROW: Duration = Duration::from_millis(20);
 
 /// Counted in `messages_refused`: a node sent an endorsement that it was not asked for. Ask its operator.
 const UNASKED_ENDORSEMENT: &str = "unasked-endorsement";
@@ -133,7 +137,9 @@ impl Handler<Collect> for Endorsement {
     type Result = ResponseFuture<Vec<Outcome>>;
 
     fn handle(&mut self, Collect { caller, transactions, within }: Collect, ctx: &mut Self::Context) -> Self::Result {
-        let until = Instant::now() + within.min(self.limits.collect);
+        let rows: usize = transactions.iter().filter(|one| one.is_batch()).map(|one| one.records()).sum();
+        let until =
+            Instant::now() + within.min(self.limits.collect + TIME_PER_ROW * rows.min(MAX_BATCH_RECORDS) as u32);
         let (mut rooms, mut fit) = (Vec::new(), Vec::new());
         let refused: Vec<Option<Refusal>> = transactions
             .into_iter()
@@ -221,9 +227,9 @@ impl Endorsement {
                     };
                     let bytes = transaction.bytes.clone();
                     // Only those who are to hold the content get it. A purge has none.
-                    match transaction.content_for(&peer.organisation) {
-                        None => outbox.propose(&caller, *id, bytes),
-                        Some(content) => outbox.propose_private(&caller, *id, bytes, content),
+                    match transaction.contents_for(&peer.organisation) {
+                        contents if contents.is_empty() => outbox.propose(&caller, *id, bytes),
+                        contents => outbox.propose_private(&caller, *id, bytes, contents),
                     }
                 }
             }

@@ -8,7 +8,7 @@ use minidlt_config::Endorse;
 use minidlt_protocol::{
     block::SharedTransaction,
     endorsement::{Answer, Reason, Verdict},
-    private::{CustodyChange, PrivateContent},
+    private::{CustodyChange, PrivateContents},
     registry::{EntryKey, NodeRole, Registry},
     transaction::{Effect, Refusal, Transaction, TransactionBytes, id_of, open},
     types::{Hash, Identity, Name},
@@ -31,8 +31,8 @@ const OPERATOR: &str = "operator";
 /// Counted in `endorsements_refused`: it changes a contract. Its author must get the endorsements from people.
 const PEOPLE_ALONE: &str = "people-alone";
 
-/// A transaction, and the private content that came with it.
-pub type Candidate = (SharedTransaction, Option<PrivateContent>);
+/// A transaction, and the private contents that came with it.
+pub type Candidate = (SharedTransaction, Option<PrivateContents>);
 
 impl Endorsement {
     /// Takes transactions that a gateway proposes. If they hold private records, `contents` has the content of each. If
@@ -41,7 +41,7 @@ impl Endorsement {
         &mut self,
         gateway: Identity,
         transactions: Vec<TransactionBytes>,
-        contents: Vec<PrivateContent>,
+        contents: Vec<PrivateContents>,
         ctx: &mut Context<Self>,
     ) -> ResponseActFuture<Self, ()> {
         // The gateway must be one through which the author may submit.
@@ -74,7 +74,7 @@ impl Endorsement {
         gateway: Identity,
         transactions: &[TransactionBytes],
         checked: CheckResults,
-        contents: Vec<PrivateContent>,
+        contents: Vec<PrivateContents>,
     ) -> ResponseActFuture<Self, Vec<Answer>> {
         let network = self.network;
         let mut answers = Vec::new();
@@ -108,9 +108,9 @@ impl Endorsement {
         let type_of = |record: &Hash| find(record).unwrap_or_else(|error| fatal::stop(error))?.record_type;
         for (transaction, content) in transactions {
             match may_endorse(&self.me, &registry, &self.endorse, &transaction, type_of) {
-                Ok(()) => match transaction.content_for(&self.me.organisation) {
-                    None => willing.push(transaction),
-                    Some(id) => holding.push((id, transaction, content)),
+                Ok(()) => match transaction.contents_for(&self.me.organisation) {
+                    ids if ids.is_empty() => willing.push(transaction),
+                    ids => holding.push((ids, transaction, content)),
                 },
                 Err(reason) => answers.push(self.refusal(&transaction, reason)),
             }

@@ -9,9 +9,11 @@ use minidlt_protocol::{
     block::SharedTransaction,
     contract::SharedReader,
     endorsement::Reason,
-    private::{ContentId, PrivateContent, PrivateRecord, PrivateRefused, private_record},
+    keyed::Moment,
+    private::{ContentId, PrivateContents, PrivateRecord, PrivateRefused},
+    tagged::TagTable,
     transaction::{Effect, Refusal, Transaction},
-    types::{Hash, Identity, Name},
+    types::{Hash, Identity},
 };
 use minidlt_services::{cpu_shares::Payer, members::Members, messages::custody::FetchAttachments};
 use minidlt_storage::{
@@ -21,26 +23,26 @@ use minidlt_storage::{
 };
 use tokio::time::timeout;
 
-use crate::verifier::refuse_on_panic;
+use crate::{custody::fetch_attachments, verifier::refuse_on_panic};
 
 /// Limit: how long an endorsement waits for attachments. The gateway waits a little longer for the answer. What takes
 /// more time goes on, and the author submits the record again.
 const ATTACHMENT_TIMEOUT: Duration = Duration::from_millis(800);
 
-/// A transaction, the content that its endorsers must hold, and that content if it came with it.
-pub type HoldRequest = (ContentId, SharedTransaction, Option<PrivateContent>);
+/// A transaction, the contents that its endorsers must hold, and these if they came with it.
+pub type HoldRequest = (Vec<ContentId>, SharedTransaction, Option<PrivateContents>);
 /// A transaction, and why its content is not held.
 pub type HoldResult = (SharedTransaction, Result<(), Reason>);
 
 /// The same, with the content.
-type ContentResult = (ContentId, SharedTransaction, Result<(), Reason>);
+type ContentResult = (Vec<ContentId>, SharedTransaction, Result<(), Reason>);
 
-/// Finds the private record in a committed transaction.
+/// Finds a committed private record by its id.
 pub type FindRecord = Arc<dyn Fn(&Hash) -> Result<Option<PrivateRecord>, ReadError> + Send + Sync>;
 
 /// Looks private records up in the ledger.
 pub fn find_record(reader: Reader) -> FindRecord {
-    Arc::new(move |id| Ok(reader.transaction(id)?.and_then(|(_, bytes)| private_record(&bytes))))
+    Arc::new(move |id| Ok(reader.private_record(id)?.map(|found| found.record)))
 }
 
 /// Where contents are kept, and who fetches their attachments.
@@ -59,7 +61,9 @@ impl ContentStore {
     pub fn check_custody(&self, transaction: &Transaction) -> Result<(), Refusal> {
         let Effect::Custody(change) = &transaction.effect else { return Ok(()) };
         let record = (self.find_record)(change.record()).unwrap_or_else(|error| fatal::stop(error));
-        Ok(change.check_record(record.as_ref(), &transaction.author).map_err(PrivateRefused::Custody)?)
+        let current = record.as_ref().map(|record| TagTable::at(&self.state, Moment::LATEST).holders_of(record));
+        let current = current.transpose().unwrap_or_else(|error| fatal::stop(error)).unwrap_or_default();
+        Ok(change.check_record(record.as_ref(), &current, &transaction.author).map_err(PrivateRefused::Custody)?)
     }
 
     /// Checks and keeps contents that `gateway` sent, and fetches their attachments from there.
@@ -71,21 +75,18 @@ impl ContentStore {
         let payer = Payer::relayed(&gateway.organisation);
         let kept = blocking(move || keep(&vault, &state, &members, &payer, holding)).await;
         let mut held = Vec::new();
-        for (id, transaction, mut result) in kept {
+        for (ids, transaction, mut result) in kept {
             if result.as_ref().is_err_and(is_attachment_missing) {
-                let fetched = self.custody.send(FetchAttachments { id, from: gateway.clone() });
-                // Others that came with it do not wait.
-                let patience = if is_alone { ATTACHMENT_TIMEOUT } else { Duration::ZERO };
-                result = match timeout(patience, fetched).await {
-                    Ok(Ok(false)) => {
-                        let (vault, by) = (self.vault.clone(), transaction.author.organisation.clone());
-                        Err(blocking(move || no_room(&vault, &id, &by)).await)
-                    }
-                    _ => {
-                        let vault = self.vault.clone();
-                        blocking(move || all_attached(&vault, &id)).await
-                    }
-                };
+                let (vault, by) = (self.vault.clone(), transaction.author.organisation.clone());
+                let fetch = fetch_attachments(self.custody.clone(), vault.clone(), ids.clone(), gateway.clone());
+                // Others that came with it do not wait. The task continues after the timeout.
+                let time = if is_alone { ATTACHMENT_TIMEOUT } else { Duration::ZERO };
+                let fetched = timeout(time, actix_rt::spawn(fetch)).await;
+                let attached = blocking(move || match fetched {
+                    Ok(Ok(Some(full))) => Ok(Err(Refusal::from(vault.no_room(&full, &by)?))),
+                    _ => vault.check_attached(&ids),
+                });
+                result = attached.await.map_err(|refusal| Reason::from(&refusal));
             }
             held.push((transaction, result));
         }
@@ -98,7 +99,7 @@ async fn blocking<T: Send + 'static>(work: impl FnOnce() -> Result<T, VaultError
 }
 
 fn keep(
-    vault: &Vault,
+    vault: &Arc<Vault>,
     state: &SharedReader,
     members: &Members,
     payer: &Payer,
@@ -107,41 +108,30 @@ fn keep(
     let registry = &members.registry();
     let not_here = || Reason::new("private-not-held", "the content of the private record is not here");
     let (mut new, mut checked) = (Vec::new(), Vec::new());
-    for (id, transaction, content) in holding {
+    for (ids, transaction, content) in holding {
         // What is here is checked, too: it may have come with a share, which says nothing about its type.
-        let found = content.map_or_else(|| vault.get(&id), |content| Ok(Some(content)))?;
-        let Some(content) = found else {
-            checked.push((id, transaction, Err(not_here())));
+        let found = content.map_or_else(|| vault.get_all(&ids), |content| Ok(Some(content)))?;
+        let Some(contents) = found else {
+            checked.push((ids, transaction, Err(not_here())));
             continue;
         };
         let check =
-            || vault.check(&transaction, (&id, &content), state, registry).unwrap_or_else(|error| fatal::stop(error));
-        let weight = transaction.content_weight(&content, registry);
-        let fits = members.cpu_shares().spend(payer, weight, || refuse_on_panic(check));
-        let fits = fits.map(|()| new.push(New::of(&transaction, id, content)));
-        checked.push((id, transaction, fits.map_err(|refusal| Reason::from(&refusal))));
+            || vault.check(&transaction, (&ids, &contents), state, registry).unwrap_or_else(|error| fatal::stop(error));
+        let fits =
+            members.cpu_shares().check_contents(payer, (&transaction, &contents), registry, || refuse_on_panic(check));
+        let fits = fits.map(|()| new.extend(New::all(&transaction, &ids, contents)));
+        checked.push((ids, transaction, fits.map_err(|refusal| Reason::from(&refusal))));
     }
     let full = vault.keep(&new)?;
-    let held = checked.into_iter().map(|(id, transaction, fits)| {
-        let held = match fits {
-            Err(reason) => Err(reason),
-            Ok(()) if full.contains(&id) => Err(no_room(vault, &id, &transaction.author.organisation)?),
-            Ok(()) if vault.holds(&id)? => all_attached(vault, &id)?,
-            Ok(()) => Err(not_here()),
-        };
-        Ok((id, transaction, held))
-    });
-    held.collect()
-}
-
-fn no_room(vault: &Vault, id: &ContentId, by: &Name) -> Result<Reason, VaultError> {
-    Ok((&Refusal::from(vault.no_room(id, by)?)).into())
-}
-
-fn all_attached(vault: &Vault, id: &ContentId) -> Result<Result<(), Reason>, VaultError> {
-    let missing = vault.missing(id)?.into_iter().map(|wanted| wanted.attachment.name).collect::<Vec<_>>();
-    let refusal = || Refusal::from(PrivateRefused::Attachments(missing.clone()));
-    Ok(if missing.is_empty() { Ok(()) } else { Err((&refusal()).into()) })
+    for (ids, transaction, held) in checked.iter_mut().filter(|(_, _, fits)| fits.is_ok()) {
+        *held = vault.complete((transaction, ids), &full, state)?.map_err(|refusal| Reason::from(&refusal));
+        for id in ids.iter() {
+            if held.is_ok() && !vault.holds(id)? {
+                *held = Err(not_here());
+            }
+        }
+    }
+    Ok(checked)
 }
 
 fn is_attachment_missing(reason: &Reason) -> bool {

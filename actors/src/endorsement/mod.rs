@@ -137,7 +137,7 @@ impl Endorsement {
         let collecting = &self.collecting;
         let Some(outbox) = self.outboxes.get_mut(peer) else { return };
         let vault = &self.links.keeper.vault;
-        let read = |id: &ContentId| vault.get(id).unwrap_or_else(|error| fatal::stop(error));
+        let read = |ids: &[ContentId]| vault.get_all(ids).unwrap_or_else(|error| fatal::stop(error));
         let Some(content) = outbox.next(|id| collecting.expects(id, peer), read) else { return };
         if !matches!(content, EndorsementContent::Answers(_)) {
             self.await_answers(peer, ctx);

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use minidlt_protocol::{
     endorsement::{Answer, EndorsementContent},
     limits::{MAX_PROPOSED, MAX_PROPOSED_BYTES},
-    private::{ContentId, PrivateContent, WithContent},
+    private::{ContentId, PrivateContents, WithContent},
     transaction::TransactionBytes,
     types::{Hash, Identity},
 };
@@ -17,7 +17,7 @@ pub struct Outbox {
     answers: VecDeque<Answer>,
     proposals: Proposals<TransactionBytes, TransactionBytes>,
     /// Contents are read when they are sent, so that they take no memory while they wait.
-    private: Proposals<(TransactionBytes, ContentId), WithContent>,
+    private: Proposals<(TransactionBytes, Vec<ContentId>), WithContent>,
     /// Whether private records were in the last batch of proposals. The next one has the others, if there are any.
     was_private: bool,
     /// A batch is being signed.
@@ -86,8 +86,14 @@ impl Outbox {
         self.proposals.waiting.push(caller, transaction.as_slice().len(), (id, transaction));
     }
 
-    pub fn propose_private(&mut self, caller: &Identity, id: Hash, transaction: TransactionBytes, content: ContentId) {
-        self.private.waiting.push(caller, transaction.as_slice().len(), (id, (transaction, content)));
+    pub fn propose_private(
+        &mut self,
+        caller: &Identity,
+        id: Hash,
+        transaction: TransactionBytes,
+        contents: Vec<ContentId>,
+    ) {
+        self.private.waiting.push(caller, transaction.as_slice().len(), (id, (transaction, contents)));
     }
 
     /// Returns the next batch, unless one is being signed or nothing waits. Answers go first, because another gateway
@@ -95,7 +101,7 @@ impl Outbox {
     pub fn next(
         &mut self,
         wanted: impl Fn(&Hash) -> bool,
-        read: impl Fn(&ContentId) -> Option<PrivateContent>,
+        read: impl Fn(&[ContentId]) -> Option<PrivateContents>,
     ) -> Option<EndorsementContent> {
         if self.stamping {
             return None;
@@ -121,9 +127,10 @@ impl Outbox {
     fn private(
         &mut self,
         wanted: impl Fn(&Hash) -> bool,
-        read: impl Fn(&ContentId) -> Option<PrivateContent>,
+        read: impl Fn(&[ContentId]) -> Option<PrivateContents>,
     ) -> Option<EndorsementContent> {
-        let ready = |(transaction, id)| read(&id).map(|content| WithContent { transaction, content });
+        let ready =
+            |(transaction, ids): (_, Vec<ContentId>)| read(&ids).map(|content| WithContent { transaction, content });
         let (ids, batch) = self.private.next(ready, WithContent::size, wanted);
         (self.proposed, self.was_private) = (ids, true);
         (!batch.is_empty()).then_some(EndorsementContent::ProposePrivate(batch))

@@ -4,7 +4,12 @@
 //! message may be lost. It asks each for what it lacks, one message at a time. A proposal with attachments is asked for
 //! twice: first for the content that names them, and again when they are here.
 
-use std::{collections::BTreeSet, mem, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    mem,
+    sync::Arc,
+    time::Duration,
+};
 
 use actix::{ActorFutureExt, AsyncContext, Context, Handler, WrapFuture};
 use minidlt_protocol::{
@@ -20,7 +25,6 @@ use minidlt_protocol::{
 };
 use minidlt_services::{
     messages::{
-        custody::FetchAttachments,
         network::{Class, FromPeer, PeerChanged},
         signer::SignMessage,
         sync::Progress,
@@ -34,6 +38,7 @@ use tokio::sync::watch;
 use super::{Proposals, blocking, warn_of};
 use crate::{
     check_queue::{CheckResults, Owner},
+    custody::fetch_attachments,
     verifier::refuse_on_panic,
 };
 
@@ -58,8 +63,8 @@ pub struct Exchange {
     retries: u32,
     /// What it has sent, and this node will never take: it is committed, or has expired.
     over: BTreeSet<Hash>,
-    /// The contents whose attachments are to be fetched from it.
-    incomplete: BTreeSet<ContentId>,
+    /// The contents whose attachments are to be fetched from it, by proposal.
+    incomplete: BTreeMap<Hash, Vec<ContentId>>,
     /// What it has sent is being checked.
     is_taking: bool,
     /// An answer for it is being made.
@@ -81,7 +86,7 @@ struct Arrival {
 struct Remainder {
     refused: Vec<Hash>,
     over: Vec<Hash>,
-    incomplete: Vec<ContentId>,
+    incomplete: Vec<(Hash, Vec<ContentId>)>,
 }
 
 impl Proposals {
@@ -274,20 +279,21 @@ impl Proposals {
     /// Fetches the attachments of one proposal after the other. Meanwhile, others go on coming.
     fn fetch(&mut self, peer: &Identity, ctx: &mut Context<Self>) {
         let Some(exchange) = self.connected.get_mut(peer).filter(|exchange| !exchange.is_fetching) else { return };
-        let Some(id) = exchange.incomplete.pop_first() else { return };
+        let Some((id, contents)) = exchange.incomplete.pop_first() else { return };
         exchange.is_fetching = true;
         let (inbox, peer) = (self.links.inbox.clone(), peer.clone());
-        let fetched = self.links.custody.send(FetchAttachments { id, from: peer.clone() });
+        let fetched =
+            fetch_attachments(self.links.custody.clone(), inbox.vault.clone(), contents.clone(), peer.clone());
         let is_whole = async move {
-            let _had_room = fetched.await;
-            let missing = blocking(&inbox, move |inbox| inbox.vault.missing(&id)).await;
-            missing.unwrap_or_else(|error| fatal::stop(error)).is_empty()
+            fetched.await;
+            let attached = blocking(&inbox, move |inbox| inbox.vault.check_attached(&contents)).await;
+            attached.unwrap_or_else(|error| fatal::stop(error)).is_ok()
         };
         ctx.spawn(is_whole.into_actor(self).map(move |is_whole, actor, ctx| {
             actor.connected.entry(peer.clone()).and_modify(|exchange| exchange.is_fetching = false);
             match is_whole {
-                true => actor.want(&peer, [id.record], ctx),
-                false => actor.retry(&peer, vec![id.record], ctx),
+                true => actor.want(&peer, [id], ctx),
+                false => actor.retry(&peer, vec![id], ctx),
             }
             actor.fetch(&peer, ctx);
         }));
@@ -315,7 +321,7 @@ fn merge(inbox: &Inbox, from: &Name, arrivals: Vec<Arrival>, verified: CheckResu
     let (mut verified, mut remainder) = (verified.into_iter(), Remainder::default());
     for Arrival { id, bare, endorsements, copy } in arrivals {
         let bare = bare.and_then(|_| verified.next()).transpose();
-        let content = bare.iter().flatten().next().and_then(|bare| bare.content_for(&inbox.me.organisation));
+        let content = bare.iter().flatten().next().map(|bare| (id, bare.contents_for(&inbox.me.organisation)));
         match refuse_on_panic(|| inbox.merge((&id, from), (bare?, &endorsements), copy)) {
             Ok(()) => {}
             Err(NotKept::Refused(Refusal::AlreadyCommitted | Refusal::Expired { .. })) => remainder.over.push(id),

@@ -37,7 +37,7 @@ use minidlt_services::{
 };
 use minidlt_storage::{
     fork::ForkError,
-    index::{self, IndexError, IndexerHandle},
+    index::{self, IndexError, IndexerHandle, PrivateIndexer},
     ledger::{self, Pruner, PrunerHandle, reader::Reader},
     proposals::ProposalsError,
     vault::{self, Vault, VaultError},
@@ -117,6 +117,7 @@ pub struct RunningNode {
     health: HealthServer,
     store: Addr<Store>,
     index: IndexerHandle,
+    private_indexer: PrivateIndexer,
     pruner: Option<PrunerHandle>,
     /// In the order in which they end: first those that data passes through, then those that write to disk.
     arbiters: [Arbiter; 4],
@@ -132,7 +133,8 @@ pub fn descriptors(settings: &Settings) -> u64 {
     let sign_in = if settings.sign_in.is_some() { minidlt_api::limits::SIGN_IN_CONNECTIONS } else { 0 };
     let connections =
         api.workers * api.connections_per_worker + sign_in + health::CONNECTIONS + settings.limits.sessions;
-    (connections + ledger::MAX_OPEN_FILES + index::MAX_OPEN_FILES + vault::MAX_OPEN_FILES + OTHER_FILES) as u64
+    let private = vault::MAX_OPEN_FILES + vault::sorted_set::MAX_OPEN_FILES;
+    (connections + ledger::MAX_OPEN_FILES + index::MAX_OPEN_FILES + private + OTHER_FILES) as u64
 }
 
 /// What all parts of a node need.
@@ -249,6 +251,7 @@ pub async fn start(
         health,
         store,
         index,
+        private_indexer: storage.private_indexer,
         pruner,
         arbiters: [endorsement, consensus, mempool, network],
         disk: [signer, store_arbiter],
@@ -305,6 +308,7 @@ impl RunningNode {
         self.health.stop().await;
         drop((self.listener, self.readiness));
         end(self.arbiters).await;
+        let _ended = actix_rt::task::spawn_blocking(move || drop(self.private_indexer)).await;
         let _ended = actix_rt::task::spawn_blocking(move || self.index.end()).await;
         let _ended = actix_rt::task::spawn_blocking(move || self.pruner.map(PrunerHandle::end)).await;
         if let Err(error) = self.store.send(Flush).await {

@@ -14,7 +14,7 @@ use minidlt_protocol::{
 };
 use minidlt_services::{clock, members::Members, metrics::Metrics, proposals::Inbox};
 use minidlt_storage::{
-    index::{self, Index, Indexer},
+    index::{self, Index, Indexer, PrivateIndexer},
     ledger::{self, Writer},
     proposals::ProposalStore,
     restore,
@@ -48,6 +48,7 @@ pub struct Storage {
     pub index: Index,
     /// Not started yet.
     pub follower: Indexer,
+    pub private_indexer: PrivateIndexer,
     pub ports: Ports<TcpListener>,
 }
 
@@ -79,6 +80,7 @@ pub fn open(settings: Settings) -> Result<(Node, Storage), StartError> {
     let index_settings = index::Settings { directory: data_dir.join(index::DIRECTORY), fields: indexes };
     let (index, follower) = index::open(&index_settings, Arc::new(reader.clone()), metrics.clone())?;
     let vault = open_vault(&data_dir, &me.organisation, &reader, private)?;
+    let private_indexer = PrivateIndexer::start(vault.clone(), reader.clone()).map_err(StartError::Indexer)?;
     let inbox = Arc::new(Inbox {
         me: me.clone(),
         network,
@@ -90,5 +92,5 @@ pub fn open(settings: Settings) -> Result<(Node, Storage), StartError> {
     // Before other nodes tell what they have.
     inbox.forget_orphans(Timestamp::default());
     let node = Node { me, network, genesis, data_dir, reader, vault, inbox, members, metrics };
-    Ok((node, Storage { writer, index, follower, ports }))
+    Ok((node, Storage { writer, index, follower, private_indexer, ports }))
 }

@@ -6,7 +6,7 @@
 //! | [`ledger`] | `ledger/`: blocks, results and state, in RocksDB |
 //! | [`index`] | `index/`: where transactions and records are found by their content, in a RocksDB of its own |
 //! | [`contracts`] | `contracts/`: contracts' modules as native code |
-//! | [`vault`] | `private/`, `private.keys`: the contents of private records |
+//! | [`vault`] | `private/`, `private.keys`, `private.index/`: the contents of private records, and their index |
 //! | [`proposals`] | `proposals/`: transactions that wait for the endorsements of people |
 //! | [`display_names`] | `display-names`: what users are called |
 //! | [`vote_log`] | `signer-0.log`, `signer-1.log`: the vote log |

@@ -9,6 +9,7 @@ use std::{
 
 use minidlt_protocol::{
     codec,
+    private::ID_PREFIX_BYTES,
     proposals::{Changes, MAX_COPIES_BYTES, NotKept, Proposal, Proposals, StoredProposal, Withdrawal},
     registry::Registry,
     transaction::TransactionBytes,
@@ -103,6 +104,15 @@ impl ProposalStore {
 
     pub fn get(&self, id: &Hash) -> Option<Arc<Proposal>> {
         self.now().get(id).cloned()
+    }
+
+    /// The proposal whose id begins like this one, as the ids of its private records do.
+    pub fn get_by_prefix(&self, id: &Hash) -> Option<Arc<Proposal>> {
+        let mut lowest = *id.as_bytes();
+        lowest[ID_PREFIX_BYTES..].fill(0);
+        let (lowest, proposals) = (Hash::from_bytes(lowest), self.now());
+        let found = proposals.get(&lowest).or_else(|| proposals.after(Some(lowest)).next());
+        found.filter(|found| found.id().as_bytes().starts_with(&id.as_bytes()[..ID_PREFIX_BYTES])).cloned()
     }
 
     /// Keeps what `change` makes of the proposal that is there, and returns it. No other change comes between.

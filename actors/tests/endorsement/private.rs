@@ -5,13 +5,16 @@ use std::sync::Arc;
 use minidlt_actors::vault::New;
 use minidlt_protocol::{
     endorsement::{EndorsementContent, Verdict},
-    private::{ContentId, CustodyChange, PrivateContent, PrivateRecord, Share, WithContent},
+    private::{
+        ContentId, CustodyChange, PrivateContent, PrivateContents, PrivateEdit, PrivateRecord, Share, WithContent,
+        private_id,
+    },
     record_type::{RecordType, Schema},
     registry::{Entry, MemberStatus},
     transaction::{Content, Operation, TransactionBytes},
     types::{Hash, RulesVersion, Timestamp},
 };
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::{
     not_taken,
@@ -35,6 +38,23 @@ fn record((author, _): (&str, usize)) -> (PrivateContent, PrivateRecord) {
     (content, PrivateRecord::new(root, holders))
 }
 
+fn add_trade(world: &World, keyed: Value) {
+    world.registries.send_modify(|registry| {
+        let schema = json!({"properties": {"price": {"type": "number"}}});
+        let schema = Schema::compile(&Content::from_json(&schema)).unwrap();
+        let trade = RecordType {
+            schema,
+            policy: None,
+            standing: MemberStatus::Active,
+            revision: 0,
+            keyed: serde_json::from_value(keyed).unwrap(),
+            indexes: vec![],
+            tally_since: None,
+        };
+        Arc::make_mut(registry).put(Entry::RecordType("trade".parse().unwrap(), trade));
+    });
+}
+
 fn share(world: &mut World, author: (&str, usize), (record, root): (Hash, Hash), with: &str) -> TransactionBytes {
     let change = CustodyChange::Share(Share { record, root, with: with.parse().unwrap() });
     world.signed(author, Operation::Custody(change.into()))
@@ -56,7 +76,7 @@ async fn private_record_is_sent_only_where_the_ledger_lets_it_be_shared() {
             let Output::To(peer, EndorsementContent::ProposePrivate(sent)) = world.sent().await else {
                 panic!("not sent")
             };
-            assert_eq!((peer, &sent[0].content), (node(4), &content));
+            assert_eq!((peer, &sent[0].content[0]), (node(4), &content));
         } else {
             let (refusal, _) = not_taken(answer.await.unwrap());
             assert!(refusal.contains("only organisations that the record names as holders"), "{refusal}");
@@ -68,27 +88,14 @@ async fn private_record_is_sent_only_where_the_ledger_lets_it_be_shared() {
 #[actix_rt::test]
 async fn private_record_that_came_with_a_share_must_fit_its_type_too() {
     let mut world = world(None).await;
-    world.registries.send_modify(|registry| {
-        let schema = json!({"properties": {"price": {"type": "number"}}});
-        let schema = Schema::compile(&Content::from_json(&schema)).unwrap();
-        let trade = RecordType {
-            schema,
-            policy: None,
-            standing: MemberStatus::Active,
-            revision: 0,
-            keyed: None,
-            indexes: vec![],
-            tally_since: None,
-        };
-        Arc::make_mut(registry).put(Entry::RecordType("trade".parse().unwrap(), trade));
-    });
+    add_trade(&world, Value::Null);
     let (content, private) = record(OTHER);
     let root = private.root;
     let trade = PrivateRecord { record_type: Some("trade".parse().unwrap()), ..private };
     let trade = world.signed(OTHER, Operation::Private(trade.into()));
     let id = world.id(&trade);
     let transaction = share(&mut world, OTHER, (id, root), "Org0");
-    let with_it = EndorsementContent::ProposePrivate(vec![WithContent { transaction, content }]);
+    let with_it = EndorsementContent::ProposePrivate(vec![WithContent { transaction, content: content.into() }]);
     for (proposed, expected) in
         [(with_it, None), (EndorsementContent::Propose(vec![trade]), Some("record-does-not-fit"))]
     {
@@ -118,4 +125,37 @@ async fn private_record_is_not_shared_with_a_signature_that_another_node_asks_fo
         matches!(&answers[0].verdict, Verdict::Refused(reason) if reason.kind == "endorsement-not-needed"),
         "{answers:?}"
     );
+}
+
+#[actix_rt::test]
+async fn batch_of_a_dishonest_gateway_is_neither_endorsed_nor_kept() {
+    let mut world = world(None).await;
+    world.registries.send_modify(|registry| Arc::make_mut(registry).rules = RulesVersion::FOURTH);
+    add_trade(&world, json!({"key": ["id"], "private": {"holders": ["Org0", "Org1"]}}));
+    let contents = [0, 1]
+        .map(|id| PrivateContent::new(OTHER.0.parse().unwrap(), [id; 32], Content::from_json(&json!({ "id": id }))));
+    let cases: [(&[usize], Option<&str>, &str); 5] = [
+        (&[1, 0], None, "record 0: the content has another root"),
+        (&[0, 0], None, "record 1: the content has another root"),
+        (&[0], None, "needs 2 private contents, and came with 1"),
+        (&[0, 1, 1], None, "needs 2 private contents, and came with 3"),
+        (&[0, 1], Some("Org2"), "its `readers` are not those"),
+    ];
+    for (order, reader, expected) in cases {
+        let roots = contents.each_ref().map(|content| content.root().unwrap());
+        let rows = roots.map(|root| PrivateRecord {
+            root,
+            record_type: Some("trade".parse().unwrap()),
+            keyed: Some(PrivateEdit::Create { tag: root }),
+            readers: reader.iter().map(|name| name.parse().unwrap()).collect(),
+            ..record(OTHER).1
+        });
+        let transaction = world.signed(OTHER, Operation::revising(vec![], rows.into()));
+        let first = ContentId { record: private_id(&world.id(&transaction), Some(0)), root: roots[0] };
+        let content = PrivateContents(order.iter().map(|at| contents[*at].clone()).collect());
+        world.says(&node(2), EndorsementContent::ProposePrivate(vec![WithContent { transaction, content }])).await;
+        let (_, answers) = world.answers().await;
+        assert!(matches!(&answers[0].verdict, Verdict::Refused(why) if why.reason.contains(expected)), "{answers:?}");
+        assert!(!world.vault.holds(&first).unwrap());
+    }
 }

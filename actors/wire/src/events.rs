@@ -4,7 +4,7 @@ use minidlt_protocol::{
     contract::Event,
     genesis::Recovery,
     keyed::{Edit, FieldChange, changes},
-    private::Attachment,
+    private::{Attachment, PrivateRecord},
     registry::KeyRules,
     transaction::{Body, Content},
     types::{Hash, Height, Identity, Name, Timestamp},
@@ -46,8 +46,8 @@ pub struct EventsQuery {
     pub contract: Option<Name>,
     /// Only its events of this name.
     pub event: Option<Name>,
-    /// Only the revisions of the records of this keyed type, as `RecordEvents`. With no other parameter but `from`
-    /// and `where`.
+    /// Only the revisions of the records of this keyed type, as `RecordEvents`. With no other parameter but `from`,
+    /// `where` and `private`.
     pub revisions: Option<Name>,
     /// Each block still comes, but only with the transactions that took effect and have a record of this type. Shares and
     /// purges name no type, and are all kept. Not with `view=ids` or `contract`.
@@ -60,6 +60,8 @@ pub struct EventsQuery {
     pub conditions: Option<Vec<String>>,
     /// Also send a `ProposalsNotice` on reaching the last block, and after each change. Not with `contract`.
     pub proposals: Option<bool>,
+    /// With `revisions`: whether private ones come, too. By default only in a type that has always been private.
+    pub private: Option<bool>,
 }
 
 /// How much of a block a frame has.
@@ -120,6 +122,10 @@ pub struct RecordEvents {
     #[serde(rename = "type")]
     pub record_type: Name,
     pub revisions: Vec<RecordEvent>,
+    /// The private ids of revisions that are left out, whatever the conditions: the frame is full, or your organisation
+    /// only reads them and has not got them within a minute. Ask `GET /v1/transactions/{id}/private` for each.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub omitted: Vec<Hash>,
 }
 
 /// A record was created, amended or cancelled.
@@ -143,6 +149,15 @@ pub struct RecordEvent {
     /// The files that this revision added.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub documents: Vec<Attachment>,
+    /// Only for a private record: its holders after this revision.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub holders: Vec<Name>,
+    /// Who else gets this private revision.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub readers: Vec<Name>,
+    /// The id by which this private revision is shown, shared, disclosed and purged.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub private_id: Option<Hash>,
 }
 
 impl RecordEvent {
@@ -166,7 +181,15 @@ impl RecordEvent {
             content: edit.content.as_ref().or(edit.before.as_ref())?.clone(),
             changes,
             documents: edit.documents.clone(),
+            holders: Vec::new(),
+            readers: Vec::new(),
+            private_id: None,
         })
+    }
+
+    /// Marks it as a revision of a private record.
+    pub fn with_private(self, id: Hash, private: &PrivateRecord) -> Self {
+        Self { holders: private.holders_after(), readers: private.readers.clone(), private_id: Some(id), ..self }
     }
 }
 

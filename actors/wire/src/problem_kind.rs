@@ -66,7 +66,7 @@ kinds! {
     NotIndexed("not-indexed", 409, "The node has no index for the question")
         => "Add one of `fields` to the setting `indexes`, try another node, or search fewer blocks.",
     /// Several organisations have a record with this key, and the caller's has none.
-    AmbiguousKey("ambiguous-key", 409, "The key names several records") => "Name the owner, as in `KEY@OWNER`.",
+    AmbiguousKey("ambiguous-key", 409, "The key names several records") => "Name the owner, as in `KEY@OWNER`, or the holders.",
     /// A backup with this name already exists.
     BackupExists("backup-exists", 409, "There is a backup of this name") => "Choose another name, or remove it.",
     /// The body is larger, or a sequence longer, than this route accepts.
@@ -254,6 +254,14 @@ kinds! {
         => "Submit it with its content, to a node of the author's organisation.",
     /// The policy of the record type cannot be met for a private record with these holders.
     TypeNotPrivate("type-not-private", 409, REFUSED) => "The detail says what it needs.",
+    /// The record would be public, and its type is private.
+    TypeIsPrivate("type-is-private", 409, REFUSED) => "Use a current client, and a node of your organisation.",
+    /// The holders are not those that the type and the content name.
+    WrongHolders("wrong-holders", 409, REFUSED) => "Leave the choice of holders to the type.",
+    /// The readers are not those that the type gives for these holders.
+    WrongReaders("wrong-readers", 409, REFUSED) => "Submit the rows again, with a current client.",
+    /// A holder has a record with this key already, with other holders or in public.
+    DuplicateKey("duplicate-key", 409, REFUSED) => "Amend that record, or use another key.",
     /// The content is not the one that the transaction names, or has another tag or other `needs`.
     BadPrivateContent("bad-private-content", 422, REFUSED) => "Correct the program that made it.",
     /// A holder has not confirmed that it has the content, or people have not agreed to destroy it.

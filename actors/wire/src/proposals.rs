@@ -6,7 +6,7 @@ use minidlt_protocol::{
     keyed::Edit,
     private::{Attachment, CustodyChange, PrivateContent, PrivateRecord},
     proposals::{Ending, Note, SignedNote},
-    transaction::Content,
+    transaction::{Batch, Content},
     types::{Hash, Identity, Name, Timestamp},
 };
 use schemars::JsonSchema;
@@ -45,6 +45,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .query::<ProposalQuery>()
             .answers::<WholeProposal>(200, "The proposal."),
         of_one("getProposalAttachment", "GET /v1/proposals/{id}/attachments/{name}", "A file of a proposal")
+.details("In a batch, `id` is the `private_id` of the record that has the file.")
             .variable::<String>("The attachment's name.")
             .answers_bytes(OCTETS, "The file.")
             .problems([ProblemKind::NotFound]),
@@ -136,6 +137,9 @@ pub struct WaitingProposal<O = ProposedOperation> {
     /// against the root in the signed bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub content: Option<PrivateContent>,
+    /// The same for a batch, in the order of its private records.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub contents: Vec<PrivateContent>,
     /// Who has signed it besides the author.
     pub endorsers: Vec<Identity>,
     /// Empty if it has ended.
@@ -197,6 +201,7 @@ pub enum ProposedOperation {
     Invoke(Box<Invoke>),
     Revise(Vec<Edit>),
     Private(Box<PrivateRecord>),
+    Batch(Box<Batch>),
 }
 
 /// One or more records.

@@ -50,8 +50,8 @@ pub struct TransactionsQuery {
     pub author: Option<String>,
     /// That of its author.
     pub organisation: Option<Name>,
-    /// `record`, `revise`, `private`, `custody`, `evidence`, `change`, `contract`, `invoke` or `withdraw`; or one kind of
-    /// change, such as `enrol_user` or `contract.deploy`.
+    /// `record`, `revise`, `private`, `batch`, `custody`, `evidence`, `change`, `contract`, `invoke` or `withdraw`; or one kind of
+    /// change, such as `enrol_user` or `contract.deploy`. `revise` and `private` also find batches with such parts.
     pub operation: Option<String>,
     /// The type of its records.
     #[serde(rename = "type")]
@@ -117,7 +117,7 @@ pub struct FoundTransaction<T = Transaction> {
     /// The time of its block.
     pub created: Timestamp,
     /// The places of the records that meet the conditions, from 0. Empty without conditions. For `revise`, those
-    /// of its edits, by their `content`, or a cancellation's `before`.
+    /// of its edits, by their `content`, or a cancellation's `before`. For `batch`, its rows: edits, then private records.
     pub matches: Vec<usize>,
     /// For `revise`: the revision that each of `matches` made, and whether it is still current.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

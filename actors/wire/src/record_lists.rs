@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     Endpoint,
-    ProblemKind::{AmbiguousKey, NotFound, NotReady, TooManyLinks, WrongOperation},
+    ProblemKind::{AmbiguousKey, Forbidden, NotFound, NotReady, TooManyLinks, WrongOperation},
     Record,
     limits::{CONDITIONS, DEFAULT_PAGE_LINKS, DEFAULT_PAGE_RECORDS, PAGE_LINKS, PAGE_RECORDS},
     records::{NAME, TYPE},
@@ -26,7 +26,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .variable::<Name>(TYPE)
             .query::<RecordsQuery>()
             .answers::<RecordPage>(200, "Records in the order of their keys. A page may end early.")
-            .problems([NotFound, WrongOperation, NotReady]),
+            .problems([NotFound, WrongOperation, NotReady, Forbidden]),
         Endpoint::new("getRecordLinks", "GET /v1/records/{type}/{name}/links", "What a record names, and what names it")
             .details(
                 "Each record comes once for a direction, at its least depth. Cancelled ones are included and followed. \
@@ -37,7 +37,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .variable::<String>(NAME)
             .query::<LinksQuery>()
             .answers::<RecordLinks>(200, "Those of `out`, then those of `in`, the nearest first. A page may end early.")
-            .problems([NotFound, AmbiguousKey, WrongOperation, TooManyLinks, NotReady]),
+            .problems([NotFound, AmbiguousKey, WrongOperation, TooManyLinks, NotReady, Forbidden]),
     ];
     tagged("records", endpoints)
 }
@@ -63,6 +63,11 @@ pub struct RecordsQuery {
     pub limit: Option<usize>,
     /// The `next` of the page before, with the same query. All pages are of the moment of the first.
     pub after: Option<String>,
+    /// Only private records with these current or first holders, with commas between them. The caller's organisation
+    /// may be left out.
+    pub holders: Option<String>,
+    /// Whether private records count, too. By default only in a type that has always been private.
+    pub private: Option<bool>,
 }
 
 /// A page of the records of a type.
@@ -73,6 +78,12 @@ pub struct RecordPage {
     pub records: Vec<Record>,
     /// The `after` of the next page; null on the last one. An empty page may have one, too.
     pub next: Option<String>,
+    /// Private revisions that this node is still getting. The answer may lack their records.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lacking: Option<usize>,
+    /// With `private=false`: whether your organisation may have private records of this type.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub private_omitted: Option<bool>,
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
@@ -93,6 +104,11 @@ pub struct LinksQuery {
     pub limit: Option<usize>,
     /// The `next` of the page before, with the same query. All pages are of the moment of the first.
     pub after: Option<String>,
+    /// Start at the private record with these current or first holders, with commas between them. The caller's
+    /// organisation may be left out.
+    pub holders: Option<String>,
+    /// Whether private records count, too. By default only in a type that has always been private.
+    pub private: Option<bool>,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -126,6 +142,9 @@ pub struct RecordLinks {
     pub links: Vec<RecordLink>,
     /// The `after` of the next page; null on the last one. An empty page may have one, too.
     pub next: Option<String>,
+    /// Private revisions that this node is still getting. The answer may lack their records.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lacking: Option<usize>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]

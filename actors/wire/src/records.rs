@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     Endpoint,
-    ProblemKind::{AmbiguousKey, NotFound, NothingCertified, PayloadTooLarge, WrongOperation},
+    ProblemKind::{AmbiguousKey, Forbidden, NotFound, NotReady, NothingCertified, PayloadTooLarge, WrongOperation},
     limits::PAGE_REVISIONS,
     tagged,
 };
@@ -30,7 +30,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         Endpoint::new(id, &format!("GET /v1/records/{{type}}/{{name}}{path}"), summary)
             .variable::<Name>(TYPE)
             .variable::<String>(NAME)
-            .problems([NotFound, AmbiguousKey, WrongOperation])
+            .problems([NotFound, AmbiguousKey, WrongOperation, Forbidden, NotReady])
     };
     let endpoints = [
         of_one("getRecord", "", "A record by its key, as it is or as it was")
@@ -40,6 +40,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .query::<RevisionsQuery>()
             .answers::<RecordHistory>(200, "Revisions, the oldest first. A page may end early."),
         of_one("getRecordProof", "/proof", "The proof of its current revision, or that there is none, for use offline")
+            .query::<RecordProofQuery>()
             .answers::<RecordProof>(200, "The proof, to be kept byte for byte.")
             .problems([NothingCertified]),
         Endpoint::new("compareRecords", "POST /v1/record-types/{name}/compare", "What would become of these rows")
@@ -72,20 +73,38 @@ pub struct OneRecordQuery {
     pub height: Option<Height>,
     /// As it was at this time. Not with `height`.
     pub time: Option<Timestamp>,
-    /// For a private record: all its holders, with commas between them. The caller's organisation may be left out.
+    /// Only private records with these current or first holders, with commas between them. The caller's organisation
+    /// may be left out.
     pub holders: Option<String>,
+    /// Whether private records count, too. By default only in a type that has always been private.
+    pub private: Option<bool>,
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RevisionsQuery {
-    /// For a private record: all its holders, with commas between them. The caller's organisation may be left out.
+    /// Only private records with these current or first holders, with commas between them. The caller's organisation
+    /// may be left out.
     pub holders: Option<String>,
     /// Only revisions after this one.
     pub after: Option<u64>,
     /// Most revisions of a page.
     #[schemars(range(min = 1, max = PAGE_REVISIONS), extend("default" = PAGE_REVISIONS))]
     pub limit: Option<usize>,
+    /// Whether private records count, too. By default only in a type that has always been private.
+    pub private: Option<bool>,
+}
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RecordProofQuery {
+    /// Only private records with these current or first holders, with commas between them. The caller's organisation
+    /// may be left out.
+    pub holders: Option<String>,
+    /// Whether private records count, too. By default only in a type that has always been private.
+    pub private: Option<bool>,
+    /// For a private record: the fields and attachments to show besides its key, as for a statement.
+    pub disclose: Option<String>,
 }
 
 /// A page of a record's history.
@@ -102,7 +121,7 @@ pub struct HistoricRecord {
     pub record: Record,
     /// Who signed it besides its author. Null if its block is from before a recovery.
     pub endorsers: Option<Vec<Identity>>,
-    /// What differs from the revision before. Empty for the first.
+    /// What differs from the revision before. Empty for the first, and if the caller's organisation did not get that one.
     pub changes: Vec<FieldChange>,
 }
 

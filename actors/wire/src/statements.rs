@@ -47,8 +47,11 @@ pub struct StatementQuery {
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RecordStatementQuery {
-    /// For a private record: all its holders, with commas between them. The caller's organisation may be left out.
+    /// Only private records with these current or first holders, with commas between them. The caller's organisation
+    /// may be left out.
     pub holders: Option<String>,
     /// For a private record: what to show besides its key, as for the statement of a period.
     pub disclose: Option<String>,
+    /// Whether private records count, too. By default only in a type that has always been private.
+    pub private: Option<bool>,
 }

@@ -33,7 +33,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
                 CBOR,
                 "One signed transaction in its one encoding. With a private record: a map of `transaction`, which has \
                  these bytes, and `content`. That is a map of `author`, of `seed` and `record`, both bytes, and of \
-                 `attachments` if there are any.",
+                 `attachments` if there are any. With several private records, it is a list of these in their order.",
             )
             .takes_bytes(CBOR_SEQUENCE, "Many of these, one after the other. Each is taken or refused by itself.")
             .answers::<CommittedStatus>(200, "It is committed.")

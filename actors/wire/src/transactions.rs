@@ -2,9 +2,11 @@
 
 use minidlt_protocol::{
     detail::ErrorDetail,
-    private::PrivateContent,
+    keyed::Edit,
+    private::{PrivateContent, PrivateEdit, PrivateRecord},
     receipt::Receipt,
     state::ExecutionResult,
+    transaction::Content,
     types::{Hash, Height, Identity, Name, Timestamp},
 };
 use schemars::JsonSchema;
@@ -13,7 +15,10 @@ use serde::{Deserialize, Serialize};
 use crate::{Endpoint, OCTETS, ProblemKind, RevisionStatus, Transaction, tag, tagged};
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
-    let of_one = |id, route, summary| Endpoint::new(id, route, summary).variable::<Hash>("The transaction's id.");
+    let of_one = |id, route, summary| {
+        Endpoint::new(id, route, summary)
+            .variable::<Hash>("The transaction's id. For a private record in a batch, its `private_id`.")
+    };
     let endpoints = [
         of_one("getTransaction", "GET /v1/transactions/{id}", "What became of a transaction")
             .answers::<TransactionStatus>(200, "Its status; if it is committed or pending, also itself."),
@@ -26,6 +31,15 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         of_one("getPrivateRecord", "GET /v1/transactions/{id}/private", "Its private record, for members of holders")
             .answers::<PrivateRecordContent>(200, "The content.")
             .problems([ProblemKind::Forbidden]),
+        Endpoint::new(
+            "getPrivateContents",
+            "GET /v1/transactions/{id}/contents",
+            "All its private records that you may read",
+        )
+        .variable::<Hash>("The transaction's id.")
+        .query::<ContentsQuery>()
+        .answers::<HeldContents>(200, "A page of contents.")
+        .problems([ProblemKind::Forbidden]),
         of_one("getEncryptedSecret", "GET /v1/transactions/{id}/secret", "Its secret for private keys, for an archive")
             .details("It is encrypted to the certificate that the node's setting `private.archive_to` names.")
             .query::<SecretQuery>()
@@ -170,4 +184,64 @@ pub struct PrivateRecordContent {
     /// When the holders destroy it.
     pub until: Option<Timestamp>,
     pub content: PrivateContent,
+    /// Who else gets it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub readers: Vec<Name>,
+    /// The batch that it is in, if any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub transaction: Option<Hash>,
+    /// Of a keyed record.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key: Option<String>,
+    /// The organisation that created the record, with `key`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub owner: Option<Name>,
+}
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ContentsQuery {
+    /// The number of private records to skip: `next` of the previous page.
+    pub from: Option<usize>,
+    /// Include the content that each amendment replaced.
+    pub before: Option<bool>,
+}
+
+/// The private records of a transaction, except purged ones and those of other organisations.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+pub struct HeldContents {
+    pub records: Vec<HeldContent>,
+    /// How many are left out because this node is still fetching them.
+    pub lacking: usize,
+    /// Where the next page begins.
+    pub next: Option<usize>,
+}
+
+/// One private record of a transaction.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct HeldContent {
+    pub private_id: Hash,
+    pub content: PrivateContent,
+    /// Of a keyed record.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key: Option<String>,
+    /// The organisation that created a keyed record.
+    pub owner: Option<Name>,
+    /// On request: the content that it replaced, if your organisation got that revision.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub before: Option<Content>,
+}
+
+impl HeldContent {
+    /// The same revision as an edit. `None` if the record has no key.
+    pub fn into_edit(self, private: &PrivateRecord) -> Option<Edit> {
+        let (keyed, record_type) = (private.keyed?, private.record_type.clone()?);
+        let (before, content) = match keyed {
+            PrivateEdit::Cancel { .. } => (Some(self.content.record), None),
+            PrivateEdit::Amend { .. } => (self.before, Some(self.content.record)),
+            _ => (None, Some(self.content.record)),
+        };
+        let (owner, documents) = (self.owner, self.content.attachments);
+        Some(Edit { record_type, owner, replaces: keyed.replaces(), before, content, documents })
+    }
 }

@@ -61,8 +61,8 @@ pub fn check_beside(cluster: &mut Cluster, memory: &Memory, byzantine: Option<us
 /// A chain without what only the nodes of holders show of private records.
 fn public(mut chain: Vec<Value>) -> Vec<Value> {
     let transactions = chain.iter_mut().filter_map(|block| block["content"].as_array_mut()).flatten();
-    for private in transactions.filter(|one| one["operation"]["private"].is_object()).filter_map(Value::as_object_mut) {
-        private.retain(|field, _| !["content", "attachments"].contains(&field.as_str()));
+    for transaction in transactions.filter_map(Value::as_object_mut) {
+        transaction.retain(|field, _| !["content", "attachments", "key", "owner", "private"].contains(&field.as_str()));
     }
     chain
 }

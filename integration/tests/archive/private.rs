@@ -49,6 +49,9 @@ fn archive_brings_back_private_records_but_not_purged_or_expired_ones() {
     fs::write(here.join("scan.bin"), &scan).unwrap();
     let (attached, purged) = (submit(&cluster, "attached", " --attach scan.bin"), submit(&cluster, "purged", ""));
     submit(&cluster, "D-1", " --type deal");
+    fs::write(here.join("batch.csv"), "number,note\nD-2,early\nD-3,overdue\n").unwrap();
+    let batch = "submit batch.csv --type deal --private-to Org01 --records-per-transaction 2";
+    assert_eq!(as_trader(&cluster, batch, 0, "2 new").matches("transaction ").count(), 1);
     let expired = submit(&cluster, "expired", " --keep-for 4s");
     let save = "archive backup --private archive.crt";
     as_trader(&cluster, save, 0, "has all blocks");
@@ -86,14 +89,15 @@ fn archive_brings_back_private_records_but_not_purged_or_expired_ones() {
     expect(&cluster, None, restore, 1, &format!("{attached}-0.cms: it is truncated or modified"));
     assert!(!cluster.node(0).join("data/ledger").exists(), "nothing is half restored");
     files.into_iter().for_each(|(sound, file)| fs::write(file, sound).unwrap());
-    // The record with the attachment, the one with a key, and its secret.
-    expect(&cluster, None, restore, 0, "restored 3 private records and 1 attachment");
+    // The record with the attachment, the three with a key, and their secret.
+    expect(&cluster, None, restore, 0, "restored 5 private records and 1 attachment");
 
     cluster.start_node_with(0, &["--vote-from", &(height + 1).to_string()]);
     cluster.wait_ready(0);
     as_trader(&cluster, &format!("private show {attached} --save saved"), 0, PRICE);
     assert!(fs::read(here.join("saved/scan.bin")).unwrap() == scan);
     as_trader(&cluster, "record set deal D-1 price=1 --private-to Org01", 0, " in block ");
+    as_trader(&cluster, "record show deal D-3 --private-to Org01", 0, "overdue");
     for gone in [purged, expired] {
         as_trader(&cluster, &format!("private show {gone}"), 1, "was destroyed");
     }

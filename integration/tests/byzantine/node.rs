@@ -210,17 +210,11 @@ impl ByzantineNode {
     fn follow(&self, head: &CertifiedBlock) -> Option<Header> {
         let transactions = head.block.parse(&self.network).expect("a committed block");
         let count = transactions.len() as u64;
-        let results = transactions.iter().zip(0..).map(|(transaction, position)| match transaction.effect {
-            Effect::Records { .. } | Effect::Private(_) => {
-                Some(ResultLeaf { transaction: transaction.id, position, count, outcome: ExecutionResult::Ok }.hash())
-            }
-            Effect::Custody(_)
-            | Effect::Revise(_)
-            | Effect::Evidence(_)
-            | Effect::Change(_)
-            | Effect::Contract(_)
-            | Effect::Withdraw(_)
-            | Effect::Invoke(_) => None,
+        let results = transactions.iter().zip(0..).map(|(transaction, position)| {
+            let is_record =
+                matches!(transaction.effect, Effect::Records { .. }) || !transaction.private_records().is_empty();
+            let leaf = ResultLeaf { transaction: transaction.id, position, count, outcome: ExecutionResult::Ok };
+            is_record.then(|| leaf.hash())
         });
         let results: Vec<Hash> = results.collect::<Option<_>>()?;
         let before = &head.block.header;

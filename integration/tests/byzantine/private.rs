@@ -59,7 +59,10 @@ pub fn refusal(
     content: PrivateContent,
     mut other: impl FnMut(&Content),
 ) -> Reason {
-    let proposal = EndorsementContent::ProposePrivate(vec![WithContent { transaction: transaction.into(), content }]);
+    let proposal = EndorsementContent::ProposePrivate(vec![WithContent {
+        transaction: transaction.into(),
+        content: content.into(),
+    }]);
     byzantine.say(HOLDER, &Content::Endorsement(proposal));
     byzantine.listen("an answer", |_, heard| match heard.content {
         Content::Endorsement(EndorsementContent::Answers(mut answers)) => match answers.remove(0).verdict {
@@ -135,7 +138,7 @@ fn byzantine_holder_cannot_pass_off_a_content_nor_get_that_of_others() {
     let (transaction, held) = byzantine.listen("a proposal", |_, heard| match heard.content {
         Content::Endorsement(EndorsementContent::ProposePrivate(mut all)) => {
             let WithContent { transaction, content } = all.remove(0);
-            Some((Transaction::parse(transaction, &byzantine.network).expect("a transaction"), content))
+            Some((Transaction::parse(transaction, &byzantine.network).expect("a transaction"), content[0].clone()))
         }
         _ => None,
     });

@@ -13,5 +13,9 @@ fn assert_unharmed(cluster: &mut Cluster, node: usize, load: &Load, cap: u64, af
     assert!(peak <= cap, "the node has taken {peak} MiB, of {cap}, after: {after}");
     let known = load.known();
     until(&format!("transactions are committed after: {after}"), || load.known() > known);
+    // Its one worker may still be answering a flood, and times other connections out meanwhile.
+    until(&format!("the health port is free after: {after}"), || {
+        matches!(cluster.ask_health(node, "/healthz"), Some((200, _)))
+    });
     assert_eq!(cluster.metric(node, "minidlt_panics_total"), 0.0, "after: {after}");
 }

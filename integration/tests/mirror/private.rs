@@ -96,3 +96,50 @@ fn private_records_are_copied_on_request_and_deleted_in_time() {
     site.mirror(POSTGRES, "--once --private --redo-from 0", 0, "has all blocks");
     assert_eq!(site.server.query("select content ->> 'terms' from ledger_private"), "secret of theirs");
 }
+
+#[test]
+fn private_batches_are_copied_with_keys_holders_and_links() {
+    let schema =
+        json!({"properties": {"number": {"type": "string"}, "seller": {"type": "string"}, "deal": {"type": "string"}}});
+    let deal = json!({"key": ["number"], "private": {"holders": ["/seller"], "readers": ["Org01"]}});
+    let bill = json!({"key": ["number"], "references": {"deal": "deal"}, "private": {"holders": ["/seller", "Org01"]}});
+    let cluster = Cluster::init(2, Mode::Bft);
+    cluster.change_genesis(|genesis| genesis.users.iter_mut().for_each(|user| user.roles.extend([Role::Submitter])));
+    let site = Site::of(
+        cluster,
+        json!({"deal": {"schema": schema, "keyed": deal}, "bill": {"schema": schema, "keyed": bill}}),
+    );
+    let _mirrors = [POSTGRES, SQLITE].map(|to| site.follow(to, &["--private"])).map(|mut mirror| {
+        mirror.wait_for("has all blocks", PATIENCE);
+        mirror
+    });
+    let becomes = |select: &str, expected: &str| {
+        for database in [POSTGRES, SQLITE] {
+            until(select, || site.query(database, select) == expected);
+        }
+    };
+    let as_seller = |words: &[&str]| expect(&mut site.command("admin-Org02", words), 0, "");
+    fs::write(site.cluster.directory.path().join("in.csv"), "number,seller,deal\nA,Org02,B\nB,Org02,A\n")
+        .expect("written");
+    for name in ["deal", "bill"] {
+        as_seller(&["submit", "in.csv", "--type", name, "--wait"]);
+    }
+    as_seller(&["record", "set", "bill", "A", "seller=Org01"]);
+    becomes("select _key, _holders, _readers from deal_private order by 1", "A|Org02|Org01\nB|Org02|Org01");
+    becomes(
+        "select _key, _owner, _revision, _holders from bill_private order by 1",
+        "A|Org02|2|Org01\nB|Org02|1|Org01,Org02",
+    );
+    site.both_give("select count(*) from ledger_transactions where operation = 'batch'", "2");
+    let links = "select key, target_key, target_owner from ledger_private_links order by 1";
+    site.both_give(links, "A|B|Org02\nB|A|Org02");
+    site.expect(&["sql", "--private", "--format", "csv", links], 0, "A,B,Org02");
+    site.expect(&["sql", "select count(*) from bill"], 2, "query bill_private with --private");
+
+    let first = site.server.query("select _id from bill_private_history where _key = 'A' and _revision = 1");
+    expect(&mut site.command("admin", &["private", "purge", &first]), 0, "");
+    becomes("select _key from bill_private_history", "B");
+    for to in [POSTGRES, SQLITE] {
+        site.mirror(to, "--verify --private", 0, "are what the ledger says");
+    }
+}

@@ -79,6 +79,28 @@ pub fn continues(cluster: &Cluster) {
     let sql = ["sql", select, "--copy", "mirror.sqlite", "--private", "--format", "csv", "--as", "users/trader"];
     let found = run(program(&[]).args(sql).current_dir(cluster.network()));
     assert!(found.contains("465.25,2400"), "{found}");
+    invoices_become_private(cluster);
+}
+
+/// The release's invoice has no field that names a party, and keeps its holders.
+fn invoices_become_private(cluster: &Cluster) {
+    let write = |name: &str, text: &str| fs::write(cluster.directory.path().join(name), text).expect("written");
+    let parties = "properties: {seller: {type: string}, buyer: {type: string}, ";
+    let file = read(cluster, "invoice.yaml").replace("properties: {", parties);
+    write("invoice.yaml", &format!("{file}private: {{holders: [/seller, /buyer]}}\n"));
+    let set = ["record-type", "set", "invoice", "--from", "invoice.yaml"];
+    commands::agree(cluster, 0, &set, "admin", &["admin-Org02", "admin-Org03"]);
+    cluster.wait_agreed();
+    let says = |user, line, part: &str| commands::expect(cluster, user, line, 0, &[part]);
+    says("trader", "record set invoice INV-17 amount=2300", "2400 → 2300");
+    write("invoices.csv", "number,seller,buyer\nINV-90,Org01,Org02\n");
+    says("trader", "submit invoices.csv --type invoice", "1 record private to Org01, Org02");
+    cluster.wait_agreed();
+    let listed = says("admin-Org03", "record list invoice", "revision 4, private to Org01, Org03");
+    assert!(listed.contains("2300") && !listed.contains("INV-90"), "{listed}");
+    assert!(!says("admin-Org02", "record list invoice", "INV-90").contains("INV-17"));
+    assert!(!says("trader", "record list invoice --format csv", "private records left out").contains("INV-17"));
+    says("trader", "record list invoice --format csv --private", "INV-17");
 }
 
 /// The first node has lost its ledger and its private records.

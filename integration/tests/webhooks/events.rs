@@ -153,3 +153,31 @@ fn webhooks_announce_a_genuine_proposal_once_to_those_who_are_asked() {
     assert_eq!(each(ends, "/body/data/outcome"), json!(["withdrawn", "declined"]));
     assert_eq!(ends[1]["body"]["type"], "minidlt.proposal.ended");
 }
+
+#[test]
+fn webhooks_deliver_private_revisions_to_a_reader_only_on_request() {
+    let mut cluster = Cluster::init(2, Mode::Bft);
+    let keyed = json!({"key": ["id"], "private": {"holders": ["Org01"], "readers": ["Org02"]}});
+    let types = json!({"deal": {"schema": {"properties": {"id": {"type": "string"}, "terms": {"type": "string"}}}, "keyed": keyed}});
+    cluster.change_genesis(|genesis| genesis.record_types = serde_json::from_value(types).unwrap());
+    cluster.start_all();
+    let mut receiver = Receiver::in_python(0);
+    let (asked, plain) = ("events: [{event: record, private: true}]", "events: [{event: record}, {event: private}]");
+    configure(&cluster, &[("asked", receiver.port, asked), ("plain", receiver.port, plain)]);
+    let _sender = deliver(&cluster, "admin-Org02", &[]);
+    let file = cluster.directory.path().join("deals.csv");
+    fs::write(&file, "id,terms\nA,confidential\nB,confidential\n").unwrap();
+    done(&cluster, "trader", &["submit", file.to_str().unwrap(), "--type", "deal", "--wait"]);
+    done(&cluster, "trader", &["record", "set", "deal", "B", "terms=net"]);
+
+    let asked = each(&receiver.first(3, "asked"), "/body");
+    let plain = each(&receiver.first(3, "plain"), "/body");
+    let batch = asked[0]["data"]["transaction"].as_str().unwrap();
+    for (number, event) in [&plain[0], &plain[1], &asked[0], &asked[1]].into_iter().enumerate() {
+        assert_eq!(event["id"], format!("{batch}_{number}"));
+    }
+    let last = &asked[2]["data"];
+    assert_eq!(json!([last["name"], last["revision"], last["holders"]]), json!(["B@Org01", 2, ["Org01"]]));
+    assert_eq!(last["changes"], json!([{"field": "terms", "from": "confidential", "to": "net"}]));
+    assert!(!plain.to_string().contains("confidential"));
+}

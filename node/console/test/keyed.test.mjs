@@ -315,12 +315,54 @@ describe("keyed records", { skip }, () => {
     await disclosure.getByRole("button", { name: "Download proof" }).click();
     await disclosure.getByText("This revision is superseded.").waitFor();
     const { summary } = explain(await (await ledger.disclose(first, ["number"])).verify(), "the network");
-    assert.match(summary, /This is revision 1\. Only a statement/);
+    assert.match(summary, /This is revision 1\. Only a proof or a statement/);
     await part(page, "Receipt").getByRole("listitem").filter({ hasText: "P-1" }).getByRole("link").click();
     await part(page, "History").getByRole("link", { name: "Revision 2" }).click();
     await page.getByRole("heading", { name: `Amend a private ${LOT} of Org01 and Org03: revision 2` }).waitFor();
     await page.getByText("and all its revisions from all holders.").waitFor();
     await page.getByText("This receipt is valid").waitFor();
+  });
+
+  test("a private type sends each row to its parties, which can change", async () => {
+    const name = fresh("invoice");
+    const [text, holders] = [{ type: "string" }, ["Org01", "/buyer"]];
+    const schema = { type: "object", properties: { number: text, buyer: text, amount: { type: "number" } } };
+    await setRecordType({ name, schema, keyed: { key: ["number"], private: { holders } } });
+    const page = await drop(
+      name,
+      sheet("invoices.csv", ["number,buyer,amount", "INV-1,Org03,5", "INV-2,Org03,7", "INV-3,Org01,30"]),
+    );
+    const dialog = page.getByRole("dialog");
+    await submit(page).click();
+    await dialog.getByText("2 records (INV-1@Org01, INV-2@Org01): Only Org01 and Org03 can read it.").waitFor();
+    await dialog.getByText("1 record (INV-3@Org01): Only Org01 can read it.").waitFor();
+    await agree(page, "3 created.");
+    await others(page);
+
+    await people.show("trader", `records/${name}`);
+    await part(page, "Totals").getByText("42", { exact: true }).waitFor();
+    await page.getByRole("link", { name: "INV-2" }).click();
+    await page.getByText("Only Org01 and Org03 can read it.").waitFor();
+    await part(page, "History").getByRole("link", { name: "Revision 1" }).click();
+    await page.getByRole("heading", { name: `Create 2 private records of type ${name} for Org01 and Org03` }).waitFor();
+    await part(page, "Visible to holders only").getByText("INV-2").waitFor();
+
+    await page.goBack();
+    await page.getByRole("link", { name: "Amend" }).click();
+    await page.getByRole("combobox", { name: "buyer" }).selectOption("Org01");
+    await page.getByRole("button", { name: "Check and sign" }).click();
+    await dialog.getByText("Org03 leaves, and still sees this revision.").waitFor();
+    await sign(page, "trader", "Sign and submit");
+    await page.getByText("Only Org01 can read it.").waitFor();
+
+    await ledger.records(name).set("INV-2", { amount: 100 });
+    await spread(ledger, "admin-Org03");
+    const former = await people.show("admin-Org03", `records/${name}`);
+    await part(former, "Totals").getByText("12", { exact: true }).waitFor();
+    await part(former, "Totals").getByText("include 1 superseded record").waitFor();
+    await former.getByRole("link", { name: "INV-2" }).click();
+    await former.getByText("It is superseded by revision 3.").waitFor();
+    assert.equal(await former.getByRole("link", { name: "Amend" }).count(), 0);
   });
 
   test("a type is told in words, and its form loses nothing of it", async () => {

@@ -4,7 +4,7 @@
 //! be left out. Each has all its transactions and their records. The node makes the next page while one is
 //! written, so two are in memory.
 
-use std::{path::Path, time::Duration};
+use std::{collections::BTreeMap, path::Path, time::Duration};
 
 use minidlt_client_base::{
     ClientError, NodeClient, Progress,
@@ -19,8 +19,8 @@ use minidlt_protocol::{
     record_type::RecordType,
     types::{Hash, Height, Name, Timestamp},
 };
-use minidlt_wire::{Blocks, ProblemKind};
-use serde_json::Value;
+use minidlt_wire::{Blocks, HeldContent, PrivateRecordContent, ProblemKind};
+use serde_json::{Value, json};
 
 use super::{
     error::ExportError,
@@ -142,6 +142,8 @@ impl Export<'_> {
             self.check_shown(&blocks, stranger)?;
             for transaction in blocks.iter_mut().flat_map(|block| &mut block.content) {
                 (transaction.content, transaction.attachments) = (None, None);
+                (transaction.key, transaction.owner) = (None, None);
+                transaction.private.iter_mut().for_each(|row| *row = json!({ "private_id": row["private_id"] }));
             }
         }
         let patience = if *waited { 1 } else { TRIES };
@@ -165,25 +167,52 @@ impl Export<'_> {
 
     /// Gets the private records that the node left out: there were too many, or it is still getting them.
     async fn add_private(&self, blocks: &mut [Block], gives_up: bool) -> Result<(), ClientError> {
-        let all = blocks.iter_mut().flat_map(|block| &mut block.content);
-        for transaction in all.filter(|transaction| transaction.content == Some(Value::Null)) {
+        for transaction in blocks.iter_mut().flat_map(|block| &mut block.content) {
+            let omitted = transaction.omitted();
+            if omitted.is_empty() && transaction.content != Some(Value::Null) {
+                continue;
+            }
             let id: Hash = transaction.id.parse().map_err(|_| self.node.unexpected("a transaction without its id"))?;
-            match self.node.private(&id).await {
-                Ok(found) => {
-                    if !found.content.attachments.is_empty() {
-                        transaction.attachments = Some(serde_json::json!(found.content.attachments));
-                    }
-                    transaction.content = Some(found.content.record.to_json().unwrap_or_default());
+            if omitted.is_empty() {
+                if let Some(HeldContent { content: found, key, owner, .. }) = self.content(&id, gives_up).await? {
+                    (transaction.key, transaction.owner) = (key.map(Value::from), owner.map(|owner| json!(owner)));
+                    transaction.attachments = (!found.attachments.is_empty()).then(|| json!(found.attachments));
+                    transaction.content = Some(found.record.to_json().unwrap_or_default());
                 }
-                // It was destroyed meanwhile.
-                Err(error) if error.is(ProblemKind::NotFound) => {}
-                Err(error) if gives_up && error.is(ProblemKind::NotReady) => {
-                    self.node.notices.warn(format_args!("the private record of transaction {id} is skipped: {error}"));
+                continue;
+            }
+            let all = self.node.private_contents(&id, false, |id| omitted.get(id).map(|(_, root)| *root)).await?;
+            let mut all: BTreeMap<_, _> = all.records.into_iter().map(|held| (held.private_id, held)).collect();
+            for (id, (at, _)) in omitted {
+                // A request for the record alone tells why it is missing.
+                let found = match all.remove(&id) {
+                    None => self.content(&id, gives_up).await?,
+                    found => found,
+                };
+                let Some(HeldContent { content: found, key, owner, .. }) = found else { continue };
+                (transaction.private[at]["key"], transaction.private[at]["owner"]) = (json!(key), json!(owner));
+                transaction.private[at]["content"] = found.record.to_json().unwrap_or_default();
+                if !found.attachments.is_empty() {
+                    transaction.private[at]["attachments"] = json!(found.attachments);
                 }
-                Err(error) => return Err(error),
             }
         }
         Ok(())
+    }
+
+    async fn content(&self, id: &Hash, gives_up: bool) -> Result<Option<HeldContent>, ClientError> {
+        match self.node.private(id).await {
+            Ok(PrivateRecordContent { content, key, owner, .. }) => {
+                return Ok(Some(HeldContent { private_id: *id, content, key, owner, before: None }));
+            }
+            // It was destroyed meanwhile.
+            Err(error) if error.is(ProblemKind::NotFound) => {}
+            Err(error) if gives_up && error.is(ProblemKind::NotReady) => {
+                self.node.notices.warn(format_args!("the private record of transaction {id} is skipped: {error}"));
+            }
+            Err(error) => return Err(error),
+        }
+        Ok(None)
     }
 
     fn write(&self, part: &mut Part, table: &Table, page: &BlockPage, blocks: Vec<Block>) -> Result<(), ExportError> {
@@ -236,8 +265,8 @@ impl Export<'_> {
         block: Block,
         mut raw: RawBlock,
     ) -> Result<(usize, usize), ExportError> {
+        let private = block.content.iter().filter(|one| one.shows_private()).count();
         block.content.into_iter().zip(&mut raw.content).for_each(|(one, whole)| one.put_private(whole));
-        let private = raw.content.iter().filter(|one| one["content"].is_object()).count();
         let (rows, private) = match self.what {
             // Tables of blocks have only the number of transactions.
             What::Blocks => (vec![whole(raw)], usize::from(private > 0 && self.format == Format::Jsonl)),

@@ -1,7 +1,9 @@
 //! The records of a transaction, as rows. Only the records themselves become a `Value`: to make one of each transaction
 //! and each row would take most of the time.
 
-use minidlt_protocol::types::{Height, Identity, Name, Timestamp};
+use std::collections::BTreeMap;
+
+use minidlt_protocol::types::{Hash, Height, Identity, Name, Timestamp};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 
@@ -16,6 +18,10 @@ pub struct Transaction {
     #[serde(deserialize_with = "present")]
     pub content: Option<Value>,
     pub attachments: Option<Value>,
+    pub key: Option<Value>,
+    pub owner: Option<Value>,
+    /// The private records of a batch, each with `private_id`, and with `content` as above.
+    pub private: Vec<Value>,
     pub result: Value,
 }
 
@@ -25,7 +31,15 @@ struct Operation {
     record: Contents,
     revise: Vec<Edit>,
     private: Value,
+    batch: Batch,
     custody: Value,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Batch {
+    edits: Vec<Edit>,
+    private: Vec<Value>,
 }
 
 #[derive(Default, Deserialize)]
@@ -69,6 +83,9 @@ pub struct Record<'a> {
     id: &'a str,
     pub index: usize,
     position: usize,
+    /// Of a private record in a batch.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    private_id: Option<&'a Value>,
     result: &'a Value,
     pub r#type: &'a Value,
 }
@@ -93,30 +110,71 @@ impl Transaction {
     /// A private record is there if the node shows it to this user. Of records with a key, each new content is one; a
     /// cancellation has none, and edits that failed have left none.
     pub fn records(&self, Place { height, position, created }: Place) -> impl Iterator<Item = Record<'_>> {
-        let Self { id, author, operation: Operation { record, revise, private, .. }, content, result, .. } = self;
-        let plain = record.contents.iter().map(|content| (&record.r#type, Some(content)));
-        let edits = revise.iter().filter(|_| result["status"] != "failed");
-        let edits = edits.map(|edit| (&edit.r#type, edit.content.as_ref()));
+        let Self { id, author, operation: Operation { record, revise, private, batch, .. }, content, result, .. } =
+            self;
+        let took_effect = result["status"] != "failed";
+        let plain = record.contents.iter().map(|content| (&record.r#type, Some(content), None, None));
+        let edits = revise.iter().chain(&batch.edits).filter(move |_| took_effect);
+        let edits = edits.map(|edit| (&edit.r#type, edit.content.as_ref(), None, None));
+        let rows = batch.private.iter().zip(&self.private).filter(move |_| took_effect);
+        let rows = rows.map(|(private, row)| (private, &row["content"], row.get("private_id")));
         let shown =
-            content.iter().filter(|content| !content.is_null()).map(|content| (&private["type"], Some(content)));
-        let holders = private["holders"].as_array();
-        // An operation is of one kind, so at most one of the three has any.
-        plain.chain(edits).chain(shown).enumerate().filter_map(move |(index, (r#type, content))| {
-            Some(Record { author, content: content?, created, height, holders, id, index, position, result, r#type })
-        })
+            content.iter().map(move |content| (private, content, None)).chain(rows).map(|(private, content, id)| {
+                (
+                    &private["type"],
+                    Some(content).filter(|content| !content.is_null()),
+                    private["holders"].as_array(),
+                    id,
+                )
+            });
+        plain.chain(edits).chain(shown).enumerate().filter_map(
+            move |(index, (r#type, content, holders, private_id))| {
+                Some(Record {
+                    author,
+                    content: content?,
+                    created,
+                    height,
+                    holders,
+                    id,
+                    index,
+                    position,
+                    private_id,
+                    result,
+                    r#type,
+                })
+            },
+        )
+    }
+
+    pub fn shows_private(&self) -> bool {
+        self.content.iter().chain(self.private.iter().map(|row| &row["content"])).any(Value::is_object)
+    }
+
+    /// The records of a batch whose contents the node left out: the position and the root for each private id.
+    pub fn omitted(&self) -> BTreeMap<Hash, (usize, Hash)> {
+        let hash = |value: &Value| value.as_str()?.parse::<Hash>().ok();
+        let rows = self.private.iter().zip(&self.operation.batch.private).enumerate();
+        let rows = rows.filter(|(_, (row, _))| row.get("content") == Some(&Value::Null));
+        rows.filter_map(|(at, (row, private))| Some((hash(&row["private_id"])?, (at, hash(&private["root"])?))))
+            .collect()
     }
 
     /// Whether it has a private record that this organisation holds, or gives it an earlier one.
     pub fn is_held_by(&self, own: &Name) -> bool {
-        let Operation { private, custody, .. } = &self.operation;
-        let mut holders = private["holders"].as_array().into_iter().flatten().chain([&custody["share"]["with"]]);
+        let Operation { private, batch, custody, .. } = &self.operation;
+        let lists = batch.private.iter().chain([private]).flat_map(|one| [&one["holders"], &one["readers"]]);
+        let mut holders = lists.filter_map(Value::as_array).flatten().chain([&custody["share"]["with"]]);
         holders.any(|holder| *holder == own.as_str())
     }
 
     /// Gives the whole transaction the private record that this one has, or none.
     pub fn put_private(self, whole: &mut Value) {
         let Some(members) = whole.as_object_mut() else { return };
-        for (name, value) in [("content", self.content), ("attachments", self.attachments)] {
+        let Self { content, attachments, key, owner, .. } = self;
+        let rows = Some(self.private).filter(|rows| !rows.is_empty()).map(Value::from);
+        for (name, value) in
+            [("private", rows), ("content", content), ("attachments", attachments), ("key", key), ("owner", owner)]
+        {
             match value {
                 Some(value) => members.insert(name.into(), value),
                 None => members.remove(name),
@@ -169,6 +227,14 @@ mod tests {
         });
         assert_eq!(line(json!({"content": {"ISIN": "B"}})), format!("{expected}\n"));
         assert_eq!([line(json!({})), line(json!({"content": null}))], ["", ""]);
+    }
+
+    #[test]
+    fn exported_rows_of_a_batch_keep_their_numbers() {
+        let private = json!({"type": "deal", "holders": ["O"]});
+        let batch = json!({"batch": {"edits": [{"type": "lot", "content": {"kg": 1}}], "private": [private, private]}});
+        let csv = written(Format::Csv, &["kg"], batch, json!({"private": [{}, {"content": {"kg": 3}}]}));
+        assert_eq!(csv, "7,3,0,5,aa,x@O,lot,ok,1\n7,3,2,5,aa,x@O,deal,ok,3\n");
     }
 
     #[test]

@@ -49,7 +49,7 @@ impl SearchExport {
         let Found { id, height, position, created, matches, result, mut transaction } =
             serde_json::from_value(transaction).map_err(|_| ExportError::NoTransaction)?;
         (transaction.id, transaction.result) = (id, result);
-        if transaction.content.as_ref().is_some_and(Value::is_object) {
+        if transaction.shows_private() {
             self.0.only_for_owner();
         }
         let records = transaction.records(Place { height, position, created });

@@ -45,6 +45,8 @@ fn is_private(line: &Value) -> bool {
     (line["holders"].is_array() && has_record(line))
         || (!line["_holders"].is_null() && line["_holders"] != "")
         || (line["operation"]["private"]["holders"].is_array() && !line[CONTENT].is_null())
+        || (line["operation"]["batch"].is_object()
+            && line["private"].as_array().is_some_and(|all| all.iter().any(|one| !one[CONTENT].is_null())))
         || line.get("transaction").is_some_and(is_private)
         || line[CONTENT].as_array().is_some_and(|all| all.iter().any(is_private))
 }
@@ -83,6 +85,7 @@ mod tests {
             record,
             json!({"content": [transaction]}),
             json!({"transaction": transaction}),
+            json!({"operation": {"batch": {}}, "private": [{"content": 4}]}),
             json!({"_holders": ["O"]}),
         ];
         let files = lines.map(|line| (Format::JsonLines, format!("{}\n{line}", json!({"holders": ["Ann"]}))));

@@ -156,8 +156,10 @@ impl Batch {
                 self.add_records(place, record_type.as_ref(), contents);
                 self.add_documents(place, 0, documents);
             }
-            Operation::Revise(edits) => self.add_edits(place, edits, &body.author, &block.before)?,
-            Operation::Private(private) => self.add_commitment(place, id, private),
+            Operation::Revise(_) | Operation::Private(_) | Operation::Batch(_) => {
+                self.add_edits(place, body.operation.edits(), &body.author, &block.before)?;
+                body.operation.private_ids(*id).for_each(|(id, private)| self.add_commitment(place, &id, private));
+            }
             Operation::Custody(change) => match &**change {
                 CustodyChange::Share(share) => self.add_holders(place, [&share.with], &share.record),
                 CustodyChange::Purge(purge) => self.purges.push((place, purge.record)),
@@ -223,13 +225,16 @@ impl Batch {
         if private.is_secret() {
             return;
         }
-        let PrivateRecord { root, holders, record_type, until, keyed, .. } = private;
-        let names = holders.iter().map(Name::as_str).collect::<Vec<_>>().join(",");
-        let cells = cells_at(place).plain(id).plain(root).optional(record_type.as_ref()).plain(names);
+        let PrivateRecord { root, holders, first_holders, readers, record_type, until, keyed, .. } = private;
+        let (first, after) = (if first_holders.is_empty() { holders } else { first_holders }, private.holders_after());
+        let names = |list: &[Name]| list.iter().map(Name::as_str).collect::<Vec<_>>().join(",");
+        let cells = cells_at(place).plain(id).plain(root).optional(record_type.as_ref()).plain(names(first));
         let cells =
             cells.optional(keyed.as_ref().and_then(PrivateEdit::tag)).optional(keyed.map(|edit| edit.revision()));
-        self.add(COMMITMENTS, cells.flag(matches!(keyed, Some(PrivateEdit::Cancel { .. }))).time(*until).row());
-        self.add_holders(place, holders, id);
+        let cells = cells.flag(matches!(keyed, Some(PrivateEdit::Cancel { .. }))).time(*until);
+        let cells = cells.optional((after != *first).then(|| names(&after)));
+        self.add(COMMITMENTS, cells.optional((!readers.is_empty()).then(|| names(readers))).row());
+        self.add_holders(place, private.recipients(), id);
     }
 
     fn add_holders<'a>(&mut self, place: Place, holders: impl IntoIterator<Item = &'a Name>, record: &Hash) {
@@ -269,7 +274,9 @@ fn transaction_row(place: Place, id: &Hash, body: &Body, result: &ExecutionResul
     };
     let has_rows = result.is_ok() && matches!(body.operation, Operation::Record { .. } | Operation::Revise(_));
     let cells = cells_at(place).plain(id).plain(&body.author).plain(&body.author.organisation);
-    let cells = cells.optional(body.operation.kind().names().last()).plain(status).text("output", output.as_deref());
+    let kind =
+        if let Operation::Batch(_) = body.operation { Some("batch") } else { body.operation.kind().names().last() };
+    let cells = cells.optional(kind).plain(status).text("output", output.as_deref());
     cells.json("details", (!has_rows).then_some(&Readable(&body.operation))).with_original()
 }
 

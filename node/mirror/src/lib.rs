@@ -30,6 +30,7 @@ mod layout;
 mod links;
 mod mirror;
 mod private;
+mod private_keys;
 mod query;
 mod registry;
 mod row;

@@ -9,6 +9,7 @@ use std::{
 use futures_util::{StreamExt as _, stream};
 use minidlt_client_base::{ClientError, NodeClient, Progress, Session, counted, time::now, wire::ProblemKind};
 use minidlt_protocol::{
+    genesis::Lineage,
     private::PrivateContent,
     types::{Hash, Height, Name, Timestamp},
 };
@@ -18,7 +19,8 @@ use tokio::time::Instant;
 use crate::{
     database::{Database, literal},
     error::MirrorError,
-    layout::{HOLDERS, PRIVATE, PRIVATE_STEP, PURGES},
+    layout::{HOLDERS, PRIVATE, PRIVATE_KEYS_STEP, PRIVATE_STEP, PURGES},
+    private_keys::{KeyedType, TYPE_COLUMNS, backfill},
     row::{Cells, Place, SqlRow, cells_at, time_text},
     table::Table,
 };
@@ -26,9 +28,11 @@ use crate::{
 /// Limit: contents that are written together, and those of them that are asked for at the same time.
 const PAGE: usize = 32;
 const AT_ONCE: usize = 4;
-/// Limit: the pause after nodes have failed, and the one before contents that none of them had are asked for again.
+/// Limit: the pause after nodes have failed, and the longest before contents that none of them had are asked for again.
 const AFTER_FAILURE: Duration = Duration::from_secs(10);
 const AFTER_LACK: Duration = Duration::from_secs(60);
+/// A reader's node gets contents shortly after their block, so the pause starts short, and doubles.
+const FIRST_PAUSE: Duration = Duration::from_secs(1);
 /// Limit: how often terms are looked at.
 const EXPIRE_EVERY: Duration = Duration::from_secs(1);
 
@@ -60,6 +64,9 @@ pub struct Holding {
     /// Of the transaction that does so.
     pub place: Place,
     pub id: Hash,
+    /// The transaction that has it. Its id differs in a batch.
+    transaction: Hash,
+    keyed: Option<KeyedType>,
     root: Hash,
     until: Option<String>,
 }
@@ -71,8 +78,9 @@ pub struct Contents {
     asked: Place,
     /// Whether there may be later ones, and when they may be asked for.
     due: Option<Instant>,
-    /// How many of them no node gave, and when it begins again for these.
-    lack: Option<(u64, Instant)>,
+    /// How many of them no node gave, and when and where it begins again for these.
+    lack: Option<(u64, Instant, Place)>,
+    pause: Duration,
     /// That count when all had been asked for.
     lacking: u64,
     expired_at: Option<Instant>,
@@ -82,7 +90,11 @@ pub struct Contents {
 
 impl Contents {
     /// `None` if the database has no private records, and is to get none.
-    pub async fn open(database: &Database, wanted: Option<PrivateStorage>) -> Result<Option<Self>, MirrorError> {
+    pub async fn open(
+        database: &Database,
+        lineage: &Lineage,
+        wanted: Option<PrivateStorage>,
+    ) -> Result<Option<Self>, MirrorError> {
         let keeping = match (database.has(PRIVATE.name).await?, wanted) {
             (true, _) => {
                 // Release 0.3.0 missed purges under a role that did not own the table.
@@ -98,10 +110,26 @@ impl Contents {
                 keeping
             }
         };
+        if !database.has("ledger_private_by_key").await? {
+            database.begin().await?;
+            database.execute(&keeping.of(&database.dialect().of(PRIVATE_KEYS_STEP))).await?;
+            backfill(database, lineage).await?;
+            database.execute("commit").await?;
+        }
         let (fetches, asked) = (wanted.is_some(), Place::default());
         let due = fetches.then(Instant::now);
         // A run that was killed may have left remains.
-        Ok(Some(Self { keeping, fetches, asked, due, lack: None, lacking: 0, expired_at: None, has_remains: true }))
+        Ok(Some(Self {
+            keeping,
+            fetches,
+            asked,
+            due,
+            lack: None,
+            pause: FIRST_PAUSE,
+            lacking: 0,
+            expired_at: None,
+            has_remains: true,
+        }))
     }
 
     pub fn keeping(&self) -> PrivateStorage {
@@ -153,14 +181,17 @@ impl Contents {
         session: &Session,
         progress: &mut dyn Progress,
     ) -> Result<(), MirrorError> {
-        if self.due.is_none() && self.lack.take_if(|(_, again)| *again <= Instant::now()).is_some() {
-            (self.asked, self.due) = (Place::default(), Some(Instant::now()));
+        if self.due.is_none()
+            && let Some((.., from)) = self.lack.take_if(|(_, again, _)| *again <= Instant::now())
+        {
+            self.pause = (self.pause * 2).min(AFTER_LACK);
+            (self.asked, self.due) = (from, Some(Instant::now()));
         }
         if !self.is_due() {
             return Ok(());
         }
         let missing = "not exists (select 1 from ledger_private p where p.id = c.id)";
-        let page = holdings(database, &session.user.identity.organisation, self.asked, missing).await?;
+        let page = holdings(database, session, self.asked, missing).await?;
         let (rows, failure) = rows(session, &page).await;
         database.begin().await?;
         database.insert(PRIVATE, &Vec::from_iter(rows.values().cloned())).await?;
@@ -171,15 +202,18 @@ impl Contents {
         }
         let lacks = page.iter().filter(|holding| !rows.contains_key(&holding.id)).count() as u64;
         if lacks > 0 {
-            self.lack.get_or_insert_with(|| (0, Instant::now() + AFTER_LACK)).0 += lacks;
+            self.lack.get_or_insert((0, Instant::now() + self.pause, self.asked)).0 += lacks;
         }
         self.asked = page.last().map_or(self.asked, |last| last.place);
-        if page.len() == PAGE {
+        if page.len() >= PAGE {
             let last = database.value("select max(height) from ledger_holders").await?.unwrap_or_default();
             progress.update(self.asked.0.get(), last, "searched for private records");
             return Ok(());
         }
-        let lacking = self.lack.map_or(0, |(count, _)| count);
+        let lacking = self.lack.map_or(0, |(count, ..)| count);
+        if lacking == 0 {
+            self.pause = FIRST_PAUSE;
+        }
         if lacking > self.lacking {
             let count = counted(lacking, "private record");
             session
@@ -226,24 +260,34 @@ pub fn is_held(organisation: &Name, time: Timestamp) -> String {
     )
 }
 
-/// The next page of what an organisation holds, as far as it meets a condition.
+/// The next page of what an organisation holds, as far as it meets a condition. It ends with a whole transaction.
 pub async fn holdings(
     database: &Database,
-    organisation: &Name,
+    session: &Session,
     (height, position): Place,
     condition: &str,
 ) -> Result<Vec<Holding>, MirrorError> {
-    let select = format!(
-        "select h.height, h.position, c.id, c.root, c.until from ledger_holders h cross join ledger_commitments c
-         where c.id = h.record and (h.height, h.position) > ({height}, {position}) and {} and {condition}
-         order by h.height, h.position limit {PAGE}",
-        is_held(organisation, now())
+    let from = format!(
+        "from ledger_holders h cross join ledger_commitments c
+         where c.id = h.record and (h.height, h.position) > ({height}, {position}) and {} and {condition}",
+        is_held(&session.user.identity.organisation, now())
     );
-    let read = |row: &SqlRow| {
-        let place = (Height::new(database.cell(row, 0)?), database.cell(row, 1)?);
-        Ok(Holding { place, id: database.cell(row, 2)?, root: database.cell(row, 3)?, until: row[4].clone() })
-    };
-    database.query(&select).await?.iter().map(read).collect()
+    let places = database.query(&format!("select h.height, h.position {from} order by 1, 2 limit {PAGE}")).await?;
+    let Some(end) = places.last() else { return Ok(Vec::new()) };
+    let (height, position): (u64, u64) = (database.cell(end, 0)?, database.cell(end, 1)?);
+    let select = format!(
+        "select {TYPE_COLUMNS}, h.height, h.position, c.id, c.root, c.until,
+         (select t.id from ledger_transactions t where t.height = c.height and t.position = c.position)
+         {from} and (h.height, h.position) <= ({height}, {position}) order by h.height, h.position"
+    );
+    let (lineage, mut page, mut last) = (Lineage::of(&session.user.genesis), Vec::new(), None);
+    for row in &database.query(&select).await? {
+        let keyed = KeyedType::of(database, &lineage, row, &mut last).await?;
+        let place = (Height::new(database.cell(row, 2)?), database.cell(row, 3)?);
+        let (id, root, transaction) = (database.cell(row, 4)?, database.cell(row, 5)?, database.cell(row, 7)?);
+        page.push(Holding { place, id, transaction, keyed, root, until: row[6].clone() });
+    }
+    Ok(page)
 }
 
 /// The rows of those that the organisation's nodes give. If some are missing because a node has failed, also its error.
@@ -273,7 +317,13 @@ async fn ask(node: &NodeClient, holdings: &[Holding], rows: &mut BTreeMap<Hash, 
         return Ok(false);
     }
     node.height_from(holdings.last().map_or(Height::GENESIS, |last| last.place.0)).await?;
-    let wanted: Vec<&Holding> = holdings.iter().filter(|holding| !rows.contains_key(&holding.id)).collect();
+    let missing = holdings.iter().filter(|holding| !rows.contains_key(&holding.id));
+    let (wanted, batched): (Vec<&Holding>, Vec<&Holding>) = missing.partition(|one| one.id == one.transaction);
+    for batch in batched.chunk_by(|one, next| one.transaction == next.transaction) {
+        let by_id: BTreeMap<Hash, &Holding> = batch.iter().map(|one| (one.id, *one)).collect();
+        let found = node.private_contents(&batch[0].transaction, false, |id| by_id.get(id).map(|one| one.root)).await?;
+        rows.extend(found.records.iter().map(|held| (held.private_id, row(by_id[&held.private_id], &held.content))));
+    }
     let contents = stream::iter(&wanted).map(|one| node.checked_private(&one.id, &one.root)).buffered(AT_ONCE);
     let mut contents = std::pin::pin!(contents.zip(stream::iter(&wanted)));
     while let Some((content, holding)) = contents.next().await {
@@ -288,5 +338,7 @@ async fn ask(node: &NodeClient, holdings: &[Holding], rows: &mut BTreeMap<Hash, 
 
 fn row(holding: &Holding, PrivateContent { record, attachments, .. }: &PrivateContent) -> SqlRow {
     let cells = Cells::default().plain(holding.id).optional(holding.until.as_ref()).json("content", Some(record));
-    cells.json("attachments", Some(attachments).filter(|files| !files.is_empty())).with_original()
+    let (key, mentions) = holding.keyed.as_ref().and_then(|keyed| keyed.cells(record)).unzip();
+    let cells = cells.json("attachments", Some(attachments).filter(|files| !files.is_empty()));
+    cells.optional(key).optional(mentions).with_original()
 }

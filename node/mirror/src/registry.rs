@@ -28,7 +28,21 @@ pub fn row(cells: Cells, key: &EntryKey, registry: &Registry) -> SqlRow {
 
 /// The registry after the last block of a copy. It lacks contracts and validators.
 pub async fn load(database: &Database, lineage: &Lineage) -> Result<Registry, MirrorError> {
-    let rows = database.query("select kind || '/' || name, encoded from ledger_entries").await?;
+    read(database, lineage, "ledger_entries").await
+}
+
+/// The same after an earlier block.
+pub async fn load_at(database: &Database, lineage: &Lineage, height: u64) -> Result<Registry, MirrorError> {
+    let entries = format!(
+        "ledger_registry r where r.height <= {height} and not exists (select 1 from ledger_registry n
+         where n.kind = r.kind and n.name = r.name and n.height <= {height}
+         and (n.height, n.position) > (r.height, r.position))"
+    );
+    read(database, lineage, &entries).await
+}
+
+async fn read(database: &Database, lineage: &Lineage, entries: &str) -> Result<Registry, MirrorError> {
+    let rows = database.query(&format!("select kind || '/' || name, encoded from {entries}")).await?;
     let entry = |row: &SqlRow| Some((row[0].clone()?.into_bytes(), hex::decode(row[1].as_ref()?).ok()?));
     let entries: Option<Vec<_>> = rows.iter().map(entry).collect();
     let registry = entries.and_then(|entries| Registry::read(lineage.genesis().consensus, entries).ok());

@@ -122,7 +122,7 @@ impl Check<'_> {
         self.verdict.unchecked =
             database.value(&format!("select count(*) from ({held} and not {is_there}) m")).await?.unwrap_or(0);
         while self.verdict.differences.len() < MOST_NAMED {
-            let page = holdings(database, own, after, is_there).await?;
+            let page = holdings(database, session, after, is_there).await?;
             let Some(last) = page.last() else { break };
             after = last.place;
             let (rows, failure) = rows(session, &page).await;

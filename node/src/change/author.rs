@@ -10,8 +10,9 @@ use std::{
 use minidlt_client::{
     ClientError, NodeClient, Session,
     api::attachments::AttachmentFile,
+    api::proposals::is_lack_of_signatures,
     block_on,
-    changes::{Summary, advice, check_beside, check_ca, write_new_draft},
+    changes::{advice, check_beside, check_ca, write_new_draft},
     proposals::Proposer,
     signer::{Signer, UNSIGNED},
     time::now,
@@ -28,7 +29,7 @@ use minidlt_protocol::{
 use minidlt_wire::PolicyReport;
 
 use super::{
-    commit::{propose, submit, warn_if_hopeless},
+    commit::{propose, submit, summary, warn_if_hopeless},
     lifetime::lifetime_millis,
 };
 use crate::{
@@ -153,7 +154,18 @@ impl Delivery {
             None if self.propose => {
                 propose(&Proposer { session, node, attached: &self.files, replaces: self.replaces }, draft).await
             }
-            None => submit(&session.nodes, draft, &self.files).await,
+            None => {
+                // The node's refusal does not say how to collect signatures.
+                if matches!(draft.body.operation, Operation::Custody(_))
+                    && let Ok(PolicyReport { refusal: Some(refusal), waits_for, .. }) = node.explain(draft).await
+                    && is_lack_of_signatures(&refusal.kind)
+                    && !waits_for.is_empty()
+                {
+                    let what = format!("{}; use --propose to collect signatures", refusal.detail);
+                    return Err(Failure::failed(ClientError::Usage(what)));
+                }
+                submit(&session.nodes, draft, &self.files).await
+            }
         }
     }
 
@@ -235,7 +247,7 @@ pub fn next_step(draft: &Draft) -> String {
 
 async fn write(draft: &Draft, path: &Path, nodes: &[NodeClient]) -> Result<(), Failure> {
     write_new_draft(draft, path, nodes, to_device).await?;
-    let done = Summary::from(&draft.body.operation);
+    let done = summary(nodes, &draft.body.operation).await;
     writeln!(say::out(), "{}: to be {}; have {} {}", done.whom, done.what, path.display(), next_step(draft))?;
     Ok(())
 }

@@ -2,6 +2,7 @@
 
 use std::{
     io::Write as _,
+    slice,
     time::{Duration, Instant},
 };
 
@@ -21,7 +22,7 @@ use minidlt_protocol::{
     draft::Draft,
     state::ExecutionResult,
     transaction::Operation,
-    types::{Hash, Height, RulesVersion},
+    types::{Hash, Height, Name, RulesVersion},
 };
 use minidlt_wire::{Objection, PolicyReport};
 use thiserror::Error;
@@ -66,6 +67,13 @@ pub fn warn_if_hopeless(Objection { kind, detail, .. }: &Objection) {
     }
 }
 
+pub fn warn_of_outsider(party: &Name) {
+    say::warn(format_args!(
+        "{party} is named as a party but will not hold the record, so it can neither see it nor act on it; a party \
+         joins only through an accepted entry in the type's `private.holders`"
+    ));
+}
+
 /// Submits a transaction, and waits until it is decided.
 pub async fn submit(nodes: &[NodeClient], draft: &Draft, files: &[AttachmentFile]) -> Result<(), Failure> {
     let mut interrupts = Interrupts::listen()?;
@@ -76,7 +84,7 @@ pub async fn submit(nodes: &[NodeClient], draft: &Draft, files: &[AttachmentFile
             return Err(Failure::interrupted(signal, NotDone::Interrupted { signal, id: draft.id }));
         }
     };
-    let line = described(Summary::from(&draft.body.operation), fate).map_err(Failure::failed)?;
+    let line = described(summary(nodes, &draft.body.operation).await, fate).map_err(Failure::failed)?;
     let standing = match &draft.body.operation {
         Operation::Contract(change) => standing(nodes, change, &draft.id).await,
         _ => String::new(),
@@ -111,9 +119,26 @@ async fn standing(nodes: &[NodeClient], change: &ContractChange, id: &Hash) -> S
     String::new()
 }
 
+/// Names a record of a private type by its type. For other private records, scripts may expect "the private record".
+pub async fn summary(nodes: &[NodeClient], operation: &Operation) -> Summary {
+    let mut summary = Summary::from(operation);
+    if let Operation::Private(private) = operation
+        && let (Some(name), Some(_)) = (&private.record_type, private.keyed)
+    {
+        for node in nodes {
+            let Ok(types) = node.keyed_types().await else { continue };
+            if types.get(name).is_some_and(|rules| rules.private.is_some()) {
+                summary.whom = format!("the {name}");
+            }
+            break;
+        }
+    }
+    summary
+}
+
 /// Prints what became of a transaction.
-pub fn print_fate(operation: &Operation, fate: TransactionOutcome) -> Result<(), Failure> {
-    let line = described(Summary::from(operation), fate).map_err(Failure::failed)?;
+async fn print_fate(node: &NodeClient, operation: &Operation, fate: TransactionOutcome) -> Result<(), Failure> {
+    let line = described(summary(slice::from_ref(node), operation).await, fate).map_err(Failure::failed)?;
     writeln!(say::out(), "{line}")?;
     Ok(())
 }
@@ -163,7 +188,7 @@ pub async fn propose(proposer: &Proposer<'_>, draft: &Draft) -> Result<(), Failu
         // The others had signed what waits there.
         return follow(node, draft).await;
     }
-    let Summary { whom, what } = Summary::from(&draft.body.operation);
+    let Summary { whom, what } = summary(slice::from_ref(node), &draft.body.operation).await;
     Ok(writeln!(say::out(), "{whom}: proposed to be {what}; {}", invitation(&proposal))?)
 }
 
@@ -174,7 +199,7 @@ pub fn invitation(proposal: &Proposal) -> String {
 
 /// Waits until a proposal that has all signatures is committed, and prints what came of it.
 pub async fn follow(node: &NodeClient, draft: &Draft) -> Result<(), Failure> {
-    print_fate(&draft.body.operation, decided(node, &draft.id, Instant::now() + PATIENCE).await?)
+    print_fate(node, &draft.body.operation, decided(node, &draft.id, Instant::now() + PATIENCE).await?).await
 }
 
 /// What becomes of a proposal that has all signatures.

@@ -19,7 +19,7 @@ use serde_json::Value;
 use crate::say::{self, one_line};
 
 /// What an operation can set of an entry.
-const PARTS: [&str; 21] = [
+const PARTS: [&str; 22] = [
     "standing",
     "policy",
     "key",
@@ -29,6 +29,7 @@ const PARTS: [&str; 21] = [
     "fixed",
     "references",
     "states",
+    "private",
     "indexes",
     "tally",
     "invokers",
@@ -84,6 +85,10 @@ fn flat(mut record_type: Value) -> Value {
     {
         parts.extend(rules);
     }
+    if let Some(Value::Object(privacy)) = record_type.get_mut("private") {
+        // The ledger sets the rest.
+        privacy.retain(|part, _| part == "holders" || part == "readers");
+    }
     if record_type.get("tally_since").is_some() {
         record_type["tally"] = true.into();
     }
@@ -102,7 +107,9 @@ fn changed(operation: &Operation) -> Option<EntryKey> {
             Change::SetPolicy(set) if Agreement::of_policy(&set.name).is_some() => None,
             Change::SetPolicy(set) => Some(EntryKey::Policy(set.name.clone())),
             Change::SetRecordType(set) => Some(EntryKey::RecordType(set.name.clone())),
-            Change::EnrolUser(_) | Change::EnrolNode(_) | Change::AddOrganisation(_) => None,
+            Change::EnrolUser(_) | Change::EnrolNode(_) | Change::AddOrganisation(_) | Change::AcceptRecordType(_) => {
+                None
+            }
         },
         Operation::Contract(change) => match &**change {
             ContractChange::Update(_) | ContractChange::Approve(_) => Some(EntryKey::Contract(change.name().clone())),

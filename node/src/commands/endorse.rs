@@ -9,7 +9,7 @@ use minidlt_client::{
     ClientError, Session, block_on,
     changes::{advice, bad_draft, check_endorser, endorse, is_signed_by, read_draft, unsign, write_draft},
     counted,
-    keyed::Keys,
+    keyed::{Audiences, Keys},
     time::rfc3339,
 };
 use minidlt_config::user::{self, UserSettings};
@@ -17,12 +17,12 @@ use minidlt_protocol::{
     crypto::{PublicKey, Signature},
     draft::Draft,
     registry::EntryKey,
-    transaction::Operation,
     types::Identity,
 };
 use thiserror::Error;
 
 use crate::{
+    change::amendments,
     failure::Failure,
     flags::{
         keys::{public_key, signature, signing_key},
@@ -34,7 +34,8 @@ use crate::{
 
 /// Add your signature to a transaction file
 ///
-/// Shows and signs a transaction that was written with --out. Works offline.
+/// Shows and signs a transaction that was written with --out. Works offline. To show what a private amendment changes,
+/// it tries to reach a node of your organisation.
 ///
 /// If your key is in a hardware token, use --message to export the bytes to sign, then --signature to add the result.
 /// This also works for your own transactions that --out wrote unsigned. The signature is verified first, with --key or
@@ -70,7 +71,7 @@ impl Endorse {
         }
         check_endorser(&draft, &user.identity).map_err(bad)?;
         if let Some(out) = &self.message {
-            show(&draft, &Keys::of_genesis(&user.genesis)).map_err(unseen)?;
+            self.present(&draft, &user).map_err(unseen)?;
             write_file(out, draft.statement().message())?;
             let (out, signer) = (out.display(), &user.identity);
             writeln!(say::out(), "{out} is to be signed with the key of {signer}; then add that with --signature")?;
@@ -85,12 +86,20 @@ impl Endorse {
             None => signing_key(&user)?.sign(&draft.statement()),
         };
         endorse(&mut draft, &user.identity, signature).map_err(bad)?;
-        show(&draft, &Keys::of_genesis(&user.genesis)).map_err(unseen)?;
+        self.present(&draft, &user).map_err(unseen)?;
         write_draft(&draft, &self.file, to_device)?;
         let (signed, count) =
             (if draft.body.author == user.identity { "signed" } else { "endorsed" }, draft.signed.endorsements.len());
         writeln!(say::out(), "{signed} by {}; the file has {}", user.identity, counted(count, "endorsement"))?;
         Ok(())
+    }
+
+    fn present(&self, draft: &Draft, user: &UserSettings) -> io::Result<()> {
+        show(draft, &Keys::of_genesis(&user.genesis))?;
+        let connect = async || -> Result<_, ClientError> {
+            Session::open(&self.user.directory()?, None, &[], say::notices())?.own_node().await
+        };
+        block_on(amendments::describe(draft, connect)).iter().try_for_each(|line| writeln!(say::out(), "{line}"))
     }
 
     /// Refuses a signature that is not the user's on this transaction.
@@ -160,11 +169,8 @@ pub fn show(draft: &Draft, keys: &Keys) -> io::Result<()> {
     if let Some(record) = draft.record() {
         writeln!(out, "private record: {record:#}")?;
     }
-    if let Operation::Revise(edits) = &draft.body.operation {
-        edits
-            .iter()
-            .try_for_each(|edit| writeln!(say::out(), "{}", keys.tell(edit, &draft.body.author.organisation)))?;
-    }
+    let edits = draft.body.operation.edits().iter().map(|edit| keys.tell(edit, &draft.body.author.organisation));
+    edits.chain(Audiences::of(&draft.body.operation).lines()).try_for_each(|line| writeln!(say::out(), "{line}"))?;
     writeln!(out, "author   {}", draft.body.author)?;
     writeln!(out, "expires  {}", rfc3339(draft.body.expires))?;
     advice(&draft.body.operation).map_or(Ok(()), |advice| writeln!(out, "{advice}"))

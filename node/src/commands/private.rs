@@ -2,18 +2,18 @@
 
 use std::{fs, io::Write as _, path::PathBuf};
 
-use minidlt_client::{ClientError, block_on, time::rfc3339};
+use minidlt_client::{ClientError, NodeClient, Session, block_on, time::rfc3339};
 use minidlt_networks::interrupt::Interrupts;
 use minidlt_protocol::{
-    private::{CustodyChange, Purge, Share, check_root},
+    private::{CustodyChange, PrivateRecord, Purge, Share, check_root},
     types::{Hash, Name},
 };
-use minidlt_wire::PrivateRecordContent;
+use minidlt_wire::{OneRecordQuery, PrivateRecordContent, Record};
 
 use crate::{
-    change::author::Author,
+    change::author::{Act as _, Author},
     failure::{Failure, Interruption},
-    flags::connect::ConnectNode,
+    flags::{connect::ConnectNode, privacy::Privacy},
     say,
 };
 
@@ -31,14 +31,61 @@ enum What {
     Purge(PurgeCommand),
 }
 
-/// Share a private record with another organisation
+#[derive(Debug, clap::Args)]
+struct Target {
+    /// The record's private id, which outside a batch is its transaction's id; or its type, followed by KEY
+    #[arg(value_name = "ID|TYPE")]
+    id: String,
+    /// The record's key, or KEY@OWNER; selects its latest revision
+    #[arg(value_name = "KEY", value_parser = super::record::key)]
+    key: Option<String>,
+    #[command(flatten)]
+    privacy: Privacy,
+}
+
+impl Target {
+    async fn id(&self, session: &mut Session) -> Result<Hash, ClientError> {
+        let invalid = || ClientError::Usage(format!("{:?}: expected 64 hexadecimal digits, or TYPE KEY", self.id));
+        let Some(key) = &self.key else { return self.id.parse().map_err(|_| invalid()) };
+        let (name, query): (Name, _) = (self.id.parse().map_err(|_| invalid())?, self.privacy.query(session));
+        let record = session.own_node().await?.held_record(&name, key, &query).await?;
+        super::record::warn_of_other_owners(&record);
+        let public = || ClientError::Usage(format!("{name} {key} is public; select a private one with --private-to"));
+        // Nodes of release 0.3 have no batches, and give no private id.
+        record.private_id.or(query.holders.map(|_| record.transaction)).ok_or_else(public)
+    }
+
+    fn change(
+        &self,
+        author: Author,
+        make: impl AsyncFnOnce(&NodeClient, Hash, PrivateRecord) -> CustodyChange,
+    ) -> Result<(), Failure> {
+        block_on(async {
+            let mut session = author.connect.session()?;
+            let (id, (node, _)) = (self.id(&mut session).await?, session.first_to_sign_for().await?);
+            let change = make(&node, id, node.private_record(&id).await?).await;
+            author.how.carry_out(session, &node, change.operation()).await
+        })
+    }
+}
+
+/// The latest revision of a record whose holders may have changed. `None` if the user cannot read it at this node.
+async fn latest(node: &NodeClient, id: &Hash, private: &PrivateRecord) -> Option<Record> {
+    let (name, types) = (private.record_type.as_ref()?, node.keyed_types().await.ok()?);
+    let rules = types.get(name).filter(|rules| rules.private.is_some())?;
+    let PrivateRecordContent { key, owner, .. } = node.private(id).await.ok()?;
+    let key = if rules.common { key? } else { format!("{}@{}", key?, owner?) };
+    let query = OneRecordQuery { private: Some(true), ..OneRecordQuery::default() };
+    node.held_record(name, &key, &query).await.ok().filter(|record| !record.holders.is_empty())
+}
+
+/// Share one revision of a private record with another organisation
 #[derive(Debug, clap::Args)]
 struct ShareCommand {
     #[command(flatten)]
     author: Author,
-    /// The id of the record's transaction
-    #[arg(value_name = "ID")]
-    id: Hash,
+    #[command(flatten)]
+    target: Target,
     /// The organisation to share it with
     #[arg(long, value_name = "ORGANISATION")]
     with: Name,
@@ -52,9 +99,8 @@ struct ShareCommand {
 struct PurgeCommand {
     #[command(flatten)]
     author: Author,
-    /// The id of the record's transaction
-    #[arg(value_name = "ID")]
-    id: Hash,
+    #[command(flatten)]
+    target: Target,
 }
 
 /// Print a private record as one line of JSON
@@ -62,9 +108,8 @@ struct PurgeCommand {
 struct Show {
     #[command(flatten)]
     connect: ConnectNode,
-    /// The id of the record's transaction
-    #[arg(value_name = "ID")]
-    id: Hash,
+    #[command(flatten)]
+    target: Target,
     /// Download the attachments to this directory
     #[arg(long, value_name = "DIR")]
     save: Option<PathBuf>,
@@ -82,13 +127,12 @@ impl PrivateCommand {
                 let shown = Interrupts::listen()?.unless_told(show.show()).await;
                 shown.unwrap_or_else(|signal| Err(Failure::interrupted(signal, Interruption(signal))))
             }),
-            What::Share(ShareCommand { author, id, with }) => author.make(async |node| {
-                let root = node.private_record(&id).await?.root;
-                Ok(CustodyChange::Share(Share { record: id, root, with }))
+            What::Share(ShareCommand { author, target, with }) => target.change(author, async |_, record, private| {
+                CustodyChange::Share(Share { record, root: private.root, with })
             }),
-            What::Purge(PurgeCommand { author, id }) => author.make(async |node| {
-                let holders = node.private_record(&id).await?.holders;
-                Ok(CustodyChange::Purge(Purge { record: id, holders }))
+            What::Purge(PurgeCommand { author, target }) => target.change(author, async |node, record, private| {
+                let holders = latest(node, &record, &private).await.map(|latest| latest.holders);
+                CustodyChange::Purge(Purge { record, holders: holders.unwrap_or_else(|| private.holders_after()) })
             }),
         }
     }
@@ -97,17 +141,21 @@ impl PrivateCommand {
 impl Show {
     async fn show(self) -> Result<(), Failure> {
         let mut session = self.connect.session()?;
-        session.only_of(&[session.user.identity.organisation.clone()]).await?;
-        let node = session.into_node().await?;
-        let PrivateRecordContent { holders, until, content, .. } = node.private(&self.id).await?;
+        let (id, node) = (self.target.id(&mut session).await?, session.own_node().await?);
+        let PrivateRecordContent { holders, until, content, .. } = node.private(&id).await?;
+        let private = node.private_record(&id).await?;
         // The names of its attachments are used only if the author has signed them.
-        check_root(&node.private_record(&self.id).await?.root, &content).map_err(Failure::failed)?;
+        check_root(&private.root, &content).map_err(Failure::failed)?;
         let record = content.record.to_json().map_err(Failure::failed)?;
         writeln!(say::out(), "{record}")?;
         let holders = holders.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
         let until = until.map(|until| format!(" until {}", rfc3339(until))).unwrap_or_default();
         // The node does not tell to whom it was given since.
         say::note(format_args!("its author named these holders: {holders}{until}"));
+        if let Some(keyed) = private.keyed {
+            let revision = keyed.revision();
+            say::note(format_args!("this is revision {revision}; minidlt record show tells whether it is superseded"));
+        }
         if let Some(directory) = &self.save {
             let failed = |reason| ClientError::File { path: directory.clone(), action: "be made", reason };
             fs::create_dir_all(directory).map_err(failed)?;
@@ -115,7 +163,7 @@ impl Show {
         for attachment in &content.attachments {
             match &self.save {
                 Some(directory) => {
-                    let path = node.fetch_attachment(&self.id, attachment, directory).await?;
+                    let path = node.fetch_attachment(&id, attachment, directory).await?;
                     say::note(format_args!("attachment {}", path.display()));
                 }
                 None => {

@@ -31,7 +31,7 @@ const TOLD_REVISIONS: usize = 10;
 pub struct ReceiptCommand {
     #[command(flatten)]
     proof: ProofFlags,
-    /// The transaction's id
+    /// The transaction's id, or the private id of a record in a batch
     #[arg(value_name = "ID")]
     id: Hash,
     /// Include and prove these fields of a private record; other fields stay secret
@@ -55,7 +55,7 @@ impl ReceiptCommand {
                 return Ok(receipt);
             }
             let content = node.private(&self.id).await?.content;
-            let disclosed = disclose(&receipt, &content, &self.disclose.concat(), genesis);
+            let disclosed = disclose(&receipt, (self.id, &content), &self.disclose.concat(), genesis);
             disclosed.map_err(|error| ClientError::Usage(format!("--disclose: {error}")))
         })
     }
@@ -82,11 +82,13 @@ async fn warn_if_superseded(node: &NodeClient, id: &Hash) {
 /// Makes a disclosure, and checks it as others will.
 fn disclose(
     receipt: &str,
-    content: &PrivateContent,
+    (id, content): (Hash, &PrivateContent),
     names: &[String],
     genesis: &Genesis,
 ) -> Result<String, DisclosureError> {
-    let disclosure = Disclosure::new(Receipt::from_text(receipt)?, content, names)?;
+    let mut disclosure = Disclosure::new(Receipt::from_text(receipt)?, content, names)?;
+    // The node might have given another content of the batch.
+    disclosure.private_id = (id != disclosure.receipt.id).then_some(id);
     disclosure.verify(genesis)?;
     Ok(disclosure.to_text())
 }

@@ -1,17 +1,18 @@
 //! `minidlt record-type`: types of records. A type says what its records must contain, and whose
 //! signatures they need.
 
-use std::path::PathBuf;
+use std::{io::Write as _, path::PathBuf};
 
 use minidlt_client::{
     ClientError, NodeClient,
     api::record_types::{existing_type, record_type},
+    block_on,
 };
 use minidlt_config::{SchemaFile, TypeFile};
 use minidlt_protocol::{
-    governance::{Change, SetRecordType},
+    governance::{AcceptRecordType, Change, SetRecordType},
     record_type::Schema,
-    registry::{KeyRules, MemberStatus},
+    registry::{KeyRules, MemberStatus, Policy, Privacy, SignerRole},
     types::Name,
 };
 use minidlt_wire::ListedRecordType;
@@ -19,7 +20,7 @@ use serde_json::json;
 
 use super::template::Template;
 use crate::{
-    change::author::Author,
+    change::author::{Act as _, Author},
     entries::{EntryAction, Kind},
     failure::Failure,
     flags::policy,
@@ -36,6 +37,8 @@ pub struct RecordTypeCommand {
 #[derive(Debug, clap::Subcommand)]
 enum Action {
     Set(Set),
+    /// Accept the holders and readers that were added to a private type, as an admin of your organisation
+    Accept(Accept),
     /// Suspend a type: its records are refused until it is resumed
     Suspend(OfOne),
     /// Resume a suspended type
@@ -86,10 +89,23 @@ struct OfOne {
     name: Name,
 }
 
+#[derive(Debug, clap::Args)]
+struct Accept {
+    #[command(flatten)]
+    of: OfOne,
+    /// Accept this holder, and no entry that you do not name; can be repeated
+    #[arg(long, value_name = "/FIELD|ORGANISATION")]
+    holder: Vec<String>,
+    /// Accept this reader, and no entry that you do not name; can be repeated
+    #[arg(long, value_name = "ORGANISATION")]
+    reader: Vec<Name>,
+}
+
 impl RecordTypeCommand {
     pub fn run(self) -> Result<(), Failure> {
         match self.action {
             Action::Set(set) => set.run(),
+            Action::Accept(accept) => accept.run(),
             Action::Suspend(of) => of.stand(MemberStatus::Suspended),
             Action::Resume(of) => of.stand(MemberStatus::Active),
             Action::Template(template) => template.run(),
@@ -139,6 +155,8 @@ impl Set {
             {
                 return Err(error);
             }
+            note_added_parties(&set, listed.as_ref());
+            warn_of_removable_holders(&set);
             warn_of_new_references(&set, listed);
             if let Some(path) = from {
                 let content = |error: ClientError| match error {
@@ -168,6 +186,7 @@ fn kept(given: Option<KeyRules>, now: Option<KeyRules>) -> Option<KeyRules> {
             fixed: if given.fixed.is_empty() { now.fixed } else { given.fixed },
             references: if given.references.is_empty() { now.references } else { given.references },
             states: given.states.or(now.states),
+            private: given.private.or(now.private),
         }),
         (given, now) => given.or(now),
     }
@@ -181,6 +200,10 @@ fn replacing(set: SetRecordType, now: Option<&ListedRecordType>) -> Result<SetRe
             "record type {name} has a key, which cannot be removed; add --keep, or specify the whole type with \
                  --from"
         );
+        return Err(ClientError::Usage(what));
+    }
+    if privacy(&now.keyed).is_some() && privacy(&set.keyed).is_none() {
+        let what = format!("record type {name} is private, which cannot be undone; specify `private`, or add --keep");
         return Err(ClientError::Usage(what));
     }
     if set.policy.is_none() && now.policy.is_some() {
@@ -207,6 +230,53 @@ fn replacing(set: SetRecordType, now: Option<&ListedRecordType>) -> Result<SetRe
     Ok(SetRecordType { revision: Some(now.revision), ..set })
 }
 
+fn privacy(keyed: &Option<KeyRules>) -> Option<&Privacy> {
+    keyed.as_ref()?.private.as_ref()
+}
+
+fn note_added_parties(set: &SetRecordType, now: Option<&ListedRecordType>) {
+    let (Some(given), Some(now)) = (privacy(&set.keyed), now) else { return };
+    for (entry, by) in given.replacing(privacy(&now.keyed)).accepted {
+        let by: String = by.iter().map(|name| format!("; {name} has")).collect();
+        say::note(format_args!(
+            "{entry} applies to a record only once its other holders have run: minidlt record-type accept {}{by}",
+            set.name
+        ));
+    }
+}
+
+/// A purge needs only the current holders, and reaches former ones.
+fn warn_of_removable_holders(set: &SetRecordType) {
+    let Some((rules, privacy)) = set.keyed.as_ref().zip(privacy(&set.keyed)) else { return };
+    for pointer in privacy.pointers() {
+        let covers = |field: &String| format!("{pointer}/").starts_with(&format!("/{}/", field.replace('.', "/")));
+        let steps = rules.states.iter().flat_map(|states| &states.steps);
+        let mut of_steps = steps.filter(|step| step.fields.iter().any(covers)).flat_map(|step| &step.policy);
+        let signs = rules.amend.as_ref().or(set.policy.as_ref()).is_some_and(|policy| requires(policy, pointer))
+            && of_steps.all(|policy| requires(policy, pointer));
+        if !signs && !rules.key.iter().chain(&rules.fixed).any(covers) {
+            say::warn(format_args!(
+                "others can remove the holder in {pointer} without its signature, and then purge its copy; add the \
+                 field to `fixed`, or require that holder in `amend` and in each step that changes the field"
+            ));
+        }
+    }
+}
+
+/// Whether a policy cannot be met without a user of the organisation in this field. Nodes sign unasked.
+fn requires(policy: &Policy, pointer: &str) -> bool {
+    let without = policy.parts().iter().filter(|part| !requires(part, pointer)).count();
+    match policy {
+        Policy::Any { .. } => without == 0,
+        Policy::All { all } => without < all.len(),
+        Policy::AtLeast { at_least, .. } => without < *at_least,
+        Policy::Named { organisation_in, role } | Policy::SeveralNamed { organisation_in, role, .. } => {
+            organisation_in == pointer && matches!(role, SignerRole::User(_))
+        }
+        _ => false,
+    }
+}
+
 /// Links are found when a revision is made, so a recall would miss older records without a sign.
 fn warn_of_new_references(set: &SetRecordType, now: Option<ListedRecordType>) {
     let Some((rules, before)) = set.keyed.as_ref().zip(now.and_then(|now| now.keyed)) else { return };
@@ -222,6 +292,35 @@ fn warn_of_new_references(set: &SetRecordType, now: Option<ListedRecordType>) {
 /// A change that sets an existing type to what it is.
 async fn whole(node: &NodeClient, name: &Name) -> Result<SetRecordType, ClientError> {
     Ok(SetRecordType::of(name.clone(), existing_type(node, name).await?))
+}
+
+impl Accept {
+    fn run(self) -> Result<(), Failure> {
+        let Self { of: OfOne { author, name }, holder, reader } = self;
+        block_on(async {
+            let session = author.connect.session()?;
+            let ((node, _), own) = (session.first_to_sign_for().await?, session.user.identity.organisation.clone());
+            let found = existing_type(&node, &name).await?;
+            let mut privacy = found.privacy().cloned();
+            if let Some(privacy) = privacy.as_mut().filter(|_| !holder.is_empty() || !reader.is_empty()) {
+                let holders = holder.iter().filter(|it| !privacy.holders.contains(it)).map(|it| format!("holder {it}"));
+                let readers = reader.iter().filter(|it| !privacy.readers.contains(it)).map(|it| format!("reader {it}"));
+                if let Some(entry) = holders.chain(readers).next() {
+                    let what = format!("record type {name} has no {entry}; see minidlt record-type show {name}");
+                    return Err(ClientError::Usage(what).into());
+                }
+                privacy.holders.retain(|entry| holder.contains(entry));
+                privacy.readers.retain(|entry| reader.contains(entry));
+            }
+            let Some(accept) = privacy.and_then(|privacy| AcceptRecordType::pending(name, own, &privacy)) else {
+                return Ok(writeln!(say::out(), "nothing to accept; nothing was signed")?);
+            };
+            let holders = accept.holders.iter().map(|entry| format!("holder {entry}"));
+            let entries = Vec::from_iter(holders.chain(accept.readers.iter().map(|entry| format!("reader {entry}"))));
+            writeln!(say::out(), "accepts {}", entries.join(", ")).map_err(Failure::failed)?;
+            author.how.carry_out(session, &node, Change::AcceptRecordType(accept).operation()).await
+        })
+    }
 }
 
 impl OfOne {

@@ -37,10 +37,18 @@ impl Send {
             let mut session = self.connect.session()?;
             let mut draft = read_draft(&self.file, &session.user.network)?;
             check_signed(&draft, &self.file)?;
-            if let (Operation::Private(private), Some(_)) = (&draft.body.operation, &draft.content) {
+            if let ([private, ..], [_, ..]) = (draft.body.operation.private_records(), draft.contents()) {
                 session.only_of(&private.holders).await?;
             }
-            let (node, _) = session.first_alive().await?;
+            let (mut node, _) = session.first_alive().await?;
+            // A draft that was written offline may be public although its type is private.
+            let types = match &draft.body.operation {
+                Operation::Record { record_type, .. } => Vec::from_iter(record_type),
+                other => other.edits().iter().map(|edit| &edit.record_type).collect(),
+            };
+            if !types.is_empty() {
+                node = session.node_for(node, &types).await?;
+            }
             normalise(&mut draft, &node).await?;
             check_ca(&draft.body.operation, &node).await?;
             if self.propose {

@@ -45,7 +45,7 @@ pub struct StatementCommand {
     /// Instead of a period, include all revisions of the record with this KEY or KEY@OWNER
     #[arg(long, value_name = "KEY", value_parser = record::key, conflicts_with_all = ["since", "until", "organisation"])]
     key: Option<String>,
-    /// With --key, select the private record held by exactly these organisations and yours
+    /// If --key fits several records, select the private one held by these organisations and yours
     #[arg(long, value_name = "ORGANISATION,…", requires = "key")]
     private_to: Vec<String>,
     /// Show these fields and attachments of private records; the others stay secret
@@ -61,22 +61,39 @@ impl StatementCommand {
         let Self { connect, record_type, since, until, organisation, key, private_to, disclose, out } = self;
         let [holders, disclose] = [private_to, disclose].map(|lists| (!lists.is_empty()).then(|| lists.join(",")));
         let question = match key {
-            Some(key) => Question::Record(key, RecordStatementQuery { holders, disclose }),
+            Some(key) => Question::Record(key, RecordStatementQuery { holders, disclose, private: None }),
             None => Question::Period(StatementQuery { organisation, since, until, disclose }),
         };
         let mut meter = Meter::new("records");
-        let fetched = block_on(async { fetch(connect.session()?, &record_type, &question, &out, &mut meter).await });
+        let fetched = block_on(async {
+            let session = connect.session()?;
+            let first = fetch(session.clone(), &record_type, &question, &out, &mut meter).await;
+            let is_missing = first.as_ref().is_err_and(|error| error.is(ProblemKind::NotFound));
+            let Question::Record(key, query) = &question else { return first };
+            if !is_missing || query.holders.is_some() {
+                return first;
+            }
+            let private = Question::Record(key.clone(), RecordStatementQuery { private: Some(true), ..query.clone() });
+            match fetch(session, &record_type, &private, &out, &mut meter).await {
+                Err(error) if !error.is(ProblemKind::AmbiguousKey) && !error.is(ProblemKind::NotFound) => {
+                    say::note(format_args!("private records were not searched: {error}"));
+                    first
+                }
+                second => second,
+            }
+        });
         meter.finish();
         let summary = fetched.inspect_err(|error| {
             if error.is(ProblemKind::NotFound) && matches!(&question, Question::Record(_, it) if it.holders.is_none()) {
-                say::note("if the record is private, name its other holders with --private-to");
+                say::note("for a purged private record, or at an older node, name its other holders with --private-to");
             }
         })?;
         writeln!(say::lines(), "{}: {}", one_line(&out.display().to_string()), told(&summary))?;
         if summary.counts.lacking > 0 {
             say::warn(
                 "private records lack fields of --disclose, so they look withheld; check the spelling, and that \
-                 `minidlt status` shows no private records that the node is still getting",
+                 `minidlt status` shows no private records that the node is still getting; a holder that joined \
+                 later or has left has only the revisions of its time",
             );
         }
         Ok(())

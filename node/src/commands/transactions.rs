@@ -26,7 +26,7 @@ use serde_json::{Number, Value};
 use crate::{
     failure::{Failure, Interruption},
     flags::{connect::ConnectNode, export, names, values::count},
-    lines::edits_told,
+    lines::{edits_of, edits_told},
     say::{self, one_line},
 };
 
@@ -47,8 +47,8 @@ pub struct Transactions {
     /// Only transactions by members of this organisation
     #[arg(long, value_name = "NAME", help_heading = "Filters")]
     organisation: Option<Name>,
-    /// Only this operation: record, revise, private, custody, evidence, change, contract, invoke, withdraw, or a
-    /// specific change such as enrol_user or contract.deploy
+    /// Only this operation: record, revise, private, batch, custody, evidence, change, contract, invoke, withdraw,
+    /// or a specific change such as enrol_user or contract.deploy
     #[arg(long, value_name = "KIND", value_parser = PossibleValuesParser::new(operations()), hide_possible_values = true, help_heading = "Filters")]
     operation: Option<String>,
     /// Only transactions with records of this type
@@ -190,7 +190,7 @@ impl Transactions {
     }
 
     async fn print(&self, transactions: &[Value], node: &NodeClient) -> Result<(), Failure> {
-        let has_edits = transactions.iter().any(|found| found["transaction"]["operation"]["revise"].is_array());
+        let has_edits = transactions.iter().any(|found| edits_of(&found["transaction"]).is_some());
         let keys = if has_edits { Keys::of_node(node).await } else { Keys::default() };
         let mut out = say::out();
         for found in transactions {
@@ -225,8 +225,9 @@ impl Transactions {
 
 /// Private records that the node is still getting. Without conditions, they are on the page, but without their content.
 fn not_here(page: &FoundTransactions<Value>) -> usize {
-    let is_empty = |found: &&Value| found["transaction"].get("content").is_some_and(Value::is_null);
-    page.lacking.unwrap_or_default() + page.transactions.iter().filter(is_empty).count()
+    let transactions = page.transactions.iter().map(|found| &found["transaction"]);
+    let records = transactions.flat_map(|one| one["private"].as_array().into_iter().flatten().chain([one]));
+    page.lacking.unwrap_or_default() + records.filter(|one| one.get("content").is_some_and(Value::is_null)).count()
 }
 
 /// Why a condition may have found nothing, if its value is written as in a spreadsheet.
@@ -290,6 +291,7 @@ fn line_of(found: &Value, url: &impl ToString, keys: &Keys) -> Result<String, Cl
         (all, some) => some.iter().filter_map(|at| all.get(*at)).map(Value::to_string).collect(),
     };
     let what = match edits_told(transaction, matches, revisions, keys) {
+        edits if name == "batch" => [edits.unwrap_or_default(), private_rows(transaction, matches)].concat().join("; "),
         Some(edits) => edits.join("; "),
         None if shown.is_empty() => short(&transaction["operation"]).unwrap_or_else(|| operation.clone()).to_string(),
         None => shown.join(" "),
@@ -297,6 +299,16 @@ fn line_of(found: &Value, url: &impl ToString, keys: &Keys) -> Result<String, Cl
     let failed = if matches!(result, ExecutionResult::Failed { .. }) { "  failed" } else { "" };
     let (time, agreed) = (rfc3339(*created), agreed(transaction, operation));
     Ok(one_line(&format!("block {height}.{position}  {time}  {author}  {name}{failed}  {what}{agreed}  {id}")))
+}
+
+/// The private records of a batch that were searched for or, without a search, their number.
+fn private_rows(transaction: &Value, matches: &[usize]) -> Vec<String> {
+    let count = |part: &str| transaction["operation"]["batch"][part].as_array().map_or(0, Vec::len);
+    if matches.is_empty() {
+        return vec![counted(count("private"), "private record")];
+    }
+    let rows = matches.iter().filter_map(|at| transaction["private"].get(at.checked_sub(count("edits"))?));
+    rows.filter_map(|row| Some(format!("{} ({})", row.get("content")?, row["private_id"].as_str()?))).collect()
 }
 
 /// The type of a record, and who signed it besides the author: what tells it from one that looks alike.

@@ -21,13 +21,13 @@ use minidlt_protocol::{
     codec,
     draft::Draft,
     genesis::Genesis,
-    private::{DisclosedField, Disclosure, MAX_DISCLOSURE_BYTES, PrivateEdit},
+    private::{DisclosedField, Disclosure, MAX_DISCLOSURE_BYTES, PrivateEdit, PrivateRecord},
     receipt::Receipt,
     record_proof::{ProvenRecord, RecordProof},
     registry::EntryKey,
     state::ExecutionResult,
     state_proof::{MAX_STATE_PROOF_BYTES, MAX_VALUE_BYTES, StateProof},
-    transaction::{Effect, Operation, Transaction},
+    transaction::Transaction,
     types::Hash,
 };
 use openssl::sha::sha256;
@@ -220,23 +220,24 @@ fn receipt(text: &str, genesis: &Genesis, show: bool, documents: &mut Documents)
             documents.compare(&one, transaction.id);
         }
     }
-    said.extend(revision_caveat(&receipt, &transaction));
+    let single = transaction.private_records().first().filter(|_| !transaction.is_batch());
+    said.extend(revision_caveat(&receipt, &transaction, single));
     if show { Ok(said + &agreed(&receipt, transaction, genesis)?) } else { Ok(said) }
 }
 
 /// Whoever is shown one revision must not take it for the latest.
-fn revision_caveat(receipt: &Receipt, transaction: &Transaction) -> Option<String> {
-    let (what, command) = match &transaction.effect {
+fn revision_caveat(receipt: &Receipt, transaction: &Transaction, about: Option<&PrivateRecord>) -> Option<String> {
+    let what = match about {
         _ if !receipt.result.is_ok() => return None,
-        Effect::Revise(_) => ("its revisions are".into(), "record proof"),
-        Effect::Private(private) => match private.keyed? {
+        Some(private) => match private.keyed? {
             PrivateEdit::Secret => return None,
             PrivateEdit::Cancel { .. } => return Some("; this revision cancelled the record".into()),
-            edit => (format!("revision {} is", edit.revision()), "statement --key"),
+            edit => format!("revision {} is", edit.revision()),
         },
-        _ => return None,
+        None if transaction.is_batch() || transaction.effect.edits().is_some() => "its revisions are".into(),
+        None => return None,
     };
-    Some(format!("; this does not show whether {what} still current: minidlt {command} does"))
+    Some(format!("; this does not show whether {what} still current: minidlt record proof does"))
 }
 
 /// What a receipt says, and the disclosed fields of its private record.
@@ -244,6 +245,8 @@ fn disclosure(text: &str, genesis: &Genesis, show: bool, documents: &mut Documen
     let disclosure = Disclosure::from_text(text).map_err(|error| error.to_string())?;
     let transaction = disclosure.verify(genesis).map_err(|error| error.to_string())?;
     let mut said = says(&disclosure.receipt, &transaction, genesis);
+    let private = disclosure.record(&transaction).map_err(|error| error.to_string())?;
+    said.extend(disclosure.private_id.zip(private.record_type.as_ref()).map(|(id, of)| format!(", private {of} {id}")));
     for field @ DisclosedField { name, value, attachment, .. } in &disclosure.fields {
         if let Some(one) = field.attached().filter(|_| disclosure.receipt.result.is_ok()) {
             documents.compare(&one, transaction.id);
@@ -254,12 +257,10 @@ fn disclosure(text: &str, genesis: &Genesis, show: bool, documents: &mut Documen
         said.push_str(&one_line(&format!(", {attachment}{}: {value}", Value::from(name.as_str()))));
     }
     // The holders check the whole record. One alone could show everybody another value.
-    if let Effect::Private(private) = &transaction.effect
-        && let [alone] = private.holders.as_slice()
-    {
+    if let [alone] = private.holders.as_slice() {
         said.push_str(&format!("; nobody but {alone} checked this"));
     }
-    said.extend(revision_caveat(&disclosure.receipt, &transaction));
+    said.extend(revision_caveat(&disclosure.receipt, &transaction, Some(private)));
     if show { Ok(said + &agreed(&disclosure.receipt, transaction, genesis)?) } else { Ok(said) }
 }
 
@@ -270,7 +271,7 @@ fn proposal(text: &str, genesis: &Genesis, show: bool) -> Result<String, String>
     let signers = signers.reduce(|all, one| format!("{all}, {one}")).unwrap_or("no key in this file".into());
     let mut lines = vec![format!("proposal {} of {of}, signed by {signers}", draft.id)];
     let body = &draft.body;
-    lines.extend(show.then(|| does(&body.operation, draft.content.as_ref(), &body.author, &Keys::of_genesis(genesis))));
+    lines.extend(show.then(|| does(&body.operation, draft.contents(), &body.author, &Keys::of_genesis(genesis))));
     for (note, height) in &notes {
         let key = height.map_or("the genesis".into(), |height| format!("block {height}"));
         lines.push(format!(
@@ -289,10 +290,9 @@ fn agreed(receipt: &Receipt, transaction: Transaction, genesis: &Genesis) -> Res
     let endorsers: Vec<String> = draft.signed.endorsements.iter().map(|one| one.endorser.to_string()).collect();
     let endorsers = if endorsers.is_empty() { "nobody else".to_owned() } else { endorsers.join(", ") };
     let (network, mut operation) = (receipt.network, one_line(&draft.operation().to_string()));
-    if let Operation::Revise(edits) = &draft.body.operation {
-        let (keys, author) = (Keys::of_genesis(genesis), &draft.body.author.organisation);
-        operation.extend(edits.iter().map(|edit| format!("\n    {}", one_line(&keys.tell(edit, author)))));
-    }
+    let edits = draft.body.operation.edits();
+    let (keys, author) = (Keys::of_genesis(genesis), &draft.body.author.organisation);
+    operation.extend(edits.iter().map(|edit| format!("\n    {}", one_line(&keys.tell(edit, author)))));
     Ok(format!(
         "\n    network {network}\n    {operation}\n    signed by {}, endorsed by {endorsers}",
         draft.body.author
@@ -344,7 +344,8 @@ fn state_proof(text: &str, genesis: &Genesis, show: bool) -> Result<String, Stri
 /// What a record proof says. The time is that of the next block: until then it stayed so.
 fn record_proof(text: &str, genesis: &Genesis, show: bool, documents: &mut Documents) -> Result<String, String> {
     let proof = RecordProof::from_text(text).map_err(|error| error.to_string())?;
-    let ProvenRecord { height, until, ids, revision } = proof.verify(genesis).map_err(|error| error.to_string())?;
+    let ProvenRecord { height, until, ids, revision, private } =
+        proof.verify(genesis).map_err(|error| error.to_string())?;
     let when = format!("block {height} of {} at {}", network(genesis, &proof.network), rfc3339(until));
     let mut more = if show { format!("\n    network {}", proof.network) } else { String::new() };
     let said = match (&revision, ids.first()) {
@@ -375,6 +376,7 @@ fn record_proof(text: &str, genesis: &Genesis, show: bool, documents: &mut Docum
             format!("at {when}, there is no {} {} {whose}", proof.record_type, proof.key)
         }
     };
+    more.extend(private.map(|private| format!("\n    {}", private.caveat())));
     Ok(one_line(&said) + &more)
 }
 

@@ -90,7 +90,7 @@ fn summary(event: &Event) -> Result<String, ClientError> {
 
 /// What a block did to keyed records.
 async fn edits(event: &Event, session: &Session) -> Result<Vec<String>, ClientError> {
-    if !event.text.contains("\"revise\"") {
+    if !event.text.contains("\"revise\"") && !event.text.contains("\"edits\"") {
         return Ok(Vec::new());
     }
     let keys = match session.first_answering().await {

@@ -11,7 +11,7 @@ use crate::{failure::Failure, output::write_file, say};
 #[derive(Debug, clap::Args)]
 pub struct ProofFlags {
     #[command(flatten)]
-    connect: ConnectNode,
+    pub connect: ConnectNode,
     /// Write to this file [default: standard output]
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
@@ -27,12 +27,15 @@ impl ProofFlags {
         block_on(async {
             let session = self.connect.session()?;
             let (node, _) = session.first_alive().await?;
-            let text = fetch(&node, &session.user.genesis).await?;
-            match &self.out {
-                Some(path) => write_file(path, &text)?,
-                None => say::document(text.as_bytes())?,
-            }
-            Ok(())
+            self.write(&fetch(&node, &session.user.genesis).await?)
         })
+    }
+
+    pub fn write(&self, text: &str) -> Result<(), Failure> {
+        match &self.out {
+            Some(path) => write_file(path, text)?,
+            None => say::document(text.as_bytes())?,
+        }
+        Ok(())
     }
 }

@@ -1,6 +1,8 @@
 //! What a transaction did, and the CloudEvents that tell it. An event depends only on the ledger, so each sender makes the
 //! same.
 
+use std::collections::BTreeMap;
+
 use minidlt_client_base::time::rfc3339;
 use minidlt_protocol::{
     contract,
@@ -28,8 +30,9 @@ pub const KINDS: [&str; 9] = [CREATED, AMENDED, CANCELLED, PRIVATE, SHARED, PURG
 pub enum Fact<'a> {
     /// With the documents of its transaction.
     Record(Option<&'a Name>, &'a Content, &'a [Attachment]),
-    Edit(&'a Edit),
-    Private(&'a PrivateRecord),
+    /// With the id and the commitment of a private one.
+    Edit(&'a Edit, Option<(Hash, &'a PrivateRecord)>),
+    Private(Hash, &'a PrivateRecord),
     Share(&'a Share),
     Purge(&'a Purge),
     /// With the name of the contract.
@@ -37,16 +40,27 @@ pub enum Fact<'a> {
 }
 
 impl<'a> Fact<'a> {
-    /// Those of a transaction, for a member of `own`. The place in this list is part of an event's id.
-    pub fn all(Body { operation, .. }: &'a Body, result: &'a ExecutionResult, own: &Name) -> Vec<Self> {
+    /// Those of a transaction for a member of `own`, each with the number in its event's id. `revisions` are the private
+    /// ones that were fetched. Numbers do not depend on who gets which record.
+    pub fn all(
+        (id, body): (Hash, &'a Body),
+        result: &'a ExecutionResult,
+        own: &Name,
+        revisions: &'a BTreeMap<Hash, Edit>,
+    ) -> Vec<(Self, u64)> {
+        let private = || body.operation.private_ids(id).filter(|(_, one)| result.is_ok() && !one.is_secret());
+        let commitments =
+            private().map(|(id, one)| one.recipients().any(|name| name == own).then_some(Self::Private(id, one)));
+        let edits = private().map(|(id, one)| Some(Self::Edit(revisions.get(&id)?, Some((id, one)))));
+        let all = Self::public(body, result, own).into_iter().map(Some).chain(commitments).chain(edits);
+        all.zip(0..).filter_map(|(fact, number)| Some((fact?, number))).collect()
+    }
+
+    fn public(Body { operation, .. }: &'a Body, result: &'a ExecutionResult, own: &Name) -> Vec<Self> {
         match (operation, result) {
             (_, ExecutionResult::Failed { .. }) => Vec::new(),
             (Operation::Record { record_type, contents, documents }, _) => {
                 contents.iter().map(|content| Self::Record(record_type.as_ref(), content, documents)).collect()
-            }
-            (Operation::Revise(edits), _) => edits.iter().map(Self::Edit).collect(),
-            (Operation::Private(private), _) if private.holders.contains(own) && !private.is_secret() => {
-                vec![Self::Private(private)]
             }
             (Operation::Custody(change), _) => match &**change {
                 CustodyChange::Share(share) => Vec::from_iter((share.with == *own).then_some(Self::Share(share))),
@@ -57,16 +71,16 @@ impl<'a> Fact<'a> {
                 let of = |contract| output.events.iter().map(move |event| Self::Emission(contract, event));
                 operation.kind().contract().into_iter().flat_map(of).collect()
             }
-            _ => Vec::new(),
+            _ => operation.edits().iter().map(|edit| Self::Edit(edit, None)).collect(),
         }
     }
 
     pub fn kind(self) -> &'static str {
         match self {
-            Self::Record(..) | Self::Edit(Edit { before: None, .. }) => CREATED,
-            Self::Edit(Edit { content: None, .. }) => CANCELLED,
-            Self::Edit(_) => AMENDED,
-            Self::Private(_) => PRIVATE,
+            Self::Record(..) | Self::Edit(Edit { replaces: None, .. }, _) => CREATED,
+            Self::Edit(Edit { content: None, .. }, _) => CANCELLED,
+            Self::Edit(..) => AMENDED,
+            Self::Private(..) => PRIVATE,
             Self::Share(_) => SHARED,
             Self::Purge(_) => PURGED,
             Self::Emission(..) => EMITTED,
@@ -80,9 +94,9 @@ impl<'a> Fact<'a> {
             Self::Record(record_type, content, documents) => {
                 json!({ "type": record_type, "content": content, "documents": documents })
             }
-            Self::Edit(edit) => json!({ "type": edit.record_type }),
-            Self::Private(PrivateRecord { record_type, holders, until, keyed, .. }) => {
-                json!({ "type": record_type, "holders": holders, "until": until, "keyed": keyed })
+            Self::Edit(edit, _) => json!({ "type": edit.record_type }),
+            Self::Private(id, PrivateRecord { record_type, holders, until, keyed, .. }) => {
+                json!({ "type": record_type, "holders": holders, "until": until, "keyed": keyed, "private_id": id })
             }
             Self::Share(Share { record, .. }) | Self::Purge(Purge { record, .. }) => json!({ "record": record }),
             Self::Emission(contract, event) => json!({ "contract": contract, "name": event.name, "data": event.data }),

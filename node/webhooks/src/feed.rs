@@ -16,6 +16,8 @@ use minidlt_client_base::{
 };
 use minidlt_protocol::{
     genesis::Lineage,
+    keyed::Edit,
+    private::PrivateRecord,
     registry::{EntryKey, KeyRules, RecordType},
     transaction::{Body, Operation},
     types::{Hash, Height, Name, Timestamp},
@@ -143,7 +145,13 @@ impl<'a> Feed<'a> {
                 self.types.clear();
             }
             let mut receipt = None;
-            for (fact, index) in Fact::all(body, result, &session.user.identity.organisation).into_iter().zip(0..) {
+            let revisions = match result.is_ok() && done.is_none_or(|(_, at, _)| at <= position) {
+                true => self.private_revisions(transaction, body).await,
+                false => BTreeMap::new(),
+            };
+            for (fact, index) in
+                Fact::all((*transaction, body), result, &session.user.identity.organisation, &revisions)
+            {
                 let place = Some((hash, position, index));
                 if place <= done || !self.is_wanted(fact).await {
                     continue;
@@ -196,8 +204,50 @@ impl<'a> Feed<'a> {
 
     /// The revision that an edit made; null for other facts.
     async fn revision(&mut self, fact: Fact<'_>, origin: (Hash, u64, &Body)) -> Value {
-        let Fact::Edit(edit) = fact else { return Value::Null };
-        json!(RecordEvent::of(edit, &self.record_type(&edit.record_type).await.0, origin))
+        let Fact::Edit(edit, private) = fact else { return Value::Null };
+        let event = RecordEvent::of(edit, &self.record_type(&edit.record_type).await.0, origin);
+        match private {
+            Some((id, private)) => json!(event.map(|event| event.with_private(id, private))),
+            None => json!(event),
+        }
+    }
+
+    /// The private revisions that subscriptions ask for, except purged ones. Waits until a node has them all.
+    async fn private_revisions(&self, id: &Hash, body: &Body) -> BTreeMap<Hash, Edit> {
+        let own = &self.session.user.identity.organisation;
+        let is_wanted = |private: &PrivateRecord| {
+            private.keyed.is_some()
+                && !private.is_secret()
+                && private.recipients().any(|name| name == own)
+                && self.receiver.settings.events.iter().any(|one| one.wants_content(private.record_type.as_ref()))
+        };
+        let wanted: BTreeMap<_, _> = body.operation.private_ids(*id).filter(|(_, one)| is_wanted(one)).collect();
+        if wanted.is_empty() || self.receiver.skips(&id.to_string()) {
+            return BTreeMap::new();
+        }
+        let fetch = async || {
+            let mut failure = format!("specify a node of {own} with --node");
+            for node in &self.session.nodes {
+                let found = match node.is_own().await {
+                    Ok(false) => continue,
+                    Ok(true) => node.private_contents(id, true, |id| wanted.get(id).map(|one| one.root)).await,
+                    Err(error) => Err(error),
+                };
+                match found {
+                    Ok(found) if found.lacking == 0 => return Ok(found.records),
+                    Ok(_) => failure = format!("{} is still fetching them", node.url()),
+                    Err(error) => failure = error.to_string(),
+                }
+            }
+            Err(TransientError::of(format_args!("no node provides the private records of {id}: {failure}")))
+        };
+        let found = self.receiver.reporter.insist(Work::Blocks, fetch).await.into_iter();
+        found
+            .filter_map(|held| {
+                let id = held.private_id;
+                Some((id, held.into_edit(wanted.get(&id)?)?))
+            })
+            .collect()
     }
 
     async fn is_wanted(&mut self, fact: Fact<'_>) -> bool {

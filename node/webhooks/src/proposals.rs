@@ -15,7 +15,7 @@ use minidlt_client_base::{
 };
 use minidlt_protocol::{
     registry::{EntryKey, SignerRole, User},
-    transaction::{Operation, Readable},
+    transaction::Readable,
     types::{Hash, Identity, Name},
 };
 use minidlt_wire::{Explanation, ProblemKind};
@@ -147,7 +147,7 @@ impl Round<'_> {
             let Some(ending) = proposal.ended else { return Ok(()) };
             let mut data = json!({ "transaction": id, "author": draft.body.author, "outcome": ending.outcome });
             // It may tell of the content.
-            if !matches!(draft.body.operation, Operation::Private(_)) {
+            if draft.body.operation.private_records().is_empty() {
                 data["reason"] = ending.reason.into();
             }
             let event = Event::new(self.receiver.ledger, format!("{id}_ended"), ENDED, ending.time, None, data);

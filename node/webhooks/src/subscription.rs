@@ -24,6 +24,8 @@ struct Entry {
     changed: Option<String>,
     contract: Option<Name>,
     name: Option<Name>,
+    #[serde(default)]
+    private: bool,
 }
 
 #[derive(Deserialize)]
@@ -44,12 +46,16 @@ pub struct Subscription {
     contract: Option<Name>,
     /// Of the contract's event.
     name: Option<Name>,
+    /// Whether events of records include private ones, with their content.
+    private: bool,
 }
 
 impl TryFrom<Entry> for Subscription {
     type Error = String;
 
-    fn try_from(Entry { event, record_type, conditions, changed, contract, name }: Entry) -> Result<Self, String> {
+    fn try_from(
+        Entry { event, record_type, conditions, changed, contract, name, private }: Entry,
+    ) -> Result<Self, String> {
         if !KINDS.iter().any(|kind| covers(&event, kind)) {
             return Err(format!("event: one of {} is expected, or its part before the dot", KINDS.join(", ")));
         }
@@ -62,6 +68,7 @@ impl TryFrom<Entry> for Subscription {
         let misplaced = [
             ("type", record_type.is_some() && !is_like(CREATED) && !covers(&event, PRIVATE)),
             ("where", !conditions.is_empty() && !is_like(CREATED)),
+            ("private", private && !is_like(CREATED)),
             ("changed", changed.is_some() && event != AMENDED),
             ("contract", contract.is_some() && !is_like(EMITTED)),
             ("name", name.is_some() && !is_like(EMITTED)),
@@ -75,7 +82,7 @@ impl TryFrom<Entry> for Subscription {
         let conditions = conditions.iter().map(|text| text.parse()).collect::<Result<_, _>>();
         let conditions = conditions.map_err(|ConditionError { part, why }| format!("where: {part}: {why}"))?;
         let changed = changed.as_deref().map(field_name).transpose().map_err(|error| format!("changed: {error}"))?;
-        Ok(Self { event, filter: Filter { record_type, conditions }, changed, contract, name })
+        Ok(Self { event, filter: Filter { record_type, conditions }, changed, contract, name, private })
     }
 }
 
@@ -90,6 +97,10 @@ fn covers(event: &str, kind: &str) -> bool {
 impl Subscription {
     pub fn covers(&self, kind: &str) -> bool {
         covers(&self.event, kind)
+    }
+
+    pub fn wants_content(&self, record_type: Option<&Name>) -> bool {
+        self.private && self.filter.record_type.as_ref().is_none_or(|named| Some(named) == record_type)
     }
 
     /// The type or contract that it names.
@@ -119,7 +130,7 @@ impl Subscription {
     pub fn compared_type(&self, fact: Fact<'_>) -> Option<&Name> {
         let found = match fact {
             Fact::Record(record_type, ..) => record_type?,
-            Fact::Edit(edit) => &edit.record_type,
+            Fact::Edit(edit, _) => &edit.record_type,
             _ => return None,
         };
         let compares = !self.filter.conditions.is_empty() || self.changed.is_some();
@@ -134,11 +145,12 @@ impl Subscription {
         self.covers(fact.kind())
             && match fact {
                 Fact::Record(record_type, content, _) => filter.passes(record_type, Some(content)),
-                Fact::Edit(edit) => {
-                    filter.passes(Some(&edit.record_type), edit.content.as_ref().or(edit.before.as_ref()))
+                Fact::Edit(edit, private) => {
+                    (self.private || private.is_none())
+                        && filter.passes(Some(&edit.record_type), edit.content.as_ref().or(edit.before.as_ref()))
                         && self.changed.as_deref().is_none_or(|field| changes(edit, field, formats))
                 }
-                Fact::Private(private) => filter.passes(private.record_type.as_ref(), None),
+                Fact::Private(_, private) => filter.passes(private.record_type.as_ref(), None),
                 Fact::Share(_) | Fact::Purge(_) => true,
                 Fact::Emission(contract, event) => is(&self.contract, contract) && is(&self.name, &event.name),
             }

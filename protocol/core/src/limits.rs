@@ -25,6 +25,8 @@ pub const MAX_PROPOSED: usize = 256;
 pub const MAX_PROPOSED_BYTES: usize = 2 << 20;
 /// Most organisations that hold a private record. Each of them endorses it.
 pub const MAX_HOLDERS: usize = 32;
+/// Most private records of one batch.
+pub const MAX_BATCH_RECORDS: usize = 1_000;
 /// Most attachments of a private record, and most documents of a transaction.
 pub const MAX_ATTACHMENTS: usize = 64;
 /// Largest document that a transaction may name, in bytes. Nodes take less: see `limits.private.attachment_bytes`.

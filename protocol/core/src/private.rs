@@ -10,6 +10,8 @@
 //! The author is hashed together with the root of this tree. Otherwise, anybody could submit the root that he finds on the
 //! ledger as his own record, and prove its fields once they are disclosed.
 
+mod contents;
+
 use std::fmt;
 
 use schemars::JsonSchema;
@@ -18,6 +20,7 @@ use serde_json::json;
 use sha2::{Digest as _, Sha256};
 use thiserror::Error;
 
+pub use self::contents::PrivateContents;
 use crate::{
     codec::{self, CodecError, Json, clip},
     content::Content,

@@ -4,10 +4,11 @@
 //! field and salt → leaf → path → root of the private record → transaction → receipt
 //! ```
 //!
-//! A disclosure tells nothing about the other fields.
+//! A disclosure tells nothing about the other fields, or the other contents of a batch.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
@@ -18,14 +19,15 @@ use crate::{
 };
 use minidlt_core::{
     canonical_text::{self, CanonicalTextError},
-    codec::clip,
+    codec::{self, CodecError, Json, clip},
     content::Content,
+    limits::MAX_BULK_TRANSACTION_BYTES,
     private::{Attachment, PrivateContent, PrivateError, SaltedField, is_false, root_by},
     types::{Hash, Identity},
 };
 use minidlt_rules::{
-    private::PrivateRefused,
-    transaction::{Effect, Transaction},
+    private::{PrivateRecord, PrivateRefused},
+    transaction::Transaction,
 };
 
 /// Limit: most bytes of a disclosure: a receipt, a whole record as JSON, and the proofs.
@@ -39,12 +41,16 @@ pub const DISCLOSURE_VERSION: u32 = 1;
 pub struct Disclosure {
     /// The version of the format.
     pub minidlt_disclosure: u32,
+    /// Which record, if the transaction is a batch.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub private_id: Option<Hash>,
     pub fields: Vec<DisclosedField>,
     pub receipt: Receipt,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(inline)]
 pub struct DisclosedField {
     pub name: String,
     pub value: Content,
@@ -66,6 +72,8 @@ pub enum DisclosureError {
     Receipt(#[from] ReceiptError),
     #[error("transaction {0} holds no private record")]
     NotPrivate(Hash),
+    #[error("private_id: it names no record of a batch in transaction {0}")]
+    NotInBatch(Hash),
     #[error("the private record has no field {0:?}")]
     NoField(String),
     #[error("there is no field in it")]
@@ -122,14 +130,36 @@ pub(crate) fn check_fields(fields: &[DisclosedField], author: &Identity, root: &
     Ok(())
 }
 
+/// The fields as one object, and the attachments. Values are not decoded, which may take 100 times their size.
+pub(crate) fn shown(fields: &[DisclosedField]) -> Result<(Content, Vec<Attachment>), CodecError> {
+    let mut content = BTreeMap::new();
+    for field in fields.iter().filter(|field| !field.attachment) {
+        content.insert(&field.name, field.value.in_place()?);
+    }
+    let content = Content::of(&Json::of(&codec::encode(&content), MAX_BULK_TRANSACTION_BYTES)?);
+    Ok((content, fields.iter().filter_map(DisclosedField::attached).collect()))
+}
+
 impl Disclosure {
-    /// Discloses the fields with these names. `content` is that of the record in the receipt's transaction.
+    /// Discloses the fields with these names. `content` is that of a record in the receipt's transaction.
     pub fn new(receipt: Receipt, content: &PrivateContent, names: &[String]) -> Result<Self, DisclosureError> {
         let fields = DisclosedField::of(content, names)?;
         if let Some(absent) = names.iter().find(|name| fields.iter().all(|field| field.name != **name)) {
             return Err(DisclosureError::NoField(clip(absent)));
         }
-        Ok(Self { minidlt_disclosure: DISCLOSURE_VERSION, fields, receipt })
+        let (transaction, root) = (receipt.transaction(&receipt.network)?, content.root()?);
+        let found = transaction.private_ids().find(|(_, private)| private.root == root);
+        let private_id = found.map(|(id, _)| id).filter(|_| transaction.is_batch());
+        Ok(Self { minidlt_disclosure: DISCLOSURE_VERSION, private_id, fields, receipt })
+    }
+
+    /// The record that it is about, in the transaction that [`Self::verify`] returns.
+    pub fn record<'a>(&self, transaction: &'a Transaction) -> Result<&'a PrivateRecord, DisclosureError> {
+        if transaction.private_records().is_empty() {
+            return Err(DisclosureError::NotPrivate(transaction.id));
+        }
+        let found = transaction.private_ids().find(|(id, _)| transaction.is_batch().then_some(*id) == self.private_id);
+        found.map(|(_, private)| private).ok_or(DisclosureError::NotInBatch(transaction.id))
     }
 
     /// The canonical text: indented JSON and a newline.
@@ -146,9 +176,7 @@ impl Disclosure {
     pub fn verify(&self, genesis: &Genesis) -> Result<Transaction, DisclosureError> {
         same("minidlt_disclosure", &self.minidlt_disclosure, &DISCLOSURE_VERSION)?;
         let transaction = self.receipt.verify(genesis)?;
-        let Effect::Private(private) = &transaction.effect else {
-            return Err(DisclosureError::NotPrivate(transaction.id));
-        };
+        let private = self.record(&transaction)?;
         if self.fields.is_empty() {
             return Err(DisclosureError::Empty);
         }

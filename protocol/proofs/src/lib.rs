@@ -7,7 +7,7 @@
 //!
 //! ```text
 //! certified, proven ◀─ validator_history ◀─ genesis ◀─ receipt, state_proof, membership
-//! receipt ◀─ disclosure      state_proof ◀─ record_proof      disclosure, record_proof ◀─ statement
+//! receipt ◀─ disclosure      disclosure, state_proof ◀─ record_proof ◀─ statement
 //! ```
 
 #![forbid(unsafe_code)]

@@ -217,7 +217,7 @@ impl Receipt {
         signers.map(key).collect()
     }
 
-    fn transaction(&self, network: &Hash) -> Result<Transaction, ReceiptError> {
+    pub(crate) fn transaction(&self, network: &Hash) -> Result<Transaction, ReceiptError> {
         use base64::{Engine as _, engine::general_purpose::STANDARD};
         let bytes = STANDARD
             .decode(&self.transaction)

@@ -6,10 +6,13 @@
 //!
 //! As with a state proof, it is the state after block h - 1. The file has one canonical text.
 
+mod private;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
+pub use self::private::{PrivatePart, ProveError, ProvenPrivacy};
 use crate::{
     certified::CertifiedHeader,
     genesis::Genesis,
@@ -46,13 +49,17 @@ pub struct RecordProof {
     #[serde(rename = "type")]
     pub record_type: Name,
     pub key: String,
-    /// The encoded revision. Null if there is no such record.
+    /// The encoded revision, or the entry of a private one. Null if there is no such record.
     pub revision: Option<Base64>,
-    /// The way to the record. For an absent one, a way for each organisation that might have had it.
+    /// Only for a private record.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub private: Option<PrivatePart>,
+    /// The way to the record. For an absent one, a way for each organisation that might have had it. For a private
+    /// one, also the way to where its next revision would be.
     pub paths: Vec<OwnerPath>,
     /// The root of the tree of records.
     pub root: ProvenEntry,
-    /// For an absent record, its type: that tells whether keys have owners.
+    /// For an absent or private record, its type: that tells whether keys have owners.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub definition: Option<ProvenEntry>,
     /// The changes of validators up to the header, the oldest first.
@@ -77,6 +84,12 @@ pub struct OwnerPath {
     pub other: Option<[Hash; 2]>,
 }
 
+impl OwnerPath {
+    fn leads(&self, key: &[u8], value: Option<&[u8]>, root: &Hash) -> bool {
+        RecordPath { beside: self.beside.clone(), other: self.other }.leads(key, value, root)
+    }
+}
+
 /// What a record proof shows.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ProvenRecord {
@@ -88,6 +101,8 @@ pub struct ProvenRecord {
     pub ids: Vec<RecordId>,
     /// `None` if they are absent. That says nothing of other organisations, or of private records.
     pub revision: Option<Revision>,
+    /// With this, the revision has only the disclosed fields and attachments, and no links.
+    pub private: Option<ProvenPrivacy>,
 }
 
 /// Why a record proof is refused.
@@ -129,6 +144,7 @@ impl RecordProof {
             record_type: record_type.clone(),
             key: key.clone(),
             revision,
+            private: None,
             paths: ids.iter().map(path).collect::<Result<_, StateError>>()?,
             root: proven(RECORDS_ROOT)?,
             definition: definition.transpose()?,
@@ -154,19 +170,25 @@ impl RecordProof {
         }
         check_key(&self.key)?;
         let (height, root) = self.verify_root(genesis)?;
+        let until = self.header.header.created;
+        if let Some(part) = &self.private {
+            let (id, revision, private) = self.verify_private(part, &root)?;
+            return Ok(ProvenRecord { height, until, ids: vec![id], revision: Some(revision), private: Some(private) });
+        }
         self.check_owners()?;
         let encoded = self.revision.as_ref().map(|Base64(bytes)| bytes.as_slice());
         let revision = encoded.map(Revision::decode).transpose();
         let revision = revision.map_err(|_| RecordProofError::Part("revision: it is no revision of a record"))?;
         let entry = revision.as_ref().zip(encoded).map(|(revision, encoded)| entry_of(revision, encoded));
         let value = entry.as_deref();
-        let follow = |OwnerPath { owner, beside, other }: &OwnerPath| {
-            let id = RecordId { record_type: self.record_type.clone(), key: self.key.clone(), owner: owner.clone() };
-            let leads = RecordPath { beside: beside.clone(), other: *other }.leads(&id.state_key(), value, &root);
+        let follow = |path: &OwnerPath| {
+            let id =
+                RecordId { record_type: self.record_type.clone(), key: self.key.clone(), owner: path.owner.clone() };
+            let leads = path.leads(&id.state_key(), value, &root);
             leads.then_some(id).ok_or(RecordProofError::Part("paths: one does not lead from the record to the root"))
         };
         let ids = self.paths.iter().map(follow).collect::<Result<_, _>>()?;
-        Ok(ProvenRecord { height, until: self.header.header.created, ids, revision })
+        Ok(ProvenRecord { height, until, ids, revision, private: None })
     }
 
     fn verify_root(&self, genesis: &Genesis) -> Result<(Height, Hash), RecordProofError> {
@@ -186,9 +208,10 @@ impl RecordProof {
         let fits = match (&self.revision, &self.definition) {
             (Some(_), None) => self.paths.len() == 1,
             (None, Some(definition)) => {
-                let is_common = self.key_rules(definition)?.common;
+                let Definition { schema, keyed } = self.proven_type(definition)?;
+                check_spelling(&self.key, &keyed, &schema)?;
                 (1..=MAX_PROVEN_OWNERS).contains(&self.paths.len())
-                    && self.paths.iter().all(|path| path.owner.is_none() == is_common)
+                    && self.paths.iter().all(|path| path.owner.is_none() == keyed.common)
                     && self.paths.is_sorted_by(|one, next| one.owner < next.owner)
             }
             _ => return Err(RecordProofError::Part("definition: a proof has it if, and only if, it has no revision")),
@@ -200,22 +223,24 @@ impl RecordProof {
         }
     }
 
-    /// The key of the type. The proof's own must be one of its kind.
-    fn key_rules(&self, definition: &ProvenEntry) -> Result<KeyRules, RecordProofError> {
-        /// Not a `RecordType`, which takes the engine for schemas.
-        #[derive(Deserialize)]
-        struct Definition {
-            schema: Content,
-            keyed: KeyRules,
-        }
+    fn proven_type(&self, definition: &ProvenEntry) -> Result<Definition, RecordProofError> {
         definition.verify(&self.header.header.state_root).map_err(StateProofError::from)?;
         let is_of_type = definition.key == EntryKey::RecordType(self.record_type.clone()).to_string();
-        let entry = definition.value.as_ref().filter(|_| is_of_type);
-        let entry = entry.and_then(|Base64(bytes)| codec::decode(bytes, MAX_GENESIS_BYTES).ok());
-        let Definition { schema, keyed } =
-            entry.ok_or(RecordProofError::Part("definition: it is not that of this type, with a key"))?;
-        check_spelling(&self.key, &keyed, &schema)?;
-        Ok(keyed)
+        let found = Definition::of(definition).filter(|_| is_of_type);
+        found.ok_or(RecordProofError::Part("definition: it is not that of this type, with a key"))
+    }
+}
+
+/// Not a `RecordType`, which takes the engine for schemas.
+#[derive(Deserialize)]
+struct Definition {
+    schema: Content,
+    keyed: KeyRules,
+}
+
+impl Definition {
+    fn of(entry: &ProvenEntry) -> Option<Self> {
+        codec::decode(&entry.value.as_ref()?.0, MAX_GENESIS_BYTES).ok()
     }
 }
 

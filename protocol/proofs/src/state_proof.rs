@@ -24,6 +24,7 @@ use minidlt_core::{
     canonical_text::{self, CanonicalTextError},
     types::{Hash, Height},
 };
+use minidlt_rules::keyed::Moment;
 
 /// Limit: most bytes of a state proof as a file, in which bytes are base64. A proof of presence has the value twice, a
 /// proof of absence has none besides the neighbours'. The rest is room for changes of validators, as in a receipt.
@@ -67,6 +68,20 @@ pub enum StateProofError {
     ValidatorHistory(#[from] ValidatorHistoryError),
     #[error("header.header.height: 0, before which there was no state")]
     BeforeGenesis,
+}
+
+/// The latest header, and what leads to it from the genesis.
+pub struct CertifiedHead {
+    pub network: Hash,
+    pub voter_changes: Vec<ValidatorSetChange>,
+    pub header: CertifiedHeader,
+    /// The version of the state whose root it has.
+    pub version: u64,
+}
+
+/// The moment whose state a header certifies.
+pub(crate) fn certified_by(CertifiedHeader { header, .. }: &CertifiedHeader) -> Moment {
+    Moment { created: header.created, height: header.height.previous().unwrap_or_default() }
 }
 
 impl StateProof {

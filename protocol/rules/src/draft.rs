@@ -8,7 +8,7 @@ use minidlt_core::{
     codec,
     crypto::{KeyKind, Signature, Statement},
     limits::{CLOCK_WINDOW_MILLIS, MAX_BULK_TRANSACTION_BYTES, MAX_ENDORSEMENTS, contracts::MAX_MODULE_BYTES},
-    private::PrivateContent,
+    private::{PrivateContent, PrivateContents},
     types::{Hash, Identity, Timestamp},
 };
 use serde::{Deserialize, Serialize};
@@ -16,7 +16,7 @@ use serde_json::Value;
 use thiserror::Error;
 
 use crate::transaction::{
-    Body, Endorsement, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes, WithContent, open,
+    Body, Endorsement, Refusal, SignedTransaction, Transaction, TransactionBytes, WithContent, check_count, open,
     readable, statement_of,
 };
 
@@ -32,8 +32,10 @@ pub struct Draft {
     pub signed: SignedTransaction,
     pub body: Body,
     pub id: Hash,
-    /// That of its private record. Whoever endorses it must see what he signs.
+    /// That of its only private record. Whoever endorses it must see what he signs.
     pub content: Option<PrivateContent>,
+    /// Those of several private records. [`Self::contents`] gives either.
+    pub batch: Vec<PrivateContent>,
 }
 
 /// Why a text is refused, or an endorsement.
@@ -96,31 +98,48 @@ impl Draft {
         }
     }
 
-    fn new(transaction: TransactionBytes, content: Option<PrivateContent>, network: &Hash) -> Result<Self, Refusal> {
+    fn new(transaction: TransactionBytes, content: Option<PrivateContents>, network: &Hash) -> Result<Self, Refusal> {
         let (signed, body) = open(transaction.as_slice())?;
         let id = Transaction::parse(transaction, network)?.id;
-        Self { signed, body, id, content: None }.with_content(content)
+        Self { signed, body, id, content: None, batch: vec![] }.with_contents(content.map_or(vec![], |all| all.0))
     }
 
     /// Adds the content of its private record, if that is what the author signed.
     pub fn with_content(self, content: Option<PrivateContent>) -> Result<Self, Refusal> {
-        let draft = Self { content, ..self };
+        self.with_contents(Vec::from_iter(content))
+    }
+
+    /// The same for any number of private records, in their order.
+    pub fn with_contents(self, mut batch: Vec<PrivateContent>) -> Result<Self, Refusal> {
+        let content = if batch.len() == 1 { batch.pop() } else { None };
+        let draft = Self { content, batch, ..self };
         draft.check_content()?;
         Ok(draft)
     }
 
     /// Checks that the content is what the author signed.
     fn check_content(&self) -> Result<(), Refusal> {
-        let Some(content) = &self.content else { return Ok(()) };
-        let Operation::Private(private) = &self.body.operation else {
-            return Err(Refusal::Malformed("it holds no private record, and came with a content".into()));
-        };
-        Ok(private.check_content(&self.body.author, content)?)
+        let Some(contents) = &self.sent_contents() else { return Ok(()) };
+        let (edits, records) = (self.body.operation.edits().len(), self.body.operation.private_records());
+        check_count(records.len(), contents)?;
+        records.iter().zip(contents.iter()).zip(edits..).try_for_each(|((private, content), row)| {
+            let checked = private.check_content(&self.body.author, content);
+            Ok(checked.map_err(|refused| refused.in_row((edits + records.len() > 1).then_some(row)))?)
+        })
+    }
+
+    /// The contents of its private records. Empty if they are not here.
+    pub fn contents(&self) -> &[PrivateContent] {
+        if self.batch.is_empty() { self.content.as_slice() } else { &self.batch }
+    }
+
+    fn sent_contents(&self) -> Option<PrivateContents> {
+        Some(PrivateContents(self.contents().to_vec())).filter(|all| !all.is_empty())
     }
 
     /// Whoever endorses a text would sign files that he does not see.
     fn check_no_attachments(&self) -> Result<(), DraftError> {
-        if self.content.as_ref().is_some_and(|content| !content.attachments.is_empty()) {
+        if self.contents().iter().any(|content| !content.attachments.is_empty()) {
             return Err(DraftError::Format("a private record with attachments cannot go by a file; propose it".into()));
         }
         Ok(())
@@ -129,8 +148,8 @@ impl Draft {
     /// What is submitted: the transaction, or it and the content of its private record.
     pub fn to_bytes(&self) -> TransactionBytes {
         let transaction = TransactionBytes::from(&self.signed);
-        match &self.content {
-            Some(content) => codec::encode(&WithContent { transaction, content: content.clone() }).into(),
+        match self.sent_contents() {
+            Some(content) => codec::encode(&WithContent { transaction, content }).into(),
             None => transaction,
         }
     }
@@ -169,9 +188,13 @@ impl Draft {
         readable(&self.body.operation).unwrap_or_default()
     }
 
-    /// The private record, if its content is here.
+    /// The private record, or a list of several, if the contents are here.
     pub fn record(&self) -> Option<Value> {
-        self.content.as_ref().and_then(|content| content.record.to_json().ok())
+        match self.contents() {
+            [] => None,
+            [only] => only.record.to_json().ok(),
+            all => all.iter().map(|content| content.record.to_json().ok()).collect(),
+        }
     }
 
     /// The text, which is never too large to be read again.
@@ -202,7 +225,7 @@ impl Draft {
             signature: STANDARD.encode(self.signed.signature.as_bytes()),
             endorsements: endorsements.collect(),
             record: self.record(),
-            content: self.content.as_ref().map(|content| STANDARD.encode(codec::encode(content))),
+            content: self.sent_contents().map(|content| STANDARD.encode(codec::encode(&content))),
         }
     }
 
@@ -243,8 +266,7 @@ impl Draft {
     /// Refuses edits that are dated ahead: a key in them could name a record that is made only after they are signed.
     pub fn check_date(&self, now: Timestamp) -> Result<(), DraftError> {
         let created = self.body.created;
-        let is_ahead =
-            matches!(self.body.operation, Operation::Revise(_)) && created > now.plus_millis(CLOCK_WINDOW_MILLIS);
+        let is_ahead = !self.body.operation.edits().is_empty() && created > now.plus_millis(CLOCK_WINDOW_MILLIS);
         if is_ahead { Err(Refusal::FarFuture { created, now }.into()) } else { Ok(()) }
     }
 
@@ -257,7 +279,7 @@ impl Draft {
 }
 
 impl File {
-    fn content(&self) -> Result<Option<PrivateContent>, String> {
+    fn content(&self) -> Result<Option<PrivateContents>, String> {
         let Some(text) = &self.content else { return Ok(None) };
         let bytes = STANDARD.decode(text).map_err(|error| format!("content is not base64: {error}"))?;
         let content = codec::decode(&bytes, MAX_BULK_TRANSACTION_BYTES);
@@ -321,7 +343,10 @@ mod tests {
             let [created, expires] = [1, 2].map(Timestamp::from_millis);
             let body = Body { network: NETWORK, author: author.clone(), created, expires, nonce: 3, operation };
             let signed = SignedTransaction::sign(&body, &SecretKey::from_bytes(&[9; 32]).unwrap());
-            Draft::of(codec::encode(&WithContent { transaction: (&signed).into(), content }).into(), &NETWORK)
+            Draft::of(
+                codec::encode(&WithContent { transaction: (&signed).into(), content: content.into() }).into(),
+                &NETWORK,
+            )
         };
         let good = draft(vec![]).unwrap();
         assert_eq!(good.record(), Some(record.clone()));

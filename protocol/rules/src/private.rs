@@ -4,19 +4,20 @@
 //! content has this root and fits the record type. This is a rule of blocks. So no private record is on the ledger whose
 //! holders lack it.
 
+mod refusal;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use thiserror::Error;
 
+pub use self::refusal::PrivateRefused;
 use crate::{
-    detail::ErrorDetail,
-    keyed::{self, EditRefusal},
+    keyed,
     record_type::{self, TypeRefused},
-    registry::{NodeRole, Policy, Registry, Role, SignerRole, policies},
+    registry::{NodeRole, Policy, Privacy, Registry, Role, SignerRole, policies},
 };
 use minidlt_core::{
     limits::MAX_HOLDERS,
-    private::{PrivateContent, PrivateError},
+    private::PrivateContent,
     types::{Hash, Identity, Name, RulesVersion, Timestamp},
 };
 
@@ -43,6 +44,19 @@ pub struct PrivateRecord {
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
     #[schemars(with = "Policy")]
     pub needs: Option<Policy>,
+    // The rest is from version 4 of the rules on. Each list is in order.
+    /// Those that get the content after the commit, as its type says.
+    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::optional::filled")]
+    pub readers: Vec<Name>,
+    /// The holders of the first revision, if they differ from `holders`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::optional::filled")]
+    pub first_holders: Vec<Name>,
+    /// Those of `holders` that get the record with this revision.
+    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::optional::filled")]
+    pub joining: Vec<Name>,
+    /// Those of `holders` that get no later revision.
+    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::optional::filled")]
+    pub leaving: Vec<Name>,
 }
 
 /// What a private record of a type with a key does. `tag` stands for the key, and `replaces` is the current revision. A
@@ -81,9 +95,19 @@ impl PrivateEdit {
 /// may be purged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ContentId {
-    /// The id of the record's transaction.
+    /// The record's id: that of its transaction, or its `private_id` in a batch.
     pub record: Hash,
     pub root: Hash,
+}
+
+/// The number of bytes with which the ids of a transaction and of its private records begin alike.
+pub const ID_PREFIX_BYTES: usize = 30;
+
+/// The id of a private record. `index` is its position among the private records of a batch.
+pub fn private_id(transaction: &Hash, index: Option<u16>) -> Hash {
+    let (mut bytes, mask) = (*transaction.as_bytes(), index.map_or(0, |index| index.saturating_add(1)));
+    bytes[ID_PREFIX_BYTES..].iter_mut().zip(mask.to_be_bytes()).for_each(|(byte, mask)| *byte ^= mask);
+    Hash::from_bytes(bytes)
 }
 
 impl ContentId {
@@ -114,7 +138,7 @@ pub enum CustodyChange {
 #[serde(deny_unknown_fields)]
 #[schemars(inline)]
 pub struct Share {
-    /// The id of the record's transaction.
+    /// The record's id: that of its transaction, or its `private_id` in a batch.
     pub record: Hash,
     /// Its root.
     pub root: Hash,
@@ -126,124 +150,10 @@ pub struct Share {
 #[serde(deny_unknown_fields)]
 #[schemars(inline)]
 pub struct Purge {
-    /// The id of the record's transaction.
+    /// The record's id: that of its transaction, or its `private_id` in a batch.
     pub record: Hash,
-    /// The holders that the record names.
+    /// The record's current holders.
     pub holders: Vec<Name>,
-}
-
-/// Why a private record was refused.
-#[derive(Debug, Clone, PartialEq, Eq, Error)]
-pub enum PrivateRefused {
-    #[error(
-        "private records are possible from version {0} of the rules on, and version {in_force} is in force; the members \
-         can agree on newer ones (minidlt rules adopt {0})",
-        PrivateRecord::SINCE
-    )]
-    Rules { in_force: RulesVersion },
-    #[error("{0} would hold this private record, and {1}")]
-    Holder(Name, &'static str),
-    #[error("{0} submits a private record that its own organisation would not hold")]
-    Author(Identity),
-    #[error("{0} does not hold this private record; submit it through a node of a holder")]
-    Gateway(Identity),
-    #[error("only nodes of {0} know who of its users may share a private record; submit this through one of them")]
-    ShareGateway(Name),
-    #[error(
-        "{0} may not read private records at this node, so it cannot submit one with a key here; use a node of its \
-         organisation, and see the setting `private.readers` there"
-    )]
-    Reader(Identity),
-    #[error(
-        "the policy of record type '{0}' looks into records; such records can be private from version 3 of the rules on \
-         (minidlt rules adopt 3)"
-    )]
-    TypePolicy(Name),
-    #[error(
-        "record type '{name}' needs signatures that the holders of this private record cannot give: {missing}; others \
-         cannot see what they would sign"
-    )]
-    TypeHolders { name: Name, missing: String },
-    #[error("signatures are missing for the private record: {missing}")]
-    NotHeld { missing: String },
-    #[error("it would change nothing: {0}")]
-    Custody(&'static str),
-    #[error(
-        "the private records and documents of {0} take all the room that this node has for them \
-         (limits.private.organisation_bytes), or those that wait for their commit take 1 GiB: these go when their \
-         transactions expire"
-    )]
-    Full(Name),
-    #[error(
-        "the disk of this node is nearly full, so it takes no private records or documents until its operator makes room"
-    )]
-    DiskFull,
-    #[error("attachments are still missing: {}", .0.join(", "))]
-    Attachments(Vec<String>),
-    #[error("attachment {name:?} has {bytes} bytes, and this node takes {limit}")]
-    LargeAttachment { name: String, bytes: u64, limit: u64 },
-    #[error("the attachments have {bytes} bytes together, and a node takes {limit} of a record")]
-    ManyAttachments { bytes: u64, limit: u64 },
-    #[error("the content has another root than the one that was signed")]
-    Root,
-    #[error("the content names {0} as the author, who did not sign this")]
-    ContentAuthor(Identity),
-    #[error(transparent)]
-    Content(#[from] PrivateError),
-    #[error("the private record does not fit its content: {0}")]
-    Claim(&'static str),
-    #[error(
-        "this node lacks the holders' secret, or an earlier revision. If it is still getting that, try again in a moment. \
-         If all holders have lost it, or it is from before a recovery, make a type with another name"
-    )]
-    NotHere,
-    /// The texts of this and of the conflicts in [`Self::Edit`] are in results: do not change them.
-    #[error("{}", Self::SECRET_TAKEN.1)]
-    SecretTaken,
-    #[error("the private record: {0}")]
-    Edit(Box<EditRefusal>),
-}
-
-impl From<EditRefusal> for PrivateRefused {
-    fn from(refusal: EditRefusal) -> Self {
-        Self::Edit(refusal.into())
-    }
-}
-
-impl PrivateRefused {
-    /// The kind of [`Self::Attachments`].
-    pub const ATTACHMENTS: &str = "attachment-missing";
-    pub(crate) const SECRET_TAKEN: (&str, &str) =
-        ("secret-exists", "these holders have a secret for this type already");
-
-    /// This error as data. Never empty.
-    pub fn details(&self) -> Vec<ErrorDetail> {
-        match self {
-            Self::Edit(refusal) => refusal.details(),
-            Self::SecretTaken => vec![ErrorDetail::new(Self::SECRET_TAKEN.0, self)],
-            _ => vec![ErrorDetail::new(self.kind(), self)],
-        }
-    }
-
-    /// A stable name for problem types and counters.
-    pub fn kind(&self) -> &'static str {
-        match self {
-            Self::Rules { .. } => "rules-too-old",
-            Self::Holder(..) => "unfit-holder",
-            Self::Author(_) => "author-no-holder",
-            Self::Gateway(_) | Self::ShareGateway(_) | Self::Reader(_) => "gateway-no-holder",
-            Self::TypePolicy(_) | Self::TypeHolders { .. } => "type-not-private",
-            Self::NotHeld { .. } => "private-not-held",
-            Self::Custody(_) => "bad-custody",
-            Self::Full(_) | Self::DiskFull => "private-share-full",
-            Self::Attachments(_) => Self::ATTACHMENTS,
-            Self::LargeAttachment { .. } | Self::ManyAttachments { .. } => "attachment-too-large",
-            Self::Root | Self::ContentAuthor(_) | Self::Content(_) | Self::Claim(_) => "bad-private-content",
-            Self::NotHere => "private-not-here",
-            Self::SecretTaken => "record-exists",
-            Self::Edit(refusal) => refusal.kind(),
-        }
-    }
 }
 
 impl PrivateRecord {
@@ -252,12 +162,25 @@ impl PrivateRecord {
 
     /// One without a type or a term.
     pub fn new(root: Hash, holders: Vec<Name>) -> Self {
-        Self { root, holders, record_type: None, until: None, keyed: None, needs: None }
+        let [readers, first_holders, joining, leaving] = Default::default();
+        Self {
+            root,
+            holders,
+            record_type: None,
+            until: None,
+            keyed: None,
+            needs: None,
+            readers,
+            first_holders,
+            joining,
+            leaving,
+        }
     }
 
     /// Checks what needs no registry.
     pub fn check_form(&self) -> Result<(), String> {
         check_holders(&self.holders)?;
+        self.check_parties()?;
         match (self.keyed, &self.needs) {
             (None, None) => Ok(()),
             _ if self.record_type.is_none() => Err("`keyed` and `needs` need a type".into()),
@@ -268,6 +191,64 @@ impl PrivateRecord {
             (Some(keyed), _) if keyed.replaces() == Some(0) => Err("`replaces` counts from 1".into()),
             (_, needs) => needs.iter().try_for_each(|it| it.check(false)).map_err(|error| format!("`needs`: {error}")),
         }
+    }
+
+    fn check_parties(&self) -> Result<(), &'static str> {
+        let Self { holders, readers, first_holders, joining, leaving, keyed, .. } = self;
+        let is_list = |list: &Vec<Name>| list.is_empty() || check_holders(list).is_ok();
+        if ![readers, first_holders, joining, leaving].into_iter().all(is_list) {
+            Err("`readers`, `first_holders`, `joining` or `leaving` is too long, is not in order, or has a name twice")
+        } else if !readers.is_empty() && keyed.is_none_or(|keyed| keyed.tag().is_none()) {
+            Err("only a record with a key has `readers`")
+        } else if readers.iter().any(|reader| holders.contains(reader)) {
+            Err("a holder is among its `readers`")
+        } else if first_holders == holders || (!first_holders.is_empty() && self.replaces().is_none()) {
+            Err("only a later revision with other holders has `first_holders`")
+        } else if self.changes_holders() && !matches!(keyed, Some(PrivateEdit::Amend { .. })) {
+            Err("only an amendment has `joining` or `leaving`")
+        } else if !joining.iter().chain(leaving).all(|one| holders.contains(one)) {
+            Err("`joining` and `leaving` must be among its holders")
+        } else if joining.iter().any(|one| leaving.contains(one)) {
+            Err("an organisation both joins and leaves")
+        } else if joining == holders || leaving == holders {
+            Err("it needs a holder before and after the revision")
+        } else {
+            Ok(())
+        }
+    }
+
+    fn replaces(&self) -> Option<u64> {
+        self.keyed?.replaces()
+    }
+
+    fn changes_holders(&self) -> bool {
+        !self.joining.is_empty() || !self.leaving.is_empty()
+    }
+
+    /// Whether it has a field that came with private types.
+    pub(crate) fn has_parties(&self) -> bool {
+        self.changes_holders() || !self.readers.is_empty() || !self.first_holders.is_empty()
+    }
+
+    pub fn holders_before(&self) -> Vec<Name> {
+        without(&self.holders, &self.joining)
+    }
+
+    pub fn holders_after(&self) -> Vec<Name> {
+        without(&self.holders, &self.leaving)
+    }
+
+    /// All who get its content: holders, then readers.
+    pub fn recipients(&self) -> impl Iterator<Item = &Name> {
+        self.holders.iter().chain(&self.readers)
+    }
+
+    /// The holders whose peers must endorse it. One that was removed from the network does not block later revisions.
+    fn endorsers(&self, registry: &Registry) -> Vec<Name> {
+        let excuses = registry.rules >= Privacy::SINCE && self.replaces().is_some();
+        let is_removed = |holder| registry.organisations.get(holder).is_some_and(|it| !it.standing.is_active());
+        let is_excused = |holder| excuses && is_removed(holder) && !self.joining.contains(holder);
+        self.holders.iter().filter(|holder| !is_excused(*holder)).cloned().collect()
     }
 
     pub fn is_secret(&self) -> bool {
@@ -287,11 +268,18 @@ impl PrivateRecord {
     /// Checks that the holders can hold it, and that its type allows it.
     pub fn permit(&self, author: &Identity, registry: &Registry) -> Result<(), PrivateRefused> {
         check_rules(registry)?;
-        if !self.holders.contains(&author.organisation) {
+        if !self.holders.contains(&author.organisation) || self.joining.contains(&author.organisation) {
             return Err(PrivateRefused::Author(author.clone()));
         }
-        self.holders.iter().try_for_each(|holder| check_holder(holder, registry))?;
+        self.endorsers(registry).iter().try_for_each(|holder| check_holder(holder, registry))?;
         let Some(name) = &self.record_type else { return Ok(()) };
+        let privacy = registry.privacy(name).filter(|_| !self.is_secret());
+        if self.readers != privacy.map(|it| it.readers_for(&self.holders, registry)).unwrap_or_default() {
+            return Err(PrivateRefused::Readers);
+        }
+        if privacy.is_none() && self.has_parties() {
+            return Err(PrivateRefused::Claim("holders change only in a private type"));
+        }
         self.type_policy(registry).into_iter().chain(&self.needs).try_for_each(|policy| {
             if policy.looks_into_records() {
                 return Err(PrivateRefused::TypePolicy(name.clone()));
@@ -301,9 +289,18 @@ impl PrivateRecord {
         })
     }
 
-    /// The policy that a peer of each holder endorses it.
-    pub fn policy(&self) -> Policy {
-        Policy::All { all: each(&self.holders, NodeRole::Peer.into()) }
+    /// The policies that the holders' signatures must meet, each with a name.
+    pub fn policies(&self, registry: &Registry) -> Vec<(String, Policy)> {
+        let peers = each(&self.endorsers(registry), NodeRole::Peer.into());
+        let mut all = vec![("holders".into(), Policy::All { all: peers })];
+        if !self.joining.is_empty() {
+            all.push(("joining holders".into(), Policy::All { all: each(&self.joining, Role::Submitter.into()) }));
+        }
+        if let Some(name) = &self.record_type {
+            let of_type = self.type_policy(registry).into_iter().chain(&self.needs);
+            all.extend(of_type.map(|policy| (format!("record type '{name}'"), policy.clone())));
+        }
+        all
     }
 
     /// Checks that a content is what this author signed.
@@ -364,6 +361,10 @@ fn check_holder(holder: &Name, registry: &Registry) -> Result<(), PrivateRefused
     Err(PrivateRefused::Holder(holder.clone(), why))
 }
 
+pub(crate) fn without(all: &[Name], others: &[Name]) -> Vec<Name> {
+    all.iter().filter(|one| !others.contains(one)).cloned().collect()
+}
+
 /// A member with this role of each organisation.
 pub(crate) fn each(organisations: &[Name], role: SignerRole) -> Vec<Policy> {
     organisations.iter().map(|organisation| Policy::Leaf { organisation: organisation.clone(), role }).collect()
@@ -378,7 +379,7 @@ impl CustodyChange {
         }
     }
 
-    /// The id of the record's transaction.
+    /// The record's id: that of its transaction, or its `private_id` in a batch.
     pub fn record(&self) -> &Hash {
         match self {
             Self::Share(Share { record, .. }) | Self::Purge(Purge { record, .. }) => record,
@@ -422,11 +423,17 @@ impl CustodyChange {
         }
     }
 
-    /// Checks it against the record that it names, if that is on the ledger.
-    pub fn check_record(&self, private: Option<&PrivateRecord>, author: &Identity) -> Result<(), &'static str> {
+    /// Checks it against the record that it names, if that is on the ledger. `current` are its holders now.
+    pub fn check_record(
+        &self,
+        private: Option<&PrivateRecord>,
+        current: &[Name],
+        author: &Identity,
+    ) -> Result<(), &'static str> {
         let private = private.ok_or("there is no such private record")?;
+        let holders = if matches!(self, Self::Purge(_)) { current } else { &private.holders };
         match self {
-            _ if !private.holders.contains(&author.organisation) => {
+            _ if !holders.contains(&author.organisation) => {
                 Err("only organisations that the record names as holders can do this")
             }
             _ if private.is_secret() => Err("it is the secret of its holders' keys, which is never shared or purged"),
@@ -434,7 +441,7 @@ impl CustodyChange {
                 Err("the organisation holds the record already")
             }
             Self::Share(share) if share.root != private.root => Err("the record has another root"),
-            Self::Purge(purge) if purge.holders != private.holders => Err("the record has other holders"),
+            Self::Purge(purge) if purge.holders != current => Err("the record has other holders"),
             _ => Ok(()),
         }
     }

@@ -9,11 +9,12 @@ use minidlt_core::{
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+pub use crate::tagged::PrivateFields;
 use crate::{
     detail::ErrorDetail,
     keyed::{Document, FieldChange, RecordId, Revision},
-    private::PrivateEdit,
-    registry::{Policy, SignerRole},
+    registry::SignerRole,
+    tagged::{PrivateRevision, ViewedRecord},
     transaction::Refusal,
 };
 
@@ -50,6 +51,18 @@ pub struct Record {
     /// If it was asked for by its key alone: the other organisations that have a record with that key.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub other_owners: Vec<Name>,
+    /// Only for a private record: its holders after this revision.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub holders: Vec<Name>,
+    /// Who else gets this private revision.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub readers: Vec<Name>,
+    /// The id by which this private revision is shown, shared, disclosed and purged.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub private_id: Option<Hash>,
+    /// The ledger's latest revision, if the caller's organisation does not get that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub superseded_by: Option<u64>,
 }
 
 impl Record {
@@ -83,7 +96,20 @@ impl Record {
             height,
             created,
             other_owners: Vec::new(),
+            holders: Vec::new(),
+            readers: Vec::new(),
+            private_id: None,
+            superseded_by: None,
         }
+    }
+}
+
+impl From<ViewedRecord> for Record {
+    fn from(ViewedRecord { id, revision, private }: ViewedRecord) -> Self {
+        let public = Self::new(id, revision);
+        let Some(PrivateRevision { record, entry, superseded_by }) = private else { return public };
+        let (holders, private_id) = (entry.holders_in(&record.scope).to_vec(), Some(entry.content().record));
+        Self { holders, readers: entry.readers, private_id, superseded_by, ..public }
     }
 }
 
@@ -129,6 +155,16 @@ pub struct Rows {
     /// Compare with the private records that exactly these organisations hold, and the caller's.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub holders: Vec<Name>,
+    /// The client understands holders for each row. Private records are then found by their keys, and new ones get the
+    /// holders that their type names.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub private: bool,
+    /// Do not check references, because the same transaction may create their targets. Submitting checks them.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub skip_references: bool,
+    /// Files will be attached, so a row that equals its record is `changed`.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub attach: bool,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
@@ -148,6 +184,7 @@ pub struct ComparedRows {
     pub height: Height,
     pub rows: Vec<ComparedRow>,
     /// The holders have no secret for this type yet, so no row has `private`. Submit one, and compare again.
+    /// If the request has `private`: some row lacks `keyed` for that reason.
     #[serde(default, skip_serializing_if = "is_false")]
     pub secret_missing: bool,
 }
@@ -190,18 +227,9 @@ pub struct ComparedRow {
     /// For `refused`: why.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refusal: Option<Objection>,
-    /// With `holders`, for `new` and `changed`: what the operation `private` must have for this row.
+    /// With `holders` or `private`, for `new` and `changed`: what the operation `private` must have for this row.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub private: Option<PrivateFields>,
-}
-
-/// The fields of the operation `private` that only a holder's node can tell.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct PrivateFields {
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub keyed: Option<PrivateEdit>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub needs: Option<Policy>,
 }
 
 /// `new`: there is no such record. `changed`: the record differs. `refused`: the row cannot be loaded. The others are

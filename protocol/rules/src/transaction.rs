@@ -17,6 +17,7 @@
 //! | module | holds |
 //! |---|---|
 //! | [`signed`] | what an author signs, and its encoding |
+//! | [`batch`] | several private records in one operation |
 //! | [`effect`] | what a transaction does, after its form was checked |
 //! | [`kind`] | its kind, and what it names |
 //! | [`endorsements`] | which endorsements it needs, and which it has |
@@ -30,6 +31,7 @@
 //! | [`refusal`] | why it is refused |
 //! | [`readable`] | what it does, as JSON for people |
 
+mod batch;
 mod cost;
 mod documents;
 mod effect;
@@ -48,7 +50,9 @@ use std::sync::Arc;
 
 pub use minidlt_core::content::Content;
 
+pub(crate) use self::private::check_count;
 pub use self::{
+    batch::Batch,
     cost::{MAX_OBJECTS, Weight},
     documents::DOCUMENTS_SINCE,
     effect::Effect,
@@ -64,7 +68,7 @@ use crate::{
     governance::{self, Change, ChangeRefused},
     keyed::{self, Consent, EditRefused},
     record_type::{self, Schema, TypeRefused},
-    registry::{EntryKey, RecordType, Registry, User},
+    registry::{EntryKey, Privacy, RecordType, Registry, User},
 };
 use minidlt_core::{
     crypto::{self, Claim, Domain, PublicKey, Signature, Statement},
@@ -185,20 +189,13 @@ impl Transaction {
         }
         match &self.effect {
             Effect::Evidence(accusation) => drop(accusation.voter_key(registry)?),
-            Effect::Private(private) => {
-                if registry.rules < keyed::SINCE && (private.keyed.is_some() || private.needs.is_some()) {
-                    return Err(EditRefused::Rules(registry.rules).into());
-                }
-                private.permit(&self.author, registry)?;
-                match &private.record_type {
-                    Some(name) if private.keyed.is_none() => drop(without_key(name, registry)?),
-                    Some(name) if record_type::active(name, registry)?.keyed.is_none() => {
-                        return Err(EditRefused::NoKey(name.clone()).into());
-                    }
-                    _ => {}
-                }
+            Effect::Revise { .. } => {
+                self.permit_private(registry)?;
+                self.effect.edits().map_or(Ok(()), |edits| revise::permit(edits, registry))?;
             }
-            Effect::Revise(edits) => revise::permit(edits, registry)?,
+            Effect::Change(change) if registry.rules < Privacy::SINCE && change.is_of_private_type() => {
+                return Err(EditRefused::PrivateTypes(registry.rules).into());
+            }
             Effect::Change(change) if registry.rules < keyed::SINCE => {
                 if matches!(&**change, Change::SetRecordType(set) if set.keyed.is_some() || !set.indexes.is_empty() || set.tally)
                 {
@@ -537,7 +534,7 @@ impl Transaction {
     fn try_on(&self, registry: &Registry, now: Timestamp) -> Result<(), Refusal> {
         match &self.effect {
             Effect::Records { .. } => self.check_records(registry).map(|_| ()),
-            Effect::Revise(_) | Effect::Private(_) | Effect::Custody(_) | Effect::Evidence(_) => Ok(()),
+            Effect::Revise { .. } | Effect::Custody(_) | Effect::Evidence(_) => Ok(()),
             Effect::Change(change) => {
                 self.check_schema(registry)?;
                 self.check_bounds(registry)?;

@@ -59,6 +59,7 @@ impl Ending {
 /// so may a revision that this node lacks yet.
 pub fn is_final(refusal: &Refusal) -> bool {
     match refusal {
+        Refusal::Private(PrivateRefused::Row { reason, .. }) => is_final(&Refusal::Private((**reason).clone())),
         Refusal::Edit(EditRefused::Edit { reason, .. }) | Refusal::Private(PrivateRefused::Edit(reason)) => {
             match **reason {
                 EditRefusal::Stale { named, found } => found > named,
@@ -74,7 +75,9 @@ pub fn is_final(refusal: &Refusal) -> bool {
 pub(super) fn is_passing(refusal: &Refusal) -> bool {
     match refusal {
         Refusal::Record(TypeRefused::Inactive { standing, .. }) => *standing != MemberStatus::Revoked,
-        Refusal::Private(refusal) => matches!(refusal, PrivateRefused::Holder(..) | PrivateRefused::TypeHolders { .. }),
+        Refusal::Private(refusal) => {
+            matches!(refusal.cause(), PrivateRefused::Holder(..) | PrivateRefused::TypeHolders { .. })
+        }
         _ => matches!(refusal, Refusal::UnknownAuthor(_) | Refusal::NotPermitted { .. }),
     }
 }

@@ -87,8 +87,8 @@ impl Proposals {
 
     /// Refuses a public proposal in the place of a private one. Its author has most likely forgotten the holders.
     pub fn check_privacy(&self, new: &Proposal) -> Result<(), NotKept> {
-        let is_private = |old: &Hash| self.get(old).is_some_and(|old| old.private().is_some());
-        let private = self.replaced_by(new).filter(|old| new.private().is_none() && is_private(old));
+        let is_private = |old: &Hash| self.get(old).is_some_and(|old| old.holders().is_some());
+        let private = self.replaced_by(new).filter(|old| new.holders().is_none() && is_private(old));
         private.map_or(Ok(()), |old| Err(NotKept::Disclosure(old)))
     }
 
@@ -180,7 +180,7 @@ impl Proposals {
     }
 
     fn count(&mut self, changed: &Proposal) -> u64 {
-        self.changes.public += u64::from(changed.private().is_none());
+        self.changes.public += u64::from(changed.holders().is_none());
         self.changes.all += 1;
         self.changes.all
     }

@@ -26,7 +26,7 @@ pub use self::{
     quotas::{MAX_PROPOSALS, MAX_PROPOSALS_BYTES, Quota},
 };
 use crate::{
-    private::{PrivateContent, is_false},
+    private::{PrivateContents, is_false},
     transaction::{Refusal, TransactionBytes},
     types::{Hash, Identity, RulesVersion},
 };
@@ -71,9 +71,9 @@ pub struct ProposalCopy {
     pub transaction: TransactionBytes,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<SignedNote>,
-    /// That of its private record, unless it is destroyed.
+    /// Those of its private records, unless they are destroyed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub content: Option<PrivateContent>,
+    pub content: Option<PrivateContents>,
     /// Whether its notes have ended it at the sender.
     #[serde(default, skip_serializing_if = "is_false")]
     pub declined: bool,
@@ -83,7 +83,7 @@ impl ProposalCopy {
     /// About its size, in bytes.
     pub fn size(&self) -> usize {
         let notes: usize = self.notes.iter().map(|one| one.note.size()).sum();
-        self.transaction.as_slice().len() + notes + self.content.as_ref().map_or(0, PrivateContent::size)
+        self.transaction.as_slice().len() + notes + self.content.as_ref().map_or(0, PrivateContents::size)
     }
 }
 

@@ -13,10 +13,10 @@ use crate::{
     codec,
     endorsement::{is_meetable_without, lacks_only_peers},
     merkle,
-    private::PrivateRecord,
+    private::{PrivateRecord, PrivateRefused},
     registry::{MemberStatus, Registry, SignerRole},
     state::{ExecutionResult, StateError, StateReader},
-    transaction::{Effect, Endorsement, Refusal, Transaction, TransactionBytes, open},
+    transaction::{Endorsement, Refusal, Transaction, TransactionBytes, open},
     types::{Hash, Height, Identity, Name, Timestamp},
     withdrawal::{Mark, mark_of},
 };
@@ -67,7 +67,7 @@ pub struct StoredProposal {
 impl Proposal {
     /// `transaction` has no endorsements.
     pub fn new(transaction: SharedTransaction, registry: &Arc<Registry>) -> Result<Self, NotKept> {
-        let private = private_of(&transaction);
+        let private = transaction.private_records().first();
         if private.is_some() && registry.rules < SINCE {
             return Err(NotKept::Private);
         }
@@ -75,6 +75,13 @@ impl Proposal {
         let is_for_nodes = transaction.is_share() || private.is_some_and(PrivateRecord::is_secret);
         if is_for_nodes || lacks_only_peers(&transaction, registry) {
             return Err(NotKept::NotNeeded);
+        }
+        if let Some(holders) = transaction.holders().filter(|_| transaction.effect.edits().is_some()) {
+            let outsiders: Vec<_> =
+                registry.users.keys().filter(|user| !holders.contains(&user.organisation)).collect();
+            if !is_meetable_without(&transaction, &outsiders, registry) {
+                return Err(Refusal::from(PrivateRefused::Outsiders).into());
+            }
         }
         Ok(Self::merged(&transaction, Vec::new(), Vec::new(), registry))
     }
@@ -351,8 +358,9 @@ impl Proposal {
         self.transaction().id
     }
 
-    pub fn private(&self) -> Option<&PrivateRecord> {
-        private_of(self.transaction())
+    /// Those of its private records. `None` if it is public.
+    pub fn holders(&self) -> Option<&[Name]> {
+        self.transaction().holders()
     }
 
     /// The transaction, if it can be signed now.
@@ -421,12 +429,12 @@ impl Proposal {
 
     /// Whether nodes of this organisation may know of it.
     pub fn is_for(&self, organisation: &Name) -> bool {
-        self.private().is_none_or(|private| private.holders.contains(organisation))
+        self.holders().is_none_or(|holders| holders.contains(organisation))
     }
 
     fn is_party(&self, organisation: &Name) -> bool {
-        match self.private() {
-            Some(private) => private.holders.contains(organisation),
+        match self.holders() {
+            Some(holders) => holders.contains(organisation),
             None => {
                 self.transaction().author.organisation == *organisation
                     || self.asked.iter().any(|(asked, _)| asked == organisation)
@@ -488,10 +496,6 @@ pub fn divide(proposal: &TransactionBytes) -> Result<(TransactionBytes, Vec<Endo
     let (mut signed, _) = open(proposal.as_slice())?;
     let endorsements = std::mem::take(&mut signed.endorsements);
     Ok(((&signed).into(), endorsements))
-}
-
-fn private_of(transaction: &Transaction) -> Option<&PrivateRecord> {
-    if let Effect::Private(private) = &transaction.effect { Some(private) } else { None }
 }
 
 fn missing_people(transaction: &Transaction, registry: &Registry) -> People {

@@ -382,6 +382,10 @@ impl StateReader for Unreadable {
 }
 
 impl RecordReader for Unreadable {
+    fn id_with_prefix(&self, _: &[u8]) -> Result<Option<Hash>, StateError> {
+        Err(StateError("nobody may look".into()))
+    }
+
     fn committed(&self, _: &Hash) -> Result<Option<CommittedTransaction>, StateError> {
         Err(StateError("nobody may look".into()))
     }
@@ -435,6 +439,10 @@ impl StateReader for MemoryState {
 }
 
 impl RecordReader for MemoryState {
+    fn id_with_prefix(&self, prefix: &[u8]) -> Result<Option<Hash>, StateError> {
+        Ok(self.1.keys().find(|id| id.as_bytes().starts_with(prefix)).copied())
+    }
+
     fn committed(&self, id: &Hash) -> Result<Option<CommittedTransaction>, StateError> {
         Ok(self.1.get(id).cloned())
     }

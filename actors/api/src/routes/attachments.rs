@@ -15,7 +15,7 @@ use futures_util::{StreamExt as _, stream};
 use minidlt_protocol::{private::ContentId, types::Hash};
 use minidlt_services::{private_records::Upload, throttle::Throttle};
 use minidlt_storage::vault::{AttachmentError, IncomingAttachment, PIECE_BYTES, StoredFile};
-use minidlt_wire::{OCTETS, ProblemKind, limits::COMMITTED_WAIT};
+use minidlt_wire::{OCTETS, ProblemKind};
 use tokio::time::timeout;
 
 use super::{documents, private, wait};
@@ -89,7 +89,7 @@ pub async fn get(
 ) -> Result<HttpResponse, Problem> {
     let (id, name) = path.into_inner();
     let id: Hash = part("id", &id)?;
-    wait::committed(&state, vec![id], COMMITTED_WAIT).await?;
+    wait::known(&state, id).await?;
     let turn = Arc::new(state.transfers.wait(&caller.identity).await?);
     if let Some(file) = documents::open(&state, id, name.clone()).await? {
         return Ok(respond(name, file, turn));

@@ -17,6 +17,7 @@ use minidlt_wire::{
     limits::{DEFAULT_PAGE_BLOCKS, PAGE_BLOCKS, PAGE_BYTES},
 };
 
+use super::contents::add_names;
 use crate::{
     State,
     server::{
@@ -68,6 +69,7 @@ pub fn view(
     if let Some(access) = access {
         let room = room_for_contents(&block, &view.content);
         access.add_contents(&mut view.content, room)?;
+        view.content.iter_mut().try_for_each(|transaction| add_names(state, transaction))?;
     }
     let mut shown = Vec::new();
     for transaction in &mut view.content {
@@ -94,15 +96,15 @@ pub fn recovery_before(state: &State, height: Height) -> Option<Recovery> {
 /// How many bytes of private contents a block is shown with, so that its JSON is no larger than that of any other block.
 /// That of a private record itself has at most half of the characters that a byte of a block may need.
 fn room_for_contents(block: &Block, views: &[TransactionView]) -> usize {
-    let size = |(transaction, view): (&TransactionBytes, &TransactionView)| match is_private(view) {
-        true => transaction.as_slice().len().div_ceil(2),
-        false => transaction.as_slice().len(),
+    let size = |(transaction, view): (&TransactionBytes, &TransactionView)| match view.body.operation {
+        Operation::Private(_) => transaction.as_slice().len().div_ceil(2),
+        _ => transaction.as_slice().len(),
     };
     MAX_BLOCK_BYTES.saturating_sub(block.transactions.iter().zip(views).map(size).sum())
 }
 
 fn is_private(transaction: &TransactionView) -> bool {
-    matches!(transaction.body.operation, Operation::Private(_))
+    !transaction.body.operation.private_records().is_empty()
 }
 
 fn unreadable(height: Height, error: &dyn std::fmt::Display) -> Problem {

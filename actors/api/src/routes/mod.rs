@@ -6,6 +6,7 @@ mod attachments;
 mod backup;
 mod blocks;
 mod catch_up;
+mod contents;
 mod contracts;
 mod display_names;
 mod documents;
@@ -60,6 +61,7 @@ fn handler(id: &str) -> Route {
         "getTransaction" => web::to(transactions::get),
         "getReceipt" => web::to(transactions::receipt),
         "getPrivateRecord" => web::to(private::get),
+        "getPrivateContents" => web::to(contents::get),
         "getEncryptedSecret" => web::to(private::secret),
         "getAttachment" => web::to(attachments::get),
         "putAttachment" => web::to(attachments::put),

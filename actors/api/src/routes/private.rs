@@ -5,14 +5,14 @@ use std::sync::Arc;
 use actix_web::{HttpResponse, web};
 use minidlt_protocol::{
     codec,
-    private::{ContentId, PrivateContent, PrivateRecord, private_record},
+    private::{ContentId, PrivateContent, PrivateRecord},
     types::{Hash, Identity},
 };
 use minidlt_services::private_records::Access;
-use minidlt_storage::vault::Visibility;
-use minidlt_wire::{OCTETS, PrivateRecordContent, SecretQuery, limits::COMMITTED_WAIT};
+use minidlt_storage::{ledger::reader::CommittedPrivate, vault::Visibility};
+use minidlt_wire::{OCTETS, PrivateRecordContent, SecretQuery};
 
-use super::wait;
+use super::{contents::key_and_owner, wait};
 use crate::{
     State, blocking,
     server::{
@@ -29,10 +29,13 @@ pub async fn get(state: web::Data<State>, By(caller): By, path: web::Path<String
     let no_record = move || Problem::not_found(format!("transaction {id} holds no private record"));
     let access = access(&state, &caller.identity, id).await?;
     let turn = Arc::new(state.shown.wait(&caller.identity).await?);
-    let text = read(&state, &turn, access, id, no_record, move |access, record, content| {
+    let node = state.clone();
+    let text = read(&state, &turn, access, id, no_record, move |access, found, content| {
         access.log(&id);
-        let PrivateRecord { holders, record_type, until, .. } = record;
-        encode(&PrivateRecordContent { id, holders, record_type, until, content })
+        let (key, owner) = key_and_owner(&node, &found.record, &content.record, &found.by)?.unzip();
+        let transaction = (found.transaction != id).then_some(found.transaction);
+        let PrivateRecord { holders, record_type, until, readers, .. } = found.record;
+        encode(&PrivateRecordContent { id, holders, record_type, until, content, readers, transaction, key, owner })
     });
     text.await.map(json_text)
 }
@@ -53,8 +56,8 @@ pub async fn secret(
     };
     let (node, turn) = (state.clone(), state.shown.wait(&caller.identity).await?);
     let message = blocking(move || {
-        let (_turn, transaction) = (turn, node.api.ledger.transaction(&id)?);
-        let record = transaction.and_then(|(_, bytes)| private_record(&bytes)).filter(PrivateRecord::is_secret);
+        let (_turn, found) = (turn, node.api.ledger.private_record(&id)?);
+        let record = found.map(|found| found.record).filter(PrivateRecord::is_secret);
         let record = record.filter(|record| record.holders.contains(&node.api.me.organisation));
         let record =
             record.ok_or_else(|| Problem::not_found(format!("transaction {id} has no secret of this node")))?;
@@ -70,7 +73,7 @@ pub async fn secret(
 /// The caller's right to see private records. Waits a moment if the transaction is not committed here yet.
 pub async fn access(state: &web::Data<State>, caller: &Identity, id: Hash) -> Result<Access, Problem> {
     let access = state.private.access(caller)?;
-    wait::committed(state, vec![id], COMMITTED_WAIT).await?;
+    wait::known(state, id).await?;
     Ok(access)
 }
 
@@ -82,17 +85,20 @@ pub async fn read<T: Send + 'static>(
     access: Access,
     id: Hash,
     no_record: impl FnOnce() -> Problem + Send + 'static,
-    make: impl FnOnce(&Access, PrivateRecord, PrivateContent) -> Result<T, Problem> + Send + 'static,
+    make: impl FnOnce(&Access, CommittedPrivate, PrivateContent) -> Result<T, Problem> + Send + 'static,
 ) -> Result<T, Problem> {
     let (node, turn) = (state.clone(), turn.clone());
     let made = blocking(move || {
         // Held by the work, not by the request: the work continues if the caller disconnects.
         let _turn = turn;
-        let (_, transaction) = node.api.ledger.transaction(&id)?.ok_or_else(|| Problem::not_committed(&id))?;
-        let record = private_record(&transaction).ok_or_else(no_record)?;
-        match access.view().content(&id, &record)? {
-            Visibility::Content(content) => make(&access, record, *content).map(Ok),
-            Visibility::NotHere | Visibility::Nothing => Ok(Err(record)),
+        let Some(found) = node.api.ledger.private_record(&id)? else {
+            node.api.ledger.locate(&id)?.ok_or_else(|| Problem::not_committed(&id))?;
+            let hint = node.private.batch_hint(&id)?;
+            return Err(hint.map_or_else(no_record, |hint| Problem::not_found(format!("transaction {id}: {hint}"))));
+        };
+        match access.view().content(&id, &found.record)? {
+            Visibility::Content(content) => make(&access, found, *content).map(Ok),
+            Visibility::NotHere | Visibility::Nothing => Ok(Err(found.record)),
         }
     });
     match made.await? {

@@ -7,6 +7,7 @@ use minidlt_storage::index::{Hit, SearchError, query::TransactionQuery};
 use minidlt_wire::{CommittedTag, FoundTransaction, FoundTransactions, ProblemKind, limits::INDEX_WAIT};
 
 use super::{
+    contents::add_names,
     query::{PagedQuery, apply_type},
     records::history::{made_by, made_by_edits},
 };
@@ -69,8 +70,9 @@ fn page(state: &State, asked: &PagedQuery, access: Option<&Access>, lacks_blocks
             next = Some(hit.place);
             break;
         }
-        if let Some(access) = access.filter(|_| matches!(hit.transaction.content, Some(Some(_)))) {
-            access.log(&hit.transaction.id);
+        if let Some(access) = access {
+            let shown = hit.transaction.private_views().into_iter().filter(|one| matches!(one.content, Some(Some(_))));
+            shown.for_each(|one| access.log(&one.private_id));
         }
         transactions.push(&encode(&found(state, hit, outcome.readable())?)?);
     }
@@ -86,12 +88,16 @@ fn page(state: &State, asked: &PagedQuery, access: Option<&Access>, lacks_blocks
 }
 
 fn found(state: &State, hit: Hit, result: ExecutionResult) -> Result<FoundTransaction, Problem> {
-    let Hit { place, created, transaction, contents: matches } = hit;
+    let Hit { place, created, mut transaction, contents: matches } = hit;
+    add_names(state, &mut transaction)?;
     let (id, status, height, position) = (transaction.id, CommittedTag::Tag, place.height, place.position);
     let revisions = match &transaction.body.operation {
         Operation::Revise(edits) => made_by_edits(state, &transaction.body, matches.iter().map(|at| &edits[*at]))?,
         _ if matches.is_empty() => Vec::new(),
-        _ => made_by(state, &transaction.body)?,
+        _ => {
+            let all = made_by(state, &transaction.body)?.into_iter().enumerate();
+            all.filter(|(at, _)| matches.contains(at)).map(|(_, revision)| revision).collect()
+        }
     };
     Ok(FoundTransaction { id, status, height, position, result, created, matches, revisions, transaction })
 }
@@ -101,7 +107,7 @@ impl From<SearchError> for Problem {
         match error {
             SearchError::NotIndexed(ref fields) => Self::new(ProblemKind::NotIndexed, error.to_string())
                 .with(|problem| problem.fields = Some(fields.clone())),
-            SearchError::Behind { .. } => Self::not_ready(error.to_string()),
+            SearchError::Behind { .. } | SearchError::Private(_) => Self::not_ready(error.to_string()),
             SearchError::TooManyLinks(_) => Self::new(ProblemKind::TooManyLinks, error.to_string()),
             SearchError::Read(error) => error.into(),
             SearchError::Vault(error) => error.into(),

@@ -51,7 +51,7 @@ pub fn from_wire(
 /// Lowers the S of signatures that came in CBOR, as [`from_json`] does. What is no transaction is refused later.
 pub fn lowered(bytes: TransactionBytes, registry: &Registry) -> TransactionBytes {
     let Ok((signed, body)) = open(bytes.as_slice()) else { return bytes };
-    let mut draft = Draft { signed, body, id: Hash::ZERO, content: None };
+    let mut draft = Draft { signed, body, id: Hash::ZERO, content: None, batch: vec![] };
     draft.normalise(|signer| registry.key_of(signer).map(|key| key.kind()));
     (&draft.signed).into()
 }

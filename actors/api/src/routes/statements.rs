@@ -12,8 +12,9 @@ use minidlt_parse::names;
 use minidlt_protocol::{
     contract::SharedReader,
     private::{PrivateContent, PrivateRecord},
+    record_proof::ProveError,
     state::{StateError, StateReader},
-    statement::{CertifiedHead, Source, WriteError, Writer},
+    statement::{CertifiedHead, RecordName, Source, WriteError, Writer},
     tally::Account,
     transaction::TransactionBytes,
     types::{Hash, Height, Identity, Name},
@@ -49,40 +50,45 @@ pub async fn of_period(
     let (account, disclose) =
         (Account { record_type: record_type.clone(), organisation }, names::of_parameter(disclose.as_deref()));
     let view = View::new(&state, caller, !disclose.is_empty())?;
-    respond(view, caller, &record_type, move |view| Ok(Writer::period(view, account, (since, until), &disclose)?)).await
+    respond(view, caller, &record_type, move |view| Ok(Writer::period(&*view, account, (since, until), &disclose)?))
+        .await
 }
 
 pub async fn of_record(
     state: web::Data<State>,
     By(caller): By,
     path: web::Path<(String, String)>,
-    Query(RecordStatementQuery { holders, disclose }): Query<RecordStatementQuery>,
+    Query(RecordStatementQuery { holders, disclose, private }): Query<RecordStatementQuery>,
 ) -> Result<HttpResponse, Problem> {
     let caller = &caller.identity;
-    let target = Target::new(path.into_inner(), caller)?.held_by(&state, caller, holders.as_deref())?;
-    let (view, record_type) = (View::new(&state, caller, holders.is_some())?, target.record_type.clone());
+    let target = Target::new(path.into_inner(), caller)?.held_by(&state, caller, holders.as_deref(), private)?;
+    let (view, record_type) = (View::new(&state, caller, false)?, target.record_type.clone());
     if state.api.members.registry().record_types.get(&record_type).is_some_and(|found| found.keyed.is_none()) {
         return Err(Problem::bad_request(format!("records of type '{record_type}' have no key; ask for a period")));
     }
+    let who = caller.clone();
     respond(view, caller, &record_type, move |view| {
         let (record, key) = target.for_statement(&view.node)?;
-        let disclose =
-            if holders.is_some() { [key, names::of_parameter(disclose.as_deref())].concat() } else { vec![] };
-        Ok(Writer::history(view, record, &disclose)?)
+        let mut shown = Vec::new();
+        if matches!(record, RecordName::Private { .. }) {
+            view.access = Some(view.node.private.access(&who)?);
+            shown = [key, names::of_parameter(disclose.as_deref())].concat();
+        }
+        Ok(Writer::history(&*view, record, &shown)?)
     })
     .await
 }
 
 async fn respond(
-    view: View,
+    mut view: View,
     caller: &Identity,
     record_type: &Name,
-    begin: impl FnOnce(&View) -> Result<Writer, Problem> + Send + 'static,
+    begin: impl FnOnce(&mut View) -> Result<Writer, Problem> + Send + 'static,
 ) -> Result<HttpResponse, Problem> {
     let turn = view.node.transfers.wait(caller).await?;
     wait::certified(&view.node).await;
     // The work has the turn, because it goes on if the caller disconnects.
-    let work = blocking(move || Ok((begin(&view)?, view, turn))).await?;
+    let work = blocking(move || Ok((begin(&mut view)?, view, turn))).await?;
     let pieces = stream::try_unfold((work, Throttle::default()), async |((mut writer, view, turn), mut throttle)| {
         let made = blocking(move || Ok((writer.next(&view, PIECE_BYTES)?, (writer, view, turn))));
         let (piece, work) = made.await.map_err(|problem| io::Error::other(problem.to_string()))?;
@@ -141,6 +147,18 @@ impl From<WriteError> for Problem {
             WriteError::NoBlock | WriteError::AfterHead(_) => ProblemKind::NothingCertified,
             WriteError::Unknown(_) | WriteError::NoTally(_) => ProblemKind::NotFound,
             WriteError::BeforeTally(..) | WriteError::Empty | WriteError::Fields => ProblemKind::BadRequest,
+        };
+        Self::new(kind, error.to_string())
+    }
+}
+
+impl From<ProveError> for Problem {
+    fn from(error: ProveError) -> Self {
+        let kind = match error {
+            ProveError::State(error) => return ReadError::from(error).into(),
+            ProveError::NotCertified => ProblemKind::NothingCertified,
+            ProveError::Purged | ProveError::NotHeld(_) => ProblemKind::NotFound,
+            ProveError::NoField(_) | ProveError::NestedKey(_) => ProblemKind::BadRequest,
         };
         Self::new(kind, error.to_string())
     }

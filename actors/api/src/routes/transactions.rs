@@ -20,7 +20,10 @@ use minidlt_wire::{
     ProblemKind, RejectedStatus, RejectedTag, SUPERSEDED_HEADER,
 };
 
-use super::records::history::{made_by, superseded};
+use super::{
+    records::history::{made_by, superseded},
+    wait::transaction_of,
+};
 use crate::{
     State,
     server::{
@@ -125,10 +128,12 @@ pub async fn get(state: web::Data<State>, By(caller): By, path: web::Path<String
 async fn on_ledger(state: &web::Data<State>, id: Hash, caller: &Identity) -> Result<Option<HttpResponse>, Problem> {
     let (reading, access) = (state.clone(), state.private.access(caller).ok());
     let made = made_in_turn(&state.shown, caller, move || {
+        let id = transaction_of(&reading, id)?;
         let Some((located, bytes)) = reading.api.ledger.transaction(&id)? else { return Ok(None) };
         let mut transaction = view(&reading.lineage.network_at(located.height), &bytes)?;
         if let Some(access) = access {
             access.add_contents(slice::from_mut(&mut transaction), MAX_BULK_TRANSACTION_BYTES)?;
+            super::contents::add_names(&reading, &mut transaction)?;
         }
         let revisions = if located.outcome.is_ok() { made_by(&reading, &transaction.body)? } else { vec![] };
         encode(&CommittedStatus { revisions, transaction: Some(Box::new(transaction)), ..committed(id, located) })
@@ -153,7 +158,7 @@ pub async fn receipt(
     let reading = state.clone();
     // The first receipt of a block takes as long as a page of blocks.
     let made = made_in_turn(&state.pages, &caller.identity, move || {
-        let ledger = &reading.api.ledger;
+        let (ledger, id) = (&reading.api.ledger, transaction_of(&reading, id)?);
         if let Some(receipt) = ledger.receipt(&id)? {
             return Ok((receipt.to_text(), superseded(&reading, &receipt)?));
         }

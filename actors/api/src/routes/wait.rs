@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, time::Duration};
 use actix_web::web;
 use minidlt_protocol::types::Hash;
 use minidlt_storage::ledger::reader::Inclusion;
-use minidlt_wire::SubmitQuery;
+use minidlt_wire::{SubmitQuery, limits::COMMITTED_WAIT};
 use tokio::time::Instant;
 
 use crate::{State, blocking, server::problem::Problem};
@@ -49,6 +49,30 @@ type Places = BTreeMap<Hash, Inclusion>;
 
 /// Waits up to `time` until all transactions are committed. Returns the places of those that are.
 pub async fn committed(state: &web::Data<State>, ids: Vec<Hash>, time: Duration) -> Result<Places, Problem> {
+    until_found(state, ids, time, |_, id| Ok(id)).await
+}
+
+/// Waits a moment for a transaction or a private record, of whose commit another node may have told the caller.
+pub async fn known(state: &web::Data<State>, id: Hash) -> Result<(), Problem> {
+    until_found(state, vec![id], COMMITTED_WAIT, transaction_of).await.map(drop)
+}
+
+/// The batch that has the private record with this id. Any other id is returned as it is.
+pub fn transaction_of(state: &State, id: Hash) -> Result<Hash, Problem> {
+    let ledger = &state.api.ledger;
+    let private = if ledger.locate(&id)?.is_some() { None } else { ledger.private_record(&id)? };
+    Ok(private.map_or(id, |private| private.transaction))
+}
+
+/// Gives the transaction that an id stands for.
+type Resolver = fn(&State, Hash) -> Result<Hash, Problem>;
+
+async fn until_found(
+    state: &web::Data<State>,
+    ids: Vec<Hash>,
+    time: Duration,
+    resolve: Resolver,
+) -> Result<Places, Problem> {
     let deadline = Instant::now() + time;
     let (mut found, mut missing) = (Places::new(), ids);
     let mut heads = state.api.ledger.heads();
@@ -56,7 +80,7 @@ pub async fn committed(state: &web::Data<State>, ids: Vec<Hash>, time: Duration)
         // Mark the head as seen before the lookup, so that a block committed meanwhile wakes this task again.
         heads.borrow_and_update();
         let node = state.clone();
-        (found, missing) = blocking(move || look(&node, found, missing)).await?;
+        (found, missing) = blocking(move || look(&node, found, missing, resolve)).await?;
         if missing.is_empty() || Instant::now() >= deadline {
             break;
         }
@@ -85,11 +109,16 @@ pub async fn certified(state: &web::Data<State>) {
 }
 
 /// Looks up each missing transaction once. Returns all that were found so far, and those still missing.
-fn look(state: &State, mut found: Places, missing: Vec<Hash>) -> Result<(Places, Vec<Hash>), Problem> {
+fn look(
+    state: &State,
+    mut found: Places,
+    missing: Vec<Hash>,
+    resolve: Resolver,
+) -> Result<(Places, Vec<Hash>), Problem> {
     // A block is in the database a moment before it is the head. Until then, the next request would not see its effects.
     let (head, mut still_missing) = (state.api.ledger.head().height, Vec::new());
     for id in missing {
-        match state.api.ledger.locate(&id)?.filter(|located| located.height <= head) {
+        match state.api.ledger.locate(&resolve(state, id)?)?.filter(|located| located.height <= head) {
             Some(located) => drop(found.insert(id, located)),
             None => still_missing.push(id),
         }

@@ -257,8 +257,11 @@ impl From<HoldingsError> for Problem {
     fn from(error: HoldingsError) -> Self {
         match error {
             HoldingsError::State(error) => ReadError::from(error).into(),
-            HoldingsError::Refused(refused @ PrivateRefused::NotHere) => Self::not_ready(refused.to_string()),
-            HoldingsError::Refused(refused) => Self::not_found(refused.to_string()),
+            HoldingsError::Refused(refused) => match refused.cause() {
+                PrivateRefused::NotHere => Self::not_ready(refused.to_string()),
+                PrivateRefused::Ambiguous(_) => Self::new(Kind::AmbiguousKey, refused.to_string()),
+                _ => Self::not_found(refused.to_string()),
+            },
         }
     }
 }

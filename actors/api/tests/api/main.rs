@@ -1,5 +1,6 @@
 //! Tests the API over real TLS connections, with a chain in memory and a fake actor for the rest of the node.
 
+mod batches;
 mod bounds;
 mod changes;
 mod contracts;

@@ -34,7 +34,7 @@ use minidlt_storage::{
     index::Pieces,
     ledger::{
         ChangePosition, Outline, Piece,
-        reader::{Inclusion, ReadError},
+        reader::{CommittedPrivate, Inclusion, ReadError},
     },
 };
 use openssl::{
@@ -296,6 +296,11 @@ impl Chain {
 }
 
 impl Ledger for Chain {
+    fn private_record(&self, id: &Hash) -> Result<Option<CommittedPrivate>, ReadError> {
+        let Some(stored) = Ledger::transaction(self, id)? else { return Ok(None) };
+        Ok(CommittedPrivate::all(*id, stored)?.remove(id))
+    }
+
     fn head(&self) -> Head {
         self.heads.borrow().clone()
     }

@@ -5,11 +5,7 @@ use std::{sync::Arc, time::Duration};
 use log::kv::Value;
 use minidlt_config::Readers;
 use minidlt_protocol::{
-    contract::SharedReader,
-    keyed::Moment,
-    private::{ContentId, PrivateRecord, PrivateRefused},
-    tagged::{Holdings, HoldingsError, Scope},
-    transaction::Operation,
+    private::{ContentId, PrivateRecord},
     types::{Hash, Height, Identity, Name, Timestamp},
     view::TransactionView,
 };
@@ -89,7 +85,7 @@ impl PrivateRecords {
         let (records, head, mut searched) = (self.clone(), self.ledger.head().height, self.vault.searched());
         let has_reached = |height: &Height| *height >= head;
         // Known before the vault's rows are read, because those are written first.
-        let is_searched = record.holders.contains(&self.me.organisation)
+        let is_searched = record.recipients().any(|name| *name == self.me.organisation)
             || timeout(SEARCH_WAIT, searched.wait_for(has_reached)).await.is_ok_and(|reached| reached.is_ok());
         Ok(blocking::run(move || records.absence(id, record, is_searched)).await??)
     }
@@ -104,7 +100,7 @@ impl PrivateRecords {
             return Ok(Absence::Destroyed(id));
         }
         let content = ContentId { record: id, root: record.root };
-        if !(record.holders.contains(&own) || vault.is_lacking(&content)? || vault.is_held(&content)?) {
+        if !(record.recipients().any(|name| *name == own) || vault.is_lacking(&content)? || vault.is_held(&content)?) {
             return Ok(if is_searched { Absence::NotHeld { id, own } } else { Absence::NotSearched });
         }
         let others = [record.holders, vault.shared_with(&id)?, vault.claimed_by(&id)?].concat();
@@ -118,39 +114,20 @@ impl Access {
         MemberView { vault: &self.records.vault, now: self.now }
     }
 
-    /// The private keyed records of one type and set of holders, among which this organisation is.
-    pub fn holdings<'a>(
-        &'a self,
-        state: &'a SharedReader,
-        scope: Scope,
-        moment: Moment,
-    ) -> Result<Holdings<'a, SharedReader>, HoldingsError> {
-        Holdings::at(state, &*self.records.vault, scope, moment)
-    }
-
-    /// Those of each set of holders whose secret this node has.
-    pub fn all_holdings<'a>(
-        &'a self,
-        state: &'a SharedReader,
-        record_type: &Name,
-    ) -> Result<Vec<Holdings<'a, SharedReader>>, HoldingsError> {
-        let scopes = Scope::all(state, record_type, &self.who.organisation)?.into_iter();
-        let all = scopes.map(|scope| self.holdings(state, scope, Moment::LATEST));
-        all.filter(|found| !matches!(found, Err(HoldingsError::Refused(PrivateRefused::NotHere)))).collect()
-    }
-
     /// Adds the contents of private records to what is shown of a block, as long as they have no more than `room` bytes.
     pub fn add_contents(&self, views: &mut [TransactionView], mut room: usize) -> Result<(), VaultError> {
         for view in views {
-            let Operation::Private(private) = &view.body.operation else { continue };
-            match self.view().content(&view.id, private)? {
-                Visibility::Nothing => {}
-                Visibility::Content(content) if content.size() <= room => {
-                    room -= content.size();
-                    self.log(&view.id);
-                    view.show(*content);
+            let records: Vec<_> = view.body.operation.private_ids(view.id).map(|(id, one)| (id, one.clone())).collect();
+            for (at, (id, private)) in records.iter().enumerate() {
+                match self.view().content(id, private)? {
+                    Visibility::Nothing => {}
+                    Visibility::Content(content) if content.size() <= room => {
+                        room -= content.size();
+                        self.log(id);
+                        view.show(at, Some(*content));
+                    }
+                    Visibility::Content(_) | Visibility::NotHere => view.show(at, None),
                 }
-                Visibility::Content(_) | Visibility::NotHere => view.content = Some(None),
             }
         }
         Ok(())

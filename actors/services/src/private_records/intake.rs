@@ -3,12 +3,18 @@
 use std::{collections::BTreeSet, slice, sync::Arc};
 
 use minidlt_protocol::{
-    private::{ContentId, CustodyChange, PrivateContent, PrivateRefused, private_record},
+    keyed::Moment,
+    private::{ContentId, CustodyChange, PrivateContents, PrivateRefused},
     registry::Registry,
-    transaction::{Effect, Refusal, Transaction},
+    tagged::TagTable,
+    transaction::{Effect, Operation, Refusal, Transaction, open},
     types::{Hash, Identity},
 };
-use minidlt_storage::vault::{IncomingAttachment, New};
+use minidlt_storage::{
+    fatal,
+    ledger::reader::ReadError,
+    vault::{IncomingAttachment, New},
+};
 
 use super::PrivateRecords;
 use crate::{ServiceError, blocking, cpu_shares::Payer, messages::mempool::Admission};
@@ -33,11 +39,11 @@ impl PrivateRecords {
         self: &Arc<Self>,
         caller: &Identity,
         admissions: Admissions,
-        contents: Vec<Option<PrivateContent>>,
+        contents: Vec<Option<PrivateContents>>,
     ) -> Result<Admissions, ServiceError> {
         let mut unendorsed = admissions.iter().flatten().filter_map(Admission::unendorsed);
-        let has_private =
-            unendorsed.any(|one| one.has_documents() || matches!(one.effect, Effect::Private(_) | Effect::Custody(_)));
+        let has_private = unendorsed
+            .any(|one| one.has_documents() || one.holders().is_some() || matches!(one.effect, Effect::Custody(_)));
         if !has_private && contents.iter().all(Option::is_none) {
             return Ok(admissions);
         }
@@ -49,16 +55,18 @@ impl PrivateRecords {
         self: &Arc<Self>,
         caller: &Identity,
         mut admissions: Admissions,
-        contents: Vec<Option<PrivateContent>>,
+        contents: Vec<Option<PrivateContents>>,
     ) -> Result<Admissions, ServiceError> {
         let registry = self.members.registry();
         let mut new = Vec::new();
         for (admission, content) in admissions.iter_mut().zip(contents) {
             let Ok(Admission::LacksEndorsements { transaction, .. }) = admission else { continue };
             let checked = match (&transaction.effect, content) {
-                (Effect::Private(_), content) => self.check(caller, transaction, content, &registry)?,
+                (_, content) if transaction.holders().is_some() => {
+                    self.check(caller, transaction, content, &registry)?
+                }
                 (_, Some(_)) => Err(Refusal::Malformed("it holds no private record, and came with a content".into())),
-                (Effect::Custody(change), None) => self.check_custody(transaction, change)?.map(|()| None),
+                (Effect::Custody(change), None) => self.check_custody(transaction, change)?.map(|()| vec![]),
                 (_, None) if transaction.has_documents() => self.check(caller, transaction, None, &registry)?,
                 (_, None) => continue,
             };
@@ -85,52 +93,57 @@ impl PrivateRecords {
         full: &BTreeSet<ContentId>,
     ) -> Result<Result<(), Refusal>, ServiceError> {
         let (vault, own) = (&self.vault, &self.me.organisation);
-        let (to, id) = match &transaction.effect {
-            Effect::Private(private) => (&private.holders[..], transaction.content_for(own)),
+        let (to, ids) = match &transaction.effect {
             Effect::Custody(change) => match &**change {
-                CustodyChange::Share(share) => (slice::from_ref(&share.with), transaction.content_for(&share.with)),
+                CustodyChange::Share(share) => (slice::from_ref(&share.with), transaction.contents_for(&share.with)),
                 CustodyChange::Purge(_) => return Ok(Ok(())),
             },
-            // Any node may fetch documents.
-            _ => (&[][..], transaction.content_for(own)),
+            // Documents have no holders: any node may fetch them.
+            _ => (transaction.holders().unwrap_or_default(), transaction.contents_for(own)),
         };
-        let Some(id) = id else { return Ok(Ok(())) };
-        if full.contains(&id) {
-            return Ok(Err(vault.no_room(&id, &transaction.author.organisation)?.into()));
+        if let Err(refusal) = vault.complete((transaction, &ids), full, &self.ledger.state())? {
+            return Ok(Err(refusal));
         }
-        let missing: Vec<String> = vault.missing(&id)?.into_iter().map(|wanted| wanted.attachment.name).collect();
-        if !missing.is_empty() {
-            return Ok(Err(PrivateRefused::Attachments(missing).into()));
-        }
-        vault.offer_attachments(&id, to, transaction.expires)?;
+        ids.iter().try_for_each(|id| vault.offer_attachments(id, to, transaction.expires))?;
         Ok(Ok(()))
     }
 
-    /// Checks a new private record, or what stands for documents. Returns the content.
+    /// Checks new private records, or what stands for documents. Returns the contents.
     fn check(
         self: &Arc<Self>,
         caller: &Identity,
         transaction: &Transaction,
-        content: Option<PrivateContent>,
+        content: Option<PrivateContents>,
         registry: &Registry,
-    ) -> Result<Result<Option<New>, Refusal>, ServiceError> {
+    ) -> Result<Result<Vec<New>, Refusal>, ServiceError> {
         let not_here = || Ok(Err(PrivateRefused::Gateway(self.me.clone()).into()));
-        let Some(id) = transaction.content_for(&self.me.organisation) else { return not_here() };
+        let ids = transaction.contents_for(&self.me.organisation);
         // What is here already is checked, too: it may have come with a share, which says nothing about its type.
         let found = content
-            .or_else(|| transaction.documents())
-            .map_or_else(|| self.vault.get(&id), |content| Ok(Some(content)))?;
-        let Some(content) = found else { return not_here() };
+            .or_else(|| transaction.documents().map(PrivateContents::from))
+            .map_or_else(|| self.vault.get_all(&ids), |content| Ok(Some(content)))?;
+        let Some(contents) = found.filter(|_| !ids.is_empty()) else { return not_here() };
         // Refusals tell the caller, who need not be the author, whether a key has a tag, and what the revision before has.
-        let is_keyed = matches!(&transaction.effect, Effect::Private(private) if private.keyed.is_some());
+        let is_keyed = transaction.private_records().iter().any(|private| private.keyed.is_some());
         if is_keyed && self.access(caller).is_err() {
             return Ok(Err(PrivateRefused::Reader(caller.clone()).into()));
         }
-        let (payer, weight) = (Payer::direct(&caller.organisation), transaction.content_weight(&content, registry));
-        let check = || self.vault.check(transaction, (&id, &content), &self.ledger.state(), registry);
-        let checked = self.members.cpu_shares().spend(&payer, weight, || Ok(check()));
-        let fits = checked.unwrap_or_else(|refusal| Ok(Err(refusal)))?;
-        Ok(fits.map(|()| Some(New::of(transaction, id, content))))
+        let (payer, state) = (Payer::direct(&caller.organisation), self.ledger.state());
+        let check = || {
+            self.vault
+                .check(transaction, (&ids, &contents), &state, registry)
+                .unwrap_or_else(|error| fatal::stop(error))
+        };
+        let fits = self.members.cpu_shares().check_contents(&payer, (transaction, &contents), registry, check);
+        Ok(fits.map(|()| New::all(transaction, &ids, contents)))
+    }
+
+    /// Why this id names no private record, if it is that of a committed batch.
+    pub fn batch_hint(&self, id: &Hash) -> Result<Option<&'static str>, ReadError> {
+        let opened = self.ledger.transaction(id)?.and_then(|(_, bytes)| open(bytes.as_slice()).ok());
+        let is_batch = opened.is_some_and(|(_, body)| matches!(body.operation, Operation::Batch(_)));
+        Ok(is_batch
+            .then_some("that is a batch; name one of its records by the `private_id` that the transaction lists"))
     }
 
     /// Checks a change of custody against the record. Without this check, anybody who may submit here could have the content
@@ -140,11 +153,13 @@ impl PrivateRecords {
         transaction: &Transaction,
         change: &CustodyChange,
     ) -> Result<Result<(), Refusal>, ServiceError> {
-        let found = self.ledger.transaction(change.record())?;
-        let private = found.and_then(|(_, bytes)| private_record(&bytes));
+        let private = self.ledger.private_record(change.record())?.map(|found| found.record);
+        let state = self.ledger.state();
+        let current = private.as_ref().map(|private| TagTable::at(&state, Moment::LATEST).holders_of(private));
+        let current = current.transpose().map_err(ReadError::from)?.unwrap_or_default();
         let refused = |reason| Ok(Err(PrivateRefused::Custody(reason).into()));
-        if let Err(reason) = change.check_record(private.as_ref(), &transaction.author) {
-            return refused(reason);
+        if let Err(reason) = change.check_record(private.as_ref(), &current, &transaction.author) {
+            return refused(self.batch_hint(change.record())?.unwrap_or(reason));
         }
         if self.vault.is_purged(change.record())? {
             return refused("the record was destroyed");
@@ -167,7 +182,7 @@ impl PrivateRecords {
             }
         }
         let shared = match change {
-            CustodyChange::Share(share) => transaction.content_for(&share.with),
+            CustodyChange::Share(share) => transaction.contents_for(&share.with).pop(),
             CustodyChange::Purge(_) => None,
         };
         let vault = &self.vault;

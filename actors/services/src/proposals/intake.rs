@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use minidlt_protocol::{
     block::SharedTransaction,
-    private::{PrivateContent, PrivateRefused},
+    private::{PrivateContents, PrivateRefused},
     proposals::{Ending, NotKept, Outcome, Proposal, ProposalCopy, SignedNote},
     transaction::{Endorsement, Refusal, SignedTransaction, Transaction, open},
     types::{Hash, Identity, Name},
@@ -31,11 +31,11 @@ impl Inbox {
         &self,
         by: &Proposer,
         (bare, endorsements): (SharedTransaction, &[Endorsement]),
-        content: Option<PrivateContent>,
+        content: Option<PrivateContents>,
     ) -> Result<Arc<Proposal>, NotKept> {
         let (registry, known) = (self.members.registry(), self.store.get(&bare.id));
         let new = known.as_deref().cloned().map_or_else(|| Proposal::new(bare, &registry), Ok)?;
-        match new.private() {
+        match new.transaction().private_records().first() {
             // Refusals tell whether a key has a tag, and what the revision before has.
             Some(private) if private.keyed.is_some() || by.identity != new.transaction().author => {
                 by.may_read_private.then_some(()).ok_or_else(|| NotKept::NoReader(by.identity.clone()))?;
@@ -148,28 +148,24 @@ impl Inbox {
         left_out.map_or(Ok(()), |refusal| Err(refusal.into()))
     }
 
-    /// Checks and keeps the content of a new proposal, if it has one. Refuses it as long as attachments are missing.
-    fn hold(&self, proposal: &Proposal, content: Option<PrivateContent>, payer: &Payer) -> Result<(), NotKept> {
+    /// Checks and keeps the contents of a new proposal, if it has any. Refuses it as long as attachments are missing.
+    fn hold(&self, proposal: &Proposal, content: Option<PrivateContents>, payer: &Payer) -> Result<(), NotKept> {
         let (transaction, vault, own) = (proposal.transaction(), &self.vault, &self.me.organisation);
         let refused = |refusal: PrivateRefused| Err(NotKept::Refused(refusal.into()));
-        let Some(id) = transaction.content_for(own) else {
+        let ids = transaction.contents_for(own);
+        if ids.is_empty() {
             return if proposal.is_for(own) { Ok(()) } else { refused(PrivateRefused::Gateway(self.me.clone())) };
-        };
+        }
         self.store.now().check_room(proposal, self.now())?;
-        let content = transaction.documents().or(content).or_else(|| sure(vault.get(&id)));
-        let Some(content) = content else { return Err(NotKept::NoContent) };
-        let registry = self.members.registry();
-        let check = || sure(vault.check(transaction, (&id, &content), &self.ledger.state(), &registry));
-        self.members.cpu_shares().spend(payer, transaction.content_weight(&content, &registry), check)?;
-        if !sure(vault.keep_proposed(New::of(transaction, id, content), self.now())) {
-            return refused(sure(vault.no_room(&id, &transaction.author.organisation)));
-        }
-        let missing: Vec<String> = sure(vault.missing(&id)).into_iter().map(|one| one.attachment.name).collect();
-        if !missing.is_empty() {
-            return refused(PrivateRefused::Attachments(missing));
-        }
-        if let Some(private) = proposal.private() {
-            sure(vault.offer_attachments(&id, &private.holders, transaction.expires));
+        let contents = transaction.documents().map(PrivateContents::from).or(content);
+        let contents = contents.or_else(|| sure(vault.get_all(&ids))).ok_or(NotKept::NoContent)?;
+        let (registry, state) = (self.members.registry(), self.ledger.state());
+        let check = || sure(vault.check(transaction, (&ids, &contents), &state, &registry));
+        self.members.cpu_shares().check_contents(payer, (transaction, &contents), &registry, check)?;
+        let full = sure(vault.keep_proposed(&New::all(transaction, &ids, contents), self.now()));
+        sure(vault.complete((transaction, &ids), &full, &state))?;
+        if let Some(holders) = proposal.holders() {
+            ids.iter().for_each(|id| sure(vault.offer_attachments(id, holders, transaction.expires)));
         }
         Ok(())
     }
@@ -200,8 +196,8 @@ impl Inbox {
         let proposal = self.store.get(id).filter(is_given)?;
         let transaction = proposal.transaction();
         let declined = matches!(proposal.outcome(), Some(Outcome::Declined | Outcome::Replaced));
-        let private = proposal.private().filter(|_| declined || proposal.ending().is_none());
-        let content = private.and_then(|_| sure(self.vault.get(&transaction.content_for(organisation)?)));
+        let holders = proposal.holders().filter(|_| declined || proposal.ending().is_none());
+        let content = holders.and_then(|_| sure(self.vault.get_all(&transaction.contents_for(organisation))));
         let notes = proposal.notes_for(organisation).cloned().collect();
         Some(ProposalCopy { transaction: transaction.bytes.clone(), notes, content, declined })
     }

@@ -38,11 +38,9 @@ impl Inbox {
         }
         if depth == Depth::Vault {
             self.forget_orphans(time);
-            let abandoned = sure(self.vault.proposed_before(self.now().minus_millis(ARRIVAL_MILLIS)));
-            abandoned
-                .iter()
-                .filter(|id| self.store.get(&id.record).is_none())
-                .for_each(|id| sure(self.vault.discard(id)));
+            let mut abandoned = sure(self.vault.proposed_before(self.now().minus_millis(ARRIVAL_MILLIS)));
+            abandoned.retain(|id| self.store.get_by_prefix(&id.record).is_none());
+            sure(self.vault.discard(&abandoned));
         }
         let overdue = self.store.now().overdue(time);
         overdue.iter().for_each(|id| self.store.forget(id));
@@ -87,10 +85,10 @@ impl Inbox {
     }
 
     fn fits(&self, proposal: &Proposal) -> bool {
-        let Some(transaction) = proposal.waiting().filter(|_| proposal.private().is_some()) else { return true };
-        let Some(id) = transaction.content_for(&self.me.organisation) else { return true };
-        let Some(content) = sure(self.vault.get(&id)) else { return true };
-        let fits = self.vault.check(transaction, (&id, &content), &self.ledger.state(), &self.members.registry());
+        let Some(transaction) = proposal.waiting().filter(|_| proposal.holders().is_some()) else { return true };
+        let ids = transaction.contents_for(&self.me.organisation);
+        let Some(contents) = sure(self.vault.get_all(&ids)) else { return true };
+        let fits = self.vault.check(transaction, (&ids, &contents), &self.ledger.state(), &self.members.registry());
         sure(fits).err().is_none_or(|refusal| refusal.is_transient())
     }
 
@@ -103,9 +101,9 @@ impl Inbox {
     }
 
     pub(super) fn discard_content(&self, proposal: &Proposal, time: Timestamp) {
-        let Some(id) = proposal.transaction().content_for(&self.me.organisation) else { return };
-        if !self.store.now().needs_content(proposal, time) {
-            sure(self.vault.discard(&id));
+        let ids = proposal.transaction().contents_for(&self.me.organisation);
+        if !ids.is_empty() && !self.store.now().needs_content(proposal, time) {
+            sure(self.vault.discard(&ids));
         }
     }
 
@@ -117,12 +115,13 @@ impl Inbox {
     }
 
     fn is_orphaned(&self, proposal: &Proposal, time: Timestamp) -> bool {
-        let Some(id) = proposal.transaction().content_for(&self.me.organisation) else { return false };
-        let is_over = proposal.private().and_then(|private| private.until).is_some_and(|until| until < time);
-        match proposal.outcome() {
-            None => !sure(self.vault.holds(&id)) || !sure(self.vault.missing(&id)).is_empty(),
+        let transaction = proposal.transaction();
+        let is_over =
+            transaction.private_records().iter().filter_map(|private| private.until).any(|until| until < time);
+        transaction.contents_for(&self.me.organisation).iter().any(|id| match proposal.outcome() {
+            None => !sure(self.vault.holds(id)) || !sure(self.vault.missing(id)).is_empty(),
             Some(Outcome::Committed) => is_over || sure(self.vault.is_purged(&id.record)),
             Some(_) => false,
-        }
+        })
     }
 }

@@ -10,7 +10,7 @@ use minidlt_protocol::{
     contract::SharedReader,
     keyed::{Edit, MAX_LINKS, Moment, RecordId, RecordTable, Revision},
     registry::Registry,
-    transaction::{Body, Kind, Operation},
+    transaction::{Body, Kind},
     types::{Height, Identity, Name},
 };
 use minidlt_wire::conditions::{Scalar, values_of};
@@ -85,7 +85,7 @@ impl<'a> Entries<'a> {
         let has_fields = |record_type| self.fields_for(record_type).next().is_some();
         match kind {
             Kind::Record { record_type } => has_fields(*record_type),
-            Kind::Revise { record_types } => {
+            Kind::Revise { record_types } | Kind::Batch { record_types, has_edits: true } => {
                 record_types.iter().any(|name| has_fields(Some(*name)) || self.wants_links(name))
             }
             _ => false,
@@ -110,7 +110,7 @@ impl<'a> Entries<'a> {
 
     /// Adds a transaction by the values in its records, and keyed records by their values and links.
     pub fn add_records(&mut self, place: TransactionPosition, body: &Body) -> Result<(), FollowError> {
-        let edits = if let Operation::Revise(edits) = &body.operation { edits.as_slice() } else { &[] };
+        let edits = body.operation.edits();
         for (at, (record_type, content)) in contents(body).into_iter().enumerate() {
             // A cancellation keeps the content and the links of a revision that has its entries.
             let edit = edits.get(at).filter(|edit| edit.content.is_some());
@@ -152,7 +152,7 @@ impl<'a> Entries<'a> {
 }
 
 /// The keys under which a record is found by a field.
-fn keys(content: Json<'_>, field: &str) -> BTreeSet<Vec<u8>> {
+pub(super) fn keys(content: Json<'_>, field: &str) -> BTreeSet<Vec<u8>> {
     let (mut keys, mut count) = (BTreeSet::new(), 0);
     for value in values_of(content, field) {
         // A decimal text has two keys, and counts once.

@@ -353,7 +353,7 @@ fn add_recent(block: &DecidedBlock, entries: &mut Entries<'_>, has_private: &mut
     let (mut place, mut bytes) = (TransactionPosition::first_of(block.header.height), 0);
     for transaction in &block.transactions {
         let kind = transaction.effect.kind();
-        *has_private |= matches!(kind, Kind::Private(_));
+        *has_private |= matches!(kind, Kind::Private(_) | Kind::Batch { .. });
         if entries.wants_records(&kind) {
             entries.add_records(place, &transaction.body().map_err(|error| broken(place.height, &error))?)?;
         }
@@ -384,7 +384,7 @@ fn add_stored(
         for transaction in transactions {
             let (_, body) = open(transaction).map_err(|error| broken(height, &error))?;
             let kind = body.operation.kind();
-            *has_private |= matches!(kind, Kind::Private(_));
+            *has_private |= matches!(kind, Kind::Private(_) | Kind::Batch { .. });
             if entries.wants_records(&kind) {
                 entries.add_records(place, &body)?;
             }

@@ -13,13 +13,15 @@ use std::{
 
 use minidlt_protocol::{
     keyed::{RecordId, RecordTable, Revision},
+    tagged::{PrivateRevision, ViewedRecord},
     types::Height,
 };
 
 use super::{
     Chain,
     page::{COST, PAGE_BYTES, SearchError},
-    records::{AsOf, Records, size},
+    private::PrivateSource,
+    records::{AsOf, Candidates, Records, behind, private_cost, size},
     table::{Table, links_key},
 };
 use crate::ledger::reader::ReadError;
@@ -59,6 +61,7 @@ pub struct Link {
     pub via: RecordId,
     pub id: RecordId,
     pub revision: Revision,
+    pub private: Option<PrivateRevision>,
 }
 
 /// A place in the answer to a query.
@@ -77,6 +80,7 @@ pub(super) fn page(
     query: &LinkQuery,
     begin: Option<&LinkPosition>,
     limit: usize,
+    private: Option<&PrivateSource<'_>>,
 ) -> Result<LinkPage, SearchError> {
     if query.directions.contains(&Direction::In) && indexed < query.as_of.height {
         return Err(SearchError::Behind { indexed, asked: query.as_of.height });
@@ -87,15 +91,15 @@ pub(super) fn page(
         let begin = begin.filter(|(first, _)| *first == direction).map(|(_, id)| id);
         // A deeper walk passes over what is before the page; one step begins there.
         let (from, mut awaited) = if query.depth == 1 { (begin, None) } else { (None, begin) };
-        let mut walk = Walk { table, records: &records, query, direction, seen: BTreeSet::new(), work: 0 };
-        let stopped = walk.run(from, |link| {
-            awaited.take_if(|first| **first == link.id);
+        let mut walk = Walk { table, records: &records, private, query, direction, seen: BTreeSet::new(), work: 0 };
+        let stopped = walk.run(from, |id, links| {
+            awaited.take_if(|first| **first == *id);
             if awaited.is_none() {
-                if page.links.len() >= limit || bytes >= PAGE_BYTES {
-                    return ControlFlow::Break(link.id);
+                if !page.links.is_empty() && (page.links.len() + links.len() > limit || bytes >= PAGE_BYTES) {
+                    return ControlFlow::Break(());
                 }
-                bytes += size(&link.revision);
-                page.links.push(link);
+                bytes += links.iter().map(|link| size(&link.revision)).sum::<usize>();
+                page.links.extend(links);
             }
             ControlFlow::Continue(())
         })?;
@@ -110,6 +114,7 @@ pub(super) fn page(
 struct Walk<'a> {
     table: &'a Table,
     records: &'a Records<'a>,
+    private: Option<&'a PrivateSource<'a>>,
     query: &'a LinkQuery,
     direction: Direction,
     seen: BTreeSet<RecordId>,
@@ -119,11 +124,11 @@ struct Walk<'a> {
 type Neighbours<'a> = Box<dyn Iterator<Item = Result<RecordId, SearchError>> + 'a>;
 
 impl<'a> Walk<'a> {
-    /// Passes on each record that is reached. Returns the one at which the walk stopped, unless it came to its end.
+    /// Passes on the records of each name that is reached. Returns the name at which the walk stopped early.
     fn run(
         &mut self,
         from: Option<&RecordId>,
-        mut take: impl FnMut(Link) -> ControlFlow<RecordId>,
+        mut take: impl FnMut(&RecordId, Vec<Link>) -> ControlFlow<()>,
     ) -> Result<Option<RecordId>, SearchError> {
         let (LinkQuery { record, depth: most, .. }, direction) = (self.query, self.direction);
         let mut queue = VecDeque::from([(record.clone(), 1)]);
@@ -137,11 +142,22 @@ impl<'a> Walk<'a> {
                 if *most > 1 && self.work >= self.query.most_records * RECORD_WORK {
                     return Err(SearchError::TooManyLinks(self.query.most_records));
                 }
-                let Some(revision) = self.reach(&via, &id)? else { continue };
+                let found = self.reach(&via, &id)?;
+                if found.is_empty() {
+                    continue;
+                }
                 if depth < *most {
                     queue.push_back((id.clone(), depth + 1));
                 }
-                if let ControlFlow::Break(id) = take(Link { direction, depth, via: via.clone(), id, revision }) {
+                let link = |ViewedRecord { id, revision, private }| Link {
+                    direction,
+                    depth,
+                    via: via.clone(),
+                    id,
+                    revision,
+                    private,
+                };
+                if take(&id, found.into_iter().map(link).collect()).is_break() {
                     return Ok(Some(id));
                 }
             }
@@ -149,35 +165,56 @@ impl<'a> Walk<'a> {
         Ok(None)
     }
 
-    /// The revision of a neighbour, if it is new and was linked at the moment.
-    fn reach(&mut self, via: &RecordId, id: &RecordId) -> Result<Option<Revision>, ReadError> {
+    /// The records with this name. A reference to it means the public one, unless that is cancelled.
+    fn get(&self, id: &RecordId) -> Result<Vec<ViewedRecord>, SearchError> {
+        if let Some(private) = self.private.filter(|_| *id == self.query.record) {
+            return Ok(Vec::from_iter(private.view.get(id)?.map(|start| private.complete(start)).transpose()?));
+        }
+        let public = self.records.get(id).map_err(ReadError::from)?;
+        let is_meant = self.direction == Direction::Out && public.as_ref().is_some_and(|found| !found.cancelled);
+        let mut all = Vec::from_iter(public.map(|found| ViewedRecord::public(id.clone(), found)));
+        if let Some(private) = self.private.filter(|_| !is_meant) {
+            for found in private.get(id, &[])? {
+                all.push(private.complete(found)?);
+            }
+        }
+        Ok(all)
+    }
+
+    /// The records of a neighbour's name that were linked at the moment, if the name is new.
+    fn reach(&mut self, via: &RecordId, id: &RecordId) -> Result<Vec<ViewedRecord>, SearchError> {
         if self.seen.contains(id) {
             self.work += 1;
-            return Ok(None);
+            return Ok(vec![]);
         }
-        let found = self.records.get(id)?;
-        self.work += RECORD_WORK + found.as_ref().map_or(0, size) / WORK_BYTES;
-        let found = found.filter(|found| self.direction == Direction::Out || found.links.binary_search(via).is_ok());
-        self.seen.extend(found.as_ref().map(|_| id.clone()));
+        let mut found = self.get(id)?;
+        let work = found.iter().map(|one| size(&one.revision) / WORK_BYTES + private_cost(one) * RECORD_WORK);
+        self.work += RECORD_WORK + work.sum::<usize>();
+        found.retain(|one| self.direction == Direction::Out || one.revision.links.binary_search(via).is_ok());
+        self.seen.extend(found.first().map(|_| id.clone()));
         Ok(found)
     }
 
     /// The records that may be one step away, from `from` on.
     fn neighbours(&self, of: &RecordId, from: Option<&RecordId>) -> Result<Neighbours<'a>, SearchError> {
         if self.direction == Direction::Out {
-            let mut links = self.records.get(of).map_err(ReadError::from)?.map(|found| found.links).unwrap_or_default();
+            let mut links: BTreeSet<_> = self.get(of)?.into_iter().flat_map(|found| found.revision.links).collect();
             links.retain(|link| from <= Some(link));
             return Ok(Box::new(links.into_iter().map(Ok)));
         }
         let (table, prefix) = (self.table, links_key(of));
-        let mut rows = table.parts(&prefix);
-        rows.seek([prefix, from.map(RecordId::state_key).unwrap_or_default()].concat());
-        Ok(Box::new(std::iter::from_fn(move || {
-            let id = table.row(&rows).transpose()?.and_then(|row| table.id_of(table.record_of(row)?));
-            if id.is_ok() {
-                rows.next();
-            }
-            Some(id.map_err(SearchError::from))
-        })))
+        let mut lists = vec![Candidates::Rows(vec![(prefix.clone(), table.parts(&prefix))])];
+        if let Some(private) = self.private {
+            lists.push(Candidates::Private(private, private.referrers(of)?));
+        }
+        let mut from = from.map(RecordId::state_key).unwrap_or_default();
+        let mut next = move || -> Result<Option<RecordId>, SearchError> {
+            let firsts = lists.iter_mut().map(|list| list.seek(table, &from)).collect::<Result<Vec<_>, _>>()?;
+            let Some(first) = firsts.into_iter().flatten().min() else { return Ok(None) };
+            let id = table.id_of(&first)?;
+            from = behind(first);
+            Ok(Some(id))
+        };
+        Ok(Box::new(std::iter::from_fn(move || next().transpose())))
     }
 }

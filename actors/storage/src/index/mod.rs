@@ -13,6 +13,8 @@
 //! | [`search`] | answers to queries for transactions |
 //! | [`records`] | lists of the records of a type |
 //! | [`links`] | walks along the links of records |
+//! | [`private`] | the private records in both |
+//! | [`private_indexer`] | the thread that writes their encrypted index |
 //!
 //! Each node indexes the fields that record types name, and those that it chooses (`indexes` in its configuration).
 //! Whatever a node has chosen, it gives the same answers as the others, or refuses. An answer that lacks the latest
@@ -23,6 +25,8 @@ mod indexer;
 pub mod links;
 mod lists;
 mod page;
+mod private;
+mod private_indexer;
 pub mod query;
 pub mod records;
 pub mod scalar;
@@ -45,6 +49,8 @@ pub use self::{
     entries::{BATCH_BYTES, FollowError, MAX_INDEXED_VALUES},
     indexer::{Indexer, IndexerHandle},
     page::{COST, PAGE_BYTES, SCANNED_TRANSACTIONS, SearchError},
+    private::PrivateSource,
+    private_indexer::PrivateIndexer,
     search::{Hit, Page},
     table::{IndexError, MAX_OPEN_FILES, PART_PLACES, TransactionPosition},
 };
@@ -252,9 +258,10 @@ impl Index {
         query: &RecordQuery,
         begin: Option<&RecordId>,
         limit: usize,
+        private: Option<&PrivateSource<'_>>,
     ) -> Result<RecordPage, SearchError> {
         let (table, chain) = (&*self.table, &*self.chain);
-        self.answer(|progress| Listing { table, chain, progress, query }.page(begin, limit))
+        self.answer(|progress| Listing { table, chain, progress, query, private }.page(begin, limit))
     }
 
     /// Like [`Self::search`], for the links of a record.
@@ -263,9 +270,10 @@ impl Index {
         query: &LinkQuery,
         begin: Option<&LinkPosition>,
         limit: usize,
+        private: Option<&PrivateSource<'_>>,
     ) -> Result<LinkPage, SearchError> {
         let indexed = self.progress.borrow().height;
-        links::page((&self.table, &*self.chain, indexed), query, begin, limit)
+        links::page((&self.table, &*self.chain, indexed), query, begin, limit, private)
     }
 
     /// The first block from `from` on that may have records of a type. Any may that is not indexed yet.

@@ -1,6 +1,6 @@
 //! What the pages of all queries share: the bounds of their work, and why one is not made.
 
-use minidlt_protocol::types::Height;
+use minidlt_protocol::{private::PrivateRefused, tagged::HoldingsError, types::Height};
 use thiserror::Error;
 
 use super::table::IndexError;
@@ -40,4 +40,15 @@ pub enum SearchError {
          which has no bound, and again for each record that is found"
     )]
     TooManyLinks(usize),
+    #[error("{0}")]
+    Private(PrivateRefused),
+}
+
+impl From<HoldingsError> for SearchError {
+    fn from(error: HoldingsError) -> Self {
+        match error {
+            HoldingsError::State(error) => Self::Read(error.into()),
+            HoldingsError::Refused(refused) => Self::Private(refused),
+        }
+    }
 }

@@ -81,10 +81,11 @@ pub fn contents(body: &Body) -> Vec<TypedContent<'_>> {
         Operation::Record { record_type, contents, .. } => {
             contents.iter().map(|content| (record_type.as_ref(), Some(content))).collect()
         }
-        Operation::Revise(edits) => {
-            edits.iter().map(|edit| (Some(&edit.record_type), edit.content.as_ref().or(edit.before.as_ref()))).collect()
-        }
-        _ => Vec::new(),
+        other => other
+            .edits()
+            .iter()
+            .map(|edit| (Some(&edit.record_type), edit.content.as_ref().or(edit.before.as_ref())))
+            .collect(),
     }
 }
 

@@ -2,13 +2,16 @@
 //!
 //! The records are read from the state, and each is checked. An index only says which can be passed over. So the answer
 //! is the same with any indexes, or none, and a page can follow that of another node. Without one, [`COST`] ends a page.
+//!
+//! Public and private records are merged. Those with one name stay on one page, even if they exceed its limit.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 
 use minidlt_protocol::{
     calendar::{in_utc, numbers},
     keyed::{Moment, RecordId, RecordTable, Revision},
-    state::{RECORDS, RecordReader},
+    state::RecordReader,
+    tagged::{MAX_LOOKBACK, ViewedRecord},
     types::{Height, Name},
 };
 use minidlt_wire::conditions::{Condition, Scalar, Test, bounds, equalities, meets};
@@ -17,12 +20,16 @@ use rocksdb::DBRawIterator;
 use super::{
     Chain, Progress,
     page::{COST, LOOK_BYTES, PAGE_BYTES, SearchError},
+    private::{List, PrivateSource, start_of, state_key},
     query::key_range,
     scalar::{IndexKey as _, MANY},
-    subject::sole_key,
+    subject::{fields_of, sole_key},
     table::{IndexError, Table, records_key},
 };
-use crate::ledger::reader::ReadError;
+use crate::{
+    ledger::reader::ReadError,
+    vault::index::{KEYS, VALUES, prefix, subject},
+};
 
 /// Limit: most entries of a range of values that a page reads and sorts. A wider range is looked for record by record.
 pub const RANGE_ENTRIES: usize = 100_000;
@@ -32,6 +39,8 @@ const MISSES: usize = 64;
 const MISSES_PER_HIT: usize = 8;
 /// Records that are read from the state at once.
 const RECORDS_AT_ONCE: usize = 64;
+/// The looks that reading a private revision costs.
+const PRIVATE_LOOKS: usize = 4;
 
 pub(super) type Records<'a> = RecordTable<'a, dyn RecordReader + Send + Sync>;
 
@@ -55,7 +64,7 @@ pub struct RecordQuery {
 
 #[derive(Debug, Default)]
 pub struct RecordPage {
-    pub records: Vec<(RecordId, Revision)>,
+    pub records: Vec<ViewedRecord>,
     /// The record with which the next page begins. `None` if there is none.
     pub next: Option<RecordId>,
     /// The number of records that were read.
@@ -63,15 +72,21 @@ pub struct RecordPage {
 }
 
 /// The keys in the state of the records that may meet a condition, in order.
-enum Candidates<'a> {
+pub(super) enum Candidates<'a> {
     /// Those that have one of some values. Each row is a prefix, followed by such a key.
     Rows(Vec<(Vec<u8>, DBRawIterator<'a>)>),
     Few(BTreeSet<Vec<u8>>),
+    /// Those in one of some lists of the private index.
+    Private(&'a PrivateSource<'a>, Vec<List>),
 }
 
 impl Candidates<'_> {
-    fn seek(&mut self, table: &Table, from: &[u8]) -> Result<Option<Vec<u8>>, IndexError> {
+    pub fn seek(&mut self, table: &Table, from: &[u8]) -> Result<Option<Vec<u8>>, SearchError> {
         match self {
+            Self::Private(private, lists) => {
+                let firsts = lists.iter().map(|list| private.seek(list, from)).collect::<Result<Vec<_>, _>>()?;
+                Ok(firsts.into_iter().flatten().min())
+            }
             Self::Few(keys) => Ok(keys.range(from.to_vec()..).next().cloned()),
             Self::Rows(values) => {
                 let mut first = None;
@@ -86,12 +101,22 @@ impl Candidates<'_> {
     }
 }
 
+/// The public or the private records of a list.
+struct Side<'a> {
+    private: Option<&'a PrivateSource<'a>>,
+    /// A record must be in all of these.
+    lists: Vec<Candidates<'a>>,
+    /// The next candidates, each with the records of that name.
+    ahead: VecDeque<(RecordId, Vec<ViewedRecord>)>,
+}
+
 /// Everything that a list reads.
 pub(super) struct Listing<'a> {
     pub table: &'a Table,
     pub chain: &'a dyn Chain,
     pub progress: &'a Progress,
     pub query: &'a RecordQuery,
+    pub private: Option<&'a PrivateSource<'a>>,
 }
 
 impl<'a> Listing<'a> {
@@ -102,35 +127,77 @@ impl<'a> Listing<'a> {
         let key = registry.record_types.get(&self.query.record_type).and_then(sole_key);
         let [first, end] = self.span(key);
         let mut from = begin.map(RecordId::state_key).unwrap_or_default().max(first);
-        let mut lists = self.of_values(&records, key)?;
+        let (mut sides, ahead) = (Vec::new(), VecDeque::new);
+        if self.private.is_none_or(|private| private.view.holders.is_empty()) {
+            sides.push(Side { private: None, lists: self.of_values(&records, key)?, ahead: ahead() });
+        }
+        if let Some(private) = self.private
+            && private.contents.has(&self.query.record_type)?
+        {
+            sides.push(Side { private: Some(private), lists: self.of_private_values(private, key)?, ahead: ahead() });
+        }
         let (mut page, mut cost, mut bytes, mut has_ranges) = (RecordPage::default(), 0, 0, false);
         while from < end {
-            if !has_ranges && page.looked_at >= MISSES + (1 + MISSES_PER_HIT) * page.records.len() {
-                lists.extend(self.of_ranges(&from)?);
-                has_ranges = true;
-            }
-            let some = match lists.is_empty() {
-                true => records.between(&from, &end, RECORDS_AT_ONCE).map_err(ReadError::from)?,
-                false => self.candidate(&records, &mut lists, [&from, &end], &mut cost)?.into_iter().collect(),
-            };
-            if some.is_empty() {
-                break;
-            }
-            for (id, revision) in some {
-                // The first is read whatever it costs, so each page gets further than the one before.
-                if page.records.len() >= limit || bytes >= PAGE_BYTES || (cost >= COST && page.looked_at > 0) {
-                    return Ok(RecordPage { next: Some(id), ..page });
+            let needs_ranges = !has_ranges && page.looked_at >= MISSES + (1 + MISSES_PER_HIT) * page.records.len();
+            has_ranges |= needs_ranges;
+            for side in &mut sides {
+                match side.private {
+                    _ if !needs_ranges => {}
+                    Some(private) => side.lists.extend(self.of_private_ranges(private)?),
+                    None => side.lists.extend(self.of_ranges(&from)?),
                 }
-                from = behind(id.state_key());
-                page.looked_at += 1;
-                cost += 1 + revision.as_ref().map_or(0, size) / LOOK_BYTES;
-                if let Some(revision) = revision.filter(|revision| self.matches(revision)) {
-                    bytes += size(&revision);
-                    page.records.push((id, revision));
+                if side.ahead.is_empty() {
+                    self.read_ahead(side, &records, [&from, &end], &mut cost)?;
                 }
             }
+            sides.retain(|side| !side.ahead.is_empty());
+            let Some(id) = sides.iter().map(|side| &side.ahead[0].0).min().cloned() else { break };
+            // The first is read whatever it costs, so each page gets further than the one before.
+            if page.records.len() >= limit || bytes >= PAGE_BYTES || (cost >= COST && page.looked_at > 0) {
+                return Ok(RecordPage { next: Some(id), ..page });
+            }
+            let next = sides.iter_mut().filter(|side| side.ahead[0].0 == id).filter_map(|side| side.ahead.pop_front());
+            let mut found: Vec<ViewedRecord> = next.flat_map(|(_, found)| found).collect();
+            page.looked_at += 1;
+            cost += 1 + found.iter().map(|one| size(&one.revision) / LOOK_BYTES + private_cost(one)).sum::<usize>();
+            found.retain(|one| self.matches(&one.revision));
+            if !page.records.is_empty() && page.records.len() + found.len() > limit {
+                return Ok(RecordPage { next: Some(id), ..page });
+            }
+            for mut one in found {
+                if let Some(private) = self.private.filter(|_| one.private.is_some()) {
+                    one = private.complete(one)?;
+                    cost += one.revision.links.len() * PRIVATE_LOOKS;
+                }
+                bytes += size(&one.revision);
+                page.records.push(one);
+            }
+            from = behind(id.state_key());
         }
         Ok(page)
+    }
+
+    /// Reads the next candidates in a span, if there are any.
+    fn read_ahead(
+        &self,
+        side: &mut Side<'_>,
+        records: &Records<'_>,
+        span @ [from, end]: [&[u8]; 2],
+        cost: &mut usize,
+    ) -> Result<(), SearchError> {
+        let public = |(id, revision): (RecordId, Option<Revision>)| {
+            (id.clone(), Vec::from_iter(revision.map(|revision| ViewedRecord::public(id, revision))))
+        };
+        if side.lists.is_empty() {
+            let some = records.between(from, end, RECORDS_AT_ONCE).map_err(ReadError::from)?;
+            side.ahead.extend(some.into_iter().map(public));
+        } else if let Some(id) = self.candidate(&mut side.lists, span, cost)? {
+            side.ahead.push_back(match side.private {
+                Some(private) => (id.clone(), private.get(&id, private.view.holders)?),
+                None => public((id.clone(), records.get(&id).map_err(ReadError::from)?)),
+            });
+        }
+        Ok(())
     }
 
     fn matches(&self, revision: &Revision) -> bool {
@@ -143,7 +210,7 @@ impl<'a> Listing<'a> {
     /// The part of the state to look at: its first key, and the first one after it. Bounds of text narrow it, if they
     /// are on the field of the key.
     fn span(&self, key: Option<&str>) -> [Vec<u8>; 2] {
-        let prefix = format!("{RECORDS}{}/", self.query.record_type).into_bytes();
+        let prefix = start_of(&self.query.record_type);
         let with = |text: &str, end: &[u8]| [&prefix, text.as_bytes(), end].concat();
         let [mut first, mut end] = [prefix.clone(), with("", &[u8::MAX])];
         for test in key.into_iter().flat_map(|key| bounds(&self.query.conditions, key)) {
@@ -216,14 +283,70 @@ impl<'a> Listing<'a> {
         Ok(Some(Candidates::Few(found.into_iter().collect())))
     }
 
+    /// The fields whose private indexes are complete.
+    fn privately_indexed(&self, private: &'a PrivateSource<'a>) -> Result<Vec<&'a str>, SearchError> {
+        let (name, mut fields) = (&self.query.record_type, Vec::new());
+        for field in private.view.registry.record_types.get(name).into_iter().flat_map(fields_of) {
+            fields.extend(private.is_indexed(name, &subject(VALUES, field))?.then_some(field.as_str()));
+        }
+        Ok(fields)
+    }
+
+    /// As [`Self::of_values`]. Without such a condition, the list of all keys.
+    fn of_private_values(
+        &self,
+        private: &'a PrivateSource<'a>,
+        key: Option<&str>,
+    ) -> Result<Vec<Candidates<'a>>, SearchError> {
+        let (RecordQuery { record_type, conditions, .. }, mut lists) = (self.query, Vec::new());
+        for values in key.into_iter().flat_map(|key| equalities(conditions, key)) {
+            let mut found = BTreeSet::new();
+            for key in values.iter().filter_map(Scalar::record_key) {
+                let all = private.view.namesakes(&RecordId { record_type: record_type.clone(), key, owner: None })?;
+                found.extend(all.iter().map(|held| held.id.state_key()));
+            }
+            lists.push(Candidates::Few(found));
+        }
+        for field in self.privately_indexed(private)? {
+            for values in equalities(conditions, field) {
+                let keys = values.iter().map(Scalar::key).chain([MANY.to_vec()]);
+                let any = keys.map(|key| (record_type.clone(), [subject(VALUES, field), key].concat()));
+                lists.push(Candidates::Private(private, any.collect()));
+            }
+        }
+        if lists.is_empty() {
+            lists.push(Candidates::Private(private, vec![(record_type.clone(), KEYS.to_vec())]));
+        }
+        Ok(lists)
+    }
+
+    /// As [`Self::of_ranges`].
+    fn of_private_ranges(&self, private: &'a PrivateSource<'a>) -> Result<Vec<Candidates<'a>>, SearchError> {
+        let (RecordQuery { record_type, conditions, .. }, mut lists) = (self.query, Vec::new());
+        for field in self.privately_indexed(private)? {
+            let under = |key: &[u8]| prefix(record_type, &[&subject(VALUES, field), key]);
+            let Some(range) = key_range(conditions, field) else { continue };
+            let [first, end] = range.map(|key| under(&key));
+            let within = private.contents.scan(&under(&[]), &first);
+            let within = within.take_while(|entry| !entry.as_ref().is_ok_and(|entry| *entry >= end));
+            let all = private.contents.scan(&under(MANY), &[]).chain(within).take(RANGE_ENTRIES + 1);
+            let all = all.collect::<Result<Vec<_>, _>>()?;
+            if all.len() <= RANGE_ENTRIES {
+                lists.push(Candidates::Few(
+                    all.into_iter().filter_map(|entry| state_key(record_type, &entry)).collect(),
+                ));
+            }
+        }
+        Ok(lists)
+    }
+
     /// The first record in a span that is in all lists. If that costs too much, an earlier one that is in some.
     fn candidate(
         &self,
-        records: &Records<'_>,
         lists: &mut [Candidates<'_>],
         [from, end]: [&[u8]; 2],
         cost: &mut usize,
-    ) -> Result<Option<(RecordId, Option<Revision>)>, SearchError> {
+    ) -> Result<Option<RecordId>, SearchError> {
         let (mut at, mut agreeing) = (from.to_vec(), 0);
         for turn in (0..lists.len()).cycle() {
             let Some(found) = lists[turn].seek(self.table, &at)?.filter(|found| found.as_slice() < end) else {
@@ -236,9 +359,7 @@ impl<'a> Listing<'a> {
                 break;
             }
         }
-        let id = self.table.id_of(&at)?;
-        let revision = records.get(&id).map_err(ReadError::from)?;
-        Ok(Some((id, revision)))
+        Ok(Some(self.table.id_of(&at)?))
     }
 }
 
@@ -267,9 +388,17 @@ fn days_around(text: &str) -> Option<[String; 2]> {
 }
 
 /// The first key after this one.
-fn behind(mut key: Vec<u8>) -> Vec<u8> {
+pub(super) fn behind(mut key: Vec<u8>) -> Vec<u8> {
     key.push(0);
     key
+}
+
+/// The looks that a private record may cost more than a public one: its links and documents need earlier revisions.
+/// Finding the latest one takes up to two lookbacks, and completing it another.
+pub(super) fn private_cost(found: &ViewedRecord) -> usize {
+    let revisions =
+        found.private.as_ref().map_or(0, |private| private.record.last.revision.min(3 * MAX_LOOKBACK) as usize);
+    revisions * (PRIVATE_LOOKS + size(&found.revision) / LOOK_BYTES)
 }
 
 /// What a revision weighs in a page, about.

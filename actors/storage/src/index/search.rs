@@ -22,7 +22,6 @@ use std::{collections::BTreeSet, fmt::Display};
 
 use minidlt_protocol::{
     keyed::{Moment, RecordTable},
-    private::PrivateContent,
     transaction::{Body, Operation, id_of, open},
     types::{Hash, Height, Name, Timestamp},
     view::TransactionView,
@@ -301,33 +300,36 @@ impl PageBuilder<'_> {
     fn look(&mut self, place: TransactionPosition, bytes: &[u8]) -> Result<(), SearchError> {
         let broken = |reason: &dyn Display| SearchError::Block(place.height, reason.to_string());
         let (signed, body) = open(bytes).map_err(|error| broken(&error))?;
-        let public = contents(&body);
-        self.cost += 1 + bytes.len() / LOOK_BYTES + public.len() / LOOK_RECORDS;
+        let mut records = contents(&body);
+        self.cost += 1 + bytes.len() / LOOK_BYTES + records.len() / LOOK_RECORDS;
         self.page.looked_at += 1;
         if !self.search.question.has_traits(&body) {
             return Ok(());
         }
         let id = || id_of(&body.network, &signed.body);
         let private = self.private(id, &body)?;
-        let content = private.as_ref().and_then(Option::as_ref);
-        let record = content.map(|content| &content.record);
-        if private.is_some() && record.is_none() && !self.search.question.conditions.is_empty() {
-            self.page.lacking += 1;
+        let mut private_bytes = 0;
+        for (record, seen) in body.operation.private_records().iter().zip(&private) {
+            let content = if let Visibility::Content(content) = seen { Some(content) } else { None };
+            private_bytes += content.map_or(0, |content| content.size());
+            records.push((record.record_type.as_ref(), content.map(|content| &content.record)));
+            if matches!(seen, Visibility::NotHere) && !self.search.question.conditions.is_empty() {
+                self.page.lacking += 1;
+            }
         }
-        let private_bytes = content.map_or(0, PrivateContent::size);
-        self.cost += private_bytes / LOOK_BYTES;
-        let of_private = |record| vec![(body.operation.kind().record_types().pop(), Some(record))];
-        if let Some(contents) = self.search.question.matching(&record.map_or(public, of_private))
+        self.cost += private_bytes / LOOK_BYTES + private.len().saturating_sub(1);
+        if let Some(contents) = self.search.question.matching(&records)
             && !self.is_failed_record(id, &body)?
         {
             let created = self.blocks.at(place.height)?.created;
             self.bytes += bytes.len() + private_bytes;
-            let (signature, endorsements) = (signed.signature, signed.endorsements);
-            let (id, content, attachments) = (id(), private.as_ref().map(|_| None), Vec::new());
-            let mut transaction =
-                TransactionView { id, body, content, attachments, signature, endorsements, result: None };
-            if let Some(Some(private)) = private {
-                transaction.show(private);
+            let mut transaction = TransactionView::new(id(), signed, body);
+            for (at, seen) in private.into_iter().enumerate() {
+                match seen {
+                    Visibility::Content(content) => transaction.show(at, Some(*content)),
+                    Visibility::NotHere => transaction.show(at, None),
+                    Visibility::Nothing => {}
+                }
             }
             self.page.hits.push(Hit { place, created, transaction, contents });
         }
@@ -344,16 +346,12 @@ impl PageBuilder<'_> {
         Ok(chain.locate(&id())?.is_some_and(|found| !found.outcome.is_ok()))
     }
 
-    /// The content of a private record, if the asker may see it: as in [`TransactionView`].
-    fn private(&self, id: impl Fn() -> Hash, body: &Body) -> Result<Option<Option<PrivateContent>>, VaultError> {
-        let (Some(shown), Operation::Private(private)) = (self.search.private, &body.operation) else {
-            return Ok(None);
+    /// What the caller sees of each private record.
+    fn private(&self, id: impl Fn() -> Hash, body: &Body) -> Result<Vec<Visibility>, VaultError> {
+        let Some(view) = self.search.private.filter(|_| !body.operation.private_records().is_empty()) else {
+            return Ok(Vec::new());
         };
-        Ok(match shown.content(&id(), private)? {
-            Visibility::Content(content) => Some(Some(*content)),
-            Visibility::NotHere => Some(None),
-            Visibility::Nothing => None,
-        })
+        body.operation.private_ids(id()).map(|(id, private)| view.content(&id, private)).collect()
     }
 }
 

@@ -50,7 +50,7 @@ impl fmt::Display for Subject {
 }
 
 /// A [`sole_key`] needs no index: the state is ordered by it.
-fn fields_of(record_type: &RecordType) -> impl Iterator<Item = &String> {
+pub fn fields_of(record_type: &RecordType) -> impl Iterator<Item = &String> {
     let of_key = record_type.keyed.iter().flat_map(|rules| {
         let key = rules.key.iter().filter(|_| sole_key(record_type).is_none());
         key.chain(rules.references.keys())

@@ -27,6 +27,12 @@ impl StateReader for Database {
 }
 
 impl RecordReader for Database {
+    fn id_with_prefix(&self, prefix: &[u8]) -> Result<Option<Hash>, StateError> {
+        let end = [prefix, &[u8::MAX; 33]].concat();
+        let found = self.rows(Family::Transactions, prefix, &end, 1)?.pop();
+        Ok(found.and_then(|(id, _)| id.try_into().ok()).map(Hash::from_bytes))
+    }
+
     /// The transaction is not decoded here, because the contract that reads it pays for that first.
     fn committed(&self, id: &Hash) -> Result<Option<CommittedTransaction>, StateError> {
         let broken = |what: &dyn std::fmt::Display| StateError(format!("transaction {id}: {what}"));

@@ -106,6 +106,10 @@ impl<R: StateReader> StateReader for StateCache<R> {
 }
 
 impl<R: RecordReader> RecordReader for StateCache<R> {
+    fn id_with_prefix(&self, prefix: &[u8]) -> Result<Option<Hash>, StateError> {
+        self.store.id_with_prefix(prefix)
+    }
+
     fn committed(&self, id: &Hash) -> Result<Option<CommittedTransaction>, StateError> {
         self.store.committed(id)
     }

@@ -1,7 +1,8 @@
 //! Reads contents: for nodes that may have them, and for users who may see them.
 
 use minidlt_protocol::{
-    private::{ContentId, PrivateContent, PrivateRecord},
+    limits::MAX_PROPOSED_BYTES,
+    private::{ContentId, PrivateContent, PrivateContents, PrivateRecord},
     types::{Hash, Timestamp},
 };
 use rocksdb::WriteBatch;
@@ -23,7 +24,7 @@ pub struct MemberView<'a> {
 /// What a member of this organisation sees of a private record.
 pub enum Visibility {
     Content(Box<PrivateContent>),
-    /// This organisation holds it, and this node is still fetching it.
+    /// This organisation holds or reads it, and this node is still fetching it.
     NotHere,
     /// Others hold it, or it was destroyed, or it is the secret of their keys.
     Nothing,
@@ -37,7 +38,7 @@ impl MemberView<'_> {
             return Ok(Visibility::Nothing);
         }
         // The vault learns of a new block a moment after its readers.
-        let is_named = private.holders.contains(&vault.own);
+        let is_named = private.recipients().any(|name| *name == vault.own);
         if (is_named || vault.is_held(&id)?)
             && let Some(content) = vault.get(&id)?
         {
@@ -51,16 +52,27 @@ impl MemberView<'_> {
 impl Vault {
     /// The content, if it is here. A damaged one is taken for a lost one.
     pub fn get(&self, id: &ContentId) -> Result<Option<PrivateContent>, VaultError> {
-        if let Some(Ok(content)) = self.open_content(id)? {
-            return Ok(Some(content));
+        if let Ok(content) = self.open_content(id)?.transpose() {
+            return Ok(content);
         }
-        // Either it is not here, or it was forgotten or fetched again meanwhile, or it is damaged.
+        // Either it was forgotten or fetched again meanwhile, or it is damaged.
         let mut room = self.change();
         match self.open_content(id)? {
             None => Ok(None),
             Some(Ok(content)) => Ok(Some(content)),
             Some(Err(reason)) => self.lose(&mut room, id, &reason).map(|()| None),
         }
+    }
+
+    /// The contents of a transaction, if it has any, all are here, and they fit into a message.
+    pub fn get_all(&self, ids: &[ContentId]) -> Result<Option<PrivateContents>, VaultError> {
+        let (mut all, mut room) = (Vec::new(), MAX_PROPOSED_BYTES);
+        for id in ids {
+            let Some(content) = self.get(id)?.filter(|content| content.size() <= room) else { return Ok(None) };
+            room -= content.size();
+            all.push(content);
+        }
+        Ok((!all.is_empty()).then_some(PrivateContents(all)))
     }
 
     /// Forgets something that is damaged. It is fetched again, if this organisation holds it.
@@ -71,7 +83,7 @@ impl Vault {
         let term = self.read(HELD, id)?;
         let (mut batch, mut doomed) = (WriteBatch::default(), Erasure::default());
         self.doom(room, &mut batch, id, &mut doomed)?;
-        term.into_iter().for_each(|until| batch.put_term(LACKING, id, until));
+        term.into_iter().for_each(|until| batch.put_term(&mut room.next_expiry, LACKING, id, until));
         self.forget(room, batch, doomed)
     }
 

@@ -344,10 +344,10 @@ impl IncomingAttachment {
                 if self.waits {
                     room.committed(&entry);
                 }
-                batch.put_term(rows::HELD, &id, until);
+                batch.put_term(&mut room.next_expiry, rows::HELD, &id, until);
                 batch.delete_row(LACKING, &id);
             }
-            None => batch.put_waiting(&id, *expires),
+            None => batch.put_waiting(&mut room.next_expiry, &id, *expires),
         }
         batch.put_row(ENTRY, &id, &entry);
         vault.write(batch, true)

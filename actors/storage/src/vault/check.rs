@@ -2,37 +2,38 @@
 
 use minidlt_protocol::{
     contract::SharedReader,
+    limits::MAX_PROPOSED_BYTES,
     private::{ContentId, PrivateContent},
     registry::Registry,
-    state::StateError,
-    tagged::{Contents, HoldingsError, check_held},
-    transaction::{Effect, Refusal, Transaction},
+    tagged::Holdings,
+    transaction::{Refusal, Transaction},
 };
 
 use super::{Vault, VaultError};
 
-impl Contents for Vault {
-    fn content(&self, id: &ContentId) -> Result<Option<PrivateContent>, StateError> {
-        self.get(id).map_err(|error| StateError(error.to_string()))
-    }
-}
-
 impl Vault {
-    /// Checks a content against its transaction, its type, the revision that it replaces, and this node's limits.
+    /// Checks contents against their transaction, their types, the revisions that they replace, and this node's limits.
     pub fn check(
         &self,
         transaction: &Transaction,
-        (id, content): (&ContentId, &PrivateContent),
+        (ids, contents): (&[ContentId], &[PrivateContent]),
         state: &SharedReader,
         registry: &Registry,
     ) -> Result<Result<(), Refusal>, VaultError> {
-        let fits = transaction.check_content(id, content, registry);
-        let fits = fits.and_then(|()| Ok(self.check_attachments(content)?));
-        let (Ok(()), Effect::Private(private)) = (&fits, &transaction.effect) else { return Ok(fits) };
-        match check_held((private, content), &transaction.author.organisation, (state, self), registry) {
-            Ok(()) => Ok(Ok(())),
-            Err(HoldingsError::Refused(refused)) => Ok(Err(refused.into())),
-            Err(HoldingsError::State(error)) => Err(self.failed(error)),
+        let size = transaction.size() + contents.iter().map(PrivateContent::size).sum::<usize>();
+        if size > MAX_PROPOSED_BYTES {
+            return Ok(Err(Refusal::Oversized { size, limit: MAX_PROPOSED_BYTES }));
         }
+        if let Err(refusal) = transaction.check_contents(ids, contents, registry) {
+            return Ok(Err(refusal));
+        }
+        for (at, content) in contents.iter().enumerate() {
+            if let Err(refused) = self.check_attachments(content) {
+                return Ok(Err(refused.in_row(transaction.row(at)).into()));
+            }
+        }
+        let held = self.contents(state);
+        let holdings = Holdings::new(state, &held, &self.own, registry);
+        transaction.check_held(contents, &holdings).map_err(|error| self.failed(error))
     }
 }

@@ -1,15 +1,13 @@
 //! Encryption by AES-256-GCM. Each content and each attachment has a key of its own.
 
+use std::cell::Cell;
+
 use minidlt_protocol::{
     codec,
     limits::MAX_BULK_TRANSACTION_BYTES,
     private::{ContentId, PrivateContent},
 };
-use openssl::{
-    error::ErrorStack,
-    rand::rand_bytes,
-    symm::{Cipher, decrypt_aead, encrypt_aead},
-};
+use openssl::{cipher::Cipher, cipher_ctx::CipherCtx, error::ErrorStack, rand::rand_bytes};
 
 use super::keys::{KEY_BYTES, Key};
 
@@ -23,17 +21,52 @@ pub fn new_key() -> Result<Key, ErrorStack> {
 /// Encrypts a part. The tag, which proves it unchanged, stands at its end. No two parts with one key may have the same
 /// number.
 pub fn seal_part(id: &ContentId, key: &Key, number: u64, plain: &[u8]) -> Result<Vec<u8>, ErrorStack> {
-    let mut tag = [0; TAG_BYTES];
-    let (cipher, id) = (Cipher::aes_256_gcm(), id.to_bytes());
-    let mut sealed = encrypt_aead(cipher, key, Some(&nonce(number)), &id, plain, &mut tag)?;
-    sealed.extend(tag);
-    Ok(sealed)
+    encrypt(&id.to_bytes(), key, number, plain)
 }
 
 pub fn open_part(id: &ContentId, key: &Key, number: u64, sealed: &[u8]) -> Result<Vec<u8>, &'static str> {
+    decrypt(&id.to_bytes(), key, number, sealed)
+}
+
+/// As [`seal_part`], for anything that has a name. The tag also covers the name.
+pub fn encrypt(name: &[u8], key: &Key, number: u64, plain: &[u8]) -> Result<Vec<u8>, ErrorStack> {
+    with_context(|context| {
+        let (mut sealed, mut tag) = (Vec::with_capacity(plain.len() + TAG_BYTES), [0; TAG_BYTES]);
+        context.encrypt_init(None, Some(key), Some(&nonce(number)))?;
+        context.cipher_update(name, None)?;
+        context.cipher_update_vec(plain, &mut sealed)?;
+        context.cipher_final_vec(&mut sealed)?;
+        context.tag(&mut tag)?;
+        sealed.extend(tag);
+        Ok(sealed)
+    })
+}
+
+pub fn decrypt(name: &[u8], key: &Key, number: u64, sealed: &[u8]) -> Result<Vec<u8>, &'static str> {
     let (sealed, tag) = sealed.split_last_chunk::<TAG_BYTES>().ok_or("it is too short")?;
-    let plain = decrypt_aead(Cipher::aes_256_gcm(), key, Some(&nonce(number)), &id.to_bytes(), sealed, tag);
+    let plain = with_context(|context| {
+        let mut plain = Vec::new();
+        context.decrypt_init(None, Some(key), Some(&nonce(number)))?;
+        context.cipher_update(name, None)?;
+        context.cipher_update_vec(sealed, &mut plain)?;
+        context.set_tag(tag)?;
+        context.cipher_final_vec(&mut plain)?;
+        Ok(plain)
+    });
     plain.map_err(|_| "it was changed, or its key was")
+}
+
+/// Each thread reuses a context, because a new one costs more than encrypting a small record.
+fn with_context<T>(action: impl FnOnce(&mut CipherCtx) -> Result<T, ErrorStack>) -> Result<T, ErrorStack> {
+    thread_local!(static CONTEXT: Cell<Option<CipherCtx>> = const { Cell::new(None) });
+    let new = || {
+        let mut context = CipherCtx::new()?;
+        context.encrypt_init(Some(Cipher::aes_256_gcm()), None, None).map(|()| context)
+    };
+    let mut context = CONTEXT.take().map_or_else(new, Ok)?;
+    let result = action(&mut context)?;
+    CONTEXT.set(Some(context));
+    Ok(result)
 }
 
 fn nonce(number: u64) -> [u8; 12] {
@@ -59,6 +92,19 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn reused_context_encrypts_as_a_new_one_does() {
+        for number in 0..3 {
+            let (key, plain, mut tag) = (new_key().unwrap(), vec![7; number as usize * 21], [0; TAG_BYTES]);
+            let cipher = openssl::symm::Cipher::aes_256_gcm();
+            let mut sealed =
+                openssl::symm::encrypt_aead(cipher, &key, Some(&nonce(number)), b"id", &plain, &mut tag).unwrap();
+            sealed.extend(tag);
+            assert_eq!(encrypt(b"id", &key, number, &plain).unwrap(), sealed);
+            assert_eq!(decrypt(b"id", &key, number, &sealed), Ok(plain));
+        }
+    }
 
     #[test]
     fn content_under_another_id_or_changed_is_refused() {

@@ -5,7 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use minidlt_protocol::types::Name;
+use minidlt_protocol::types::{Name, Timestamp};
 
 use super::{keys::Free, rows::Entry};
 
@@ -37,6 +37,8 @@ pub struct DiskSpace {
     taken: BTreeMap<Name, Usage>,
     /// What waits although its time is over. Only the next block tells for certain.
     pub overdue: BTreeMap<Name, u64>,
+    /// Nothing expires before this. A search from here skips the deleted rows that RocksDB still has.
+    pub next_expiry: Timestamp,
     warned: Option<Instant>,
 }
 
@@ -55,6 +57,7 @@ impl DiskSpace {
             arriving: 0,
             taken: BTreeMap::new(),
             overdue: BTreeMap::new(),
+            next_expiry: Timestamp::default(),
             warned: None,
         }
     }

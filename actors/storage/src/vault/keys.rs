@@ -64,7 +64,12 @@ impl Keys {
 
     /// Stores keys in these places. They are on disk when this returns.
     pub fn put(&self, keys: &[(Slot, Key)]) -> io::Result<()> {
-        keys.iter().try_for_each(|(slot, key)| self.file.write_all_at(key, place(*slot)))?;
+        let mut keys = keys.to_vec();
+        keys.sort_unstable_by_key(|(slot, _)| *slot);
+        for adjacent in keys.chunk_by(|a, b| b.0 - a.0 == 1) {
+            let bytes: Vec<u8> = adjacent.iter().flat_map(|(_, key)| *key).collect();
+            self.file.write_all_at(&bytes, place(adjacent[0].0))?;
+        }
         self.file.sync_data()
     }
 

@@ -16,9 +16,13 @@ mod access;
 mod attachments;
 mod check;
 mod cipher;
+mod completion;
+mod database;
 mod disk_space;
+pub(crate) mod index;
 mod keys;
 mod rows;
+pub mod sorted_set;
 #[cfg(test)]
 mod tests;
 
@@ -31,18 +35,18 @@ use std::{
 };
 
 use minidlt_protocol::{
-    private::{ContentId, PrivateContent, PrivateRefused},
+    private::{ContentId, PrivateContent, PrivateContents, PrivateRefused},
     transaction::Transaction,
     types::{Hash, Height, Name, Timestamp},
 };
-use rocksdb::{DB, DBRecoveryMode, Options, WriteBatch};
+use rocksdb::{DB, WriteBatch};
 use thiserror::Error;
 use tokio::sync::watch;
 
 use self::{
     disk_space::DiskSpace,
     keys::{Keys, Slot},
-    rows::{ENTRY, EXPIRY, Entry, Form, HELD, LACKING, PROPOSED, REACHED, Rows as _, SEALED, WAITING},
+    rows::{ENTRY, Entry, Form, HELD, LACKING, PROPOSED, REACHED, Rows as _, SEALED, WAITING},
 };
 use crate::{
     fatal,
@@ -53,6 +57,7 @@ pub use self::{
     access::{MemberView, Visibility},
     attachments::{AttachmentError, IncomingAttachment, MissingAttachment, PIECE_BYTES, StoredFile},
     disk_space::Limits,
+    index::IndexedContents,
 };
 
 /// The names in the data directory.
@@ -60,8 +65,8 @@ const DIRECTORY: &str = "private";
 const ATTACHMENTS: &str = "private.attachments";
 const KEYS_FILE: &str = "private.keys";
 
-/// Limit: each of the two write buffers of the database of private records.
-const WRITE_BUFFER_BYTES: usize = 4 << 20;
+/// Limit: the cache of the database of private records.
+const CACHE_BYTES: usize = 32 << 20;
 /// Limit: its open files.
 pub const MAX_OPEN_FILES: usize = 64;
 /// What a content takes on disk besides its record, rounded up.
@@ -93,8 +98,9 @@ pub struct New {
 }
 
 impl New {
-    pub fn of(transaction: &Transaction, id: ContentId, content: PrivateContent) -> Self {
-        Self { id, by: transaction.author.organisation.clone(), expires: transaction.expires, content }
+    pub fn all(transaction: &Transaction, ids: &[ContentId], contents: PrivateContents) -> Vec<Self> {
+        let (by, expires) = (&transaction.author.organisation, transaction.expires);
+        ids.iter().zip(contents.0).map(|(id, content)| Self { id: *id, by: by.clone(), expires, content }).collect()
     }
 }
 
@@ -122,7 +128,8 @@ pub enum Event {
 
 pub struct Vault {
     /// The organisation whose vault it is.
-    own: Name,
+    pub(crate) own: Name,
+    pub(crate) index: index::PrivateIndex,
     db: DB,
     keys: Keys,
     network: Hash,
@@ -164,13 +171,7 @@ impl Vault {
         let (path, attachments) = (data_dir.join(DIRECTORY), data_dir.join(ATTACHMENTS));
         let failed = |reason: String| VaultError { path: path.clone(), reason };
         let keys = open_keys(data_dir).map_err(|error| failed(format!("its keys: {error}")))?;
-        let mut options = Options::default();
-        options.create_if_missing(true);
-        options.set_write_buffer_size(WRITE_BUFFER_BYTES);
-        crate::open_files::bound(&mut options, MAX_OPEN_FILES);
-        options.set_wal_recovery_mode(DBRecoveryMode::PointInTime);
-        options.set_keep_log_file_num(2);
-        options.set_stats_dump_period_sec(0);
+        let options = database::options(MAX_OPEN_FILES, CACHE_BYTES);
         check_list_of_files(&path).map_err(|trouble| match trouble {
             ManifestError::Io(reason) => failed(reason),
             ManifestError::Damaged(reason) => failed(format!("damaged: {reason}")),
@@ -178,7 +179,8 @@ impl Vault {
         let db = DB::open(&options, &path).map_err(|error| failed(error.to_string()))?;
         let room = Mutex::new(DiskSpace::new(limits));
         let (min_free_bytes, searched) = (MIN_FREE_BYTES, watch::Sender::default());
-        let vault = Self { own, db, keys, network, limits, room, min_free_bytes, path, attachments, searched };
+        let index = index::PrivateIndex::open(data_dir).map_err(|error| failed(format!("its index: {error}")))?;
+        let vault = Self { own, index, db, keys, network, limits, room, min_free_bytes, path, attachments, searched };
         vault.forget_other_networks()?;
         vault.take_stock()?;
         Ok(vault)
@@ -209,14 +211,17 @@ impl Vault {
         let mut room = self.change();
         let mut owned = Vec::new();
         for row in self.rows(ENTRY) {
-            let (key, value) = row?;
-            let Entry { slot, by, bytes, .. } = self.decode(&value)?;
-            let waits = match key.get(1..).and_then(ContentId::from_bytes) {
-                Some(id) => self.has(WAITING, &id)?,
-                None => false,
-            };
-            room.take(&by, bytes, waits);
+            let Entry { slot, by, bytes, .. } = self.decode(&row?.1)?;
+            room.take(&by, bytes, false);
             owned.push(slot);
+        }
+        for row in self.rows(WAITING) {
+            if let Some(id) = row?.0.get(1..).and_then(ContentId::from_bytes)
+                && let Some(Entry { by, bytes, .. }) = self.read(ENTRY, &id)?
+            {
+                room.give_back(&by, bytes, false);
+                room.take(&by, bytes, true);
+            }
         }
         owned.sort_unstable();
         room.free = self.keys.free(&owned).map_err(|error| self.failed(error))?;
@@ -266,10 +271,9 @@ impl Vault {
         self.keep_waiting(new, None)
     }
 
-    /// Keeps the content of a proposal, if there is room. Until this node promises to hold it, by [`Self::keep`], it can be
-    /// discarded.
-    pub fn keep_proposed(&self, new: New, now: Timestamp) -> Result<bool, VaultError> {
-        Ok(self.keep_waiting(&[new], Some(now))?.is_empty())
+    /// The same for a proposal. Until this node promises to hold them, by [`Self::keep`], they can be discarded.
+    pub fn keep_proposed(&self, new: &[New], now: Timestamp) -> Result<BTreeSet<ContentId>, VaultError> {
+        self.keep_waiting(new, Some(now))
     }
 
     /// The contents that can be discarded, and came before this time.
@@ -284,18 +288,19 @@ impl Vault {
         Ok(found)
     }
 
-    /// Destroys the content of a proposal that has ended, with its attachments. What this node has endorsed may still be
+    /// Destroys the contents of proposals that have ended, with their attachments. What this node has endorsed may still be
     /// committed, and stays until its transaction expires.
-    pub fn discard(&self, id: &ContentId) -> Result<(), VaultError> {
+    pub fn discard(&self, ids: &[ContentId]) -> Result<(), VaultError> {
         let mut room = self.change();
         let (mut batch, mut doomed) = (WriteBatch::default(), Erasure::default());
-        if !self.has(PROPOSED, id)? {
-            return Ok(());
+        let mut parts = BTreeSet::new();
+        for id in ids {
+            if self.has(PROPOSED, id)? {
+                parts.extend(self.all_of(&id.record)?);
+            }
         }
-        for id in self.all_of(&id.record)? {
-            self.doom(&mut room, &mut batch, &id, &mut doomed)?;
-        }
-        self.forget(&mut room, batch, doomed)
+        parts.iter().try_for_each(|id| self.doom(&mut room, &mut batch, id, &mut doomed))?;
+        if batch.is_empty() { Ok(()) } else { self.forget(&mut room, batch, doomed) }
     }
 
     fn keep_waiting(&self, new: &[New], proposed: Option<Timestamp>) -> Result<BTreeSet<ContentId>, VaultError> {
@@ -309,7 +314,9 @@ impl Vault {
                 continue;
             }
             if self.holds(id)? {
-                self.wait_longer(&mut batch, &id.record, *expires)?;
+                let is_plain = self.read::<Entry>(ENTRY, id)?.is_some_and(|entry| entry.form == Form::Record);
+                let parts = if is_plain { BTreeSet::from([*id]) } else { self.all_of(&id.record)? };
+                self.wait_longer(&mut room, &mut batch, parts, *expires)?;
                 if proposed.is_none() && self.has(PROPOSED, id)? {
                     batch.delete_row(PROPOSED, id);
                 }
@@ -320,7 +327,7 @@ impl Vault {
                 self.put_held(&mut room, &mut batch, &one, until)?;
             } else if has_disk && room.has(by, one.bytes(), proposed.is_some()) {
                 room.take(by, one.bytes(), true);
-                batch.put_waiting(id, *expires);
+                batch.put_waiting(&mut room.next_expiry, id, *expires);
                 proposed.iter().for_each(|since| batch.put_row(PROPOSED, id, since));
             } else {
                 full.insert(*id);
@@ -333,10 +340,16 @@ impl Vault {
     }
 
     /// Another transaction needs what waits of a record. It keeps it longer, if it expires later.
-    fn wait_longer(&self, batch: &mut WriteBatch, record: &Hash, expires: Timestamp) -> Result<(), VaultError> {
-        for id in self.all_of(record)? {
+    fn wait_longer(
+        &self,
+        room: &mut DiskSpace,
+        batch: &mut WriteBatch,
+        parts: BTreeSet<ContentId>,
+        expires: Timestamp,
+    ) -> Result<(), VaultError> {
+        for id in parts {
             if self.read(WAITING, &id)?.is_some_and(|before: Timestamp| before < expires) {
-                batch.put_waiting(&id, expires);
+                batch.put_waiting(&mut room.next_expiry, &id, expires);
             }
         }
         Ok(())
@@ -370,7 +383,8 @@ impl Vault {
         until: Option<Timestamp>,
     ) -> Result<(), VaultError> {
         room.take(one.by, one.bytes(), false);
-        batch.put_term(HELD, &one.id, until);
+        batch.delete_row(LACKING, &one.id);
+        batch.put_term(&mut room.next_expiry, HELD, &one.id, until);
         for (leaf, _) in one.content.attached().unwrap_or_default() {
             self.put_committed(room, batch, &ContentId { root: leaf, ..one.id }, until)?;
         }
@@ -386,15 +400,21 @@ impl Vault {
         until: Option<Timestamp>,
     ) -> Result<(), VaultError> {
         let Some(entry) = self.read::<Entry>(ENTRY, id)? else {
-            batch.put_term(LACKING, id, until);
+            batch.put_term(&mut room.next_expiry, LACKING, id, until);
             return Ok(());
         };
-        if self.has(WAITING, id)? {
+        if let Some(expires) = self.read(WAITING, id)? {
             room.committed(&entry);
+            batch.delete_row(WAITING, id);
+            batch.delete(rows::expiry(expires, &id.to_bytes()));
         }
-        batch.delete_row(WAITING, id);
-        batch.delete_row(PROPOSED, id);
-        batch.put_term(HELD, id, until);
+        if self.has(PROPOSED, id)? {
+            batch.delete_row(PROPOSED, id);
+        }
+        if entry.form == Form::RecordWithAttachments {
+            self.take_back(batch, &id.record)?;
+        }
+        batch.put_term(&mut room.next_expiry, HELD, id, until);
         Ok(())
     }
 
@@ -411,12 +431,11 @@ impl Vault {
             let form = if one.content.attachments.is_empty() { Form::Record } else { Form::RecordWithAttachments };
             batch.put_row(ENTRY, &one.id, &Entry { slot, by: one.by.clone(), bytes: one.bytes(), form });
             batch.put(rows::key(SEALED, &one.id), sealed);
-            batch.delete_row(LACKING, &one.id);
         }
         if !keys.is_empty() {
             self.keys.put(&keys).map_err(|error| self.failed(error))?;
         }
-        self.write(batch, true)
+        self.write(batch, true).inspect(|()| self.index.arrived(fresh.iter().map(|one| one.id)))
     }
 
     /// Whether a content or an attachment is here.
@@ -441,6 +460,7 @@ impl Vault {
     /// Notes up to which height the ledger was searched.
     pub fn has_searched(&self, height: Height) {
         self.searched.send_replace(height);
+        self.index.wake();
     }
 
     /// Up to which height the ledger was searched since the node started.
@@ -451,13 +471,14 @@ impl Vault {
     /// Takes what the blocks up to this one say, in order.
     pub fn follow(&self, height: Height, block: &Hash, events: &[Event]) -> Result<(), VaultError> {
         let mut room = self.change();
+        // A purge is final, so it may come before the other events.
+        self.purge(&mut room, events)?;
         let (mut batch, mut seen) = (WriteBatch::default(), BTreeSet::new());
         for event in events {
             match event {
                 // Its blocks are searched again.
                 Event::Held { id, .. } if !seen.insert(*id) || self.is_purged(&id.record)? => {}
                 Event::Held { id, until } => {
-                    self.take_back(&mut batch, &id.record)?;
                     self.put_committed(&mut room, &mut batch, id, *until)?;
                     for attachment in self.attached(id)? {
                         self.put_committed(&mut room, &mut batch, &attachment, *until)?;
@@ -465,22 +486,29 @@ impl Vault {
                 }
                 Event::Shared { record, with } => batch.put(rows::shared(record, with.as_str()), []),
                 Event::Claimed { record, by } => batch.put(rows::claimed(record, by.as_str()), []),
-                Event::Purged(record) => {
-                    // What follows reads what was written before.
-                    self.write(std::mem::take(&mut batch), true)?;
-                    let (mut purge, mut doomed) = (WriteBatch::default(), Erasure::default());
-                    purge.put(rows::purged(record), []);
-                    for id in self.all_of(record)? {
-                        self.doom(&mut room, &mut purge, &id, &mut doomed)?;
-                    }
-                    self.forget(&mut room, purge, doomed)?;
-                }
+                Event::Purged(_) => {}
             }
         }
         // If a height without events is lost, its block is searched again.
         batch
             .put(REACHED, [self.network.as_bytes().as_slice(), &height.get().to_be_bytes(), block.as_bytes()].concat());
         self.write(batch, !events.is_empty())
+    }
+
+    /// Destroys all records that these events purge, in one write.
+    fn purge(&self, room: &mut DiskSpace, events: &[Event]) -> Result<(), VaultError> {
+        let (mut batch, mut doomed, mut seen) = (WriteBatch::default(), Erasure::default(), BTreeSet::new());
+        for event in events {
+            if let Event::Purged(record) = event
+                && seen.insert(record)
+            {
+                batch.put(rows::purged(record), []);
+                for id in self.all_of(record)? {
+                    self.doom(room, &mut batch, &id, &mut doomed)?;
+                }
+            }
+        }
+        if batch.is_empty() { Ok(()) } else { self.forget(room, batch, doomed) }
     }
 
     /// Whether its holders have destroyed a record, or are about to.
@@ -501,7 +529,7 @@ impl Vault {
     pub fn lacking(&self, after: Option<&ContentId>, limit: usize) -> Result<Vec<ContentId>, VaultError> {
         let from = after.map_or_else(|| vec![LACKING], |after| [rows::key(LACKING, after), vec![0]].concat());
         let id = |key: &[u8]| key.get(1..).and_then(ContentId::from_bytes);
-        let rows = self.rows_from(LACKING, &from).take(limit);
+        let rows = self.rows_in(from..vec![LACKING + 1]).take(limit);
         rows.filter_map(|row| row.map(|(key, _)| id(&key)).transpose()).collect()
     }
 
@@ -523,20 +551,19 @@ impl Vault {
         let mut room = self.change();
         let (mut batch, mut over, mut is_all) = (WriteBatch::default(), BTreeSet::new(), true);
         let mut overdue: BTreeMap<Name, u64> = BTreeMap::new();
-        for row in self.rows(EXPIRY) {
+        let mut next = now.max(ledger);
+        for row in self.rows_in(rows::expiry(room.next_expiry.min(next), &[])..rows::expiry(next, &[])) {
             let (key, _) = row?;
             let Some((time, id)) = key.get(1..).and_then(<[u8]>::split_first_chunk) else { break };
             let time = Timestamp::from_millis(u64::from_be_bytes(*time));
-            if time >= now.max(ledger) {
-                break;
-            }
-            if over.len() == FORGOTTEN_AT_ONCE {
-                is_all = false;
+            if batch.len() == FORGOTTEN_AT_ONCE {
+                (is_all, next) = (false, next.min(time));
                 break;
             }
             let Some(id) = ContentId::from_bytes(id) else { continue };
             let waits = self.read(WAITING, &id)? == Some(time);
             if time >= if waits { ledger } else { now } {
+                next = next.min(time);
                 if waits && let Some(Entry { by, bytes, .. }) = self.read(ENTRY, &id)? {
                     *overdue.entry(by).or_default() += bytes;
                 }
@@ -557,6 +584,7 @@ impl Vault {
         if !batch.is_empty() {
             self.forget(&mut room, batch, doomed)?;
         }
+        room.next_expiry = next;
         Ok((count, is_all))
     }
 
@@ -622,6 +650,10 @@ fn open_keys(data_dir: &Path) -> io::Result<Keys> {
             gone.display(),
             left.display()
         )));
+    }
+    if !path.exists() {
+        // The index of an earlier vault has entries that no purge would find.
+        sorted_set::SortedSet::erase(data_dir).map_err(io::Error::other)?;
     }
     let keys = Keys::open(&path)?;
     File::open(data_dir)?.sync_all()?;

@@ -24,7 +24,7 @@ use minidlt_protocol::{
     private::ContentId,
     types::{Hash, Name, Timestamp},
 };
-use rocksdb::{Direction, IteratorMode, WriteBatch, WriteOptions};
+use rocksdb::{IterateBounds, IteratorMode, PrefixRange, ReadOptions, WriteBatch, WriteOptions};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use super::{Vault, VaultError, keys::Slot};
@@ -94,22 +94,27 @@ pub fn doomed(slot: Slot) -> Vec<u8> {
     [&[DOOMED], slot.to_be_bytes().as_slice()].concat()
 }
 
-/// Writes rows about contents.
+/// `id` is that of a content, or empty for the first key of this time.
+pub fn expiry(time: Timestamp, id: &[u8]) -> Vec<u8> {
+    [&[EXPIRY], time.millis().to_be_bytes().as_slice(), id].concat()
+}
+
+/// Writes rows about contents. `next` is lowered to any expiry that is written.
 pub trait Rows {
     fn put_row<T: Serialize>(&mut self, kind: u8, id: &ContentId, value: &T);
     fn delete_row(&mut self, kind: u8, id: &ContentId);
-    fn put_expiry(&mut self, time: Timestamp, id: &ContentId);
+    fn put_expiry(&mut self, next: &mut Timestamp, time: Timestamp, id: &ContentId);
 
     /// Writes when the transaction of something that waits expires.
-    fn put_waiting(&mut self, id: &ContentId, expires: Timestamp) {
+    fn put_waiting(&mut self, next: &mut Timestamp, id: &ContentId, expires: Timestamp) {
         self.put_row(WAITING, id, &expires);
-        self.put_expiry(expires, id);
+        self.put_expiry(next, expires, id);
     }
 
     /// Writes the end of a content's term. `kind` is `HELD` or `LACKING`.
-    fn put_term(&mut self, kind: u8, id: &ContentId, until: Option<Timestamp>) {
+    fn put_term(&mut self, next: &mut Timestamp, kind: u8, id: &ContentId, until: Option<Timestamp>) {
         self.put_row(kind, id, &until);
-        until.iter().for_each(|until| self.put_expiry(*until, id));
+        until.iter().for_each(|until| self.put_expiry(next, *until, id));
     }
 }
 
@@ -122,8 +127,9 @@ impl Rows for WriteBatch {
         self.delete(key(kind, id));
     }
 
-    fn put_expiry(&mut self, time: Timestamp, id: &ContentId) {
-        self.put([&[EXPIRY], time.millis().to_be_bytes().as_slice(), &id.to_bytes()].concat(), []);
+    fn put_expiry(&mut self, next: &mut Timestamp, time: Timestamp, id: &ContentId) {
+        *next = time.min(*next);
+        self.put(expiry(time, &id.to_bytes()), []);
     }
 }
 
@@ -156,11 +162,8 @@ impl Vault {
         let mut all = BTreeSet::new();
         for kind in [ENTRY, LACKING] {
             let from = [&[kind], record.as_bytes().as_slice()].concat();
-            for row in self.rows_from(kind, &from) {
+            for row in self.rows_in(PrefixRange(from)) {
                 let (key, _) = row?;
-                if !key.starts_with(&from) {
-                    break;
-                }
                 all.extend(key.get(1..).and_then(ContentId::from_bytes));
             }
         }
@@ -169,18 +172,17 @@ impl Vault {
 
     /// The organisations that became holders of a record when it was on the ledger already.
     pub fn shared_with(&self, record: &Hash) -> Result<Vec<Name>, VaultError> {
-        self.organisations_in(SHARED, shared(record, ""))
+        self.organisations_in(shared(record, ""))
     }
 
     /// Those that say so, and may not fetch it: see [`super::Event::Claimed`].
     pub fn claimed_by(&self, record: &Hash) -> Result<Vec<Name>, VaultError> {
-        self.organisations_in(CLAIMED, claimed(record, ""))
+        self.organisations_in(claimed(record, ""))
     }
 
     /// The names that follow `from` in keys.
-    fn organisations_in(&self, kind: u8, from: Vec<u8>) -> Result<Vec<Name>, VaultError> {
-        let rows = self.rows_from(kind, &from).map(|row| row.map(|(key, _)| key));
-        let names = rows.take_while(|key| key.as_ref().map_or(true, |key| key.starts_with(&from)));
+    fn organisations_in(&self, from: Vec<u8>) -> Result<Vec<Name>, VaultError> {
+        let names = self.rows_in(PrefixRange(from.clone())).map(|row| row.map(|(key, _)| key));
         let name = |key: &[u8]| std::str::from_utf8(key.get(from.len()..)?).ok()?.parse().ok();
         names.filter_map(|key| key.map(|key| name(&key)).transpose()).collect()
     }
@@ -204,12 +206,8 @@ impl Vault {
 
     /// Adds to a batch that a record is not offered any more.
     pub(super) fn take_back(&self, batch: &mut WriteBatch, record: &Hash) -> Result<(), VaultError> {
-        let from = offered(record, "");
-        for row in self.rows_from(OFFERED, &from) {
+        for row in self.rows_in(PrefixRange(offered(record, ""))) {
             let (key, _) = row?;
-            if !key.starts_with(&from) {
-                break;
-            }
             batch.delete(key);
         }
         Ok(())
@@ -217,18 +215,14 @@ impl Vault {
 
     /// All rows of this kind, in order.
     pub(super) fn rows(&self, kind: u8) -> impl Iterator<Item = Result<VaultRow, VaultError>> {
-        self.rows_from(kind, &[kind])
+        self.rows_in(PrefixRange(vec![kind]))
     }
 
-    /// The rows of this kind from a key on.
-    pub(super) fn rows_from<'a>(
-        &'a self,
-        kind: u8,
-        from: &[u8],
-    ) -> impl Iterator<Item = Result<VaultRow, VaultError>> + use<'a> {
-        let rows = self.db.iterator(IteratorMode::From(from, Direction::Forward));
-        let rows = rows.map(|row| row.map_err(|error| self.failed(error)));
-        rows.take_while(move |row| row.as_ref().map_or(true, |(key, _)| key.first() == Some(&kind)))
+    /// The rows in a range. Without its end, RocksDB would step over all deleted rows that follow.
+    pub(super) fn rows_in(&self, range: impl IterateBounds) -> impl Iterator<Item = Result<VaultRow, VaultError>> {
+        let mut options = ReadOptions::default();
+        options.set_iterate_range(range);
+        self.db.iterator_opt(IteratorMode::Start, options).map(|row| row.map_err(|error| self.failed(error)))
     }
 
     pub(super) fn write(&self, batch: WriteBatch, synced: bool) -> Result<(), VaultError> {

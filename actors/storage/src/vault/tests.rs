@@ -95,13 +95,13 @@ fn vault_keeps_contents_encrypted_until_they_expire() {
 fn content_of_a_proposal_is_discarded_unless_this_node_has_promised_to_hold_it() {
     let (_directory, vault) = vault();
     vault.keep(&[new(1, 100)]).unwrap();
-    (1..=4).for_each(|number| assert!(vault.keep_proposed(new(number, 100), at(50)).unwrap()));
+    (1..=4).for_each(|number| assert!(vault.keep_proposed(&[new(number, 100)], at(50)).unwrap().is_empty()));
     vault.keep(&[new(2, 100)]).unwrap();
     vault.follow(Height::new(1), &Hash::ZERO, &[held(&new(3, 100), None)]).unwrap();
     let place = slot(&vault, &new(4, 100));
     let ids = [1, 2, 3, 4].map(|number| new(number, 100).id);
     assert_eq!([50, 51].map(|time| vault.proposed_before(at(time)).unwrap()), [vec![], vec![ids[3]]]);
-    ids.iter().for_each(|id| vault.discard(id).unwrap());
+    vault.discard(&ids).unwrap();
     assert_eq!(ids.map(|id| vault.holds(&id).unwrap()), [true, true, true, false]);
     assert_eq!(vault.keys.get(place).unwrap(), None);
 }
@@ -448,4 +448,13 @@ fn what_was_given_up_keeps_nothing_new_out() {
     assert!(!vault.change().has(&one.by, 1, false));
     vault.forget_expired(at(50), at(101)).unwrap();
     assert!(vault.change().has(&one.by, 1, false), "no block has come since");
+}
+
+#[test]
+fn term_that_ended_before_the_last_search_still_expires() {
+    let ((_directory, vault), all) = (vault(), [new(1, 900)]);
+    vault.keep(&all).unwrap();
+    assert_eq!(vault.forget_expired(at(500), at(500)).unwrap(), 0);
+    vault.follow(Height::new(1), &Hash::ZERO, &[held(&all[0], Some(100))]).unwrap();
+    assert_eq!(vault.forget_expired(at(500), at(500)).unwrap(), 1);
 }

@@ -82,6 +82,12 @@ fn committed_blocks_and_transactions_are_found() {
             assert!(reader.contains(&transaction.id).unwrap());
             let (located, bytes) = reader.transaction(&transaction.id).unwrap().unwrap();
             assert_eq!((located.height, located.position, &bytes), (height, position, &transaction.bytes));
+            let flipped = |at: usize| {
+                let mut id = *transaction.id.as_bytes();
+                id[at] ^= 1;
+                reader.locate_prefix(&Hash::from_bytes(id)).unwrap()
+            };
+            assert_eq!([flipped(29), flipped(30)], [None, Some((transaction.id, located.clone()))]);
             assert_eq!(reader.locate(&transaction.id).unwrap(), Some(located));
         }
     }

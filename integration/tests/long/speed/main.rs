@@ -11,6 +11,7 @@ mod inbox;
 mod large_state;
 mod loading;
 mod mirror;
+mod private;
 mod questions;
 
 /// Measures a time again if it misses its target, and fails after the third miss. Other processes can make the machine half

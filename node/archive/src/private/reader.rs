@@ -14,7 +14,7 @@ use serde::de::DeserializeOwned;
 use super::{ENDING, FIRST, Folder, PIECE_BYTES, SECRETS, VERSION, cipher::pieces, writer::holdings};
 use crate::{Archive, ArchiveError, file};
 
-/// Contents, each with the id of its transaction.
+/// Contents, each with its private id.
 type Contents = Vec<(Hash, PrivateContent)>;
 
 pub struct PrivateReader<'a> {

@@ -181,7 +181,13 @@ impl PrivateWriter {
             );
             while let Some((content, holding)) = fetched.next().await {
                 self.fetcher.add(node, holding, content?, &mut batch).await?;
-                if batch.contents.len() >= PIECE_BYTES {
+                // A file ends only between transactions: all records of one have the same place.
+                let is_last = || {
+                    held.iter()
+                        .rfind(|one| one.place == holding.place)
+                        .is_some_and(|last| last.record == holding.record)
+                };
+                if batch.contents.len() >= PIECE_BYTES && is_last() {
                     return Ok(((height, holding.place.1 + 1), batch));
                 }
             }
@@ -193,19 +199,21 @@ impl PrivateWriter {
 pub(super) fn holdings((certified, results): &Entry, network: &Hash, own: &Name) -> Vec<Holding> {
     let block = &certified.block;
     let done = block.transactions.iter().zip(results).enumerate().filter(|(_, (_, result))| result.is_ok());
-    let holding = |position, bytes: &[u8]| {
-        let (signed, body) = open(bytes).ok()?;
-        let (record, root, is_secret) = match body.operation {
-            Operation::Private(private) if private.holders.contains(own) => {
-                (id_of(network, &signed.body), private.root, private.is_secret())
+    let mut held = Vec::new();
+    for (position, (bytes, _)) in done {
+        let Ok((signed, body)) = open(bytes.as_slice()) else { continue };
+        let place = (block.header.height, position);
+        for (record, private) in body.operation.private_ids(id_of(network, &signed.body)) {
+            if private.recipients().any(|one| one == own) {
+                held.push(Holding { place, record, root: private.root, is_secret: private.is_secret() });
             }
-            Operation::Custody(change) => match *change {
-                CustodyChange::Share(share) if share.with == *own => (share.record, share.root, false),
-                _ => return None,
-            },
-            _ => return None,
-        };
-        Some(Holding { place: (block.header.height, position), record, root, is_secret })
-    };
-    done.filter_map(|(position, (bytes, _))| holding(position, bytes.as_slice())).collect()
+        }
+        if let Operation::Custody(change) = &body.operation
+            && let CustodyChange::Share(share) = &**change
+            && share.with == *own
+        {
+            held.push(Holding { place, record: share.record, root: share.root, is_secret: false });
+        }
+    }
+    held
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::{StreamExt as _, stream};
-use minidlt_core::limits::MAX_BULK_TRANSACTION_BYTES;
+use minidlt_core::{codec, limits::MAX_BULK_TRANSACTION_BYTES};
 use minidlt_rules::keyed::Edit;
 
 use crate::{
@@ -16,9 +16,15 @@ use crate::{
 pub const CONTENT_BYTES: usize = MAX_BULK_TRANSACTION_BYTES / 4 * 3;
 /// Room for what an edit has besides its contents.
 const EDIT_BYTES: usize = 64;
+/// Room for the root, the seed and the author of a private record.
+const PRIVATE_BYTES: usize = 160;
 
 pub fn bytes(edit: &Edit) -> usize {
     EDIT_BYTES + edit.before.iter().chain(&edit.content).map(|content| content.as_bytes().len()).sum::<usize>()
+}
+
+fn size(change: &Change) -> usize {
+    bytes(&change.edit) + if change.is_private() { PRIVATE_BYTES + codec::encode(&change.private).len() } else { 0 }
 }
 
 /// The people who must sign any of these changes, in words.
@@ -26,7 +32,7 @@ pub fn waits_for(changes: &[Change]) -> Option<&str> {
     changes.iter().map(|change| change.waits_for.as_str()).find(|people| !people.is_empty())
 }
 
-/// Puts changes that need the same signatures together, so that no party holds up another's rows. Each change comes
+/// Puts changes with the same holders and signers together, so that no party holds up another's rows. Each change comes
 /// after those that it refers to.
 pub fn by_parties(changes: Vec<Change>) -> Vec<Vec<Change>> {
     let targets: BTreeSet<_> = changes.iter().flat_map(|change| &change.targets).collect();
@@ -36,7 +42,11 @@ pub fn by_parties(changes: Vec<Change>) -> Vec<Vec<Change>> {
     let named: Vec<Vec<usize>> = changes.iter().map(named).collect();
     let (mut batches, mut batch_of, mut latest) = (Vec::new(), vec![0; changes.len()], BTreeMap::new());
     for group in groups(&named) {
-        let signers: BTreeSet<_> = group.iter().map(|at| (&changes[*at].needs, &changes[*at].waits_for)).collect();
+        let signers: BTreeSet<_> = group
+            .iter()
+            .map(|at| &changes[*at])
+            .map(|one| (&one.private.holders, &one.needs, &one.waits_for))
+            .collect();
         let earliest = group.iter().flat_map(|at| &named[*at]).map(|at| batch_of[*at]).max().unwrap_or(0);
         let batch = latest.get(&signers).copied().filter(|batch| *batch >= earliest).unwrap_or(batches.len());
         batches.resize(batches.len().max(batch + 1), Vec::new());
@@ -53,9 +63,10 @@ pub fn by_parties(changes: Vec<Change>) -> Vec<Vec<Change>> {
 pub fn cut(batches: &[Vec<Change>], most: usize) -> Vec<&[Change]> {
     let mut parts = Vec::new();
     for batch in batches.iter().filter(|batch| !batch.is_empty()) {
+        let most = if batch[0].is_private() && !batch[0].is_batched { 1 } else { most };
         let (mut start, mut end, mut filled) = (0, 0, 0);
         for group in batch.split_inclusive(|change| !change.is_tied) {
-            let size: usize = group.iter().map(|change| bytes(&change.edit)).sum();
+            let size: usize = group.iter().map(size).sum();
             if start < end && (end - start + group.len() > most || filled + size > CONTENT_BYTES) {
                 parts.push(&batch[start..end]);
                 (start, filled) = (end, 0);

@@ -41,7 +41,8 @@ pub struct RecordDifference {
 impl Differences {
     /// The rows of a type in `keys` are paired by key, and others with the most similar row.
     pub fn of(before: &Draft, after: &Draft, keys: &KeyFields) -> Self {
-        let ((old, old_files, old_rest), (new, files, rest)) = (parts(before), parts(after));
+        let by_row = [before, after].iter().any(|draft| matches!(draft.body.operation, Operation::Batch(_)));
+        let ((old, old_files, old_rest), (new, files, rest)) = (parts(before, by_row), parts(after, by_row));
         let record = |(from, to): (Option<usize>, Option<usize>)| {
             let (before, after) = (from.map(|at| old[at].clone()), to.map(|at| new[at].clone()));
             let [mut one, mut other] = [&before, &after].map(|edit| edit.clone().unwrap_or_else(|| json!({})));
@@ -73,21 +74,31 @@ impl Differences {
 }
 
 /// The files that belong to an operation: the attachments of its private record, or its documents.
-pub fn files(operation: &Operation, content: Option<&PrivateContent>) -> Vec<Attachment> {
-    content.map_or_else(|| operation.documents(), |content| content.attachments.clone())
+pub fn files<'a>(operation: &Operation, contents: impl IntoIterator<Item = &'a PrivateContent>) -> Vec<Attachment> {
+    contents.into_iter().flat_map(|content| content.attachments.clone()).chain(operation.documents()).collect()
 }
 
-/// The records, each as an edit; the files; and the rest.
-fn parts(draft: &Draft) -> (Vec<Value>, Value, Value) {
+/// The records, each as an edit; the files; and the rest. `by_row`: whether each private record has its own terms.
+fn parts(draft: &Draft, by_row: bool) -> (Vec<Value>, Value, Value) {
     let mut rest = draft.operation();
     let mut take = |kind: &str, name| remove(rest.get_mut(kind)?, name);
     // Roots always differ, because their seeds do.
     let [contents, ..] = [take("record", "contents"), take("record", "documents"), take("private", "root")];
     let items = |list| if let Some(Value::Array(items)) = list { items } else { Vec::new() };
-    let records = items(contents).into_iter().chain(draft.record()).map(|content| json!({ "content": content }));
-    let rows = records.chain(items(remove(&mut rest, "revise"))).collect();
+    let records = items(contents).into_iter().map(|content| json!({ "content": content }));
+    let edits = remove(&mut rest, "revise").or_else(|| remove(&mut remove(&mut rest, "batch")?, "edits"));
+    let private = draft.body.operation.private_records().iter().zip(draft.contents()).map(|(record, content)| {
+        let mut row = if by_row { json!(record) } else { json!({}) };
+        remove(&mut row, "root");
+        row["content"] = content.record.to_json().unwrap_or_default();
+        row
+    });
+    let rows = records.chain(items(edits)).chain(private).collect();
+    if by_row {
+        remove(&mut rest, "private");
+    }
     let file = |Attachment { name, bytes, sha256 }| (name, json!({ "bytes": bytes, "sha256": sha256 }));
-    (rows, files(&draft.body.operation, draft.content.as_ref()).into_iter().map(file).collect(), rest)
+    (rows, files(&draft.body.operation, draft.contents()).into_iter().map(file).collect(), rest)
 }
 
 fn remove(object: &mut Value, name: &str) -> Option<Value> {

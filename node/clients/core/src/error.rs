@@ -27,6 +27,14 @@ pub enum Error<E> {
 }
 
 impl<E> Error<E> {
+    pub(crate) fn refused(kind: &str, detail: impl ToString) -> Self {
+        Self::Refused(Objection { kind: kind.into(), detail: detail.to_string(), ..Objection::default() })
+    }
+
+    pub(crate) fn unfit(detail: impl ToString) -> Self {
+        Self::refused("record-does-not-fit", detail)
+    }
+
     pub fn is(&self, wanted: &str) -> bool {
         matches!(self, Self::Host { kind, .. } if kind == wanted)
     }

@@ -1,9 +1,13 @@
 //! What a front end does for the core. Functions that send transactions also take a closure that signs and sends.
 
-use std::mem;
+use std::{collections::BTreeMap, mem};
 
 use minidlt_core::types::Name;
-use minidlt_rules::rows::{COMPARED_ROWS, ComparedRow, ComparedRows, Rows};
+use minidlt_rules::{
+    registry::KeyRules,
+    rows::{COMPARED_ROWS, ComparedRow, ComparedRows, Rows},
+};
+use serde::Deserialize as _;
 use serde_json::Value;
 
 use crate::error::{Error, Result};
@@ -20,6 +24,16 @@ pub trait Host {
     fn compare(&self, record_type: &Name, rows: &Rows) -> impl Future<Output = Result<ComparedRows, Self::Error>>;
     /// Waits for [`PAUSE_MILLIS`].
     fn pause(&self) -> impl Future<Output = ()>;
+}
+
+pub type KeyedTypes = BTreeMap<Name, KeyRules>;
+
+pub async fn keyed_types<H: Host>(host: &H) -> Result<KeyedTypes, H::Error> {
+    let answer = host.get("/v1/record-types").await?;
+    let read = |one: &Value| Name::deserialize(&one["name"]).ok().zip(KeyRules::deserialize(&one["keyed"]).ok());
+    let all = answer["record_types"].as_array();
+    let keyed = all.and_then(|all| all.iter().filter(|one| !one["keyed"].is_null()).map(read).collect());
+    keyed.ok_or(Error::Node("no list of record types"))
 }
 
 /// The verdict on each row, in as many requests as it takes.

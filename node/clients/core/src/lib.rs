@@ -2,8 +2,10 @@
 
 #![forbid(unsafe_code)]
 
+pub mod audience;
 pub mod batches;
 pub mod differences;
+pub mod edits;
 pub mod error;
 pub mod host;
 pub mod load;

@@ -8,19 +8,21 @@
 //! ```
 
 use std::{
-    cell::RefCell,
+    cell::{Cell, RefCell},
     collections::{BTreeMap, BTreeSet},
-    iter,
+    iter, mem,
 };
 
 use futures_util::{StreamExt as _, stream};
-use minidlt_rules::rows::{ComparedRow, RowStatus};
+use minidlt_core::types::Name;
+use minidlt_rules::rows::{ComparedRow, Objection, RowStatus};
 
 use crate::{
     batches::{by_parties, cut, send_all, waits_for},
     error::{Error, Reason, Result},
     host::Host,
     order::groups,
+    private::agree_on_secret,
     sheet::{Change, InputRow, Sheet, pages, replaced},
     survey::{Counts, Plan},
 };
@@ -42,8 +44,18 @@ pub struct Load<'a, H: Host> {
     plan: RefCell<Plan>,
     /// The rows that were taken out to be proposed.
     waiting: RefCell<BTreeSet<usize>>,
+    /// The caller must report these at the end.
+    pub unsent: RefCell<Vec<Unsent<H::Error>>>,
     /// The survey's verdicts on the first rows, if the caller kept them. They save a second comparison.
     pub verdicts: RefCell<Vec<ComparedRow>>,
+}
+
+/// Rows that were set aside, because a holder did not take one of them.
+pub struct Unsent<E> {
+    pub holders: Vec<Name>,
+    /// With those that depend on them. Never empty.
+    pub rows: BTreeSet<usize>,
+    pub cause: E,
 }
 
 /// Which rows are committed, and how.
@@ -60,8 +72,8 @@ pub struct Sending {
 impl<'a, H: Host> Load<'a, H> {
     pub fn new(host: &'a H, sheet: Sheet, rows: impl Fn() -> InputRows<'a, H::Error> + 'a, mut plan: Plan) -> Self {
         (plan.counts.new, plan.counts.amended) = (0, 0);
-        let (waiting, verdicts) = Default::default();
-        Self { host, sheet, rows: Box::new(rows), plan: plan.into(), waiting, verdicts }
+        let (waiting, unsent, verdicts) = Default::default();
+        Self { host, sheet, rows: Box::new(rows), plan: plan.into(), waiting, unsent, verdicts }
     }
 
     /// The rows that are committed or skipped.
@@ -74,16 +86,69 @@ impl<'a, H: Host> Load<'a, H> {
         self.plan.borrow().open.iter().flatten().count() as u64
     }
 
-    /// The open rows, each after those that it refers to.
-    pub fn pages(&self, most: usize) -> impl Iterator<Item = Result<Vec<InputRow>, H::Error>> {
-        let is_open = |number: usize| self.plan.borrow().open.get(number).is_some_and(Option::is_some);
-        let looks_ahead = self.plan.borrow().links.iter().enumerate().any(|(row, to)| to.iter().any(|to| row < *to));
-        let rows: InputRows<'_, H::Error> = if looks_ahead { Box::new(self.reordered()) } else { (self.rows)() };
-        pages(rows.filter(move |row| row.as_ref().map_or(true, |row| is_open(row.number))), most)
+    /// Commits the secrets that the holders of new rows lack.
+    pub async fn agree_on_secrets<T>(
+        &self,
+        commit: impl AsyncFn(&[Change]) -> Result<T, H::Error>,
+    ) -> Result<(), H::Error> {
+        let sets = mem::take(&mut self.plan.borrow_mut().without_secret);
+        let agree = async |holders: Vec<Name>| {
+            self.verdicts.take();
+            let agreed = agree_on_secret(self.host, (&self.sheet.record_type, &holders), &commit).await;
+            agreed.or_else(|error| self.set_aside(&holders, error))
+        };
+        let outcomes: Vec<_> = stream::iter(sets).map(&agree).buffer_unordered(H::PRIVATE_AT_ONCE).collect().await;
+        outcomes.into_iter().collect()
     }
 
-    fn reordered(&self) -> impl Iterator<Item = Result<InputRow, H::Error>> {
-        let mut groups = groups(&self.plan.borrow().links).into_iter();
+    /// Lets the load continue without these holders, if the error is theirs. Otherwise returns it.
+    fn set_aside(&self, holders: &[Name], error: Error<H::Error>) -> Result<(), H::Error> {
+        let may_have_others = !holders.is_empty() && self.sheet.options.holders.is_none();
+        let plan = self.plan.borrow();
+        let theirs = plan.audiences.0.iter().filter(|(audience, _)| audience.holders == holders);
+        let theirs = theirs.flat_map(|(_, rows)| rows).copied().filter(|row| plan.open[*row].is_some());
+        let theirs: BTreeSet<_> = theirs.collect();
+        match error {
+            Error::Host { kind, cause } if kind == "private-not-held" && may_have_others && !theirs.is_empty() => {
+                let mut rows = self.with_dependents(theirs);
+                rows.retain(|row| self.is_due(*row));
+                let unsent = (!rows.is_empty()).then(|| Unsent { holders: holders.to_vec(), rows, cause });
+                self.unsent.borrow_mut().extend(unsent);
+                Ok(())
+            }
+            error => Err(error),
+        }
+    }
+
+    fn is_due(&self, row: usize) -> bool {
+        self.plan.borrow().open.get(row).is_some_and(Option::is_some)
+            && self.unsent.borrow().iter().all(|unsent| !unsent.rows.contains(&row))
+    }
+
+    /// The open rows, each after those that it refers to.
+    pub fn pages(&self, most: usize) -> impl Iterator<Item = Result<Vec<InputRow>, H::Error>> {
+        let rows: InputRows<'_, H::Error> = match self.order() {
+            Some(order) => Box::new(self.reordered(order)),
+            None => (self.rows)(),
+        };
+        pages(rows.filter(move |row| row.as_ref().map_or(true, |row| self.is_due(row.number))), most)
+    }
+
+    /// Groups of rows in the order of sending, unless that is the file's.
+    fn order(&self) -> Option<Vec<Vec<usize>>> {
+        let plan = self.plan.borrow();
+        if plan.links.is_empty() && plan.audiences.0.len() > 1 {
+            // Batches are full only if the rows of a page have the same holders.
+            let (holders, mut rows) = (plan.holders(), Vec::from_iter(0..plan.open.len()));
+            rows.sort_by_key(|row| holders[*row]);
+            return Some(rows.into_iter().filter(|row| self.is_due(*row)).map(|row| vec![row]).collect());
+        }
+        let looks_ahead = plan.links.iter().enumerate().any(|(row, to)| to.iter().any(|to| row < *to));
+        looks_ahead.then(|| groups(&plan.links))
+    }
+
+    fn reordered(&self, order: Vec<Vec<usize>>) -> impl Iterator<Item = Result<InputRow, H::Error>> {
+        let mut groups = order.into_iter();
         let part = move || {
             let (mut slots, mut bytes) = (BTreeMap::new(), 0);
             while bytes < REORDERED_BYTES
@@ -113,17 +178,32 @@ impl<'a, H: Host> Load<'a, H> {
             let unseen = replaced(&verdict).filter(|revision| Some(*revision) != self.plan.borrow().open[row.number]);
             match self.sheet.objection(&row, &verdict).or(unseen.map(|revision| Reason::Overtaken { revision })) {
                 Some(reason) => return Err(Error::Row(reason.at(row.number, &verdict).into())),
-                None if replaced(&verdict).is_some() => changes.push(self.sheet.change(row, verdict)?),
+                None if replaced(&verdict).is_some() => {
+                    self.check_audience(row.number, &verdict)?;
+                    changes.push(self.sheet.change(row, verdict)?);
+                }
                 None => self.close(row.number, verdict.status),
             }
         }
         Ok(changes)
     }
 
+    /// The user has seen only the recipients that the survey found.
+    fn check_audience(&self, row: usize, verdict: &ComparedRow) -> Result<(), H::Error> {
+        if self.plan.borrow().has_audience(row, &self.sheet.fields_of::<H::Error>(verdict)?.into()) {
+            return Ok(());
+        }
+        let detail = "its holders or readers changed during the load; review them, and load it again";
+        let refusal = Objection { kind: "wrong-holders".into(), detail: detail.into(), ..Objection::default() };
+        Err(Error::Row(Reason::Refused(refusal).at(row, verdict).into()))
+    }
+
     fn close(&self, row: usize, status: RowStatus) {
         let mut plan = self.plan.borrow_mut();
         plan.open[row] = None;
         plan.counts.add(status);
+        // It may have been under way when its holders were set aside.
+        self.unsent.borrow_mut().retain_mut(|unsent| !unsent.rows.remove(&row) || !unsent.rows.is_empty());
     }
 
     /// Takes those rows of a page out of the load that people must sign, or `all` rows, so that they can be proposed.
@@ -144,9 +224,9 @@ impl<'a, H: Host> Load<'a, H> {
         self.waiting.borrow().iter().filter_map(|row| links.get(*row)).flatten().any(|to| open[*to].is_some())
     }
 
-    /// The waiting rows, and all that depend on them.
-    fn blocked(&self) -> BTreeSet<usize> {
-        let (mut blocked, links) = (self.waiting.borrow().clone(), &self.plan.borrow().links);
+    /// These rows, and all that depend on them.
+    fn with_dependents(&self, mut blocked: BTreeSet<usize>) -> BTreeSet<usize> {
+        let links = &self.plan.borrow().links;
         for group in groups(links) {
             if group.iter().flat_map(|row| &links[*row]).any(|to| blocked.contains(to)) {
                 blocked.extend(group);
@@ -166,11 +246,15 @@ impl<'a, H: Host> Load<'a, H> {
             return Ok(());
         }
         let in_order = in_order || !self.plan.borrow().links.is_empty();
-        let at_once = if in_order || self.sheet.options.holders.is_none() { 1 } else { H::PRIVATE_AT_ONCE };
-        let blocked = if before_proposals { self.blocked() } else { BTreeSet::new() };
+        let at_once = if in_order || self.plan.borrow().audiences.0.is_empty() { 1 } else { H::PRIVATE_AT_ONCE };
+        let blocked =
+            if before_proposals { self.with_dependents(self.waiting.borrow().clone()) } else { BTreeSet::new() };
         let (report, failure) = (RefCell::new(report), RefCell::new(None::<Error<H::Error>>));
+        // The pages under way may have rows that were set aside since.
+        let must_restart = Cell::new(false);
         // Without the rows that failed, a key in a later row could mean another organisation's record.
-        let continues = || failure.borrow().as_ref().is_none_or(|error| error.is_conflict() && !in_order);
+        let continues =
+            || !must_restart.get() && failure.borrow().as_ref().is_none_or(|error| error.is_conflict() && !in_order);
         let fail = |error| failure.replace(failure.take().into_iter().chain([error]).min_by_key(Error::is_conflict));
         let settle = |part: &[Change], outcome| match outcome {
             Ok(committed) => {
@@ -179,7 +263,10 @@ impl<'a, H: Host> Load<'a, H> {
                 }
                 (*report.borrow_mut())(part, committed);
             }
-            Err(error) => drop(fail(error)),
+            Err(error) => match self.set_aside(&part[0].private.holders, error) {
+                Ok(()) => must_restart.set(true),
+                Err(error) => drop(fail(error)),
+            },
         };
         let send = async |page: Result<Vec<InputRow>, H::Error>| match async { self.changes(page?).await }.await {
             Ok(mut changes) => {
@@ -191,12 +278,16 @@ impl<'a, H: Host> Load<'a, H> {
         };
         let mut idle = 0;
         while let before @ 1.. = self.left() {
+            let unsent = self.unsent.borrow().len();
             let pages = stream::iter(self.pages(most).take_while(|_| continues()));
             pages.for_each_concurrent(if in_order { 1 } else { PAGES_UNDER_WAY }, &send).await;
             self.verdicts.take();
-            idle = if self.left() == before { idle + 1 } else { 0 };
+            let restarts = must_restart.take();
+            idle = if self.left() == before && self.unsent.borrow().len() == unsent { idle + 1 } else { 0 };
             match failure.take() {
                 Some(error) if error.is_conflict() && idle < IDLE_ROUNDS => self.host.pause().await,
+                None if restarts && idle < IDLE_ROUNDS => {}
+                None if restarts => return Err(Error::Node("other holders than before; try again")),
                 failure => return failure.map_or(Ok(()), Err),
             }
         }

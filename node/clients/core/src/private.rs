@@ -2,18 +2,25 @@
 
 use std::collections::BTreeSet;
 
-use minidlt_core::{content::Content, types::Name};
+use minidlt_core::{
+    content::Content,
+    private::{Attachment, PrivateContent},
+    types::{Hash, Identity, Name},
+};
 use minidlt_rules::{
     keyed::Edit,
     private::PrivateEdit,
-    rows::{Objection, PrivateFields, RowStatus, Rows, SheetRow},
+    rows::{ComparedRow, PrivateFields, Rows},
+    transaction::Operation,
 };
 use serde_json::json;
+use sha2::{Digest as _, Sha256};
 
 use crate::{
+    audience::listed,
     error::{Error, Result},
-    host::{Host, compare_all},
-    sheet::{Change, replaced},
+    host::Host,
+    sheet::Change,
 };
 
 /// Limit: how often a node is asked whether it has the holders' secret, after that was submitted.
@@ -28,15 +35,15 @@ pub fn holders(own: &Name, others: &[Name]) -> Vec<Name> {
 pub async fn agree_on_secret<H: Host, T>(
     host: &H,
     (record_type, holders): (&Name, &[Name]),
-    commit: impl AsyncFnOnce(Content, PrivateFields) -> Result<T, H::Error>,
+    commit: impl AsyncFnOnce(&[Change]) -> Result<T, H::Error>,
 ) -> Result<(), H::Error> {
     let no_rows = Rows { holders: holders.to_vec(), ..Rows::default() };
     if !host.compare(record_type, &no_rows).await?.secret_missing {
         return Ok(());
     }
-    // The content's random seed is the secret.
-    let fields = PrivateFields { keyed: Some(PrivateEdit::Secret), needs: None };
-    let outcome = commit(Content::from_json(&json!({"secret": true})), fields).await;
+    let private = PrivateFields { keyed: Some(PrivateEdit::Secret), holders: holders.to_vec(), ..Default::default() };
+    let edit = Edit::create(record_type.clone(), secret());
+    let outcome = commit(&[Change { private, ..Change::new(0, edit, ComparedRow::default()) }]).await;
     outcome.err().filter(|error| !error.is_conflict()).map_or(Ok(()), Err)?;
     for _ in 0..TRIES {
         if !host.compare(record_type, &no_rows).await?.secret_missing {
@@ -47,32 +54,54 @@ pub async fn agree_on_secret<H: Host, T>(
     Err(Error::Node("no secret of the holders yet; try again"))
 }
 
-/// Has the node check an amendment or a cancellation, of a public record if there are no holders.
-pub async fn check_edit<H: Host>(host: &H, holders: &[Name], edit: Edit) -> Result<Change, H::Error> {
-    let refused =
-        |kind: &str, detail: &str| Objection { kind: kind.into(), detail: detail.into(), ..Objection::default() };
-    let content = content_of(&edit).ok_or_else(|| Error::Refused(refused("bad-request", "it has no content")))?;
-    let rows = vec![SheetRow { content, revision: edit.replaces, owner: edit.owner.clone() }];
-    let asked =
-        Rows { rows, insist: true, cancel: edit.content.is_none(), holders: holders.to_vec(), ..Rows::default() };
-    let verdict = compare_all(host, &edit.record_type, asked).await?.remove(0);
-    if replaced(&verdict) == Some(edit.replaces.unwrap_or(0)) {
-        return Ok(Change::new(0, edit, verdict));
+/// The content's random seed is the secret.
+fn secret() -> Content {
+    Content::from_json(&json!({"secret": true}))
+}
+
+pub(crate) fn check_holders<E>(changes: &[Change]) -> Result<(), E> {
+    let mut all = changes.iter().filter(|change| change.is_private()).map(|change| &change.private.holders);
+    let Some(first) = all.next() else { return Ok(()) };
+    let Some(other) = all.find(|other| *other != first) else { return Ok(()) };
+    let (first, other) = (listed(first), listed(other));
+    let detail = format!("records for {first} and for {other} cannot share a transaction; send them separately");
+    Err(Error::refused("wrong-holders", detail))
+}
+
+/// The operation that makes these changes, and the contents of its private records. Use a random `seed` only once.
+pub fn build<E>(changes: &[Change], author: &Identity, seed: &Hash) -> Result<(Operation, Vec<PrivateContent>), E> {
+    check_holders::<E>(changes)?;
+    let (mut records, mut contents) = (Vec::new(), Vec::new());
+    for (Change { edit, private, .. }, at) in changes.iter().filter(|change| change.is_private()).zip(0..) {
+        let record = record_of(edit, private).ok_or(Error::Node("another revision"))?;
+        let content = PrivateContent::new(author.clone(), *derived(seed, at).as_bytes(), record);
+        let content = content.with_attachments(attachments(private, &edit.documents));
+        records.push(private.record(&edit.record_type, content.root().map_err(Error::unfit)?));
+        contents.push(content);
     }
-    Err(Error::Refused(verdict.refusal.unwrap_or_else(|| match verdict.status {
-        RowStatus::Unchanged => refused("no-change", "it already has this content"),
-        RowStatus::Cancelled => refused("record-cancelled", "it was cancelled"),
-        _ => refused("stale-revision", "it has changed meanwhile; read it again"),
-    })))
+    let edits = changes.iter().filter(|change| !change.is_private()).map(|change| change.edit.clone());
+    Ok((Operation::revising(edits.collect(), records), contents))
+}
+
+/// A seed that reveals neither its origin nor the others.
+pub(crate) fn derived(seed: &Hash, number: u64) -> Hash {
+    Hash::from_bytes(Sha256::digest([&seed.as_bytes()[..], &number.to_be_bytes()].concat()).into())
+}
+
+/// The new files, and the earlier ones that a joining holder gets.
+pub(crate) fn attachments(fields: &PrivateFields, new: &[Attachment]) -> Vec<Attachment> {
+    let kept = fields.attachments.iter().filter(|old| new.iter().all(|file| file.name != old.name));
+    kept.chain(new).cloned().collect()
 }
 
 /// The record to sign for an edit. `None` unless the fields, which come from a node, do the same as the edit.
-pub fn record_of(edit: &Edit, fields: &PrivateFields) -> Option<Content> {
-    let keyed = fields.keyed.filter(|keyed| *keyed != PrivateEdit::Secret && keyed.replaces() == edit.replaces)?;
+fn record_of(edit: &Edit, fields: &PrivateFields) -> Option<Content> {
+    let keyed = fields.keyed.filter(|keyed| *keyed != PrivateEdit::Secret || edit.content == Some(secret()));
+    let keyed = keyed.filter(|keyed| keyed.replaces() == edit.replaces)?;
     content_of(edit).filter(|_| matches!(keyed, PrivateEdit::Cancel { .. }) == edit.content.is_none())
 }
 
 /// A cancellation repeats the content that it replaces.
-fn content_of(edit: &Edit) -> Option<Content> {
+pub(crate) fn content_of(edit: &Edit) -> Option<Content> {
     edit.content.clone().or_else(|| edit.before.clone())
 }

@@ -13,6 +13,7 @@ use crate::{
     differences::fingerprint,
     error::{Error, Result},
     host::Host,
+    private::attachments,
     sheet::{Change, Sheet},
 };
 
@@ -59,8 +60,12 @@ pub async fn skip_proposed<H: Host>(
     }
     let files = Some(&sheet.options.attachments).filter(|files| !files.is_empty());
     changes.retain(|Change { row, edit, private, .. }| {
-        let terms = match &sheet.options.holders {
-            Some(holders) => json!([edit.record_type, holders, private.keyed, files, edit.content]),
+        let holders = Some(&private.holders).filter(|holders| !holders.is_empty());
+        let terms = match holders.or(sheet.options.holders.as_ref()) {
+            Some(holders) => {
+                let files = Some(attachments(private, &sheet.options.attachments)).filter(|files| !files.is_empty());
+                json!([edit.record_type, holders, private.keyed, files, edit.content])
+            }
             None => json!([edit.record_type, edit.owner, edit.replaces, files, edit.content]),
         };
         proposed.get_mut(&fingerprint(&terms)).and_then(Vec::pop).inspect(|at| found[*at].push(*row)).is_none()
@@ -86,19 +91,39 @@ async fn held_by<H: Host>(
     listed: &Value,
     reveal: impl Fn(&Value) -> Value,
 ) -> Result<Vec<[u8; 32]>, H::Error> {
-    let mut whole = listed.clone();
-    // A list leaves out what is large.
-    if listed["operation"].is_null() || (listed["operation"]["private"].is_object() && listed["content"].is_null()) {
-        let id = Hash::deserialize(&listed["id"]).map_err(|_| Error::Node("a proposal without an id"))?;
-        whole = host.get(&format!("/v1/proposals/{id}?ended=true")).await?;
-    }
-    let [record, edits, private] = ["record", "revise", "private"].map(|kind| &whole["operation"][kind]);
+    let whole = whole(host, listed).await?;
+    let record = &whole["operation"]["record"];
     let of_record = |content| json!([record["type"], null, null, record["documents"], reveal(content)]);
     let of_edit = |edit: &Value| json!(["type", "owner", "replaces", "documents", "content"].map(|part| &edit[part]));
-    let of_private = |held: &Value| {
+    let of_private = |(private, held): (&Value, &Value)| {
         json!([private["type"], private["holders"], private["keyed"], held["attachments"], reveal(&held["record"])])
     };
     let rows = record["contents"].as_array().into_iter().flatten().map(of_record);
-    let rows = rows.chain(edits.as_array().into_iter().flatten().map(of_edit));
-    Ok(rows.chain(whole.get("content").map(of_private)).map(|terms| fingerprint(&terms)).collect())
+    let rows = rows.chain(edits(&whole).map(of_edit)).chain(private_rows(&whole).map(of_private));
+    Ok(rows.map(|terms| fingerprint(&terms)).collect())
+}
+
+/// A listed proposal with what a list leaves out because it is large.
+pub async fn whole<H: Host>(host: &H, listed: &Value) -> Result<Value, H::Error> {
+    let operation = &listed["operation"];
+    let is_private = operation["private"].is_object() || operation["batch"].is_object();
+    if !operation.is_null() && (!is_private || private_rows(listed).next().is_some()) {
+        return Ok(listed.clone());
+    }
+    let id = Hash::deserialize(&listed["id"]).map_err(|_| Error::Node("a proposal without an id"))?;
+    host.get(&format!("/v1/proposals/{id}?ended=true")).await
+}
+
+pub fn edits(proposal: &Value) -> impl Iterator<Item = &Value> {
+    items(&proposal["operation"]["revise"]).chain(items(&proposal["operation"]["batch"]["edits"]))
+}
+
+/// The private records of a proposal, each with its content.
+pub fn private_rows(proposal: &Value) -> impl Iterator<Item = (&Value, &Value)> {
+    let records = items(&proposal["operation"]["batch"]["private"]).chain(proposal["operation"].get("private"));
+    records.zip(items(&proposal["contents"]).chain(proposal.get("content").filter(|content| !content.is_null())))
+}
+
+fn items(list: &Value) -> impl Iterator<Item = &Value> {
+    list.as_array().into_iter().flatten()
 }

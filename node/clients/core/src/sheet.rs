@@ -2,9 +2,10 @@
 
 use std::{collections::BTreeSet, iter};
 
-use minidlt_core::{content::Content, private::Attachment, types::Name};
+use minidlt_core::{content::Content, limits::MAX_BATCH_RECORDS, private::Attachment, types::Name};
 use minidlt_rules::{
     keyed::{Edit, FieldChange},
+    registry::KeyRules,
     rows::{COMPARED_ROWS, ComparedRow, NeededSigner, PrivateFields, Record, RowStatus, Rows, SheetRow},
 };
 use serde::Deserialize;
@@ -29,8 +30,13 @@ pub struct Sheet {
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(default)]
 pub struct Options {
-    /// All holders, in order. `None` if the records are public.
+    /// All holders, in order. `None` if the type and the existing records decide.
     pub holders: Option<Vec<Name>>,
+    /// Whether private rows share transactions even if their type is not private. This needs version 4 of the rules.
+    pub batch: bool,
+    /// Those of the type.
+    #[serde(skip)]
+    pub rules: KeyRules,
     /// The fields that a row replaces. `None`: a row is a whole record.
     pub fields: Option<BTreeSet<String>>,
     /// Empty unless the rows come from a table.
@@ -75,7 +81,10 @@ pub struct Change {
     pub needs: Vec<NeededSigner>,
     /// The people among these, in words. Empty if it needs nobody.
     pub waits_for: String,
+    /// Without holders if it is public. Otherwise the edit's documents become attachments.
     pub private: PrivateFields,
+    /// Whether it may share a transaction even if it is private.
+    pub is_batched: bool,
     /// The names of the records that other rows may have to create first.
     pub(crate) targets: Vec<String>,
     /// Whether it must share a transaction with the next change.
@@ -86,7 +95,11 @@ impl Change {
     pub fn new(row: usize, edit: Edit, verdict: ComparedRow) -> Self {
         let ComparedRow { name, changes: fields, needs, waits_for, awaits, follows, private, .. } = verdict;
         let (private, targets) = (private.unwrap_or_default(), [awaits, follows].concat());
-        Self { row, edit, name, fields, needs, waits_for, private, targets, is_tied: false }
+        Self { row, edit, name, fields, needs, waits_for, private, targets, is_batched: false, is_tied: false }
+    }
+
+    pub fn is_private(&self) -> bool {
+        !self.private.holders.is_empty()
     }
 }
 
@@ -127,12 +140,58 @@ impl InputRow {
 impl Sheet {
     /// Most rows of a transaction, if the user wants at most so many.
     pub fn rows_per_transaction(&self, wanted: usize) -> usize {
-        if self.options.holders.is_some() { 1 } else { wanted }
+        match self.is_batched() {
+            true => wanted.min(MAX_BATCH_RECORDS),
+            false if self.options.holders.is_some() => 1,
+            false => wanted,
+        }
     }
 
-    /// The verdict on each row. Rows of a table are compared again if their records complete them.
+    pub(crate) fn is_batched(&self) -> bool {
+        self.options.batch || self.has_private_type()
+    }
+
+    pub fn has_private_type(&self) -> bool {
+        self.options.rules.private.is_some()
+    }
+
+    /// Whether new rows are private. Only nodes of the user's organisation may see the sheet then.
+    pub fn is_private(&self) -> bool {
+        self.has_private_type() || self.options.holders.is_some()
+    }
+
+    pub(crate) fn fields_of<E>(&self, verdict: &ComparedRow) -> Result<PrivateFields, E> {
+        fields_of(verdict, self.options.holders.as_deref().unwrap_or_default(), self.has_private_type())
+    }
+
+    /// The verdict on each row. In a public sheet, those that match private records have `private`.
     pub async fn compare<H: Host>(&self, host: &H, rows: &[InputRow]) -> Result<Vec<ComparedRow>, H::Error> {
-        let ask = |rows| compare_all(host, &self.record_type, self.question(rows));
+        let mut verdicts = self.ask(host, rows, self.has_private_type()).await?;
+        // A node refuses to publish a private record, except by force. Whoever amends does not mean to publish.
+        let amends_by_force = self.options.force && self.options.amend != Amend::None;
+        let may_be_held = |ComparedRow { status, name, .. }: &ComparedRow| {
+            name.is_some() && (*status == RowStatus::Refused || (*status == RowStatus::New && amends_by_force))
+        };
+        let places = Vec::from_iter((0..rows.len()).filter(|at| !self.is_private() && may_be_held(&verdicts[*at])));
+        let held = match self.ask(host, &Vec::from_iter(places.iter().map(|at| rows[*at].clone())), true).await {
+            // Nodes of release 0.3 need the holders.
+            Err(error) if error.is("bad-request") || error.is("forbidden") => Vec::new(),
+            held => held?,
+        };
+        for (at, verdict) in places.into_iter().zip(held) {
+            match verdict.status {
+                RowStatus::New => {}
+                RowStatus::Changed if verdict.private.is_none() => {}
+                RowStatus::Changed | RowStatus::Refused => verdicts[at] = verdict,
+                _ => verdicts[at] = ComparedRow { private: Some(PrivateFields::default()), ..verdict },
+            }
+        }
+        Ok(verdicts)
+    }
+
+    /// Rows of a table are compared again if their records complete them.
+    async fn ask<H: Host>(&self, host: &H, rows: &[InputRow], private: bool) -> Result<Vec<ComparedRow>, H::Error> {
+        let ask = |rows| compare_all(host, &self.record_type, self.question(rows, private));
         let mut verdicts = ask(rows.iter().map(|row| row.given.clone()).collect()).await?;
         let completed = (0..rows.len()).filter_map(|at| Some((at, self.completed(&rows[at].given, &verdicts[at])?)));
         let (places, completed): (Vec<_>, _) = completed.unzip();
@@ -140,10 +199,10 @@ impl Sheet {
         Ok(verdicts)
     }
 
-    pub(crate) fn question(&self, rows: Vec<SheetRow>) -> Rows {
+    fn question(&self, rows: Vec<SheetRow>, private: bool) -> Rows {
         let Options { holders, fields, force, accept_keys, .. } = self.options.clone();
         let (holders, fields) = (holders.unwrap_or_default(), fields.map(Vec::from_iter));
-        Rows { rows, fields, insist: force, accept_keys, cancel: false, holders }
+        Rows { rows, fields, insist: force, accept_keys, holders, private, ..Rows::default() }
     }
 
     fn completed(&self, row: &SheetRow, verdict: &ComparedRow) -> Option<SheetRow> {
@@ -175,7 +234,7 @@ impl Sheet {
 
     /// The change of a row that is new or changed. All new values come from the row, and none from the node.
     pub(crate) fn change<E>(&self, row: InputRow, verdict: ComparedRow) -> Result<Change, E> {
-        let Options { holders, fields, columns, attachments, .. } = &self.options;
+        let Options { fields, columns, attachments, .. } = &self.options;
         if row.given.revision.is_some_and(|named| Some(named) != replaced(&verdict)) {
             return Err(Error::Node("another revision"));
         }
@@ -194,8 +253,8 @@ impl Sheet {
             }
             _ => return Err(Error::Node("a changed row without its record")),
         };
-        let documents = if holders.is_none() { attachments.clone() } else { Vec::new() };
-        Ok(Change::new(row.number, Edit { documents, ..edit }, verdict))
+        let (private, edit) = (self.fields_of::<E>(&verdict)?, Edit { documents: attachments.clone(), ..edit });
+        Ok(Change { private, is_batched: self.is_batched(), ..Change::new(row.number, edit, verdict) })
     }
 }
 
@@ -229,4 +288,15 @@ pub(crate) fn pages<E>(
         Ok((!page.is_empty()).then_some(page))
     };
     iter::from_fn(move || next().transpose())
+}
+
+/// The fields of a row that is new or changed, without holders if it is public. Only in a private type does a node
+/// choose the holders of a new record.
+pub(crate) fn fields_of<E>(verdict: &ComparedRow, given: &[Name], is_private_type: bool) -> Result<PrivateFields, E> {
+    let (mut fields, is_new) = (verdict.private.clone().unwrap_or_default(), verdict.status == RowStatus::New);
+    if fields.holders.is_empty() || (!is_private_type && (is_new || !given.is_empty())) {
+        fields.holders = given.to_vec();
+    }
+    let is_private = (is_new && is_private_type) || verdict.current.as_ref().is_some_and(|it| !it.holders.is_empty());
+    if is_private && fields.holders.is_empty() { Err(Error::Node("a private row without holders")) } else { Ok(fields) }
 }

@@ -1,13 +1,15 @@
 //! Compares all rows of a sheet before any is signed: half a file on the ledger is worse than none.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
-use minidlt_rules::rows::{COMPARED_ROWS, ComparedRow, RowStatus};
+use minidlt_core::types::Name;
+use minidlt_rules::rows::{COMPARED_ROWS, ComparedRow, Objection, RowStatus};
 use serde::Serialize;
 use sha2::{Digest as _, Sha256};
 
 use crate::{
+    audience::{Audience, Audiences, outsiders},
     error::{Reason, Result, RowError},
     host::Host,
     order::groups,
@@ -56,11 +58,47 @@ impl std::fmt::Display for Counts {
 #[derive(Debug, Default)]
 pub struct Plan {
     pub counts: Counts,
+    /// Of the private rows that are new or changed.
+    pub audiences: Audiences,
+    /// The parties that private rows newly name, and that will not hold them.
+    pub outsiders: BTreeSet<Name>,
+    /// The sets of holders that have no secret yet.
+    pub(crate) without_secret: BTreeSet<Vec<Name>>,
     /// For each row that is new or changed, the revision of its record: 0 if there is none.
     pub(crate) open: Vec<Option<u64>>,
     pub(crate) sizes: Vec<usize>,
     /// The rows that each row refers to. Empty if no row refers to another.
     pub(crate) links: Vec<Vec<usize>>,
+}
+
+impl Plan {
+    /// The holders of each row that is private, and new or changed.
+    pub(crate) fn holders(&self) -> Vec<Option<&Vec<Name>>> {
+        let mut all = vec![None; self.open.len()];
+        for (audience, rows) in &self.audiences.0 {
+            rows.iter().for_each(|row| all[*row] = Some(&audience.holders));
+        }
+        all
+    }
+
+    /// Whether the survey found these recipients for a row.
+    pub(crate) fn has_audience(&self, row: usize, audience: &Audience) -> bool {
+        let has_row = |rows: &Vec<usize>| rows.binary_search(&row).is_ok();
+        match audience.holders.is_empty() {
+            true => !self.audiences.0.values().any(has_row),
+            false => self.audiences.0.get(audience).is_some_and(has_row),
+        }
+    }
+
+    fn add_private<E>(&mut self, sheet: &Sheet, row: usize, verdict: &ComparedRow) -> Result<(), E> {
+        let fields = sheet.fields_of::<E>(verdict)?;
+        if !fields.holders.is_empty() {
+            self.outsiders.extend(outsiders(&sheet.options.rules, &verdict.changes, &fields.holders));
+            self.without_secret.extend(fields.keyed.is_none().then(|| fields.holders.clone()));
+            self.audiences.add(row, fields.into());
+        }
+        Ok(())
+    }
 }
 
 /// Compares all rows with the ledger and with each other. `each` gets every row, and whether it is acceptable so far.
@@ -70,7 +108,7 @@ pub async fn survey<H: Host>(
     mut each: impl FnMut(InputRow, ComparedRow, bool),
     mut refuse: impl FnMut(RowError),
 ) -> Result<Plan, H::Error> {
-    let (mut plan, mut references) = (Plan::default(), Vec::new());
+    let (mut plan, mut references, mut held) = (Plan::default(), Vec::new(), Vec::new());
     let (mut names, mut plain_names) = (BTreeMap::new(), BTreeMap::new());
     let compare = async |page: Result<Vec<InputRow>, H::Error>| -> Result<_, H::Error> {
         let rows = page?;
@@ -101,6 +139,12 @@ pub async fn survey<H: Host>(
                 Some(reason) => refuse(reason.at(row.number, &verdict)),
                 None => plan.counts.add(verdict.status),
             }
+            if is_acceptable && replaced(&verdict).is_some() {
+                plan.add_private::<H::Error>(sheet, row.number, &verdict)?;
+            }
+            if is_acceptable && !sheet.is_private() && verdict.private.is_some() {
+                held.push((row.number, verdict.name.clone()));
+            }
             each(row, verdict, is_acceptable);
         }
     }
@@ -112,9 +156,20 @@ pub async fn survey<H: Host>(
             refuse(RowError { row, name, changes: vec![], reason: Reason::MissingReference { target } });
         }
     }
-    let limit = sheet.rows_per_transaction(COMPARED_ROWS);
-    for cycle in groups(&plan.links).iter().filter(|group| group.len() > limit) {
-        refuse(Reason::LongCycle { rows: cycle.len(), limit }.at(cycle[0], &ComparedRow::default()));
+    // Most likely the holders of the new rows were forgotten.
+    for (row, name) in held.into_iter().filter(|_| plan.counts.new > 0 && !sheet.options.force) {
+        let detail = "it is private, and the new rows would be public; name their holders, or load them separately";
+        let refusal = Objection { kind: "held-privately".into(), detail: detail.into(), ..Objection::default() };
+        refuse(RowError { row, name, changes: vec![], reason: Reason::Refused(refusal) });
+    }
+    let holders = plan.holders();
+    for cycle in groups(&plan.links) {
+        let first = holders[cycle[0]];
+        let may_share = (first.is_none() || sheet.is_batched()) && cycle.iter().all(|row| holders[*row] == first);
+        let limit = if may_share { COMPARED_ROWS } else { 1 };
+        if cycle.len() > limit {
+            refuse(Reason::LongCycle { rows: cycle.len(), limit }.at(cycle[0], &ComparedRow::default()));
+        }
     }
     Ok(plan)
 }

@@ -1,9 +1,9 @@
 //! The vectors and the failures of a load, against a small model of a node.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
-use minidlt_core::{codec, crypto::Signature, private::PrivateContent, types::Hash};
+use minidlt_core::{codec, crypto::Signature, private::PrivateContents, types::Hash};
 use minidlt_rules::{
     draft::Draft,
     keyed::{changes, merged},
@@ -36,6 +36,12 @@ struct Node {
     records: BTreeMap<String, Value>,
     proposals: Vec<Value>,
     private: Vec<Value>,
+    /// Whether the type is private to Org01 and the field `buyer`. Records with that field are private anyway.
+    is_private: bool,
+    /// Readers that the type gains with its first transaction.
+    later_readers: Vec<&'static str>,
+    /// A holder that takes nothing.
+    down: Option<&'static str>,
     /// The kinds of errors that the next transactions get.
     refusals: VecDeque<&'static str>,
     /// A record that somebody else creates just before the next transaction.
@@ -68,10 +74,17 @@ impl Node {
     fn answer(&mut self, request: &Value) -> Result<Value, &'static str> {
         if let Some(body) = request["http"]["body"].as_str() {
             let asked: Value = serde_json::from_str(body).unwrap();
-            assert_eq!(asked["holders"].is_array(), request["http"]["only"] == json!(["Org01"]));
+            assert_eq!(asked["holders"].is_array() || self.is_private, request["http"]["only"] == json!(["Org01"]));
             let rows: Value =
                 asked["rows"].as_array().unwrap().iter().map(|row| self.verdict(&row["content"], &asked)).collect();
-            return Ok(json!({"height": 1, "rows": rows, "secret_missing": self.private.is_empty()}));
+            return Ok(json!({"height": 1, "rows": rows, "secret_missing": !self.has_secret(&asked["holders"])}));
+        }
+        if request["http"]["path"] == "/v1/record-types" {
+            let mut keyed = json!({"key": ["id"], "amend": {"organisation_in": "/bank", "role": "submitter"}});
+            if self.is_private {
+                keyed["private"] = json!({"holders": ["Org01", "/buyer"]});
+            }
+            return Ok(json!({"record_types": [{"name": "lot", "keyed": keyed}]}));
         }
         if let Some(path) = request["http"]["path"].as_str() {
             let listed = self.proposals.iter().filter(|one| one["ended"].is_null() == path.ends_with("yours"));
@@ -80,24 +93,41 @@ impl Node {
         let Some(transaction) = request.get("submit").or(request.get("propose")) else { return Ok(Value::Null) };
         self.records.extend(self.rival.take().map(|record| (read(&record["id"]), record)));
         self.refusals.pop_front().map_or(Ok(()), Err)?;
-        let operation = json!(decode::<Operation>(&transaction["operation"]));
-        let Some(edits) = operation["revise"].as_array() else {
+        let operation: Operation = decode(&transaction["operation"]);
+        let mut rows: Vec<_> = operation.edits().iter().map(|edit| json!(edit.content)).collect();
+        let mut contents = Vec::new();
+        if let Some(first) = operation.private_records().first() {
             assert_eq!(transaction["only"], json!(["Org01"]));
-            self.private.push(json!([operation["private"], decode::<PrivateContent>(&transaction["content"])]));
-            assert_eq!(transaction["record"], self.private.last().unwrap()[1]["record"]);
-            return Ok(Value::Null);
-        };
-        assert_eq!(transaction["record"], operation);
-        let mut records: BTreeMap<String, Value> =
-            edits.iter().map(|edit| (read(&edit["content"]["id"]), edit["content"].clone())).collect();
+            if first.holders.iter().any(|holder| Some(holder.as_str()) == self.down) {
+                return Err("private-not-held");
+            }
+            contents = decode::<PrivateContents>(&transaction["content"]).0;
+        }
+        for (record, content) in operation.private_records().iter().zip(&contents) {
+            assert_eq!(record.root, content.root().unwrap());
+            self.private.push(json!([record, content]));
+            rows.extend(Some(json!(content.record)).filter(|row| row["id"].is_string()));
+        }
+        match &contents[..] {
+            [] => assert_eq!(transaction["record"], json!(operation)),
+            [only] => assert_eq!(transaction["record"], json!(only.record)),
+            _ => assert_eq!(transaction["record"], json!(rows)),
+        }
+        let mut records: BTreeMap<String, Value> = rows.into_iter().map(|row| (read(&row["id"]), row)).collect();
         let mut parents = records.values().filter_map(|record| record["parent"].as_str());
         assert!(parents.all(|key| records.contains_key(key) || self.records.contains_key(key)), "sent too early");
         let id = json!(Vec::from_iter(records.keys()));
         match request.get("propose") {
-            Some(_) => self.proposals.push(json!({"id": id.to_string(), "author": author(), "operation": operation})),
+            Some(_) => self.proposals.push(json!({
+                "id": id.to_string(), "author": author(), "operation": operation, "contents": contents,
+            })),
             None => self.records.append(&mut records),
         }
         Ok(id)
+    }
+
+    fn has_secret(&self, holders: &Value) -> bool {
+        self.private.iter().any(|one| one[0]["holders"] == *holders)
     }
 
     fn verdict(&self, row: &Value, asked: &Value) -> Value {
@@ -106,9 +136,20 @@ impl Node {
         let mut verdict = json!({
             "status": "new", "name": key, "plain_name": key.trim_start_matches('0'), "awaits": awaits,
             "waits_for": row["to"].as_str().filter(|to| *to != "Org01").unwrap_or_default(),
-            "private": self.private.first().map(|_| json!({"keyed": {"create": {"tag": Hash::ZERO}}})),
         });
+        let is_held = asked["private"] == true && row["buyer"].is_string();
+        let holders = if is_held { json!(["Org01", row["buyer"]]) } else { asked["holders"].clone() };
+        if holders.is_array() {
+            let keyed = self.has_secret(&holders).then(|| json!({"create": {"tag": Hash::ZERO}}));
+            verdict["private"] = json!({"keyed": keyed, "holders": if is_held { holders } else { json!([]) }});
+            if !self.private.is_empty() {
+                verdict["private"]["readers"] = json!(self.later_readers);
+            }
+        }
         if let Some(record) = self.records.get(key) {
+            if record["buyer"].is_string() && !is_held {
+                return json!({"status": "refused", "name": key, "refusal": {"kind": "held-privately", "detail": ""}});
+            }
             let changes = changes(record, &merged(read::<Option<_>>(&asked["fields"]).as_ref(), record, row));
             verdict["status"] = if changes.is_empty() { "unchanged" } else { "changed" }.into();
             verdict["changes"] = json!(changes);
@@ -164,7 +205,7 @@ fn differences_are_those_of_the_vectors() {
                 "network": Hash::ZERO, "author": author(), "created": 0, "expires": 1, "nonce": 0, "operation": case[side],
             });
             let signed = SignedTransaction::new(vec![], Signature::from_bytes([0; 64]));
-            Draft { signed, body: read(&body), id: Hash::ZERO, content: None }
+            Draft { signed, body: read(&body), id: Hash::ZERO, content: None, batch: vec![] }
         });
         let keys = read::<Option<_>>(&case["keys"]).unwrap_or_default();
         assert_eq!(Differences::of(&before, &after, &keys).to_json(), case["changes"], "{}", case["name"]);
@@ -244,4 +285,73 @@ fn private_records_follow_the_secret_and_have_seeds_of_their_own() {
     node.records.insert("a".into(), json!({"id": "a"}));
     let cancel = json!({"edit": {"edit": {"type": "lot", "replaces": 1, "before": {"id": "a", "kg": 1}}}});
     assert_eq!(node.run(sheet, cancel, &json!([]))["failed"]["node"], "the node answered with another revision");
+}
+
+/// Rows whose three buyers alternate.
+fn sales(count: usize) -> Value {
+    (0..count).map(|at| json!({"id": format!("k{at}"), "buyer": format!("Org0{}", 2 + at % 3)})).collect()
+}
+
+#[test]
+fn alternating_holders_get_full_batches() {
+    let mut node = Node { is_private: true, ..Node::default() };
+    let audience = &node.run(json!({}), json!({"preview": {}}), &sales(4))["done"]["audience"][0];
+    assert_eq!([&audience["rows"], &audience["holders"]], [&json!([0, 3]), &json!(["Org01", "Org02"])]);
+    let batches: Vec<Vec<String>> = read(&keys(&node.load(json!({}), &sales(1_500))["done"]["transactions"]));
+    assert_eq!(Vec::from_iter(batches.iter().map(Vec::len)), [500; 3]);
+    assert!(node.private[3..].iter().all(|one| one[0]["holders"][1] == one[1]["record"]["buyer"]));
+    assert_eq!(BTreeSet::from_iter(node.private.iter().map(|one| one[1]["seed"].to_string())).len(), 1_503);
+}
+
+#[test]
+fn holder_that_is_down_holds_up_only_its_rows_and_their_dependents() {
+    let mut node = Node { is_private: true, ..Node::default() };
+    // First without the holders' secret, then with it.
+    for (count, unsent) in [(3, json!([0])), (6, json!([3, 5]))] {
+        let mut rows = sales(count);
+        rows.get_mut(5).into_iter().for_each(|row| row["parent"] = "k3".into());
+        node.down = Some("Org02");
+        assert_eq!(node.load(json!({}), &rows)["failed"]["unsent"][0]["rows"], unsent);
+        node.down = None;
+        assert_eq!(node.load(json!({}), &rows)["done"]["new"], unsent.as_array().unwrap().len());
+    }
+}
+
+#[test]
+fn row_that_gains_a_reader_after_the_survey_is_refused() {
+    let mut node = Node { is_private: true, later_readers: vec!["Org04"], ..Node::default() };
+    assert_eq!(node.load(json!({}), &sales(1))["failed"]["rows"][0]["kind"], "wrong-holders");
+    assert_eq!(node.load(json!({}), &sales(1))["done"]["new"], 1);
+}
+
+#[test]
+fn proposed_batch_is_recognised() {
+    let mut node = Node { is_private: true, ..Node::default() };
+    let rows = json!(["a", "b"].map(|id| json!({"id": id, "buyer": "Org02", "to": "Org02"})));
+    for _ in 0..2 {
+        assert_eq!(node.load(json!({}), &rows)["done"]["proposed"], 2);
+        assert_eq!(node.proposals.len(), 1);
+    }
+}
+
+#[test]
+fn sheet_that_matches_private_records_publishes_nothing() {
+    let (mut node, mut rows) = (Node::default(), sales(1));
+    node.load(json!({"holders": ["Org02"]}), &rows);
+    assert_eq!(node.load(json!({}), &rows)["done"]["unchanged"], 1);
+    assert_eq!(node.load(json!({}), &sales(2))["failed"]["rows"][0]["kind"], "held-privately");
+    rows[0]["bank"] = "Org03".into();
+    assert_eq!(node.run(json!({"amend": "all"}), json!({"preview": {}}), &rows)["done"]["outsiders"], json!(["Org03"]));
+}
+
+#[test]
+fn public_and_private_edits_share_a_transaction_if_the_holders_are_equal() {
+    let mut node = Node { is_private: true, ..Node::default() };
+    let mut apply = |types: [&str; 2]| {
+        let edits = [0, 1].map(|at: usize| json!({"edit": {"type": types[at], "content": sales(2)[at]}}));
+        node.run(json!({}), json!({"apply": {"edits": edits}}), &json!([]))
+    };
+    assert_eq!(apply(["lot", "lot"])["failed"]["refused"]["kind"], "wrong-holders");
+    let mixed: Operation = decode(&apply(["lot", "note"])["done"]["operation"]);
+    assert_eq!((mixed.edits().len(), mixed.private_records().len()), (1, 1));
 }

@@ -85,7 +85,7 @@ class Proposals(unittest.TestCase):
             if path.endswith("/compare"):
                 rows = [{"status": "new", "name": row["content"]["id"]} for row in json.loads(body)["rows"]]
                 return 200, {"height": 1, "rows": rows}
-            return None
+            return (200, {"record_types": []}) if path == "/v1/record-types" else None
 
         def time_out(submission):
             raise submission._unknown("timed out")
@@ -97,6 +97,15 @@ class Proposals(unittest.TestCase):
         ):
             lots.load([{"id": f"k{at}"} for at in range(1001)])
         self.assertCountEqual([len(one.record["revise"]) for one in raised.exception.submissions], [1000, 1])
+
+    def test_own_node_is_asked_once_whether_a_type_is_private(self):
+        other = FakeNode(self, lambda *_: (200, {"record_types": []}), "Org02")
+        lot = {"name": "lot", "keyed": {"private": {"holders": ["Org01"]}}}
+        own = FakeNode(self, lambda *_: (200, {"record_types": [lot]}), "Org01")
+        ledger = self.open(other, own)
+        for _ in range(2):
+            self.assertRaisesRegex(ValueError, "type lot is private", ledger.submit, {}, record_type="lot")
+        self.assertEqual([path for _, path, _ in own.requests].count("/v1/record-types"), 1)
 
     def test_lifetime_is_a_day_before_version_3_of_the_rules(self):
         for status, days in ({}, 1), ({"rules": {"version": 2}}, 1), ({"rules": {"version": 3}}, 14):

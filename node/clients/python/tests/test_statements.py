@@ -101,7 +101,8 @@ class Fetching(InFolder):
         self.path.write_bytes(b"before")
 
     def node(self, file, organisation="Org01"):
-        return FakeNode(self, lambda _, path, __: status() if path == "/v1/status" else (200, file), organisation)
+        answers = {"/v1/status": status(), "/v1/record-types": (200, {"record_types": []})}
+        return FakeNode(self, lambda _, path, __: answers.get(path, (200, file)), organisation)
 
     def ledger(self, *nodes, kind=Ledger):
         return kind(replace(user(*nodes), genesis=GENESIS))

@@ -842,7 +842,10 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** A file of a proposal */
+        /**
+         * A file of a proposal
+         * @description In a batch, `id` is the `private_id` of the record that has the file.
+         */
         get: operations["getProposalAttachment"];
         put?: never;
         post?: never;
@@ -1435,6 +1438,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/transactions/{id}/contents": {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** All its private records that you may read */
+        get: operations["getPrivateContents"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/transactions/{id}/private": {
         parameters: {
             query?: {
@@ -1585,6 +1608,15 @@ export interface paths {
 export type webhooks = Record<string, never>;
 export interface components {
     schemas: {
+        /** @description An organisation accepts, for its records, holders and readers that were added to a private type. From version 4 of the rules on. */
+        AcceptRecordType: {
+            /** @description Entries of the type's `holders`. */
+            holders?: string[];
+            name: components["schemas"]["Name"];
+            organisation: components["schemas"]["Name"];
+            /** @description Entries of the type's `readers`. */
+            readers?: components["schemas"]["Name"][];
+        };
         Acceptance: {
             login: components["schemas"]["NewLogin"];
             token: string;
@@ -1651,6 +1683,21 @@ export interface components {
         BadBlock: {
             height: number;
             reason: string;
+        };
+        /** @description A private record of a batch. */
+        BatchRecord: {
+            /** @description The files that belong to it. */
+            attachments?: components["schemas"]["Attachment"][];
+            /** @description As the `content` of a transaction. */
+            content?: {
+                [key: string]: unknown;
+            } | null;
+            /** @description With `content`: the record's key. */
+            key?: string;
+            /** @description The organisation that created the record, with `key`. */
+            owner?: components["schemas"]["Name"];
+            /** @description The id by which it is shown, shared, disclosed and purged. */
+            private_id: components["schemas"]["Hash"];
         };
         /** @description A block as JSON, with its transactions as `content`. */
         Block: {
@@ -1737,6 +1784,7 @@ export interface components {
         };
         /** @description One change of the registry. */
         Change: {
+            accept_record_type?: components["schemas"]["AcceptRecordType"];
             add_organisation?: components["schemas"]["AddOrganisation"];
             change_node?: components["schemas"]["ChangeNode"];
             change_organisation?: components["schemas"]["ChangeOrganisation"];
@@ -1830,7 +1878,7 @@ export interface components {
             needs?: components["schemas"]["NeededSigner"][];
             /** @description For `new`, unless suspicious keys are allowed: the plain form of `name`, if that differs, as `7` for `007`. Use it to find keys that look alike in different requests. */
             plain_name?: string;
-            /** @description With `holders`, for `new` and `changed`: what the operation `private` must have for this row. */
+            /** @description With `holders` or `private`, for `new` and `changed`: what the operation `private` must have for this row. */
             private?: components["schemas"]["PrivateFields"];
             /** @description For `refused`: why. */
             refusal?: components["schemas"]["Refusal"];
@@ -1845,7 +1893,7 @@ export interface components {
         ComparedRows: {
             height: number;
             rows: components["schemas"]["ComparedRow"][];
-            /** @description The holders have no secret for this type yet, so no row has `private`. Submit one, and compare again. */
+            /** @description The holders have no secret for this type yet, so no row has `private`. Submit one, and compare again. If the request has `private`: some row lacks `keyed` for that reason. */
             secret_missing?: boolean;
         };
         /** @description How far the validators have agreed on the next block. */
@@ -1960,14 +2008,14 @@ export interface components {
         CustodyChange: {
             /** @description Has all who hold the content destroy it, with all revisions if it has a key. A peer of each holder endorses this, and promises to do so. */
             purge?: {
-                /** @description The holders that the record names. */
+                /** @description The record's current holders. */
                 holders: components["schemas"]["Name"][];
-                /** @description The id of the record's transaction. */
+                /** @description The record's id: that of its transaction, or its `private_id` in a batch. */
                 record: components["schemas"]["Hash"];
             };
             /** @description Gives the content to a further organisation. A peer of it endorses this, when it has the content. */
             share?: {
-                /** @description The id of the record's transaction. */
+                /** @description The record's id: that of its transaction, or its `private_id` in a batch. */
                 record: components["schemas"]["Hash"];
                 /** @description Its root. */
                 root: components["schemas"]["Hash"];
@@ -2006,13 +2054,13 @@ export interface components {
         DisplayNames: {
             display_names: components["schemas"]["NamedUser"][];
         };
-        /** @description A file that belongs to a public record with a key. */
+        /** @description A file that belongs to a record with a key. */
         Document: {
             /** @description Its size. */
             bytes: number;
             name: string;
             sha256: components["schemas"]["Hash"];
-            /** @description The transaction that added it, by which it is fetched. */
+            /** @description The transaction that added it, by which it is fetched. For a private record, that revision's `private_id`. */
             transaction: components["schemas"]["Hash"];
         };
         /** @description It expired before a block held it, and never will be in one. */
@@ -2205,7 +2253,7 @@ export interface components {
             created: components["schemas"]["Time"];
             height: number;
             id: components["schemas"]["Hash"];
-            /** @description The places of the records that meet the conditions, from 0. Empty without conditions. For `revise`, those of its edits, by their `content`, or a cancellation's `before`. */
+            /** @description The places of the records that meet the conditions, from 0. Empty without conditions. For `revise`, those of its edits, by their `content`, or a cancellation's `before`. For `batch`, its rows: edits, then private records. */
             matches: number[];
             position: number;
             result: components["schemas"]["Result"];
@@ -2301,6 +2349,36 @@ export interface components {
             state_root: components["schemas"]["Hash"];
             transactions_root: components["schemas"]["Hash"];
         };
+        /** @description One private record of a transaction. */
+        HeldContent: {
+            /** @description On request: the content that it replaced, if your organisation got that revision. */
+            before?: unknown;
+            /** @description The content of a private record: the record itself, which is a JSON object, and the seed of its salts. */
+            content: {
+                /** @description The files that belong to the record. They travel and are stored apart. */
+                attachments?: components["schemas"]["Attachment"][];
+                /** @description Who submits the record. */
+                author: components["schemas"]["Identity"];
+                record: {
+                    [key: string]: unknown;
+                };
+                /** @description 32 random bytes, which only the holders know. */
+                seed: components["schemas"]["Hash"];
+            };
+            /** @description Of a keyed record. */
+            key?: string;
+            /** @description The organisation that created a keyed record. */
+            owner: components["schemas"]["Name"] | null;
+            private_id: components["schemas"]["Hash"];
+        };
+        /** @description The private records of a transaction, except purged ones and those of other organisations. */
+        HeldContents: {
+            /** @description How many are left out because this node is still fetching them. */
+            lacking: number;
+            /** @description Where the next page begins. */
+            next: number | null;
+            records: components["schemas"]["HeldContent"][];
+        };
         /** @description A transaction that changed an entry. For a contract's key, the last change in a block has the value after that block: the state between two transactions is not stored. */
         HistoricChange: {
             author: components["schemas"]["Identity"];
@@ -2333,7 +2411,7 @@ export interface components {
             author: components["schemas"]["Identity"];
             /** @description A cancellation keeps the content. */
             cancelled: boolean;
-            /** @description What differs from the revision before. Empty for the first. */
+            /** @description What differs from the revision before. Empty for the first, and if the caller's organisation did not get that one. */
             changes: components["schemas"]["FieldChange"][];
             /** @description Any JSON. */
             content: unknown;
@@ -2344,6 +2422,8 @@ export interface components {
             /** @description Who signed it besides its author. Null if its block is from before a recovery. */
             endorsers: components["schemas"]["Identity"][] | null;
             height: number;
+            /** @description Only for a private record: its holders after this revision. */
+            holders?: components["schemas"]["Name"][];
             key: string;
             /** @description The records that its references name. */
             links: components["schemas"]["RecordId"][];
@@ -2353,8 +2433,14 @@ export interface components {
             other_owners?: components["schemas"]["Name"][];
             /** @description The organisation that created it. */
             owner: components["schemas"]["Name"];
+            /** @description The id by which this private revision is shown, shared, disclosed and purged. */
+            private_id?: components["schemas"]["Hash"];
+            /** @description Who else gets this private revision. */
+            readers?: components["schemas"]["Name"][];
             /** @description The first is 1. */
             revision: number;
+            /** @description The ledger's latest revision, if the caller's organisation does not get that. */
+            superseded_by?: number;
             transaction: components["schemas"]["Hash"];
             type: components["schemas"]["Name"];
         };
@@ -2447,6 +2533,8 @@ export interface components {
             fixed?: string[];
             /** @description The fields that make the key. Each holds text or a whole number. Never changes. */
             key: string[];
+            /** @description Makes its new records private. It is never removed. From version 4 of the rules on. */
+            private?: components["schemas"]["Privacy"];
             /** @description Fields that name records, each with the type of these. */
             references?: {
                 [key: string]: components["schemas"]["Name"];
@@ -2466,6 +2554,8 @@ export interface components {
             /** @description The files that this revision and earlier ones have added, the oldest first: the last 64. */
             documents?: components["schemas"]["Document"][];
             height: number;
+            /** @description Only for a private record: its holders after this revision. */
+            holders?: components["schemas"]["Name"][];
             key: string;
             /** @description The records that its references name. */
             links: components["schemas"]["RecordId"][];
@@ -2475,8 +2565,14 @@ export interface components {
             other_owners?: components["schemas"]["Name"][];
             /** @description The organisation that created it. */
             owner: components["schemas"]["Name"];
+            /** @description The id by which this private revision is shown, shared, disclosed and purged. */
+            private_id?: components["schemas"]["Hash"];
+            /** @description Who else gets this private revision. */
+            readers?: components["schemas"]["Name"][];
             /** @description The first is 1. */
             revision: number;
+            /** @description The ledger's latest revision, if the caller's organisation does not get that. */
+            superseded_by?: number;
             transaction: components["schemas"]["Hash"];
             type: components["schemas"]["Name"];
         };
@@ -2762,6 +2858,25 @@ export interface components {
             /** @description What the author signs: by Ed25519, or by ECDSA with SHA-256. */
             message: string;
         };
+        /** @description Makes all new records of a type private. */
+        Privacy: {
+            /** @description Set by the ledger: the holders and readers that were added later, each with who has accepted it. */
+            accepted?: {
+                [key: string]: components["schemas"]["Name"][];
+            };
+            /** @description Set by the ledger: the type existed before it was private, so it may have public records. */
+            converted?: boolean;
+            /** @description Organisations, or JSON pointers to fields that name one. An empty field names nobody. */
+            holders: string[];
+            /** @description Organisations that get each revision after its commit. */
+            readers?: components["schemas"]["Name"][];
+        };
+        /** @description Revisions of private records with the same holders, and public edits: all of these, or none. Its rows are numbered from 0, the edits first. */
+        PrivateBatch: {
+            /** @description They have no documents. */
+            edits?: components["schemas"]["Edit"][];
+            private: components["schemas"]["PrivateRecord"][];
+        };
         /** @description What a node of a holder shows of a private record. */
         PrivateContent: {
             /** @description The content of a private record: the record itself, which is a JSON object, and the seed of its salts. */
@@ -2778,6 +2893,14 @@ export interface components {
             };
             holders: components["schemas"]["Name"][];
             id: components["schemas"]["Hash"];
+            /** @description Of a keyed record. */
+            key?: string;
+            /** @description The organisation that created the record, with `key`. */
+            owner?: components["schemas"]["Name"];
+            /** @description Who else gets it. */
+            readers?: components["schemas"]["Name"][];
+            /** @description The batch that it is in, if any. */
+            transaction?: components["schemas"]["Hash"];
             type: components["schemas"]["Name"] | null;
             /** @description When the holders destroy it. */
             until: components["schemas"]["Time"] | null;
@@ -2795,17 +2918,34 @@ export interface components {
         };
         /** @description The fields of the operation `private` that only a holder's node can tell. */
         PrivateFields: {
+            /** @description The files that the content must repeat for a joining holder. The node has them. */
+            attachments?: components["schemas"]["Attachment"][];
+            first_holders?: components["schemas"]["Name"][];
+            /** @description This and the rest come only if the request has `private`. */
+            holders?: components["schemas"]["Name"][];
+            joining?: components["schemas"]["Name"][];
+            /** @description Left out while the holders have no secret for the type. Submit one, and compare again. */
             keyed?: components["schemas"]["PrivateEdit"];
+            leaving?: components["schemas"]["Name"][];
             needs?: components["schemas"]["Policy"];
+            readers?: components["schemas"]["Name"][];
         };
         /** @description A private record as it is on the ledger. */
         PrivateRecord: {
+            /** @description The holders of the first revision, if they differ from `holders`. */
+            first_holders?: components["schemas"]["Name"][];
             /** @description The organisations that hold the content, each once and in order. The author's is one of them. */
             holders: components["schemas"]["Name"][];
+            /** @description Those of `holders` that get the record with this revision. */
+            joining?: components["schemas"]["Name"][];
             /** @description What it does, if its type has a key. */
             keyed?: components["schemas"]["PrivateEdit"];
+            /** @description Those of `holders` that get no later revision. */
+            leaving?: components["schemas"]["Name"][];
             /** @description The signatures that its type asks for because of its content. The holders check this before they endorse. */
             needs?: components["schemas"]["Policy"];
+            /** @description Those that get the content after the commit, as its type says. */
+            readers?: components["schemas"]["Name"][];
             /** @description The Merkle root of the content. */
             root: components["schemas"]["Hash"];
             /** @description The type that the content fits. */
@@ -2864,6 +3004,7 @@ export interface components {
         };
         /** @description What a proposal does. */
         ProposedOperation: {
+            batch?: components["schemas"]["PrivateBatch"];
             change?: components["schemas"]["Change"];
             contract?: components["schemas"]["ToldContractChange"];
             custody?: components["schemas"]["CustodyChange"];
@@ -2925,12 +3066,18 @@ export interface components {
             content: unknown;
             /** @description The files that this revision added. */
             documents?: components["schemas"]["Attachment"][];
+            /** @description Only for a private record: its holders after this revision. */
+            holders?: components["schemas"]["Name"][];
             key: string;
             /** @description `KEY@OWNER`, or the key if the type's keys are common. */
             name: string;
             owner: components["schemas"]["Name"];
             /** @description The place of the transaction in its block. */
             position: number;
+            /** @description The id by which this private revision is shown, shared, disclosed and purged. */
+            private_id?: components["schemas"]["Hash"];
+            /** @description Who else gets this private revision. */
+            readers?: components["schemas"]["Name"][];
             /** @description The first is 1. */
             revision: number;
             transaction: components["schemas"]["Hash"];
@@ -2939,6 +3086,8 @@ export interface components {
         RecordEvents: {
             created?: components["schemas"]["Time"];
             height: number;
+            /** @description The private ids of revisions that are left out, whatever the conditions: the frame is full, or your organisation only reads them and has not got them within a minute. Ask `GET /v1/transactions/{id}/private` for each. */
+            omitted?: components["schemas"]["Hash"][];
             revisions: components["schemas"]["RecordEvent"][];
             type: components["schemas"]["Name"];
         };
@@ -2971,6 +3120,8 @@ export interface components {
         RecordLinks: {
             /** @description No later block counts. */
             height: number;
+            /** @description Private revisions that this node is still getting. The answer may lack their records. */
+            lacking?: number;
             links: components["schemas"]["RecordLink"][];
             /** @description The `after` of the next page; null on the last one. An empty page may have one, too. */
             next: string | null;
@@ -2986,13 +3137,17 @@ export interface components {
         RecordPage: {
             /** @description No later block counts. */
             height: number;
+            /** @description Private revisions that this node is still getting. The answer may lack their records. */
+            lacking?: number;
             /** @description The `after` of the next page; null on the last one. An empty page may have one, too. */
             next: string | null;
+            /** @description With `private=false`: whether your organisation may have private records of this type. */
+            private_omitted?: boolean;
             records: components["schemas"]["KeyedRecord"][];
         };
         /** @description The proof of one record, or of its absence, as a file. */
         RecordProof: {
-            /** @description For an absent record, its type: that tells whether keys have owners. */
+            /** @description For an absent or private record, its type: that tells whether keys have owners. */
             definition?: components["schemas"]["Proven"];
             /** @description The header with the state root. It belongs to the block after the one that produced the state. */
             header: components["schemas"]["CertifiedHeader"];
@@ -3003,7 +3158,7 @@ export interface components {
              */
             minidlt_record_proof: 1;
             network: components["schemas"]["Hash"];
-            /** @description The way to the record. For an absent one, a way for each organisation that might have had it. */
+            /** @description The way to the record. For an absent one, a way for each organisation that might have had it. For a private one, also the way to where its next revision would be. */
             paths: {
                 /** @description The hashes beside the way, from the top down. */
                 beside: components["schemas"]["Hash"][];
@@ -3012,7 +3167,21 @@ export interface components {
                 /** @description Left out if the type's keys are common. */
                 owner?: components["schemas"]["Name"];
             }[];
-            /** @description The encoded revision. Null if there is no such record. */
+            /** @description Only for a private record. */
+            private?: {
+                fields: {
+                    /** @description Whether it is an attachment, and its value the size and the SHA-256 of the file. */
+                    attachment?: boolean;
+                    inclusion: components["schemas"]["Inclusion"];
+                    name: string;
+                    salt: components["schemas"]["Hash"];
+                    /** @description Any JSON. */
+                    value: unknown;
+                }[];
+                first_holders: components["schemas"]["Name"][];
+                tag: components["schemas"]["Hash"];
+            };
+            /** @description The encoded revision, or the entry of a private one. Null if there is no such record. */
             revision: string | null;
             /** @description The root of the tree of records. */
             root: components["schemas"]["Proven"];
@@ -3141,6 +3310,8 @@ export interface components {
         Rows: {
             /** @description Allow suspicious keys, and nothing else that `insist` allows. */
             accept_keys?: boolean;
+            /** @description Files will be attached, so a row that equals its record is `changed`. */
+            attach?: boolean;
             /** @description The rows name records that are to be cancelled. Those that can be are `changed`. */
             cancel?: boolean;
             /** @description The sheet's columns. Of the fields that a row lacks, its record then keeps those that are not among these, and empty texts. If left out, a row is the whole content. */
@@ -3149,7 +3320,11 @@ export interface components {
             holders?: components["schemas"]["Name"][];
             /** @description Allow a row to bring an earlier revision back, to have a suspicious key, or to be public although the caller's organisation holds a private record with its key. A whole row with its `revision` is then taken exactly as it is written. */
             insist: boolean;
+            /** @description The client understands holders for each row. Private records are then found by their keys, and new ones get the holders that their type names. */
+            private?: boolean;
             rows: components["schemas"]["SheetRow"][];
+            /** @description Do not check references, because the same transaction may create their targets. Submitting checks them. */
+            skip_references?: boolean;
         };
         /** @description The version of the rules in force, and who keeps the newest one that this node knows from coming in force. */
         RulesStatus: {
@@ -3249,6 +3424,8 @@ export interface components {
         };
         /** @description What a transaction does. */
         SignedOperation: {
+            /** @description Revises several private records, or private and public ones. From version 4 of the rules on. */
+            batch?: components["schemas"]["PrivateBatch"];
             /** @description Changes members, policies or record types. */
             change?: components["schemas"]["Change"];
             /** @description Deploys or changes a contract. */
@@ -3462,11 +3639,17 @@ export interface components {
             /** @description A block created after this time cannot contain the transaction. */
             expires: components["schemas"]["Time"];
             id: components["schemas"]["Hash"];
+            /** @description With the `content` of a keyed record: its key. */
+            key?: string;
             /** @description The id of the network that the transaction is for. */
             network: components["schemas"]["Hash"];
             /** @description Distinguishes transactions that are otherwise equal. */
             nonce: number | bigint;
             operation: components["schemas"]["SignedOperation"];
+            /** @description The organisation that created the record, with `key`. */
+            owner?: components["schemas"]["Name"];
+            /** @description For a batch: its private records, in their order. */
+            private?: components["schemas"]["BatchRecord"][];
             /** @description In blocks: what came of it. Records without a key cannot fail, so they have it only on request. */
             result?: components["schemas"]["Result"];
             signature: components["schemas"]["Signature"];
@@ -3588,6 +3771,18 @@ export interface components {
                 /** @description 32 random bytes, which only the holders know. */
                 seed: components["schemas"]["Hash"];
             };
+            /** @description The same for a batch, in the order of its private records. */
+            contents?: {
+                /** @description The files that belong to the record. They travel and are stored apart. */
+                attachments?: components["schemas"]["Attachment"][];
+                /** @description Who submits the record. */
+                author: components["schemas"]["Identity"];
+                record: {
+                    [key: string]: unknown;
+                };
+                /** @description 32 random bytes, which only the holders know. */
+                seed: components["schemas"]["Hash"];
+            }[];
             created: components["schemas"]["Time"];
             /** @description What became of it, if it waits no more. */
             ended?: components["schemas"]["Ending"];
@@ -3638,6 +3833,18 @@ export interface components {
                 /** @description 32 random bytes, which only the holders know. */
                 seed: components["schemas"]["Hash"];
             };
+            /** @description The same for a batch, in the order of its private records. */
+            contents?: {
+                /** @description The files that belong to the record. They travel and are stored apart. */
+                attachments?: components["schemas"]["Attachment"][];
+                /** @description Who submits the record. */
+                author: components["schemas"]["Identity"];
+                record: {
+                    [key: string]: unknown;
+                };
+                /** @description 32 random bytes, which only the holders know. */
+                seed: components["schemas"]["Hash"];
+            }[];
             created: components["schemas"]["Time"];
             /** @description The id, which is the SHA-256 of the message. ECDSA may sign it without hashing it again. */
             digest: components["schemas"]["Hash"];
@@ -3719,6 +3926,7 @@ export interface components {
     headers: never;
     pathItems: never;
 }
+export type AcceptRecordType = components['schemas']['AcceptRecordType'];
 export type Acceptance = components['schemas']['Acceptance'];
 export type Activity = components['schemas']['Activity'];
 export type ActivitySample = components['schemas']['ActivitySample'];
@@ -3729,6 +3937,7 @@ export type Assertion = components['schemas']['Assertion'];
 export type Attachment = components['schemas']['Attachment'];
 export type BackupDirectory = components['schemas']['BackupDirectory'];
 export type BadBlock = components['schemas']['BadBlock'];
+export type BatchRecord = components['schemas']['BatchRecord'];
 export type Block = components['schemas']['Block'];
 export type BlockHash = components['schemas']['BlockHash'];
 export type BlockIds = components['schemas']['BlockIds'];
@@ -3794,6 +4003,8 @@ export type GivenEndorsement = components['schemas']['GivenEndorsement'];
 export type GivenNote = components['schemas']['GivenNote'];
 export type Hash = components['schemas']['Hash'];
 export type Header = components['schemas']['Header'];
+export type HeldContent = components['schemas']['HeldContent'];
+export type HeldContents = components['schemas']['HeldContents'];
 export type HistoricChange = components['schemas']['HistoricChange'];
 export type HistoricOperation = components['schemas']['HistoricOperation'];
 export type HistoricRecord = components['schemas']['HistoricRecord'];
@@ -3848,6 +4059,8 @@ export type Policy = components['schemas']['Policy'];
 export type PolicyAtHeight = components['schemas']['PolicyAtHeight'];
 export type PolicyEntry = components['schemas']['PolicyEntry'];
 export type Prepared = components['schemas']['Prepared'];
+export type Privacy = components['schemas']['Privacy'];
+export type PrivateBatch = components['schemas']['PrivateBatch'];
 export type PrivateContent = components['schemas']['PrivateContent'];
 export type PrivateCreation = components['schemas']['PrivateCreation'];
 export type PrivateEdit = components['schemas']['PrivateEdit'];
@@ -4747,9 +4960,11 @@ export interface operations {
                 event?: components["schemas"]["Name"];
                 /** @description The first height. Without it, the stream begins with the next block. */
                 from?: number;
+                /** @description With `revisions`: whether private ones come, too. By default only in a type that has always been private. */
+                private?: boolean;
                 /** @description Also send a `ProposalsNotice` on reaching the last block, and after each change. Not with `contract`. */
                 proposals?: boolean;
-                /** @description Only the revisions of the records of this keyed type, as `RecordEvents`. With no other parameter but `from` and `where`. */
+                /** @description Only the revisions of the records of this keyed type, as `RecordEvents`. With no other parameter but `from`, `where` and `private`. */
                 revisions?: components["schemas"]["Name"];
                 /** @description Each block still comes, but only with the transactions that took effect and have a record of this type. Shares and purges name no type, and are all kept. Not with `view=ids` or `contract`. */
                 type?: components["schemas"]["Name"];
@@ -5994,10 +6209,14 @@ export interface operations {
                 cancelled?: boolean;
                 /** @description As they were after this block. */
                 height?: number;
+                /** @description Only private records with these current or first holders, with commas between them. The caller's organisation may be left out. */
+                holders?: string;
                 /** @description Most records of a page. */
                 limit?: number;
                 /** @description Only the records that this organisation created. */
                 owner?: components["schemas"]["Name"];
+                /** @description Whether private records count, too. By default only in a type that has always been private. */
+                private?: boolean;
                 /** @description As they were at this time. Not with `height`. */
                 time?: components["schemas"]["Time"];
                 /** @description `FIELD:OP:VALUE`, as for `GET /v1/transactions`. A record must meet all. On a reference, `eq` with `KEY` finds that key of any owner, and with `KEY@OWNER` that record, however it is written. */
@@ -6019,6 +6238,15 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["RecordPage"];
+                };
+            };
+            /** @description Such as `forbidden`. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
                 };
             };
             /** @description Such as `not-found`. */
@@ -6061,8 +6289,10 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description As it was after this block. */
                 height?: number;
-                /** @description For a private record: all its holders, with commas between them. The caller's organisation may be left out. */
+                /** @description Only private records with these current or first holders, with commas between them. The caller's organisation may be left out. */
                 holders?: string;
+                /** @description Whether private records count, too. By default only in a type that has always been private. */
+                private?: boolean;
                 /** @description As it was at this time. Not with `height`. */
                 time?: components["schemas"]["Time"];
             };
@@ -6086,6 +6316,15 @@ export interface operations {
                     "application/json": components["schemas"]["KeyedRecord"];
                 };
             };
+            /** @description Such as `forbidden`. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             /** @description Such as `not-found`. */
             404: {
                 headers: {
@@ -6114,6 +6353,17 @@ export interface operations {
                 };
             };
             429: components["responses"]["Busy"];
+            /** @description Such as `not-ready`. */
+            503: {
+                headers: {
+                    /** @description Seconds after which to try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             default: components["responses"]["Problem"];
         };
     };
@@ -6124,10 +6374,12 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Only revisions after this one. */
                 after?: number;
-                /** @description For a private record: all its holders, with commas between them. The caller's organisation may be left out. */
+                /** @description Only private records with these current or first holders, with commas between them. The caller's organisation may be left out. */
                 holders?: string;
                 /** @description Most revisions of a page. */
                 limit?: number;
+                /** @description Whether private records count, too. By default only in a type that has always been private. */
+                private?: boolean;
             };
             header?: never;
             path: {
@@ -6149,6 +6401,15 @@ export interface operations {
                     "application/json": components["schemas"]["RecordHistory"];
                 };
             };
+            /** @description Such as `forbidden`. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             /** @description Such as `not-found`. */
             404: {
                 headers: {
@@ -6177,6 +6438,17 @@ export interface operations {
                 };
             };
             429: components["responses"]["Busy"];
+            /** @description Such as `not-ready`. */
+            503: {
+                headers: {
+                    /** @description Seconds after which to try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             default: components["responses"]["Problem"];
         };
     };
@@ -6193,8 +6465,12 @@ export interface operations {
                 direction?: "both" | "out" | "in";
                 /** @description As they were after this block. */
                 height?: number;
+                /** @description Start at the private record with these current or first holders, with commas between them. The caller's organisation may be left out. */
+                holders?: string;
                 /** @description Most links of a page. */
                 limit?: number;
+                /** @description Whether private records count, too. By default only in a type that has always been private. */
+                private?: boolean;
                 /** @description As they were at this time. Not with `height`. */
                 time?: components["schemas"]["Time"];
             };
@@ -6216,6 +6492,15 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["RecordLinks"];
+                };
+            };
+            /** @description Such as `forbidden`. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
                 };
             };
             /** @description Such as `not-found`. */
@@ -6265,6 +6550,12 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description For a private record: the fields and attachments to show besides its key, as for a statement. */
+                disclose?: string;
+                /** @description Only private records with these current or first holders, with commas between them. The caller's organisation may be left out. */
+                holders?: string;
+                /** @description Whether private records count, too. By default only in a type that has always been private. */
+                private?: boolean;
             };
             header?: never;
             path: {
@@ -6284,6 +6575,15 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["RecordProof"];
+                };
+            };
+            /** @description Such as `forbidden`. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
                 };
             };
             /** @description Such as `not-found`. */
@@ -6314,6 +6614,17 @@ export interface operations {
                 };
             };
             429: components["responses"]["Busy"];
+            /** @description Such as `not-ready`. */
+            503: {
+                headers: {
+                    /** @description Seconds after which to try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             default: components["responses"]["Problem"];
         };
     };
@@ -6322,8 +6633,10 @@ export interface operations {
             query?: {
                 /** @description For a private record: what to show besides its key, as for the statement of a period. */
                 disclose?: string;
-                /** @description For a private record: all its holders, with commas between them. The caller's organisation may be left out. */
+                /** @description Only private records with these current or first holders, with commas between them. The caller's organisation may be left out. */
                 holders?: string;
+                /** @description Whether private records count, too. By default only in a type that has always been private. */
+                private?: boolean;
             };
             header?: never;
             path: {
@@ -6774,7 +7087,7 @@ export interface operations {
                 from?: number;
                 /** @description Most transactions of a page. */
                 limit?: number;
-                /** @description `record`, `revise`, `private`, `custody`, `evidence`, `change`, `contract`, `invoke` or `withdraw`; or one kind of change, such as `enrol_user` or `contract.deploy`. */
+                /** @description `record`, `revise`, `private`, `batch`, `custody`, `evidence`, `change`, `contract`, `invoke` or `withdraw`; or one kind of change, such as `enrol_user` or `contract.deploy`. `revise` and `private` also find batches with such parts. */
                 operation?: string;
                 /** @description `asc`: The oldest first. `desc`: The newest first. */
                 order?: "asc" | "desc";
@@ -6890,7 +7203,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Such as `key-replaced`, `signature-withdrawn`, `record-type-suspended`, `record-exists`, `record-cancelled`, `earlier-revision`, `held-privately`, `suspicious-key`, `bad-reference`, `already-there`, `not-there`, `stale-revision`, `revoked`, `no-change`, `key-taken`, `address-taken`, `contract-not-active`, `not-proposed`, `rules-too-old`, `unfit-holder`, `type-not-private`, `bad-custody`, `attachment-missing`. */
+            /** @description Such as `key-replaced`, `signature-withdrawn`, `record-type-suspended`, `record-exists`, `record-cancelled`, `earlier-revision`, `held-privately`, `suspicious-key`, `bad-reference`, `already-there`, `not-there`, `stale-revision`, `revoked`, `no-change`, `key-taken`, `address-taken`, `contract-not-active`, `not-proposed`, `rules-too-old`, `unfit-holder`, `type-not-private`, `type-is-private`, `wrong-holders`, `wrong-readers`, `duplicate-key`, `bad-custody`, `attachment-missing`. */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -7028,7 +7341,7 @@ export interface operations {
             };
             header?: never;
             path: {
-                /** @description The transaction's id. */
+                /** @description The transaction's id. For a private record in a batch, its `private_id`. */
                 id: components["schemas"]["Hash"];
             };
             cookie?: never;
@@ -7053,7 +7366,7 @@ export interface operations {
             query?: never;
             header?: never;
             path: {
-                /** @description The transaction's id. */
+                /** @description The transaction's id. For a private record in a batch, its `private_id`. */
                 id: components["schemas"]["Hash"];
                 /** @description The attachment's name. */
                 name: string;
@@ -7098,7 +7411,7 @@ export interface operations {
             query?: never;
             header?: never;
             path: {
-                /** @description The transaction's id. */
+                /** @description The transaction's id. For a private record in a batch, its `private_id`. */
                 id: components["schemas"]["Hash"];
                 /** @description The attachment's name. */
                 name: string;
@@ -7150,6 +7463,47 @@ export interface operations {
             default: components["responses"]["Problem"];
         };
     };
+    getPrivateContents: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+                /** @description Include the content that each amendment replaced. */
+                before?: boolean;
+                /** @description The number of private records to skip: `next` of the previous page. */
+                from?: number;
+            };
+            header?: never;
+            path: {
+                /** @description The transaction's id. */
+                id: components["schemas"]["Hash"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description A page of contents. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["HeldContents"];
+                };
+            };
+            /** @description Such as `forbidden`. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
     getPrivateRecord: {
         parameters: {
             query?: {
@@ -7158,7 +7512,7 @@ export interface operations {
             };
             header?: never;
             path: {
-                /** @description The transaction's id. */
+                /** @description The transaction's id. For a private record in a batch, its `private_id`. */
                 id: components["schemas"]["Hash"];
             };
             cookie?: never;
@@ -7195,7 +7549,7 @@ export interface operations {
             };
             header?: never;
             path: {
-                /** @description The transaction's id. */
+                /** @description The transaction's id. For a private record in a batch, its `private_id`. */
                 id: components["schemas"]["Hash"];
             };
             cookie?: never;
@@ -7234,7 +7588,7 @@ export interface operations {
             };
             header?: never;
             path: {
-                /** @description The transaction's id. */
+                /** @description The transaction's id. For a private record in a batch, its `private_id`. */
                 id: components["schemas"]["Hash"];
             };
             cookie?: never;

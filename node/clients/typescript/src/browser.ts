@@ -10,6 +10,7 @@ export { parseJson, writeJson } from "./encoding/json.js";
 export { type Key, type KeyKind, type SecretKey, parseKey, secretKey, withLowerS } from "./encoding/keys.js";
 export type { Operation } from "./encoding/operation.js";
 export { type Attachment, type PrivateContent, rootOf } from "./encoding/private-content.js";
+export { type Audience, editsIn, privateIdsOf, privateRecordsIn, privateViewsOf } from "./encoding/rows.js";
 export { type Member, type Signed, type Signer, messageOf, sign } from "./encoding/transaction.js";
 export {
   BadDraft,
@@ -30,8 +31,16 @@ export {
 } from "./errors.js";
 export * as edits from "./keyed/edits.js";
 export type { CompareOptions, LoadOptions, LoadReport, Preview } from "./keyed/load.js";
-export type { Fields, KeyedRecord } from "./keyed/record.js";
-export type { AsOf, LinksOptions, KeyedRecords, ListOptions, RevisionEvent, TypeDefinition } from "./keyed/records.js";
+export type { Edit, Fields, KeyedRecord } from "./keyed/record.js";
+export type {
+  AsOf,
+  LinksOptions,
+  KeyedRecords,
+  ListOptions,
+  PrivateOption,
+  RevisionEvent,
+  TypeDefinition,
+} from "./keyed/records.js";
 export { FUEL, Ledger } from "./ledger.js";
 export type {
   BlocksOptions,

@@ -7,6 +7,12 @@ import { writeJson } from "./encoding/json.js";
 export class LedgerError extends Error {
   /** Of `submitAll`: the record that cannot be committed. */
   declare readonly record?: unknown;
+  /** Of `load`: the rows that were not sent because a holder did not answer. Repeat the load to send them. */
+  declare readonly unsent?: readonly {
+    readonly rows: readonly number[];
+    readonly holders: readonly string[];
+    readonly error: Error;
+  }[];
   /** Why a record, a change or a call was refused or failed, as data: code, position, field and values. */
   declare readonly errors: readonly api.ErrorDetail[];
 

@@ -37,7 +37,7 @@ export async function readDraft(path: string, genesis: string): Promise<Draft> {
 export async function writeDraft(draft: Draft, path: string): Promise<void> {
   // A file that exists keeps its mode. A new one with a private record is its owner's alone.
   const found = await stat(path).catch(() => undefined);
-  const mode = found ? found.mode & 0o777 : draft.operation.private && 0o600;
+  const mode = found ? found.mode & 0o777 : draft.holders && 0o600;
   await writeWhole(path, mode, (file) => file.writeFile(draft.text));
 }
 

@@ -5,14 +5,16 @@ import { platform } from "#platform";
 import type * as api from "./api.js";
 import { fromBase64, fromHex, toHex } from "./encoding/bytes.js";
 import { Encoded, compareNames, encode } from "./encoding/cbor.js";
-import { checked, documentsIn } from "./encoding/documents.js";
-import { askedJson, memberAsWritten, parseJson, writeJson } from "./encoding/json.js";
-import type { Operation } from "./encoding/operation.js";
+import { checked, documentsIn, withDocuments } from "./encoding/documents.js";
+import { askedJson, memberAsWritten, parseJson, parseWithFloats, writeJson } from "./encoding/json.js";
+import { type Operation, structure } from "./encoding/operation.js";
 import { contentToSend, copyOf, rootOf } from "./encoding/private-content.js";
+import { privateIdsOf, privateRecordsIn } from "./encoding/rows.js";
 import { type Member, type Signer, sign, signAny } from "./encoding/transaction.js";
 import { isBytes } from "./encoding/values.js";
-import { LedgerError, type Refused } from "./errors.js";
-import type { Fields } from "./keyed/record.js";
+import { LedgerError, type Refused, Untrusted } from "./errors.js";
+import { Privacy } from "./keyed/privacy.js";
+import type { Edit, Fields } from "./keyed/record.js";
 import { KeyedRecords } from "./keyed/records.js";
 import { type Session, Table } from "./keyed/table.js";
 import type { Rows } from "./keyed/task.js";
@@ -106,6 +108,7 @@ type Lifetime = number | Promise<number>;
 export class Ledger {
   readonly #connection: Connection;
   readonly #contents: Contents;
+  readonly #privacy: Privacy;
   readonly #proposals: Proposals;
   readonly #lifetimeMs: number;
   // A node that does not know a committed transaction has only not seen its block yet.
@@ -120,6 +123,7 @@ export class Ledger {
     const { patienceMs = 60_000, lifetimeMs = 3_600_000 } = known(options, LEDGER_OPTIONS);
     this.#connection = new Connection(user, patienceMs);
     this.#contents = new Contents(this.#connection, user);
+    this.#privacy = new Privacy(this.#connection, user);
     this.#proposals = new Proposals(
       this.#connection,
       user,
@@ -155,7 +159,9 @@ export class Ledger {
     const { recordType, privateTo, keepForMs } = options;
     if (privateTo !== undefined) return this.#signPrivateRecord(record, { ...options, privateTo }, lifetimeMs);
     if (keepForMs !== undefined) throw new TypeError("only private records have a retention period: give privateTo");
-    return this.#signPublic(recordOf(record, recordType), record, options, lifetimeMs);
+    const signed = await this.#signPublic(recordOf(record, recordType), record, options, lifetimeMs);
+    await this.#privacy.checkPublic(recordType);
+    return signed;
   }
 
   /** Signs an operation, with its attachments as documents. */
@@ -189,7 +195,12 @@ export class Ledger {
     const { recordType } = known(options, SUBMIT_ALL_OPTIONS);
     // Each character or byte would be a record.
     if (typeof records === "string" || isBytes(records)) throw new TypeError("a list of records is expected: parse it");
-    const signed = (record: unknown) => this.#sign(recordOf(record, recordType), record);
+    let check: Promise<void> | undefined;
+    const signed = async (record: unknown) => {
+      const submission = await this.#sign(recordOf(record, recordType), record);
+      await (check ??= this.#privacy.checkPublic(recordType));
+      return submission;
+    };
     return new Bulk(this.#connection, signed, options).start(records);
   }
 
@@ -204,13 +215,12 @@ export class Ledger {
   async send(operation: Operation | Draft, options: EndorseOptions = {}): Promise<Submission> {
     const { endorsers } = known(options, ENDORSE_OPTIONS);
     if (operation instanceof Draft) {
-      const { signed, operation: what, files = new Map() } = await operation.endorse(...(endorsers ?? []));
+      const { signed, operation: what, holders, files = new Map() } = await operation.endorse(...(endorsers ?? []));
       // Only they may see a private record, which comes with the draft.
-      const custody: Custody | undefined =
-        what.private || files.size > 0 ? { holders: what.private?.holders ?? [], files } : undefined;
+      const custody: Custody | undefined = holders || files.size > 0 ? { holders: holders ?? [], files } : undefined;
       return new Submission(signed, this.#connection, this.#receipts, what, custody).start(options);
     }
-    return (await this.#sign(operation, operation, endorsers)).start(options);
+    return (await this.#signOperation(operation, options)).start(options);
   }
 
   /**
@@ -252,10 +262,14 @@ export class Ledger {
     what: Draft | Operation,
     { attachments, ...options }: ProposeOptions & Pick<SubmitOptions, "attachments"> = {},
   ): Promise<api.WholeProposal> {
-    if (!attachments) return this.#proposals.propose(what, options);
+    if (!attachments && (what instanceof Draft || !what.revise)) return this.#proposals.propose(what, options);
     if (what instanceof Draft) throw new TypeError("a draft already has its attachments: omit the option");
     const { lifetimeMs, ...others } = known(options, PROPOSE_OPTIONS);
-    const signed = await this.#signPublic(what, what, { attachments }, this.#proposals.lifetimeOr(lifetimeMs));
+    const signed = await this.#signOperation(
+      what,
+      { attachments: attachments ?? [] },
+      this.#proposals.lifetimeOr(lifetimeMs),
+    );
     return this.#proposals.propose(await Draft.ofKept(signed.kept, this.user.genesis), others);
   }
 
@@ -306,9 +320,13 @@ export class Ledger {
     return { proposal, draft };
   }
 
-  /** Returns one of the `attachments` of a proposal. Throws `BadDraft` if it is not the file that was signed. */
-  proposalAttachment(draft: Draft, name: string): Promise<Uint8Array> {
-    return this.#proposals.attachment(draft, name);
+  /**
+   * Returns one of the `attachments` of a proposal. Throws `BadDraft` if it is not the file that was signed.
+   *
+   * @param privateId which of its `contents`, if several have a file of this name
+   */
+  proposalAttachment(draft: Draft, name: string, privateId?: string): Promise<Uint8Array> {
+    return this.#proposals.attachment(draft, name, privateId);
   }
 
   /** Says that the user will not sign a proposal, and why. It ends if its policy cannot be met without who declined. */
@@ -431,6 +449,7 @@ export class Ledger {
   #table(type: string, { privateTo }: RecordsOptions): Table {
     const session: Session = {
       user: this.user,
+      privacy: this.#privacy,
       connection: this.#connection,
       proposals: this.#proposals,
       send: (operation, options) => this.send(operation, options),
@@ -444,27 +463,57 @@ export class Ledger {
         const custody = only || files?.size ? { holders: only ?? [], files: new Map(attach ? files : []) } : undefined;
         return new Submission({ ...signed, item }, this.#connection, this.#receipts, record, custody);
       },
-      frames: (query, options) => this.#frames(query, options),
+      frames: (query, options, isPrivate) => this.#frames(query, options, isPrivate),
     };
     return new Table(session, type, privateTo === undefined ? undefined : this.#holders(privateTo));
   }
 
   /**
-   * Commits what the functions of `edits` return, also of several types: all of it, or none.
+   * Commits what the functions of `edits` return, also of several types: all of it, or none. Public and private
+   * records can be mixed, if the private ones have the same holders.
    *
    * A conflict, such as a record that has changed since it was read, throws a refusal such as `StaleRevision`, or `Failed`.
    */
   async revise(
-    edits: readonly api.Edit[],
+    edits: readonly Edit[],
     options: EndorseOptions & Pick<SubmitOptions, "attachments"> = {},
   ): Promise<Committed> {
-    const operation = { revise: edits };
-    const signed = await this.#signPublic(
-      operation,
-      operation,
-      known(options, { ...ENDORSE_OPTIONS, attachments: true }),
-    );
-    return (await signed.start(options)).committed();
+    known(options, { ...ENDORSE_OPTIONS, attachments: true });
+    return (await (await this.#signOperation({ revise: edits }, options)).start(options)).committed();
+  }
+
+  /** Signs edits as `revise` does, and sends nothing of them. `propose` takes the result. */
+  async draftEdits(
+    edits: readonly Edit[],
+    options: Pick<RecordDraftOptions, "attachments" | "lifetimeMs"> = {},
+  ): Promise<Draft> {
+    const lifetimeMs = this.#proposals.lifetimeOr(known(options, { attachments: true, lifetimeMs: true }).lifetimeMs);
+    return Draft.ofKept((await this.#signOperation({ revise: edits }, options, lifetimeMs)).kept, this.user.genesis);
+  }
+
+  /** Signs any operation. Edits that may be private go through the client core. */
+  async #signOperation(
+    operation: Operation,
+    options: Pick<SubmitOptions, "attachments" | "endorsers">,
+    lifetime: Lifetime = this.#lifetimeMs,
+  ): Promise<Submission> {
+    const edits = (operation.revise ?? []) as readonly Edit[];
+    const first = edits[0];
+    if (!first) return this.#signPublic(operation, operation, options, lifetime);
+    // Read before anything is waited for: the caller may change them afterwards.
+    const published = structure({ ...operation, revise: edits.map((edit) => ({ ...edit, holders: undefined })) });
+    const [text, types, isHeld] = [writeJson(edits), edits.map(({ type }) => type), edits.some((one) => one.holders)];
+    const { endorsers = [] } = options;
+    const { attachments, files } = await readAttachments(options.attachments);
+    if (isHeld || (await this.#privacy.hasAny(types))) {
+      const table = this.#table(first.type, {});
+      const prepared = await table.prepare(parseWithFloats(text) as Edit[], attachments);
+      return table.session.sign(prepared, { endorsers, files, lifetimeMs: await lifetime });
+    }
+    const encoded = new Encoded(encode(withDocuments(published, attachments)));
+    const signed = await signAny(this.#theSigner(), encoded, lifetime, endorsers);
+    const custody = files.size > 0 ? { holders: [], files } : undefined;
+    return new Submission(signed, this.#connection, this.#receipts, operation, custody);
   }
 
   // Documents
@@ -487,7 +536,7 @@ export class Ledger {
 
   // Private records
 
-  /** Returns a private record that the user's organisation holds. */
+  /** Returns a private record that the user's organisation holds. Here and below, a record in a batch is named by its `private_id`. */
   async private(transaction: string): Promise<PrivateRecord> {
     const json = parseJson(await this.#private(transaction)) as api.PrivateContent;
     const { content, holders } = json;
@@ -507,10 +556,10 @@ export class Ledger {
     return submission.committed();
   }
 
-  /** Has all holders destroy a private record. An admin of each of them must agree. */
+  /** Has all holders destroy a private record. An admin of each current holder must agree. */
   async purge(transaction: string, options: EndorseOptions = {}): Promise<Committed> {
     known(options, ENDORSE_OPTIONS);
-    const { holders } = await this.#committedPrivate(transaction);
+    const holders = await this.#currentHolders(transaction);
     return (await this.send({ custody: { purge: { record: transaction, holders } } }, options)).committed();
   }
 
@@ -527,9 +576,27 @@ export class Ledger {
   }
 
   async #committedPrivate(transaction: string): Promise<api.PrivateRecord> {
-    const record = (await this.#found(transaction)).found.operation.private;
-    if (record === undefined) throw new TypeError(`transaction ${transaction} holds no private record`);
-    return record;
+    const { found } = await this.#found(transaction);
+    const record = privateRecordsIn(found.operation)[privateIdsOf(found).indexOf(transaction)];
+    if (record) return record;
+    const why = found.operation.batch ? "is a batch: give the private_id of a record" : "holds no private record";
+    throw new TypeError(`transaction ${transaction} ${why}`);
+  }
+
+  async #currentHolders(id: string): Promise<readonly string[]> {
+    const { type, holders, leaving, first_holders: privateTo = holders } = await this.#committedPrivate(id);
+    const after = holders.filter((one) => !leaving?.includes(one));
+    if (!type || !(await this.#privacy.hasAny([type]))) return after;
+    try {
+      const { key, owner } = (await this.private(id)).json;
+      if (!key || !owner) return after;
+      const isCommon = (await this.entries("record-types")).some(({ name, keyed }) => name === type && keyed?.common);
+      return (await this.records(type, { privateTo }).get(isCommon ? key : `${key}@${owner}`)).holders ?? after;
+    } catch (error) {
+      // A lost record can be purged, too. The ledger refuses holders that are not the current ones.
+      if (error instanceof LedgerError) return after;
+      throw error;
+    }
   }
 
   // Reading
@@ -559,9 +626,11 @@ export class Ledger {
       return { node: answer.node, outcome: parseJson(textOf(answer)) as Outcome };
     });
     if (outcome.status === "dumped" || outcome.status === "rejected") throw neverCommitted(outcome);
-    if (outcome.transaction?.id !== id) throw new LedgerError(`no node shows transaction ${id}`);
+    const found = outcome.transaction;
+    if (!found || (found.id !== id && !privateIdsOf(found).includes(id)))
+      throw new LedgerError(`no node shows transaction ${id}`);
     const place = outcome.status === "committed" ? outcome : undefined;
-    return { node, found: outcome.transaction, place };
+    return { node, found, place };
   }
 
   /** Finds transactions by their records, author or time. */
@@ -696,9 +765,14 @@ export class Ledger {
   #frames<Frame extends { readonly height: number }>(
     query: Query,
     { start, signal }: FollowOptions,
+    isPrivate?: () => Promise<boolean>,
   ): AsyncGenerator<Frame, void> {
     let checkNetwork: StreamOptions["check"];
     const check = async (node: Node, next: number, end: AbortSignal) => {
+      const { organisation } = this.user.identity;
+      if ((await isPrivate?.()) && (await node.owner(end)) !== organisation) {
+        throw new Untrusted(`${node.url} cannot show private records: use a node of ${organisation}`);
+      }
       checkNetwork ??= networkCheck(await this.#network());
       await checkNetwork(node, next, end);
     };

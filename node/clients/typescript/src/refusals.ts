@@ -67,7 +67,7 @@ export class NotIndexed extends Refused {
   static override readonly kind = "not-indexed";
 }
 
-/** Several organisations have a record with this key, and the caller's has none. Name the owner, as in `KEY@OWNER`. */
+/** Several organisations have a record with this key, and the caller's has none. Name the owner, as in `KEY@OWNER`, or the holders. */
 export class AmbiguousKey extends Refused {
   static override readonly kind = "ambiguous-key";
 }
@@ -490,6 +490,26 @@ export class GatewayNoHolder extends Refused {
 /** The policy of the record type cannot be met for a private record with these holders. The detail says what it needs. */
 export class TypeNotPrivate extends Refused {
   static override readonly kind = "type-not-private";
+}
+
+/** The record would be public, and its type is private. Use a current client, and a node of your organisation. */
+export class TypeIsPrivate extends Refused {
+  static override readonly kind = "type-is-private";
+}
+
+/** The holders are not those that the type and the content name. Leave the choice of holders to the type. */
+export class WrongHolders extends Refused {
+  static override readonly kind = "wrong-holders";
+}
+
+/** The readers are not those that the type gives for these holders. Submit the rows again, with a current client. */
+export class WrongReaders extends Refused {
+  static override readonly kind = "wrong-readers";
+}
+
+/** A holder has a record with this key already, with other holders or in public. Amend that record, or use another key. */
+export class DuplicateKey extends Refused {
+  static override readonly kind = "duplicate-key";
 }
 
 /** The content is not the one that the transaction names, or has another tag or other `needs`. Correct the program that made it. */

@@ -214,8 +214,8 @@ describe("records with a key", () => {
     assert.deepEqual(counts(await own.load(sheet, { amend: true, endorsers })), { changed: 1, unchanged: 1 });
 
     const first = await own.get("P-1");
-    assert.throws(() => edits.cancel(first), /the record is private/);
-    await assert.rejects(shipments.cancel(first), /other holders/);
+    await assert.rejects(Draft.sign(ledger.user, { revise: [edits.cancel(first)] }), /the record is private/);
+    await assert.rejects(own.cancel({ ...first, holders: undefined }), /other holders/);
     await own.set(first, { kg: 3 }, { endorsers });
     await assert.rejects(own.set(first, { kg: 4 }, { endorsers }), refusals.StaleRevision);
     await assert.rejects(own.cancel(first, { endorsers }), refusals.StaleRevision);
@@ -230,6 +230,32 @@ describe("records with a key", () => {
         [3, true],
       ],
     );
-    await assert.rejects(shipments.get("P-1"), refusals.NotFound);
+    assert.deepEqual((await shipments.get("P-1")).holders, ["Org01", "Org03"]);
+    assert.deepEqual(await all(shipments.list({ where: [["number", "eq", "P-2"]] })), []);
+  });
+
+  test("of a private type go to the holders that they name", async () => {
+    const type = `invoice-${Date.now()}`;
+    const keyed = { key: ["number"], private: { holders: ["Org01", "/to"] } };
+    await admin.records(type).define({ schema, keyed }, { endorsers: [second.user, third.user] });
+    const invoices = ledger.records(type);
+    const rows = ["Org03", "Org03", "Org02"].map((to, kg) => ({ number: `I-${kg}`, to, kg }));
+    assert.equal((await invoices.load(rows)).transactions.length, 2);
+    assert.doesNotMatch((await refusalOf(invoices.load([{ ...rows[0], kg: 77 }]))).text, /77|I-0/);
+    const [one, other] = await all(invoices.list());
+    assert.deepEqual((await ledger.transaction(other.private_id)).records, rows.slice(0, 2));
+    assert.deepEqual((await (await ledger.disclose(other.private_id, ["kg"])).verify()).fields, { kg: 1 });
+
+    const draft = await ledger.draftEdits([
+      edits.set(one, { kg: 5 }),
+      edits.cancel(other),
+      edits.create(LOT, { number: "F-1" }),
+    ]);
+    assert.deepEqual([draft.audience[0].holders, draft.contents[0].record.kg], [["Org01", "Org03"], 5]);
+    await (await (await ledger.send(draft)).committed()).receipt();
+    const { record } = await (await invoices.prove("I-0", { disclose: ["kg"] })).verify();
+    assert.deepEqual(record.content, { number: "I-0", kg: 5 });
+    const [event] = await all(second.records(type).follow({ start: 1 }), 1);
+    assert.deepEqual(event.content, rows[2]);
   });
 });

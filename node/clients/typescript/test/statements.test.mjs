@@ -83,7 +83,11 @@ describe("what a node gives", () => {
     return ledgers.at(-1);
   }
   const giving = (body, organisation) =>
-    node(({ path }) => (path === "/v1/status" ? status() : { body }), organisation);
+    node(
+      ({ path }) =>
+        path === "/v1/status" ? status() : { body: path === "/v1/record-types" ? { record_types: [] } : body },
+      organisation,
+    );
   const period = async () => {
     const { organisation, since, until, disclosed } = (await verifyStatement(trades.file, genesis)).summary;
     return { organisation, since, until, disclose: disclosed };

@@ -6,7 +6,7 @@ import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { asError } from "../ui/load.js";
 import { AT_ONCE } from "./parallel.js";
 import { type Parameters, withQuery } from "./queries.js";
-import { get } from "./requests.js";
+import { NodeProblem, get } from "./requests.js";
 
 /** Limit: most requests until the person asks for more. */
 const REQUESTS = 60;
@@ -131,18 +131,32 @@ export class LookupRunner<Hit> {
 }
 
 /** Asks a route whose pages follow each other by `next` and `after`. */
-export function pagesOf<Page extends { readonly next?: string | null }, Hit>(
+export function pagesOf<Page extends { readonly next?: string | null; readonly lacking?: number }, Hit>(
   path: string,
   parameters: Parameters,
   pick: (page: Page) => { readonly hits: readonly Hit[]; readonly read?: number },
 ): Lookup<Hit>["ask"] {
   return async (signal) => {
     const page = await get<Page>(withQuery(path, parameters), signal);
-    return { ...pick(page), next: page.next ? pagesOf(path, { ...parameters, after: page.next }, pick) : undefined };
+    // While the node lacks private records, the lookup stays open.
+    const next = page.next ? { ...parameters, after: page.next } : page.lacking ? parameters : undefined;
+    return { ...pick(page), next: next && pagesOf(path, next, pick) };
   };
 }
 
-/** Asks for the records of a type that meet conditions. */
-export function recordPages<Hit>(type: string, parameters: Parameters, hitOf: (record: api.KeyedRecord) => Hit) {
-  return pagesOf(`/v1/records/${type}`, parameters, ({ records }: api.RecordPage) => ({ hits: records.map(hitOf) }));
+/** Asks for the public and private records of a type that meet conditions. There are none if the user may read none. */
+export function recordPages<Hit>(
+  type: string,
+  parameters: Parameters,
+  hitOf: (record: api.KeyedRecord) => Hit | undefined,
+): Lookup<Hit>["ask"] {
+  const ask = pagesOf(`/v1/records/${type}`, { ...parameters, private: true }, ({ records }: api.RecordPage) => ({
+    hits: records.map(hitOf).filter((hit): hit is Hit => hit !== undefined),
+    read: parameters.where ? 0 : records.length,
+  }));
+  return (signal) =>
+    ask(signal).catch((error: unknown) => {
+      if (error instanceof NodeProblem && error.problem.status === 403) return { hits: [] };
+      throw error;
+    });
 }

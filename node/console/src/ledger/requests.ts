@@ -4,6 +4,10 @@ import { type Problem, parseJson, writeJson } from "minidlt/browser";
 
 import { takePrefetched } from "./prefetch.js";
 
+/** How long to wait for a node that is busy or builds its index, and how long between two questions. */
+export const TIMEOUT_MS = 10_000;
+const PAUSE_MS = 500;
+
 /** What a node answers instead of doing it. */
 export class NodeProblem extends Error {
   constructor(readonly problem: Problem) {
@@ -20,6 +24,18 @@ export function checkSession(): void {
 
 export async function get<Contents>(path: string, signal?: AbortSignal): Promise<Contents> {
   return ask(path, { signal: signal ?? null });
+}
+
+export async function getWhenReady<Contents>(path: string, signal: AbortSignal): Promise<Contents> {
+  for (const end = performance.now() + TIMEOUT_MS; ;) {
+    try {
+      return await get<Contents>(path, signal);
+    } catch (error) {
+      const isBusy = error instanceof NodeProblem && [429, 503].includes(error.problem.status ?? 0);
+      if (!isBusy || performance.now() > end) throw error;
+      await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+    }
+  }
 }
 
 /** Returns nothing if the node answers with one of these statuses. */

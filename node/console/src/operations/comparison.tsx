@@ -4,6 +4,7 @@ import type { Draft, api } from "minidlt/browser";
 import type { ComponentChildren } from "preact";
 
 import { enumerate, nameOf } from "../formats/words.js";
+import { entriesInWords } from "../registry/key-rules.js";
 import { purposeOf, rulesVersion } from "../registry/policy.js";
 import { type Registry, WithRegistry, memberOf, useRegistry } from "../registry/registry.js";
 import { TransactionLink } from "../ui/values.js";
@@ -106,7 +107,8 @@ function custodyRows({ share, purge }: api.CustodyChange): readonly FieldCompari
 
 function compareChange(change: api.Change, registry: Registry): Difference {
   const { enrol_user, change_user, enrol_node, change_node, add_organisation, change_organisation } = change;
-  const { remove_organisation, set_policy, set_record_type } = change;
+  const { remove_organisation, set_policy, set_record_type, accept_record_type } = change;
+  if (accept_record_type) return acceptance(accept_record_type);
   if (enrol_user) return { rows: memberRows(enrol_user) };
   if (enrol_node) return { rows: memberRows(enrol_node) };
   if (change_user) return ofEntry(change_user, memberOf(registry.users, change_user.user), memberRows);
@@ -140,6 +142,16 @@ function compareChange(change: api.Change, registry: Registry): Difference {
       ),
     }),
     revisions: [revision, entry?.revision],
+  };
+}
+
+function acceptance({ organisation, holders, readers }: api.AcceptRecordType): Difference {
+  return {
+    note: `They can get new revisions of the records that ${organisation} holds, once the other holders have also accepted.`,
+    rows: [
+      ...(holders ? [{ what: "Added holders", then: entriesInWords(holders) }] : []),
+      ...(readers ? [{ what: "Added readers", then: entriesInWords(readers) }] : []),
+    ],
   };
 }
 

@@ -1,14 +1,20 @@
 /** What a transaction does that is not on the ledger, read from its signed bytes. */
 
-import type { Draft } from "minidlt/browser";
+import { type Draft, type api, editsIn, privateRecordsIn } from "minidlt/browser";
+import { Fragment } from "preact";
 
-import { enumerate } from "../formats/words.js";
+import { privateEditOf } from "../formats/keys.js";
+import { listsOf } from "../formats/lists.js";
+import { type PrivateRow, privateRowsOf, withContents } from "../formats/operation.js";
 import { useSession } from "../ledger/session.js";
 import { Attachments } from "../ui/attachments.js";
 import { Notice } from "../ui/notice.js";
 import { Time } from "../ui/time.js";
+import { audienceOf } from "./audience.js";
 import { Comparison } from "./comparison.js";
+import { Edits } from "./edits.js";
 import { Records } from "./records.js";
+import { titleOf } from "./titles.js";
 
 interface DraftViewProps {
   readonly draft: Draft;
@@ -18,26 +24,55 @@ interface DraftViewProps {
 
 export function DraftView({ draft, isSettled = false }: DraftViewProps) {
   const { ledger } = useSession();
-  const { operation, record, attachments } = draft;
+  const { operation, attachments } = draft;
   return (
     <>
-      {operation.private && <Holders of={operation.private} />}
-      {!operation.private ? (
-        <Comparison operation={operation} isComplete={isSettled} />
-      ) : record ? (
-        <Records of={[record]} />
+      {(operation.record ?? editsIn(operation)[0]) && <p class="quiet">{audienceOf()}</p>}
+      {operation.batch?.edits && <Edits of={operation.batch.edits} />}
+      {privateRecordsIn(operation).length > 0 ? (
+        <PrivateRecords of={draft} />
       ) : (
-        <Notice>The proposal’s content is no longer available.</Notice>
+        <Comparison operation={operation} isComplete={isSettled} />
       )}
-      <Attachments of={attachments} fetch={(name) => ledger.proposalAttachment(draft, name)} />
+      {operation.batch ? (
+        draft.contents.map(({ id, attachments }) => (
+          <Attachments key={id} of={attachments} fetch={(name) => ledger.proposalAttachment(draft, name, id)} />
+        ))
+      ) : (
+        <Attachments of={attachments} fetch={(name) => ledger.proposalAttachment(draft, name)} />
+      )}
     </>
   );
 }
 
-export function Holders({ of: { holders, until } }: { readonly of: NonNullable<Draft["operation"]["private"]> }) {
+/** In groups, so that no cancellation or new holder is hidden among other rows. */
+function PrivateRecords({ of: draft }: { readonly of: Draft }) {
+  const kindOf = ({ terms }: PrivateRow) => `${terms.type} ${privateEditOf(terms)?.is} ${audienceOf(terms)}`;
+  const groups = listsOf(privateRowsOf(withContents(draft, draft.record)).map((row) => [kindOf(row), row] as const));
+  return (
+    <>
+      {[...groups].map(([kind, rows]) => (
+        <Fragment key={kind}>
+          {(groups.size > 1 || draft.operation.batch?.edits) && (
+            <h3>{titleOf({ batch: { private: rows.map(({ terms }) => terms) } })}</h3>
+          )}
+          <Holders of={rows[0]!.terms} />
+          {draft.record ? (
+            <Records of={rows.map(({ content }) => content)} />
+          ) : (
+            <Notice>The proposal’s content is no longer available.</Notice>
+          )}
+        </Fragment>
+      ))}
+    </>
+  );
+}
+
+export function Holders({ of: terms }: { readonly of: api.PrivateRecord | undefined }) {
+  const until = terms?.until;
   return (
     <p class="quiet">
-      Only {enumerate(holders)} can read this.
+      {audienceOf(terms)}
       {until !== undefined && (
         <>
           {" "}

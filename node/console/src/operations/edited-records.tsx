@@ -1,9 +1,9 @@
 /** The keyed records that a transaction or a proposal is about. */
 
-import { type Identity, type api, visible } from "minidlt/browser";
+import { type Identity, editsIn, visible } from "minidlt/browser";
 
 import { keyOf, privateEditOf } from "../formats/keys.js";
-import { useSession } from "../ledger/session.js";
+import { type ShownTransaction, firstHolders, holdersBefore, privateRowsOf } from "../formats/operation.js";
 import { type RecordType, useKnownTypes } from "../registry/record-types.js";
 import { usePage } from "../ui/pager.js";
 import { type RecordAddress, RecordLink } from "../ui/record-link.js";
@@ -11,51 +11,46 @@ import { type RecordAddress, RecordLink } from "../ui/record-link.js";
 /** Limit: how many are shown at once. */
 const PAGE = 20;
 
-interface Revising {
-  readonly id: string;
+interface Revising extends ShownTransaction {
   readonly author: Identity;
-  readonly operation: Pick<api.SignedOperation, "revise" | "private"> | null;
-  /** Of a private record. Only who has it knows its key. */
-  readonly content?: unknown;
 }
 
 export interface EditedRecord extends RecordAddress {
   readonly key: string;
   /** That of its type. */
   readonly title: string;
+  /** Of a private record. */
+  readonly tag?: string | undefined;
 }
 
 /** Leaves out records that do not exist until it is committed. */
-export function editedRecords(
-  { id, author, operation, content }: Revising,
-  isCommitted: boolean,
-  types: readonly RecordType[],
-  me: Pick<api.Caller, "identity">,
-): readonly EditedRecord[] {
+function editedRecords(of: Revising, isCommitted: boolean, types: readonly RecordType[]): readonly EditedRecord[] {
   const recordOf = (type: string, content: unknown, owner: string | undefined): readonly EditedRecord[] => {
     const { keyed, title = type } = types.find(({ name }) => name === type) ?? {};
     const key = keyOf(keyed?.key ?? [], content);
     if (key === undefined) return [];
     return [{ type, title, key, name: keyed?.common || owner === undefined ? key : `${key}@${owner}` }];
   };
-  const { revise = [], private: secret } = operation ?? {};
-  if (secret === undefined) {
-    return revise
-      .filter(({ replaces }) => isCommitted || replaces)
-      .flatMap((edit) => recordOf(edit.type, edit.before ?? edit.content, edit.owner ?? author.organisation));
-  }
-  const { holders, type = "" } = secret;
-  const isNew = privateEditOf(secret)?.is === "create";
-  if (!holders.includes(me.identity.organisation) || (isNew && !isCommitted)) return [];
-  const revisedBy = isCommitted && !isNew ? id : undefined;
-  const records = recordOf(type, content, isNew ? author.organisation : undefined);
-  return records.map((record) => ({ ...record, holders, revisedBy }));
+  const own = of.author.organisation;
+  const edits = editsIn(of.operation).filter(({ replaces }) => isCommitted || replaces);
+  return [
+    ...edits.flatMap((edit) => recordOf(edit.type, edit.before ?? edit.content, edit.owner ?? own)),
+    ...privateRowsOf(of).flatMap(({ terms, content, owner }) => {
+      const { is, tag } = privateEditOf(terms) ?? {};
+      if (is === "create" && !isCommitted) return [];
+      const holders = isCommitted ? firstHolders(terms) : holdersBefore(terms);
+      return recordOf(terms.type ?? "", content, is === "create" ? own : owner).map((one) => ({
+        ...one,
+        holders,
+        tag,
+      }));
+    }),
+  ];
 }
 
 export function useEditedRecords(): (of: Revising, isCommitted: boolean) => readonly EditedRecord[] {
-  const { me } = useSession();
   const types = useKnownTypes();
-  return (of, isCommitted) => editedRecords(of, isCommitted, types, me);
+  return (of, isCommitted) => editedRecords(of, isCommitted, types);
 }
 
 /** Leads to their pages. */

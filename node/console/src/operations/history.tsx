@@ -26,7 +26,12 @@ export function History({ kind, name, revision = 0 }: HistoryProps) {
           ) : (
             <Table
               columns={["What", "Block", "Who", "Endorsed by", "When"]}
-              rows={changes.map((change, at) => rowOf(change, changes[at + 1]))}
+              rows={changes.map((change, at) =>
+                rowOf(
+                  change,
+                  changes.slice(at + 1).find(({ operation }) => !operation.change?.accept_record_type),
+                ),
+              )}
             />
           )
         }

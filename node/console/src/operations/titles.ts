@@ -3,6 +3,7 @@
 import { type api, writeJson } from "minidlt/browser";
 
 import { privateEditOf } from "../formats/keys.js";
+import { listsOf } from "../formats/lists.js";
 import { isSameSchema } from "../formats/schema-changes.js";
 import { counted, enumerate, nameOf } from "../formats/words.js";
 import { keyFacts } from "../registry/key-rules.js";
@@ -17,6 +18,7 @@ export const KINDS: readonly (readonly [operation: string, words: string])[] = [
   ["record", "Records"],
   ["revise", "Keyed records"],
   ["private", "Private records"],
+  ["batch", "Batches"],
   ["custody", "Private records shared or destroyed"],
   ["invoke", "Contract calls"],
   ["contract", "Contract changes"],
@@ -32,6 +34,7 @@ export function kindInWords(operation: string): string {
 
 /** Returns the operation as it is found by, such as `enrol_user` or `contract.deploy`. */
 export function kindsOf(operation: api.SignedOperation): readonly string[] {
+  if (operation.batch) return ["batch", "private", ...(operation.batch.edits ? ["revise"] : [])];
   const [kind = ""] = Object.keys(operation);
   const [part = ""] = Object.keys(operation.change ?? operation.contract ?? operation.custody ?? {});
   return [kind, kind === "change" ? part : `${kind}.${part}`];
@@ -55,13 +58,14 @@ interface Context {
 
 /** Tells what an operation does, such as "Enrol user clerk@Org01 as submitter". */
 export function titleOf(operation: Operation, { before, keys = NO_KEYS }: Context = {}): string {
-  const { record, revise, private: secret, custody, evidence, change, contract, invoke, withdraw } = operation;
+  const { record, revise, private: secret, batch, custody, evidence, change, contract, invoke, withdraw } = operation;
   if (change?.set_record_type) return recordTypeTitle(change.set_record_type, before);
   if (change) return changeTitle(change);
   if (contract) return contractTitle(contract);
   if (invoke) return `Call ${invoke.function} of contract ${invoke.contract}`;
   if (revise) return editsTitle(revise, keys);
   if (secret) return privateTitle(secret);
+  if (batch) return batchTitle(batch, keys);
   if (custody?.share) return `Share private record ${short(custody.share.record)} with ${custody.share.with}`;
   if (custody) return `Destroy private record ${short(custody.purge?.record ?? "")}`;
   if (withdraw) return `Withdraw the signature of ${nameOf(withdraw.user)} on proposal ${short(withdraw.proposal)}`;
@@ -80,6 +84,15 @@ function privateTitle(secret: api.PrivateRecord): string {
   return `${edit ? "Create" : "Submit"} a private ${type} for ${who}`;
 }
 
+/** It has no private key or value, because the browser stores titles. */
+function batchTitle({ private: records, edits }: api.PrivateBatch, keys: Keys): string {
+  const verbs = listsOf(records.map((one) => [privateEditOf(one)?.is, one] as const));
+  const deeds = enumerate([...verbs].map(([verb, { length }]) => `${verb} ${counted(length, "private record")}`));
+  const types = enumerate([...new Set(records.flatMap(({ type }) => type ?? []))], "or");
+  const title = `${deeds} of type ${types} for ${enumerate(records[0]?.holders ?? [])}`;
+  return edits ? `${editsTitle(edits, keys)}; ${title}` : title.replace(/^./, (first) => first.toUpperCase());
+}
+
 function evidenceTitle({ votes, proposals }: api.Evidence): string {
   if (votes) return `Prove that ${nameOf(votes.first.voter)} voted twice for block ${votes.first.vote.height}`;
   if (!proposals) return "Prove that a validator contradicted itself";
@@ -95,7 +108,8 @@ const STANDINGS: Readonly<Record<api.Standing, string>> = {
 
 function changeTitle(change: api.Change): string {
   const { enrol_user, change_user, enrol_node, change_node, add_organisation, change_organisation } = change;
-  const { remove_organisation, set_policy } = change;
+  const { remove_organisation, set_policy, accept_record_type: accept } = change;
+  if (accept) return `Accept the added holders and readers of record type ${accept.name} for ${accept.organisation}`;
   if (enrol_user) return `Enrol user ${nameOf(enrol_user.user)} as ${rolesText(enrol_user.roles)}`;
   if (change_user) return memberTitle(`user ${nameOf(change_user.user)}`, change_user);
   if (enrol_node) return `Enrol node ${nameOf(enrol_node.node)} at ${enrol_node.address}`;

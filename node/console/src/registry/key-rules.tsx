@@ -5,6 +5,7 @@ import { type ComponentChildren, Fragment } from "preact";
 
 import { href } from "../browser/router.js";
 import { ordered } from "../formats/json.js";
+import { stepsOf } from "../formats/pointer.js";
 import { enumerate } from "../formats/words.js";
 import { PolicyTree } from "./policy-tree.js";
 
@@ -24,6 +25,7 @@ export interface KeyFact {
 /** The same facts for each type, in the same order. */
 export function keyFacts({ keyed, indexes = [] }: KeyedType): readonly KeyFact[] {
   const { key, common = false, amend, cancel, fixed = [], references = {}, states } = keyed ?? {};
+  const { holders = [], readers = [] } = keyed?.private ?? {};
   const fact = (
     [what, topic]: readonly [string, string],
     value: unknown,
@@ -38,6 +40,8 @@ export function keyFacts({ keyed, indexes = [] }: KeyedType): readonly KeyFact[]
   return [
     fact(["Key", "keys"], key, listed(key ?? [])),
     fact(["Key scope", "keys"], common, whose),
+    fact(["Private to", "holders"], holders, entriesInWords(holders), holders.length > 0),
+    fact(["Also read by", "readers"], readers, entriesInWords(readers), readers.length > 0),
     fact(["Who has to sign an amendment", "signers"], amend, signers(amend, "an amendment", byDefault)),
     fact(
       ["Who has to sign a cancellation", "signers"],
@@ -63,6 +67,13 @@ export function KeyFacts({ of }: { readonly of: readonly KeyFact[] }) {
           </Fragment>
         ))}
     </dl>
+  );
+}
+
+/** Names the holders or readers of a private type: organisations, or pointers to fields. */
+export function entriesInWords(entries: readonly string[]): string {
+  return enumerate(
+    entries.map((one) => (one.startsWith("/") ? `the organisation in ${quoted(stepsOf(one).join("."))}` : one)),
   );
 }
 

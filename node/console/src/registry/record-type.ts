@@ -14,14 +14,17 @@ type Definition = Omit<api.SetRecordType, "name" | "policy"> & Tallied & { reado
 /** The change that makes a type so. It replaces all of the type: what it does not name is lost, except a tally. */
 export function changeOf(name: string, type: Definition): api.SetRecordType {
   const { revision, schema, policy, keyed, indexes = [], standing } = type;
+  // Without the fields that the ledger sets.
+  const { holders, readers = [] } = keyed?.private ?? {};
+  const privacy = holders && { private: { holders, ...(readers.length > 0 && { readers }) } };
   return {
     name,
     schema,
     ...(revision !== undefined && { revision }),
     ...(policy && { policy }),
-    ...(keyed && { keyed }),
+    ...(keyed && { keyed: { ...keyed, ...privacy } }),
     ...(indexes.length > 0 && { indexes }),
-    ...(hasTally(type) && { tally: true }),
+    ...((hasTally(type) || readers.length > 0) && { tally: true }),
     ...(standing === "suspended" && { standing }),
   };
 }

@@ -80,7 +80,9 @@ export const isBackFromProvider = fromTab("address") !== undefined;
 
 /** Goes to the company's provider, and comes back to the same address. */
 export function goToProvider(): void {
-  keepInTab("address", location.hash || "#/");
+  // The address of a private record has its key, which must not be stored.
+  const address = location.hash.replace(/^#\/(?:record\/([^/]+)|submit\/([^/]+)\/amend)\/[^/]+\/.+/, "#/records/$1$2");
+  keepInTab("address", address || "#/");
   location.assign("/v1/sign-in/provider");
 }
 

@@ -11,3 +11,13 @@ export function ForeignNodeNotice() {
   if (keys.isAtHome) return null;
   return <Notice tone="warn">{whereToSign(status, me.identity)}</Notice>;
 }
+
+/** Replaces a screen that would send private keys or values to another organisation's node. */
+export function PrivateElsewhere() {
+  return (
+    <>
+      <h1>Private records</h1>
+      <Notice tone="warn">This node belongs to another organisation. Open this page on a node of your own.</Notice>
+    </>
+  );
+}

@@ -13,7 +13,10 @@ export function Preview({ draft }: { readonly draft: Draft }) {
   return (
     <>
       <DraftView draft={draft} />
-      <More title="Signed content" open={(operation.record ?? operation.revise ?? operation.private) === undefined}>
+      <More
+        title="Signed content"
+        open={(operation.record ?? operation.revise ?? operation.private ?? operation.batch) === undefined}
+      >
         {() => (
           // It is scrolled, also by keyboard.
           <div class="stack whole" tabIndex={0} role="group" aria-label="Signed content">

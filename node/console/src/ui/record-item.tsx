@@ -14,7 +14,8 @@ import { type RecordAddress, RecordLink } from "./record-link.js";
 /** Limit: how many fields an item shows. */
 const FIELDS = 4;
 
-type Summary = Pick<api.KeyedRecord, "content"> & Partial<Pick<api.KeyedRecord, "cancelled" | "links" | "owner">>;
+type Summary = Pick<api.KeyedRecord, "content"> &
+  Partial<Pick<api.KeyedRecord, "cancelled" | "links" | "owner" | "superseded_by">>;
 
 export function stateOf({ content }: Summary, { keyed }: RecordType): string | undefined {
   const state = keyed?.states && isObject(content) ? content[keyed.states.field] : undefined;
@@ -23,6 +24,7 @@ export function stateOf({ content }: Summary, { keyed }: RecordType): string | u
 
 export function StateMark({ of, type }: { readonly of: Summary; readonly type: RecordType }) {
   if (of.cancelled) return <Mark tone="bad">cancelled</Mark>;
+  if (of.superseded_by) return <Mark tone="warn">superseded</Mark>;
   const state = stateOf(of, type);
   return state === undefined ? null : <Mark>{visible(state)}</Mark>;
 }

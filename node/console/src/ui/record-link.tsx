@@ -5,14 +5,16 @@ import { href } from "../browser/router.js";
 
 /** What leads to the page of a keyed record. */
 export interface RecordAddress extends Pick<api.KeyedRecord, "type" | "name"> {
-  /** Of a private record. */
+  /** The current or first holders of a private record. */
   readonly holders?: readonly string[] | undefined;
-  /** One that revised a private record whose owner is not known. Several holders may have its key. */
-  readonly revisedBy?: string | undefined;
 }
 
-export function recordHref({ type, name, holders, revisedBy }: RecordAddress): string {
-  return href("record", type, name, ...(holders ? [holders.join(), ...(revisedBy ? [revisedBy] : [])] : []));
+export function recordPath({ type, name, holders }: RecordAddress): readonly string[] {
+  return ["record", type, name, ...(holders ? [holders.join()] : [])];
+}
+
+export function recordHref(address: RecordAddress): string {
+  return href(...recordPath(address));
 }
 
 interface RecordLinkProps {

@@ -71,7 +71,16 @@ pub enum Dialect {
 }
 
 /// What SQLite has instead. With the last one, version 3.40 would read all revisions of a record to find the next.
-const SQLITE: [(&str, &str); 6] = [
+const SQLITE: [(&str, &str); 9] = [
+    ("jsonb_array_elements", "json_each"),
+    (
+        "create or replace view ledger_private_revisions",
+        "drop view ledger_private_revisions; create view ledger_private_revisions",
+    ),
+    (
+        "create or replace view ledger_private_current",
+        "drop view ledger_private_current; create view ledger_private_current",
+    ),
     (" jsonb", " text"),
     (" timestamptz", " text"),
     (" using hash", ""),

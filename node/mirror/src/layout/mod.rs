@@ -5,14 +5,21 @@ use minidlt_client_base::follower::Position;
 use minidlt_protocol::{genesis::Lineage, types::Height};
 
 use crate::{
-    database::Database,
+    database::{Database, Dialect},
     error::{Fault, MirrorError},
     table::Table,
 };
 
-/// Each step makes the next layout, and writes its number to `ledger_mirror`.
-const STEPS: [&str; 1] = [include_str!("1.sql")];
+/// Each step makes the next layout, and writes its number to `ledger_mirror`: for PostgreSQL, and for SQLite.
+const STEPS: [[&str; 2]; 2] = [
+    [include_str!("1.sql"); 2],
+    [
+        concat!(include_str!("2-postgres.sql"), include_str!("2.sql")),
+        concat!(include_str!("2-sqlite.sql"), include_str!("2.sql")),
+    ],
+];
 pub const PRIVATE_STEP: &str = include_str!("private.sql");
+pub const PRIVATE_KEYS_STEP: &str = include_str!("private-2.sql");
 
 pub const BLOCKS: Table = Table::new("ledger_blocks", 1, "height, network, hash, created, proposer, transactions");
 pub const TRANSACTIONS: Table = Table::new(
@@ -32,13 +39,16 @@ pub const REFERENCES: Table = Table::new(
 pub const EVENTS: Table = Table::new("ledger_events", 3, "height, position, item, contract, name, data, original");
 pub const REGISTRY: Table =
     Table::new("ledger_registry", 4, "height, position, kind, name, organisation, standing, entry, encoded, original");
-pub const COMMITMENTS: Table =
-    Table::new("ledger_commitments", 2, "height, position, id, root, type, holders, tag, revision, cancelled, until");
-pub const HOLDERS: Table = Table::new("ledger_holders", 3, "height, position, organisation, record");
+pub const COMMITMENTS: Table = Table::new(
+    "ledger_commitments",
+    3,
+    "height, position, id, root, type, holders, tag, revision, cancelled, until, new_holders, readers",
+);
+pub const HOLDERS: Table = Table::new("ledger_holders", 4, "height, position, organisation, record");
 pub const PURGES: Table = Table::new("ledger_purges", 2, "height, position, record, type, holders, tag");
 pub const VIEWS: Table = Table::new("ledger_views", 1, "type, name, initial, note");
 pub const COLUMNS: Table = Table::new("ledger_columns", 2, "type, ordinal, field, name, kind, note");
-pub const PRIVATE: Table = Table::new("ledger_private", 1, "id, until, content, attachments, original");
+pub const PRIVATE: Table = Table::new("ledger_private", 1, "id, until, content, attachments, key, mentions, original");
 
 /// Those whose rows follow from the blocks. The last two are found among those before them.
 pub const CHAIN: [Table; 11] = [
@@ -61,7 +71,8 @@ pub async fn migrate(database: &Database) -> Result<(), MirrorError> {
     if steps.is_empty() {
         return Ok(());
     }
-    database.execute_atomically(&database.dialect().of(&steps.concat())).await
+    let script: String = steps.iter().map(|step| step[usize::from(database.dialect() == Dialect::Sqlite)]).collect();
+    database.execute_atomically(&database.dialect().of(&script)).await
 }
 
 /// For those who only read.
@@ -73,7 +84,8 @@ pub async fn check_version(database: &Database) -> Result<(), MirrorError> {
     }
 }
 
-async fn version(database: &Database) -> Result<usize, MirrorError> {
+/// 0 if there are no tables yet.
+pub async fn version(database: &Database) -> Result<usize, MirrorError> {
     if !database.has("ledger_mirror").await? {
         return Ok(0);
     }
@@ -128,7 +140,7 @@ mod tests {
     #[test]
     fn steps_of_the_layout_stay_as_they_are() {
         let statements = |step: &str| step.lines().filter(|line| !line.starts_with("--")).collect::<String>();
-        let hashes = [STEPS[0], PRIVATE_STEP].map(|step| leaf_hash(statements(step).as_bytes()).to_string());
+        let hashes = [STEPS[0][0], PRIVATE_STEP].map(|step| leaf_hash(statements(step).as_bytes()).to_string());
         assert_eq!(hashes.map(|hash| hash[..8].to_owned()), ["682e1749", "06accde0"]);
     }
 }

@@ -6,7 +6,7 @@ mod sum;
 use std::{
     path::Path,
     sync::{
-        Arc,
+        Arc, OnceLock,
         atomic::{AtomicBool, Ordering},
     },
     thread,
@@ -38,13 +38,16 @@ pub struct Answer {
     pub columns: Vec<String>,
     rows: mpsc::Receiver<Result<Vec<Value>, MirrorError>>,
     is_rounded: Arc<AtomicBool>,
+    private_view: Arc<OnceLock<(String, bool)>>,
 }
 
 impl LocalCopy {
     /// As it is, without asking any node.
     pub async fn open(path: &Path) -> Result<Self, MirrorError> {
         let database = Database::open(&Target::Sqlite(path.into()), Access::Read).await?;
-        layout::check_version(&database).await?;
+        if layout::version(&database).await? == 0 {
+            return Err(database.fault(Fault::Empty));
+        }
         let empty = database.fault(Fault::Empty);
         database.into_sqlite().map(Self).ok_or(empty)
     }
@@ -53,11 +56,12 @@ impl LocalCopy {
     pub async fn query(self, select: String) -> Result<Answer, MirrorError> {
         let ((to_begin, begun), (to_reader, rows)) = (oneshot::channel(), mpsc::channel(WAITING_ROWS));
         let is_rounded = Arc::new(AtomicBool::new(false));
-        let flag = is_rounded.clone();
+        let private_view = Arc::new(OnceLock::new());
+        let (flag, found) = (is_rounded.clone(), private_view.clone());
         thread::spawn(move || {
             let (Self(mut connection), mut to_begin) = (self, Some(to_begin));
             let begin = |columns| drop(to_begin.take().map(|sender| sender.send(columns)));
-            let ended = prepare(&mut connection, &select, flag)
+            let ended = prepare(&mut connection, &select, flag, found)
                 .and_then(|()| run(&connection, &select, begin, |row| to_reader.blocking_send(Ok(row)).is_ok()));
             let failure = ended.err().map(|error| explain(&connection, &error));
             // The log of the file is tidied before the program may end.
@@ -66,7 +70,7 @@ impl LocalCopy {
                 let _reader_has_left = to_reader.blocking_send(Err(failure));
             }
         });
-        let mut answer = Answer { columns: begun.await.unwrap_or_default(), rows, is_rounded };
+        let mut answer = Answer { columns: begun.await.unwrap_or_default(), rows, is_rounded, private_view };
         if answer.columns.is_empty() {
             // It has not begun, and this says why.
             answer.next().await?;
@@ -80,21 +84,44 @@ impl Answer {
         self.rows.recv().await.transpose()
     }
 
+    /// A private type's view of which the query reads only the public records, and whether there can be any.
+    pub fn private_view(&self) -> Option<&(String, bool)> {
+        self.private_view.get()
+    }
+
     /// Whether a `sum` had more digits than a number of SQLite holds.
     pub fn is_rounded(&self) -> bool {
         self.is_rounded.load(Ordering::Relaxed)
     }
 }
 
-fn prepare(connection: &mut Connection, select: &str, is_rounded: Arc<AtomicBool>) -> Result<(), Error> {
+fn prepare(
+    connection: &mut Connection,
+    select: &str,
+    is_rounded: Arc<AtomicBool>,
+    private_view: Arc<OnceLock<(String, bool)>>,
+) -> Result<(), Error> {
+    let private = "select v.name, (e.entry ->> '$.keyed.private.converted') is 1
+                   from ledger_views v join ledger_entries e on e.kind = 'record-type' and e.name = v.type
+                   where e.entry -> '$.keyed.private' is not null and not instr(lower(?), v.name || '_private')";
+    let private: Vec<(String, bool)> = connection
+        .prepare(private)?
+        .query_map([select], |row| Ok((row.get(0)?, row.get(1)?)))?
+        .collect::<Result<_, _>>()?;
     sum::add_to(connection, is_rounded)?;
     comparison::add_to(connection, select)?;
     connection.execute_batch(&format!("pragma query_only = on; pragma hard_heap_limit = {QUERY_BYTES}"))?;
     // A misspelt column in quotes would otherwise be taken for a text.
     connection.set_db_config(rusqlite::config::DbConfig::SQLITE_DBCONFIG_DQS_DML, false)?;
     // Also against `attach` and `vacuum into`, which write other files.
-    connection.authorizer(Some(|context: AuthContext<'_>| match context.action {
+    connection.authorizer(Some(move |context: AuthContext<'_>| match context.action {
         AuthAction::Select | AuthAction::Read { .. } | AuthAction::Function { .. } | AuthAction::Recursive => {
+            let read = context.accessor.unwrap_or_default().to_ascii_lowercase();
+            if let Some(view) =
+                private.iter().find(|(view, _)| matches!(read.strip_prefix(view.as_str()), Some("" | "_history")))
+            {
+                private_view.get_or_init(|| view.clone());
+            }
             Authorization::Allow
         }
         AuthAction::Pragma { pragma_name: "table_info" | "table_list", .. } => Authorization::Allow,

@@ -77,6 +77,8 @@ struct Plan {
     columns: Vec<Column>,
     /// So many columns come before those that all types have.
     initial: usize,
+    /// So many come before the key, owner and readers of private views, which layout 1 did not have.
+    migrated: usize,
     is_keyed: bool,
     /// Columns in which release 0.3.0 did not read decimals as numbers, each with the one just added for that.
     superseded: Vec<(String, String)>,
@@ -168,7 +170,10 @@ impl Plan {
         let common = keyed.chain(held).chain(["created", "author", "height", "id", "content"]);
         let common = common.map(|name| format!("r.{name} as _{name}"));
         let flaws = format!("{} as _flaws", column::flaws(&self.columns, dialect));
-        let all = initial.iter().map(field).chain(common).chain([flaws]).chain(later.iter().map(field));
+        let (earlier, later) = later.split_at(self.migrated.saturating_sub(self.initial).min(later.len()));
+        let added = ["key", "owner", "readers"].into_iter().filter(|_| form.is_private && self.is_keyed);
+        let all = initial.iter().map(field).chain(common).chain([flaws]).chain(earlier.iter().map(field));
+        let all = all.chain(added.map(|name| format!("r.{name} as _{name}"))).chain(later.iter().map(field));
         all.collect::<Vec<_>>().join(",\n")
     }
 }
@@ -216,20 +221,23 @@ async fn plan_of(database: &Database, name: &Name) -> Result<Plan, MirrorError> 
         is_keyed = entry.get("keyed").is_some();
     }
     database.insert(COLUMNS, &added).await?;
-    if let Some(row) =
-        database.query(&format!("select name, initial from ledger_views where type = {of_type}")).await?.first()
+    if let Some(row) = database
+        .query(&format!("select name, initial, coalesce(migrated, 0) from ledger_views where type = {of_type}"))
+        .await?
+        .first()
     {
         return Ok(Plan {
             view: database.cell(row, 0)?,
             columns,
             initial: database.cell(row, 1)?,
+            migrated: database.cell(row, 2)?,
             is_keyed,
             superseded,
         });
     }
     let ((view, note), initial) = (free_name(database, name).await?, initial.unwrap_or_default());
     database.insert(VIEWS, &[Cells::default().plain(name).plain(&view).plain(initial).optional(note).row()]).await?;
-    Ok(Plan { view, columns, initial, is_keyed, superseded })
+    Ok(Plan { view, columns, initial, migrated: 0, is_keyed, superseded })
 }
 
 /// A name under which all views of a type can be, also those that are not made yet.

@@ -126,8 +126,10 @@ impl List {
         }
         proposals.retain(|one| match one.operation.as_ref().map(Operation::deserialize) {
             Some(Ok(Operation::Record { record_type, .. })) => record_type.as_ref() == Some(name),
-            Some(Ok(Operation::Private(private))) => private.record_type.as_ref() == Some(name),
-            Some(Ok(Operation::Revise(edits))) => edits.iter().any(|edit| edit.record_type == *name),
+            Some(Ok(operation)) => {
+                operation.edits().iter().any(|edit| edit.record_type == *name)
+                    || operation.private_records().iter().any(|private| private.record_type.as_ref() == Some(name))
+            }
             _ => false,
         });
         Ok(proposals)
@@ -162,7 +164,7 @@ async fn write_review(
 fn entry(proposal: &Proposal, keys: &Keys, names: &DisplayNames) -> String {
     let Proposal { id, author, .. } = proposal;
     let what = match proposal.operation.as_ref().map(|operation| (Operation::deserialize(operation), operation)) {
-        Some((Ok(operation), _)) => does(&operation, proposal.content.as_ref(), author, keys),
+        Some((Ok(operation), _)) => does(&operation, proposal.content.iter().chain(&proposal.contents), author, keys),
         // Of what contracts are changed by, a list has only a summary.
         Some((Err(_), summary)) => one_line(&summary.to_string()),
         None => "a large operation: show it".into(),

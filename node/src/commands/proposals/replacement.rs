@@ -38,10 +38,14 @@ pub fn changes(old: &Draft, new: &Draft, keys: &Keys) -> Vec<String> {
 
 fn name(draft: &Draft, row: usize, keys: &Keys) -> String {
     let kind = |name: &Option<Name>| name.as_ref().map_or("record".into(), Name::to_string);
-    match &draft.body.operation {
+    let (operation, edits) = (&draft.body.operation, draft.body.operation.edits());
+    match operation {
         Operation::Record { record_type, .. } => kind(record_type),
         Operation::Private(private) => kind(&private.record_type),
-        Operation::Revise(edits) => {
+        Operation::Batch(batch) if row >= edits.len() => {
+            format!("{} (record {row})", kind(&batch.private[row - edits.len()].record_type))
+        }
+        Operation::Revise(_) | Operation::Batch(_) => {
             let what = if edits[row].content.is_none() { "the cancellation of " } else { "" };
             format!("{what}{}", keys.name(&edits[row], &draft.body.author.organisation))
         }
@@ -78,7 +82,7 @@ mod tests {
                     "nonce": 0, "operation": case[side],
                 });
                 let (signed, body) = (SignedTransaction::new(vec![], UNSIGNED), serde_json::from_value(body).unwrap());
-                Draft { signed, body, id: Hash::ZERO, content: None }
+                Draft { signed, body, id: Hash::ZERO, content: None, batch: vec![] }
             });
             assert_eq!(json!(changes(&before, &after, &keys)), case["lines"], "{}", case["name"]);
         }

@@ -10,13 +10,12 @@ use minidlt_client::{
     ClientError, NodeClient, Session,
     api::{attachments::FileOwner, proposals::missing},
     files::write_private,
-    keyed::{Keys, differences},
+    keyed::Keys,
     proposals::{ProposalProof, Review, SigningKeys, files},
     time::rfc3339,
 };
 use minidlt_networks::interrupt::Interrupts;
-use minidlt_protocol::{draft::Draft, private::Attachment, transaction::Operation};
-use minidlt_wire::{PrivateFields, Rows, SheetRow};
+use minidlt_protocol::{draft::Draft, private::Attachment};
 
 use super::{
     replacement::changes,
@@ -24,7 +23,7 @@ use super::{
     words::{outcome, said},
 };
 use crate::{
-    change::{commit::NotCommitted, comparison},
+    change::{amendments, commit::NotCommitted, comparison},
     commands::{endorse, policy},
     failure::{Failure, Interruption},
     flags::connect::ConnectNode,
@@ -90,8 +89,11 @@ impl Show {
 async fn save(draft: &Draft, directory: &Path, node: &NodeClient) -> Result<(), ClientError> {
     let failed = |reason| ClientError::File { path: directory.into(), action: "be made", reason };
     fs::create_dir_all(directory).map_err(failed)?;
-    for file in files(&draft.body.operation, draft.content.as_ref()) {
-        let path = node.fetch_attachment(FileOwner::Proposal(&draft.id), &file, directory).await?;
+    let operation = &draft.body.operation;
+    let private = operation.private_ids(draft.id).zip(draft.contents());
+    let attachments = private.flat_map(|((id, _), content)| content.attachments.iter().map(move |it| (id, it.clone())));
+    for (id, file) in attachments.chain(operation.documents().into_iter().map(|file| (draft.id, file))) {
+        let path = node.fetch_attachment(FileOwner::Proposal(&id), &file, directory).await?;
         say::note(format_args!("saved {}", path.display()));
     }
     Ok(())
@@ -101,10 +103,11 @@ async fn save(draft: &Draft, directory: &Path, node: &NodeClient) -> Result<(), 
 pub async fn present(review: &Review, session: &Session, node: &NodeClient) -> Result<io::Result<()>, ClientError> {
     let (Review { proposal, draft }, keys) = (review, Keys::of_node(node).await);
     let of_file = |Attachment { name, bytes, sha256 }| format!("file     {name}, {bytes} bytes, SHA-256 {sha256}");
-    let mut lines: Vec<String> =
-        files(&draft.body.operation, draft.content.as_ref()).into_iter().map(of_file).collect();
+    let mut lines: Vec<String> = files(&draft.body.operation, draft.contents()).into_iter().map(of_file).collect();
     lines.extend(review.lacks_content().then(|| "its private content is destroyed, or not for you to see here".into()));
-    lines.extend(amendment(draft, node).await);
+    if proposal.ended.is_none() {
+        lines.extend(amendments::describe(draft, async || Ok(node.clone())).await);
+    }
     if let Some(former) = &proposal.replaces {
         match Review::fetch(node, former, &session.user.network).await {
             Ok(before) if before.lacks_content() || review.lacks_content() => {
@@ -130,18 +133,4 @@ pub async fn present(review: &Review, session: &Session, node: &NodeClient) -> R
         printed = comparison::show(node, &draft.body.operation).await;
     }
     Ok(printed.and_then(|()| lines.iter().try_for_each(|line| writeln!(say::out(), "{line}"))))
-}
-
-/// What a private amendment changes of its record. The tag does not tell whose record that is, so each holder is tried.
-async fn amendment(draft: &Draft, node: &NodeClient) -> Option<String> {
-    let (Operation::Private(private), Some(content)) = (&draft.body.operation, &draft.content) else { return None };
-    let revision = Some(private.keyed?.replaces()?);
-    let owners = [None].into_iter().chain(private.holders.iter().cloned().map(Some));
-    let rows = owners.map(|owner| SheetRow { content: content.record.clone(), revision, owner }).collect();
-    let asked = Rows { rows, insist: true, holders: private.holders.clone(), ..Rows::default() };
-    let verdicts = node.compare_all(private.record_type.as_ref()?, asked).await.ok()?;
-    let tag = private.keyed.as_ref()?.tag();
-    let is_it = |fields: &PrivateFields| fields.keyed.as_ref().is_some_and(|keyed| keyed.tag() == tag);
-    let verdict = verdicts.into_iter().find(|verdict| verdict.private.as_ref().is_some_and(is_it))?;
-    Some(format!("amends {}: {}", verdict.name?, differences(&verdict.changes)))
 }

@@ -3,13 +3,13 @@
 use minidlt_client::{
     api::proposals::{Proposal, missing},
     changes::Summary,
-    keyed::Keys,
+    keyed::{Audience, Keys},
     proposals::{Review, files},
     time::rfc3339,
 };
 use minidlt_protocol::{
     keyed::Edit,
-    private::{Attachment, PrivateContent},
+    private::{Attachment, PrivateContent, PrivateRecord},
     proposals::{Ending, Note, NoteKind},
     transaction::{Operation, readable},
     types::{Identity, Name},
@@ -20,7 +20,12 @@ use serde_json::json;
 use crate::say::one_line;
 
 /// All that an operation does.
-pub fn does(operation: &Operation, content: Option<&PrivateContent>, author: &Identity, keys: &Keys) -> String {
+pub fn does<'a>(
+    operation: &Operation,
+    contents: impl IntoIterator<Item = &'a PrivateContent>,
+    author: &Identity,
+    keys: &Keys,
+) -> String {
     let Summary { whom, what } = Summary::from(operation);
     let kind = |name: &Option<Name>| name.as_ref().map_or("record".into(), Name::to_string);
     let of_edit = |edit: &Edit| match (keys.tell(edit, &author.organisation), &edit.content) {
@@ -28,20 +33,24 @@ pub fn does(operation: &Operation, content: Option<&PrivateContent>, author: &Id
         (told, Some(content)) => format!("{told}: {}", json!(content)),
         (told, None) => format!("{told}: {}", json!(edit.before)),
     };
-    let mut parts = match operation {
-        Operation::Revise(edits) => edits.iter().map(of_edit).collect(),
+    let contents = Vec::from_iter(contents);
+    let of_private = |(at, private): (usize, &PrivateRecord)| {
+        let (audience, what) = (Audience::from(private), Summary::from(private).what);
+        let until = private.until.map(|until| format!(" until {}", rfc3339(until))).unwrap_or_default();
+        let record = contents.get(at).map_or("not shown".into(), |content| json!(content.record).to_string());
+        format!("{} {audience}{until}, to be {what}: {record}", kind(&private.record_type))
+    };
+    let mut parts: Vec<String> = match operation {
+        Operation::Revise(_) | Operation::Private(_) | Operation::Batch(_) => {
+            let private = operation.private_records().iter().enumerate().map(of_private);
+            operation.edits().iter().map(of_edit).chain(private).collect()
+        }
         Operation::Record { record_type, contents, .. } => {
             contents.iter().map(|content| format!("{} {}", kind(record_type), json!(content))).collect()
         }
-        Operation::Private(private) => {
-            let holders = private.holders.iter().map(Name::as_str).collect::<Vec<_>>().join(", ");
-            let until = private.until.map(|until| format!(" until {}", rfc3339(until))).unwrap_or_default();
-            let record = content.map_or("not shown".into(), |content| json!(content.record).to_string());
-            vec![format!("{} private to {holders}{until}, to be {what}: {record}", kind(&private.record_type))]
-        }
         _ => vec![format!("{whom}, to be {what}: {}", readable(operation).unwrap_or_default())],
     };
-    let files = files(operation, content);
+    let files = files(operation, contents);
     parts.extend(files.iter().map(|Attachment { name, bytes, .. }| format!("with the file {name:?} of {bytes} bytes")));
     one_line(&parts.join("; "))
 }
@@ -49,7 +58,7 @@ pub fn does(operation: &Operation, content: Option<&PrivateContent>, author: &Id
 /// What stands after a proposal's id in a file for review. All of it comes from the signed bytes.
 pub fn review_text(Review { draft, .. }: &Review, keys: &Keys) -> String {
     let body = &draft.body;
-    format!("{}  {}", body.author, does(&body.operation, draft.content.as_ref(), &body.author, keys))
+    format!("{}  {}", body.author, does(&body.operation, draft.contents(), &body.author, keys))
 }
 
 /// Such as `anna@Retailer declined: the price is wrong`.

@@ -8,23 +8,25 @@ use minidlt_client::{
     api::record_types::{existing_type, fields},
     block_on,
     files::read_text,
-    keyed::{Holders, Keys, Request, first_refused, held_privately},
+    keyed::{Audiences, HeldEdit, Keys, Request, changes_of, first_refused, held_privately},
 };
+use minidlt_client_core::audience::outsiders;
 use minidlt_import::exact;
 use minidlt_protocol::{
     draft::Draft,
     keyed::{Edit, FieldChange, changes},
     limits::MAX_BULK_TRANSACTION_BYTES,
+    types::Name,
 };
-use minidlt_wire::{OneRecordQuery, ProblemKind, Record};
+use minidlt_wire::{ProblemKind, Record};
 use serde::Deserialize as _;
 use serde_json::Value;
 
-use super::{Privacy, Target, warn_of_other_owners};
+use super::{Privacy, Target, warn_if_superseded, warn_of_other_owners};
 use crate::{
     change::{
         author::{Author, Delivery},
-        commit::NeedsPeople,
+        commit::{NeedsPeople, warn_of_outsider},
     },
     failure::Failure,
     say,
@@ -45,13 +47,15 @@ pub struct Set {
     values: Vec<(String, String)>,
 }
 
-/// Attach documents to a public record; all members receive them permanently
+/// Attach documents to a record; if it is public, all members receive them permanently
 #[derive(Debug, clap::Args)]
 pub struct Attach {
     #[command(flatten)]
     author: Author,
     #[command(flatten)]
     target: Target,
+    #[command(flatten)]
+    privacy: Privacy,
     /// The files to attach
     #[arg(value_name = "FILE", required = true, conflicts_with = "out")]
     paths: Vec<PathBuf>,
@@ -81,7 +85,7 @@ struct One {
 ///
 /// FILE contains a JSON array. Each item is `{"type": TYPE, "create": RECORD}`, `{"type": TYPE, "key": KEY, "set":
 /// {FIELD: VALUE}, "remove": [FIELD]}` or `{"type": TYPE, "key": KEY, "cancel": true}`. Add `"revision": N` to require
-/// that revision.
+/// that revision. Public and private records can be mixed, but all private ones must have the same holders.
 #[derive(Debug, clap::Args)]
 pub struct Apply {
     #[command(flatten)]
@@ -103,9 +107,22 @@ fn assignment(text: &str) -> Result<(String, String), String> {
 }
 
 impl One {
-    async fn current(&self, node: &NodeClient, holders: Option<&Holders<'_>>) -> Result<Record, ClientError> {
-        let query = OneRecordQuery { holders: holders.map(Holders::joined), ..OneRecordQuery::default() };
-        node.held_record(&self.target.record_type, &self.target.key, &query).await.inspect(warn_of_other_owners)
+    /// Makes one edit of the record as it is now.
+    fn revise(
+        &self,
+        author: Author,
+        make: impl AsyncFnOnce(&NodeClient, &Record) -> Result<Option<Edit>, ClientError>,
+    ) -> Result<(), Failure> {
+        let Self { target: Target { record_type, key }, privacy, .. } = self;
+        revise(author, (privacy, &[record_type]), true, async |node, session| {
+            let current = node.held_record(record_type, key, &privacy.query(session)).await?;
+            warn_of_other_owners(&current);
+            warn_if_superseded(&current);
+            let edit = make(node, &current).await?;
+            // Nodes of release 0.3 do not tell the holders.
+            let holders = if current.holders.is_empty() { privacy.holders(session) } else { current.holders };
+            Ok(Vec::from_iter(edit.map(|edit| HeldEdit { edit, holders })))
+        })
     }
 
     fn request(&self) -> Request {
@@ -115,9 +132,8 @@ impl One {
 
 impl Set {
     pub fn run(self) -> Result<(), Failure> {
-        revise(self.author, &self.one.privacy, async |node, holders| {
-            let (record_type, current) = (&self.one.target.record_type, self.one.current(node, holders).await?);
-            let fields = fields(&existing_type(node, record_type).await?);
+        self.one.revise(self.author, async |node, current| {
+            let fields = fields(&existing_type(node, &self.one.target.record_type).await?);
             let before = current.content.to_json().unwrap_or_default();
             let (mut content, mut request) = (before.clone(), self.one.request());
             for (field, text) in &self.values {
@@ -129,21 +145,21 @@ impl Set {
                     None => request.remove.push(field),
                 }
             }
-            Ok(Vec::from_iter(request.replace(&current)?))
+            request.replace(current)
         })
     }
 }
 
 impl Attach {
     pub fn run(self) -> Result<(), Failure> {
-        let Self { mut author, target, paths } = self;
+        let Self { mut author, target, privacy, paths } = self;
         author.how.files = paths.iter().map(|path| AttachmentFile::read(path)).collect::<Result<_, _>>()?;
         let documents = AttachmentFile::named(&author.how.files);
-        let one = One { target, privacy: Privacy { private_to: vec![] }, revision: None };
-        revise(author, &one.privacy, async |node, _| {
-            let Record { record_type, owner, revision, content, .. } = one.current(node, None).await?;
+        let one = One { target, privacy, revision: None };
+        one.revise(author, async |_, current| {
+            let Record { record_type, owner, revision, content, .. } = current.clone();
             let (owner, replaces, before) = (Some(owner), Some(revision), Some(content.clone()));
-            Ok(vec![Edit { owner, replaces, before, documents, ..Edit::create(record_type, content) }])
+            Ok(Some(Edit { owner, replaces, before, documents, ..Edit::create(record_type, content) }))
         })
     }
 }
@@ -151,9 +167,7 @@ impl Attach {
 impl Cancel {
     pub fn run(self) -> Result<(), Failure> {
         let request = Request { cancel: true, ..self.one.request() };
-        revise(self.author, &self.one.privacy, async |node, holders| {
-            Ok(Vec::from_iter(request.replace(&self.one.current(node, holders).await?)?))
-        })
+        self.one.revise(self.author, async |_, current| request.replace(current))
     }
 }
 
@@ -167,21 +181,25 @@ impl Apply {
         };
         let read = |(at, item)| Request::deserialize(item).map_err(|error| invalid(format!("record {at}: {error}")));
         let requests = items.iter().enumerate().map(read).collect::<Result<Vec<_>, _>>()?;
-        revise(self.author, &Privacy { private_to: vec![] }, async |node, _| {
-            let edits = Request::edits(&requests, node).await?;
+        let types = Vec::from_iter(requests.iter().map(|request| &request.record_type));
+        revise(self.author, (&Privacy::default(), &types), self.insist || self.accept_keys, async |node, _| {
+            let (all, rules) = (Request::held_edits(&requests, node, Some(true)).await?, node.keyed_types().await?);
+            let edits =
+                Vec::from_iter(all.iter().filter(|one| !one.may_be_private(&rules)).map(|one| one.edit.clone()));
             if !self.insist
                 && let Some(record) = held_privately(&edits, node).await?
             {
                 let advice = "to keep that: submit or record set, with --private-to; to publish permanently: --force";
                 return Err(invalid(format!("{record} is held privately ({advice}); nothing was signed")));
             }
+            let edits = Vec::from_iter(all.iter().filter(|one| one.holders.is_empty()).map(|one| one.edit.clone()));
             if !self.insist
                 && !self.accept_keys
                 && let Some((record, why)) = first_refused(&edits, ProblemKind::SuspiciousKey, node).await?
             {
                 return Err(invalid(format!("{record}: {why}; nothing was signed without --accept-keys")));
             }
-            Ok(edits)
+            Ok(all)
         })
     }
 }
@@ -189,52 +207,45 @@ impl Apply {
 /// Tells the edits, signs them as one transaction, and submits, proposes or writes that.
 fn revise(
     author: Author,
-    privacy: &Privacy,
-    make: impl AsyncFnOnce(&NodeClient, Option<&Holders<'_>>) -> Result<Vec<Edit>, ClientError>,
+    (privacy, types): (&Privacy, &[&Name]),
+    accept_keys: bool,
+    make: impl AsyncFnOnce(&NodeClient, &Session) -> Result<Vec<HeldEdit>, ClientError>,
 ) -> Result<(), Failure> {
     let (connect, how): (_, Delivery) = (author.connect, author.how);
     block_on(async {
         let mut session = connect.session()?;
-        let holders = privacy.holders(&mut session).await?;
-        let (node, _) = session.first_to_sign_for().await?;
-        let edits = make(&node, holders.as_ref()).await?;
+        let node = privacy.node(&mut session, types).await?;
+        session.first_to_sign_for().await?;
+        let edits = make(&node, &session).await?;
         if edits.is_empty() {
             return Ok(writeln!(say::out(), "nothing would change; nothing was signed")?);
         }
-        if let Some((holders, edit)) = holders.zip(edits.first()) {
-            return revise_private(&how, (&session, &node), &holders, edit).await;
+        let (all, node) = changes_of(&edits, (&mut session, node), accept_keys).await?;
+        let public = Vec::from_iter(all.iter().filter(|one| !one.is_private()).map(|one| one.edit.clone()));
+        if !public.is_empty() {
+            node.check_edits(&public).await?;
         }
-        node.check_edits(&edits).await?;
-        tell(&edits, &session, &node).await?;
-        let signed = how.signer(&session).await?.sign_edits(edits)?;
+        let (rules, own) = (node.keyed_types().await?, &session.user.identity.organisation);
+        let keys = Keys::from(rules.clone());
+        for one in &all {
+            // If nobody reads this, the exit code must not say that it was done.
+            writeln!(say::out(), "{}", keys.tell(&one.edit, own)).map_err(Failure::failed)?;
+            let named =
+                rules.get(&one.edit.record_type).map(|rules| outsiders(rules, &one.fields, &one.private.holders));
+            named.iter().flatten().for_each(warn_of_outsider);
+        }
+        let signed = how.signer(&session).await?.sign_changes(&all)?;
         let draft = Draft::of(signed.bytes, &session.user.network).map_err(Failure::usage)?;
+        Audiences::of(&draft.body.operation).lines().iter().for_each(say::note);
         if !how.asks_others() {
-            let people = node.explain(&draft).await?.waits_for;
+            let people = match &all[..] {
+                [only] if only.is_private() => only.waits_for.clone(),
+                _ => node.explain(&draft).await?.waits_for,
+            };
             if !people.is_empty() {
                 return Err(Failure::failed(NeedsPeople(people)));
             }
         }
         how.deliver(&session, &node, &draft).await
     })
-}
-
-async fn revise_private(
-    how: &Delivery,
-    (session, node): (&Session, &NodeClient),
-    holders: &Holders<'_>,
-    edit: &Edit,
-) -> Result<(), Failure> {
-    let (fields, people) = holders.judge(node, edit).await?;
-    tell(std::slice::from_ref(edit), session, node).await?;
-    if !people.is_empty() && !how.asks_others() {
-        return Err(Failure::failed(NeedsPeople(people)));
-    }
-    let signed = holders.sign(&mut how.signer(session).await?, edit, fields)?;
-    how.deliver(session, node, &Draft::of(signed.bytes, &session.user.network).map_err(Failure::usage)?).await
-}
-
-async fn tell(edits: &[Edit], session: &Session, node: &NodeClient) -> Result<(), Failure> {
-    let (keys, own) = (Keys::of_node(node).await, &session.user.identity.organisation);
-    // If nobody reads this, the exit code must not say that it was done.
-    edits.iter().try_for_each(|edit| writeln!(say::out(), "{}", keys.tell(edit, own))).map_err(Failure::failed)
 }

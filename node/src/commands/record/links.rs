@@ -7,7 +7,7 @@ use minidlt_client::{block_on, keyed::walk};
 use minidlt_wire::{Direction, Directions, LinksQuery, RecordLink, RecordQuery};
 use serde_json::json;
 
-use super::{Target, read::View, state, warn_of_other_owners};
+use super::{Privacy, Target, read::View, state, warn_of_other_owners};
 use crate::{failure::Failure, flags::connect::ConnectNode, say};
 
 /// Trace references to and from a record, for example for a product recall
@@ -19,6 +19,8 @@ pub struct Links {
     connect: ConnectNode,
     #[command(flatten)]
     target: Target,
+    #[command(flatten)]
+    privacy: Privacy,
     /// Which references to follow
     #[arg(long, default_value = "both", value_parser = PossibleValuesParser::new([
         PossibleValue::new("out").help("Records that it refers to"),
@@ -35,7 +37,7 @@ pub struct Links {
 
 impl Links {
     pub fn run(self) -> Result<(), Failure> {
-        let Self { connect, target: Target { record_type, key }, direction, depth, view } = self;
+        let Self { connect, target: Target { record_type, key }, privacy, direction, depth, view } = self;
         let RecordQuery { height, time } = view.moment();
         let query = LinksQuery { direction: Some(direction), depth, height, time, ..LinksQuery::default() };
         let mut is_any = false;
@@ -46,7 +48,9 @@ impl Links {
         };
         // The warning comes last, where a long list does not hide it.
         warn_of_other_owners(&block_on(async {
-            walk(&connect.node().await?, (&record_type, &key), &query, print).await
+            let mut session = connect.session()?;
+            let query = LinksQuery { holders: privacy.query(&session).holders, private: Some(true), ..query };
+            walk(&privacy.node(&mut session, &[&record_type]).await?, (&record_type, &key), &query, print).await
         })?);
         if !is_any {
             say::note(format_args!("no link of {record_type} {key} found"));

@@ -19,7 +19,7 @@ use minidlt_protocol::types::Name;
 use minidlt_wire::{Record, RecordPage, RecordQuery, RecordsQuery, limits::PAGE_RECORDS};
 use serde_json::json;
 
-use super::{read::View, state};
+use super::{Privacy, read::View, state};
 use crate::{
     commands::transactions::{comma, hint},
     failure::{Failure, Interruption},
@@ -48,6 +48,11 @@ pub struct List {
     /// List only records created by this organisation
     #[arg(long, value_name = "ORGANISATION")]
     owner: Option<Name>,
+    /// Include private records in an export [default: only if the type has always been private]
+    #[arg(long)]
+    private: bool,
+    #[command(flatten)]
+    privacy: Privacy,
     /// Include cancelled records
     #[arg(long, conflicts_with_all = ["format", "out"])]
     cancelled: bool,
@@ -78,7 +83,13 @@ impl Pages {
     async fn next(&mut self) -> Result<Vec<Record>, ClientError> {
         while let Some(query) = self.query.take() {
             let query = RecordsQuery { limit: Some(self.left.min(PAGE_RECORDS)), ..query };
-            let RecordPage { records, next, .. } = self.node.records(&self.record_type, &query).await?;
+            let RecordPage { mut records, next, lacking, private_omitted, .. } =
+                self.node.records(&self.record_type, &query).await?;
+            self.node.warn_of_lacking(lacking);
+            if private_omitted == Some(true) && query.after.is_none() {
+                say::note("private records left out, if any; to include them, add --private");
+            }
+            records.truncate(self.left);
             self.left = self.left.saturating_sub(records.len());
             self.query = (next.is_some() && self.left > 0).then_some(RecordsQuery { after: next, ..query });
             if !records.is_empty() {
@@ -111,13 +122,20 @@ impl List {
             let (conditions, owner) = (Some(self.conditions.clone()), self.owner.clone());
             let query =
                 RecordsQuery { conditions, owner, cancelled: Some(self.cancelled), height, time, ..Default::default() };
-            let (node, record_type) = (self.connect.node().await?, self.record_type.clone());
+            let (mut session, record_type) = (self.connect.session()?, self.record_type.clone());
+            let query = RecordsQuery { holders: self.privacy.query(&session).holders, ..query };
+            let node = self.privacy.node(&mut session, &[&record_type]).await?;
             let format = self.format.or_else(|| self.out.as_deref().map(export::format_of));
             let fields = match format.is_some() || !self.conditions.is_empty() {
                 true => fields(&existing_type(&node, &record_type).await?),
                 false => Fields::default(),
             };
             self.conditions.iter().filter_map(|condition| doubt(condition, &fields.names())).for_each(say::warn);
+            let wants_private = format.is_none()
+                || self.private
+                || query.holders.is_some()
+                || node.keyed_types().await?.get(&record_type).is_some_and(|rules| rules.is_all_private());
+            let query = RecordsQuery { private: Some(wants_private), ..query };
             let pages = Pages { node, record_type, query: Some(query), left: self.limit.unwrap_or(usize::MAX) };
             match format {
                 Some(format) => self.export(pages, fields, format).await,
@@ -181,6 +199,9 @@ async fn write(mut pages: Pages, fields: Fields, format: Format, out: &Path) -> 
     let mut file = TableFile::begin(out, format, fields, columns.clone())?;
     let (mut progress, mut count, mut lacking) = (Meter::new("records"), 0, BTreeSet::new());
     while !records.is_empty() {
+        if records.iter().any(|record| !record.holders.is_empty()) {
+            file.only_for_owner();
+        }
         for record in &records {
             let mut row = content(record).unwrap_or_default();
             // An empty cell leaves an empty text as it is, when the table is loaded back.

@@ -5,13 +5,12 @@ mod links;
 mod list;
 mod read;
 
-use minidlt_client::{ClientError, Session, keyed::Holders};
-use minidlt_client_core::private::holders;
+use minidlt_client_core::audience::listed;
 use minidlt_protocol::{keyed::check_key, types::Name};
 use minidlt_wire::Record;
 use serde_json::json;
 
-use crate::{failure::Failure, say};
+use crate::{failure::Failure, flags::privacy::Privacy, say};
 
 /// Show, list, amend, cancel and prove records by key
 ///
@@ -47,26 +46,6 @@ struct Target {
     key: String,
 }
 
-/// Whether a record is private.
-#[derive(Debug, clap::Args)]
-struct Privacy {
-    /// Select the private record held by exactly these organisations and yours
-    #[arg(long, value_name = "ORGANISATION,…", value_delimiter = ',')]
-    private_to: Vec<Name>,
-}
-
-impl Privacy {
-    /// `None` if it is public. Otherwise, the session keeps only nodes of the user's organisation: a request has the key.
-    async fn holders(&self, session: &mut Session) -> Result<Option<Holders<'static>>, ClientError> {
-        if self.private_to.is_empty() {
-            return Ok(None);
-        }
-        let own = [session.user.identity.organisation.clone()];
-        session.only_of(&own).await?;
-        Ok(Some(Holders { names: holders(&own[0], &self.private_to), attached: &[] }))
-    }
-}
-
 /// Refuses what could not be a part of a path. The node judges the rest.
 pub(super) fn key(text: &str) -> Result<String, String> {
     let key = text.rsplit_once('@').map_or(text, |(key, _)| key);
@@ -74,7 +53,7 @@ pub(super) fn key(text: &str) -> Result<String, String> {
 }
 
 /// Warns if a key alone could have meant other records than this one.
-fn warn_of_other_owners(Record { record_type, name, key, other_owners, .. }: &Record) {
+pub(super) fn warn_of_other_owners(Record { record_type, name, key, other_owners, .. }: &Record) {
     if !other_owners.is_empty() {
         let others = other_owners.iter().map(|owner| format!("{key}@{owner}")).collect::<Vec<_>>().join(", ");
         say::warn(format_args!("this applies only to {record_type} {name}; the same key is used by {others}"));
@@ -82,8 +61,19 @@ fn warn_of_other_owners(Record { record_type, name, key, other_owners, .. }: &Re
 }
 
 /// A record's revision and content, on a line.
-fn state(Record { revision, cancelled, content, .. }: &Record) -> String {
-    format!("revision {revision}{}  {}", if *cancelled { ", cancelled" } else { "" }, json!(content))
+fn state(Record { revision, cancelled, content, holders, superseded_by, .. }: &Record) -> String {
+    let mut status = format!("revision {revision}{}", if *cancelled { ", cancelled" } else { "" });
+    status.extend((!holders.is_empty()).then(|| format!(", private to {}", listed(holders))));
+    status.extend(superseded_by.map(|latest| format!(", superseded by revision {latest}")));
+    format!("{status}  {}", json!(content))
+}
+
+fn warn_if_superseded(Record { record_type, name, superseded_by, .. }: &Record) {
+    if let Some(latest) = superseded_by {
+        say::warn(format_args!(
+            "{record_type} {name} is superseded by revision {latest}, which your organisation does not get"
+        ));
+    }
 }
 
 impl RecordCommand {

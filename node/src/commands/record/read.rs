@@ -4,15 +4,17 @@ use std::io::Write as _;
 
 use minidlt_client::{
     block_on,
-    keyed::{Holders, differences},
+    keyed::{Audience, differences},
     proofs::records,
     time::{now, rfc3339},
 };
 use minidlt_protocol::keyed::Document;
-use minidlt_wire::{HistoricRecord, OneRecordQuery, Record, RecordHistory, RecordQuery, RevisionsQuery};
+use minidlt_wire::{
+    HistoricRecord, OneRecordQuery, ProblemKind, Record, RecordHistory, RecordProofQuery, RecordQuery, RevisionsQuery,
+};
 use serde_json::json;
 
-use super::{Privacy, Target, warn_of_other_owners};
+use super::{Privacy, Target, warn_if_superseded, warn_of_other_owners};
 use crate::{
     failure::Failure,
     flags::{connect::ConnectNode, proof::ProofFlags, values::moment},
@@ -80,6 +82,11 @@ pub struct Proof {
     proof: ProofFlags,
     #[command(flatten)]
     target: Target,
+    #[command(flatten)]
+    privacy: Privacy,
+    /// Disclose these fields of a private record, in addition to its key
+    #[arg(long, value_name = "FIELD,…")]
+    disclose: Vec<String>,
 }
 
 impl Show {
@@ -88,11 +95,12 @@ impl Show {
         let RecordQuery { height, time } = view.moment();
         let record = block_on(async {
             let mut session = connect.session()?;
-            let holders = privacy.holders(&mut session).await?.as_ref().map(Holders::joined);
-            let query = OneRecordQuery { height, time, holders };
-            session.into_node().await?.held_record(&target.record_type, &target.key, &query).await
+            let query = OneRecordQuery { height, time, ..privacy.query(&session) };
+            let node = privacy.node(&mut session, &[&target.record_type]).await?;
+            node.held_record(&target.record_type, &target.key, &query).await
         })?;
         warn_of_other_owners(&record);
+        warn_if_superseded(&record);
         if view.json {
             return Ok(writeln!(say::out(), "{}", json!(record))?);
         }
@@ -101,6 +109,10 @@ impl Show {
         let (name, time) = (one_line(name), rfc3339(*created));
         let head = format!("{record_type} {name}, revision {revision}, {how}by {author} in block {height} at {time}");
         writeln!(say::lines(), "{head}\n{:#}", json!(content))?;
+        if let Some(id) = record.private_id {
+            let audience = Audience { holders: record.holders, readers: record.readers, ..Audience::default() };
+            say::note(format_args!("{audience}; private id {id}"));
+        }
         for Document { name, bytes, sha256, transaction } in &record.documents {
             writeln!(say::out(), "{}, of transaction {transaction}", document(name, *bytes, sha256))?;
         }
@@ -112,12 +124,14 @@ impl History {
     pub fn run(self) -> Result<(), Failure> {
         block_on(async {
             let mut session = self.connect.session()?;
-            let holders = self.privacy.holders(&mut session).await?.as_ref().map(Holders::joined);
-            let (node, Target { record_type, mut key }) = (session.into_node().await?, self.target);
-            let mut query = RevisionsQuery { holders, ..RevisionsQuery::default() };
+            let (OneRecordQuery { holders, private, .. }, Target { record_type, mut key }) =
+                (self.privacy.query(&session), self.target);
+            let node = self.privacy.node(&mut session, &[&record_type]).await?;
+            let mut query = RevisionsQuery { holders, private, ..RevisionsQuery::default() };
             loop {
                 let RecordHistory { revisions, next } = node.record_history(&record_type, &key, &query).await?;
                 revisions.iter().take(1).for_each(|first| warn_of_other_owners(&first.record));
+                revisions.last().filter(|_| next.is_none()).iter().for_each(|last| warn_if_superseded(&last.record));
                 for revision in revisions {
                     let line = if self.json { json!(revision).to_string() } else { revision_line(&revision) };
                     writeln!(say::out(), "{line}")?;
@@ -134,7 +148,8 @@ impl History {
 }
 
 fn revision_line(HistoricRecord { record, endorsers, changes }: &HistoricRecord) -> String {
-    let Record { revision, height, created, author, transaction, .. } = record;
+    let Record { revision, height, created, author, .. } = record;
+    let transaction = record.private_id.unwrap_or(record.transaction);
     let endorsers: Vec<String> = endorsers.iter().flatten().map(ToString::to_string).collect();
     let endorsers = if endorsers.is_empty() { String::new() } else { format!(" endorsed by {}", endorsers.join(", ")) };
     let what = match record {
@@ -142,7 +157,7 @@ fn revision_line(HistoricRecord { record, endorsers, changes }: &HistoricRecord)
         Record { revision: 1, content, .. } => format!("created {}", json!(content)),
         _ => differences(changes),
     };
-    let added = record.documents.iter().filter(|one| one.transaction == *transaction);
+    let added = record.documents.iter().filter(|one| one.transaction == transaction);
     let added = added.map(|one| format!("attached {}", one_line(&one.name)));
     let what = [what].into_iter().filter(|what| !what.is_empty()).chain(added).collect::<Vec<_>>().join(", ");
     format!("revision {revision}  block {height}  {}  {author}{endorsers}  {what}  {transaction}", rfc3339(*created))
@@ -151,6 +166,21 @@ fn revision_line(HistoricRecord { record, endorsers, changes }: &HistoricRecord)
 impl Proof {
     pub fn run(self) -> Result<(), Failure> {
         let Target { record_type, key } = &self.target;
-        self.proof.run(async |node, genesis| records::fetch(node, record_type, key, genesis).await)
+        let text = block_on(async {
+            let mut session = self.proof.connect.session()?;
+            let node = self.privacy.node(&mut session, &[record_type]).await?;
+            let (OneRecordQuery { holders, private, .. }, genesis) =
+                (self.privacy.query(&session), &session.user.genesis);
+            let disclose = (!self.disclose.is_empty()).then(|| self.disclose.join(","));
+            let query = RecordProofQuery { holders, private, disclose };
+            match records::fetch_with(&node, record_type, key, &query, genesis).await {
+                // Nodes of release 0.3 prove only public records.
+                Err(error) if error.is(ProblemKind::BadRequest) && private.is_some() && query.disclose.is_none() => {
+                    records::fetch(&node, record_type, key, genesis).await
+                }
+                fetched => fetched,
+            }
+        })?;
+        self.proof.write(&text)
     }
 }

@@ -77,6 +77,15 @@ impl SqlCommand {
             let path = self.copy.clone().map_or_else(|| cache(&session), Ok)?;
             let copy = if self.offline { LocalCopy::open(&path).await? } else { self.update(session, &path).await? };
             let mut answer = copy.query(query).await?;
+            if let Some((view, has_public)) = answer.private_view() {
+                let what = format!(
+                    "{view} has only public records, but its type is private; query {view}_private with --private"
+                );
+                if !has_public {
+                    return Err(MirrorError::Query(what).into());
+                }
+                say::warn(what);
+            }
             match (&self.out, self.format) {
                 (Some(out), format) => {
                     let is_private = self.private || self.copy.is_some();

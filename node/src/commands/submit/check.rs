@@ -4,7 +4,10 @@ use std::{collections::BTreeSet, io::Write as _};
 
 use minidlt_client::{
     ClientError, NodeClient, Session,
-    api::{attachments::AttachmentFile, record_types::record_type},
+    api::{
+        attachments::AttachmentFile,
+        record_types::{is_any_private, record_type},
+    },
     counted,
     lineage::networks,
     submission::{Requirements, Survey, input::Input, signed_before, warn_if_submitted},
@@ -105,6 +108,10 @@ impl Submit {
                     Err(ClientError::NoEntry { url: node.url().to_string(), key: EntryKey::RecordType(name.clone()) })
                 }
                 Ok(Some((found, _))) => {
+                    if found.privacy().is_none() && is_any_private(&node, &[name], &session.user.genesis).await? {
+                        let what = format!("a public definition of the private type {name}; try another with --node");
+                        return Err(ClientError::Unexpected { url: node.url().to_string(), what });
+                    }
                     if !found.standing.is_active() {
                         say::warn(format_args!("record type {name} is {}: its records are refused", found.standing));
                     }

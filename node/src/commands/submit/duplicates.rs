@@ -3,7 +3,10 @@
 use std::collections::BTreeMap;
 
 use minidlt_client::NodeClient;
-use minidlt_client_core::sheet::Change;
+use minidlt_client_core::{
+    proposals::{edits, private_rows, whole},
+    sheet::Change,
+};
 use minidlt_import::Place;
 use minidlt_protocol::{record_type::RecordType, transaction::Content, types::Name};
 use minidlt_wire::Folder;
@@ -24,20 +27,11 @@ pub async fn warn_of_duplicates(
         |record: &Value| Value::from_iter(keyed.key.iter().map(|field| record[field.as_str()].clone())).to_string();
     let with_key = |row: &Change| Some(key_of(&row.edit.content.as_ref()?.to_json().ok()?));
     let by_key: BTreeMap<String, &Change> = rows.iter().filter_map(|row| Some((with_key(row)?, row))).collect();
-    for mut proposal in own.proposals {
+    for proposal in own.proposals {
         let id = proposal.id;
-        // A list leaves out what is large.
-        if proposal
-            .operation
-            .as_ref()
-            .is_none_or(|operation| operation["private"].is_object() && proposal.content.is_none())
-        {
-            let Ok(whole) = node.proposal(&id).await else { continue };
-            proposal = whole.proposal;
-        }
-        let (operation, private) = (proposal.operation.unwrap_or_default(), json!(proposal.content));
-        let edits = operation["revise"].as_array().into_iter().flatten().map(|edit| (&edit["type"], &edit["content"]));
-        let records = edits.chain([(&operation["private"]["type"], &private["record"])]);
+        let Ok(proposal) = whole(node, &json!(proposal)).await else { continue };
+        let private = private_rows(&proposal).map(|(record, content)| (&record["type"], &content["record"]));
+        let records = edits(&proposal).map(|edit| (&edit["type"], &edit["content"])).chain(private);
         let changed = records.filter(|(record_type, _)| **record_type == json!(name)).find_map(|(_, record)| {
             by_key.get(&key_of(record)).filter(|row| row.edit.content != Some(Content::from_json(record)))
         });

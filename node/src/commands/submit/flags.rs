@@ -54,6 +54,8 @@ pub struct Submit {
     pub amend: bool,
     /// Accept rows that restore an earlier revision, have a suspicious key or publish a private record, and propose
     /// declined or committed rows again
+    ///
+    /// With --amend, private records stay private.
     #[arg(long = "force", alias = "insist", requires = "record_type", help_heading = "Keyed records")]
     pub insist: bool,
     /// Accept new keys that look corrupted or resemble other keys
@@ -86,7 +88,7 @@ pub struct Submit {
     /// fit in one transaction.
     #[arg(long, conflicts_with_all = ["wait", "blocks", "receipts", "out"], help_heading = "Signing")]
     pub propose: bool,
-    /// Create one proposal per set of parties or per row; a private record always has its own [default: parties]
+    /// Create one proposal per set of parties or per row [default: parties]
     #[arg(long, value_name = "WHAT", requires = "propose", help_heading = "Signing")]
     pub per: Option<Per>,
     /// Replace this earlier proposal of yours with a single new one; signers are shown what changed
@@ -99,15 +101,12 @@ pub struct Submit {
     #[arg(long, value_name = "FILE", requires = "hash", help_heading = "Privacy")]
     pub openings: Option<PathBuf>,
     /// Share the content only with these organisations and yours; others see only the author and holders
-    #[arg(
-        long,
-        value_name = "ORGANISATION,…",
-        value_delimiter = ',',
-        conflicts_with = "records_per_transaction",
-        help_heading = "Privacy"
-    )]
+    ///
+    /// Not needed for a private type. In other types, only this flag keeps rows from other organisations' nodes, and
+    /// each record has its own transaction; to batch keyed records, add --records-per-transaction.
+    #[arg(long, value_name = "ORGANISATION,…", value_delimiter = ',', help_heading = "Privacy")]
     pub private_to: Vec<Name>,
-    /// Attach files to a single record; without --private-to, all members receive them permanently
+    /// Attach files to a single record; unless it is private, all members receive them permanently
     #[arg(long, value_name = "FILE,…", conflicts_with = "out", help_heading = "Submitting")]
     pub attach: Vec<PathBuf>,
     /// Delete the private records after this time, such as 90d or 12h

@@ -10,13 +10,12 @@ use minidlt_client::{
     api::attachments::AttachmentFile,
     changes::write_new_draft,
     counted,
-    keyed::{Counts, Holders, Load, LoadError, Objections, RowEdit, Sheet, Survey},
+    keyed::{Change, Counts, Holders, Load, LoadError, Objections, Sheet, Survey},
     proofs::receipts::{ReceiptCounts, fetch_all},
-    signer::Signer,
     submission::input::InputFile,
 };
 use minidlt_networks::interrupt::{Interrupts, Signal};
-use minidlt_protocol::{draft::Draft, keyed::Edit, record_type::RecordType, types::Name};
+use minidlt_protocol::{draft::Draft, keyed::Edit, record_type::RecordType, registry::Privacy, types::Name};
 use minidlt_wire::limits::COMPARED_ROWS;
 use thiserror::Error;
 
@@ -26,16 +25,16 @@ use super::{
     outcome::{MAX_IDS_PRINTED, RECEIPT_PATIENCE},
 };
 use crate::{
-    change::{author::next_step, commit::NeedsPeople},
+    change::{
+        author::next_step,
+        commit::{NeedsPeople, warn_of_outsider},
+    },
     failure::Failure,
     flags::input::{list_faults, look},
     output::to_device,
     progress::Meter,
     say,
 };
-
-/// How long the holders' secret may wait for its commit.
-const SECRET_LIFETIME_MILLIS: u64 = 600_000;
 
 #[derive(Debug, Error)]
 enum NotLoaded {
@@ -71,13 +70,17 @@ impl Submit {
         let (name, record_type) = of;
         self.check_flags(name)?;
         let schema = record_type.schema.content().to_json().ok();
-        let layout = look(file, &self.reading.options(schema.as_ref(), self.allows_private())?)?;
+        let has_private_type = record_type.privacy().is_some();
+        let batch = self.records_per_transaction.is_some() && session.rules().await? >= Privacy::SINCE;
+        if !batch && self.records_per_transaction.is_some() && !self.private_to.is_empty() {
+            let what = "--private-to cannot be used with --records-per-transaction before version 4 of the rules";
+            return Err(ClientError::Usage(what.into()).into());
+        }
+        let layout = look(file, &self.reading.options(schema.as_ref(), has_private_type || self.allows_private())?)?;
         let holders = Holders { names: self.holders(&session.user.identity), attached };
         let holders = Some(&holders).filter(|holders| !holders.names.is_empty());
-        if holders.is_some() {
-            session.only_of(std::slice::from_ref(&session.user.identity.organisation.clone())).await?;
-        }
-        let (session, node) = (&session, session.clone().into_node().await?);
+        let is_private = has_private_type || holders.is_some();
+        let node = if is_private { session.own_node().await? } else { session.clone().into_node().await? };
         check_holders(&node, holders.map_or(&[], |holders| &holders.names)).await?;
         let sheet = Sheet {
             node: &node,
@@ -90,13 +93,21 @@ impl Submit {
             documents: if holders.is_none() { attached } else { &[] },
         };
         let mut progress = Meter::new("records");
-        let survey = sheet.survey_with(self.accept_keys, &mut progress).await;
+        let survey = sheet.survey_with((self.accept_keys, batch), &mut progress).await;
         progress.finish();
         let survey = survey.map_err(|error| match error {
             ClientError::Record(error) => list_faults(error),
             error => error,
         })?;
         refuse(&survey.objections, &self.file, file.name())?;
+        if !is_private && !survey.plan.audiences.0.is_empty() {
+            session.own_node().await?;
+        }
+        if has_private_type || holders.is_none() {
+            survey.plan.audiences.lines().iter().for_each(say::note);
+        }
+        survey.plan.outsiders.iter().for_each(warn_of_outsider);
+        let session = &session;
         let (counts, asks_others) = (survey.counts, self.propose || self.out.is_some());
         let rows = counts.total();
         if !attached.is_empty() && rows != 1 {
@@ -104,8 +115,8 @@ impl Submit {
             return Err(ClientError::Usage(what).into());
         }
         if !attached.is_empty() && counts.new + counts.amended == 0 {
-            let what = "--attach: the record is unchanged, and only a new revision can have new attachments; to a \
-                        public one, minidlt record attach adds them";
+            let what = "--attach: the record is unchanged, and only a new revision can have new attachments; \
+                        minidlt record attach adds them";
             return Err(ClientError::Usage(what.into()).into());
         }
         if self.check || asks_others {
@@ -121,13 +132,12 @@ impl Submit {
             say::warn(format_args!("{}: the file contains no records", file.name()));
         }
         let mut load = Load::new(&sheet, survey);
-        if let Some(holders) = holders.filter(|_| load.left() > 0 && (asks_others || people.is_none())) {
-            let signer = || Signer::new(&session.user, SECRET_LIFETIME_MILLIS);
-            holders.agree_on_secret(name, (&node, &session.nodes), signer).await?;
+        if asks_others || people.is_none() {
+            load.agree_on_secrets(session).await?;
         }
         match (people, &self.out) {
             _ if load.left() == 0 => return Ok(writeln!(say::out(), "{counts}")?),
-            (_, Some(out)) => return self.write_edits(&load, holders, (out, counts), session).await,
+            (_, Some(out)) => return self.write_edits(&load, (out, counts), session).await,
             (Some(people), ..) if !self.propose => return Err(Failure::failed(people)),
             (None, ..) if self.replaces.is_none() => {}
             _ => {
@@ -186,24 +196,20 @@ impl Submit {
     async fn write_edits(
         &self,
         load: &Load<'_>,
-        holders: Option<&Holders<'_>>,
         (out, counts): (&Path, Counts),
         session: &Session,
     ) -> Result<(), Failure> {
-        if holders.is_some() && load.left() != 1 {
+        let too_many = || ClientError::Usage("--out is limited to one transaction; select fewer --rows".into());
+        let changes = load.changes().await.map_err(Failure::failed)?.ok_or_else(too_many)?;
+        if changes.len() > 1 && changes.iter().any(|change| change.is_private() && !change.is_batched) {
             let what = "--out takes one private record at a time; choose it with --rows";
             return Err(ClientError::Usage(what.into()).into());
         }
-        let too_many = || ClientError::Usage("--out is limited to one transaction; select fewer --rows".into());
-        let edits = load.edits().await.map_err(Failure::failed)?.ok_or_else(too_many)?;
-        let mut signer = self.signer(session, false).await?;
-        let signed = if let Some((holders, RowEdit { edit, private, .. })) = holders.zip(edits.first()) {
-            holders.sign(&mut signer, edit, private.clone())?
-        } else {
-            let edits: Vec<Edit> = edits.into_iter().map(|row| row.edit).collect();
+        if !changes.iter().any(Change::is_private) {
+            let edits: Vec<Edit> = changes.iter().map(|change| change.edit.clone()).collect();
             session.first_to_sign_for().await?.0.check_edits(&edits).await?;
-            signer.sign_edits(edits)?
-        };
+        }
+        let signed = self.signer(session, false).await?.sign_changes(&changes)?;
         let draft = Draft::of(signed.bytes, &session.user.network).map_err(Failure::usage)?;
         write_new_draft(&draft, out, &session.nodes, to_device).await?;
         Ok(writeln!(say::out(), "{counts}, once it is sent; have {} {}", out.display(), next_step(&draft))?)

@@ -65,8 +65,11 @@ impl Submit {
         let attached = AttachmentFile::read_all(&self.attach)?;
         self.check_former(&session).await?;
         let found = match self.definition(&session).await {
-            // Nodes judge the records of a pipe, one by one.
-            Err(_) if matches!(input, input::Input::Stream(_)) && !self.amend => None,
+            // Nodes check the records of a pipe, one by one. The type may be private, so only the user's own do.
+            Err(error) if matches!(input, input::Input::Stream(_)) && !self.amend => {
+                session.own_node().await.map_err(|_| error)?;
+                None
+            }
             found => found?,
         };
         if let (Some(name), Some(found)) = (&self.record_type, &found) {
@@ -77,6 +80,10 @@ impl Submit {
                 let what = format!("--amend: records of type {name} have no key, so none can be amended");
                 return Err(ClientError::Usage(what).into());
             }
+        }
+        if !self.private_to.is_empty() && self.records_per_transaction.is_some() {
+            let what = "--private-to cannot be used with --records-per-transaction unless the type has a key";
+            return Err(ClientError::Usage(what.into()).into());
         }
         let schema = found.as_ref().map(|found| found.schema.clone());
         let proposes_whole = self.proposes_whole(&session).await?;

@@ -67,10 +67,16 @@ impl Submit {
         }
     }
 
-    /// Checks `--replaces`, before any row is shown to a node.
+    /// Checks `--replaces`, before any row is shown to a node that may not see private ones.
     pub async fn check_former(&self, session: &Session) -> Result<(), ClientError> {
         let Some(former) = self.replaces.filter(|_| self.private_to.is_empty()) else { return Ok(()) };
-        check_public(&former, session, &session.first_alive().await?.0).await
+        let (node, _) = session.first_alive().await?;
+        if let Some(name) = &self.record_type
+            && node.keyed_types().await?.get(name).is_some_and(|rules| rules.private.is_some())
+        {
+            return Ok(());
+        }
+        check_public(&former, session, &node).await
     }
 
     /// Proposes those records without a key that people must sign. Returns the others, if there are any.
@@ -182,7 +188,7 @@ impl Submit {
         let signer = self.signer(session, false).await?;
         load.send(slice::from_ref(&node), signer, first, &mut ()).await.map_err(Failure::failed)?;
         let (mut signer, proposer) = (self.signer(session, true).await?, self.proposer(session, &node, attached));
-        let sign = |rows: &[Change]| sheet.sign(&mut signer, rows);
+        let sign = |rows: &[Change]| signer.sign_changes(rows);
         self.propose_rows((rows, &load.places), (sheet.record_type, true), proposer, sign).await
     }
 

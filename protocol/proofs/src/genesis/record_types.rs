@@ -7,7 +7,7 @@ use super::{Genesis, GenesisError};
 use minidlt_core::{content::Content, limits::MAX_RECORD_TYPES, private::is_false, types::Timestamp};
 use minidlt_rules::{
     keyed,
-    registry::{KeyRules, Policy, RecordType, Registry},
+    registry::{KeyRules, Policy, Privacy, RecordType, Registry},
     schema::{Schema, SchemaError},
 };
 
@@ -29,6 +29,7 @@ pub struct TypeDefinition {
 impl TypeDefinition {
     pub fn compile(&self) -> Result<RecordType, SchemaError> {
         let Self { schema, policy, keyed, indexes, tally } = self.clone();
+        let tally = tally || keyed.as_ref().is_some_and(KeyRules::has_readers);
         let tally_since = tally.then_some(Timestamp::from_millis(0));
         Ok(RecordType { policy, keyed, indexes, tally_since, ..RecordType::new(Schema::compile(&schema)?) })
     }
@@ -46,6 +47,14 @@ impl Genesis {
             if self.rules < keyed::SINCE {
                 return Err(wrong(&format_args!("a genesis has types from 'rules: {}' on", keyed::SINCE)));
             }
+            if let Some(privacy) = definition.keyed.as_ref().and_then(|rules| rules.private.as_ref()) {
+                if self.rules < Privacy::SINCE {
+                    return Err(wrong(&format_args!("a type has 'private' from 'rules: {}' on", Privacy::SINCE)));
+                }
+                if *privacy != privacy.as_written() {
+                    return Err(wrong(&"the ledger sets 'converted' and 'accepted'; leave them out"));
+                }
+            }
             if let Some(since) = definition.keyed.as_ref().map(KeyRules::since).filter(|since| *since > self.rules) {
                 return Err(wrong(&format_args!("a step has 'documents' from 'rules: {since}' on")));
             }
@@ -54,7 +63,7 @@ impl Genesis {
             }
             let compiled = Schema::compile_by(&definition.schema, self.rules).and_then(|_| definition.compile());
             let record_type = compiled.map_err(|error| wrong(&format_args!("the schema: {error}")))?;
-            record_type.check_definition(name, &registry.record_types).map_err(|error| wrong(&error))?;
+            record_type.check_definition(name, registry).map_err(|error| wrong(&error))?;
             let held = record_type.policies().try_for_each(|policy| policy.check_roles(registry));
             held.and_then(|()| record_type.check_policies(registry))
                 .map_err(|error| wrong(&format_args!("a policy: {error}")))

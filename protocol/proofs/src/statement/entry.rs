@@ -1,15 +1,11 @@
-//! What a statement says of one transaction.
-
-use std::collections::BTreeMap;
+//! What a statement says of one transaction. Each private record of a batch has an entry of its own.
 
 use serde::Serialize;
 
 use super::{StatementError, ensure};
-use crate::disclosure::{DisclosedField, check_fields};
+use crate::disclosure::{DisclosedField, check_fields, shown};
 use minidlt_core::{
-    codec::{self, Json},
     content::Content,
-    limits::MAX_BULK_TRANSACTION_BYTES,
     private::Attachment,
     types::{Hash, Height, Identity, Name, Timestamp},
 };
@@ -63,7 +59,14 @@ impl Action {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Privacy {
+    /// Those before and after this revision.
     pub holders: Vec<Name>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub readers: Vec<Name>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub joining: Vec<Name>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub leaving: Vec<Name>,
     /// Whether it is proven that its holders had to destroy it: it was purged, or its term is over.
     pub destroyed: bool,
     /// The fields that the statement discloses, and does not show of this record. It may not have them.
@@ -88,16 +91,9 @@ impl Selection {
         ensure(is_named, "a record shows a field that the statement does not disclose")?;
         check_fields(&fields, author, root)?;
         let lacks = names.iter().filter(|name| fields.iter().all(|field| field.name != **name)).cloned().collect();
-        // Not decoded, which may take 100 times their size.
-        let (mut content, mut documents) = (BTreeMap::new(), Vec::new());
-        for field in &fields {
-            if field.attachment {
-                documents.push(field.attached().ok_or(StatementError::Part("an attachment has no size or SHA-256"))?);
-            } else {
-                content.insert(&field.name, field.value.in_place()?);
-            }
-        }
-        let content = Content::of(&Json::of(&codec::encode(&content), MAX_BULK_TRANSACTION_BYTES)?);
+        let is_valid = |field: &DisclosedField| !field.attachment || field.attached().is_some();
+        ensure(fields.iter().all(is_valid), "an attachment has no size or SHA-256")?;
+        let (content, documents) = shown(&fields)?;
         Ok(Self { content, documents, lacks })
     }
 }

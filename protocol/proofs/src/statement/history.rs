@@ -1,6 +1,8 @@
 //! Checks the statement of one record. A public revision has the hash of the one before, and the last one is in the state.
 //! Each private one is in the state under its number, and the next number is free.
 
+use std::collections::BTreeSet;
+
 use serde_bytes::ByteBuf;
 
 use super::{
@@ -31,6 +33,8 @@ pub(super) struct HistoryCheck {
     first: Roots,
     count: u64,
     owner: Option<Name>,
+    /// Those after the last revision so far.
+    holders: Vec<Name>,
 }
 
 impl HistoryCheck {
@@ -42,7 +46,7 @@ impl HistoryCheck {
             }
             RecordName::Private { record_type, holders, tag } => Target::Private(Scope { record_type, holders }, tag),
         };
-        Ok(Self { target, path, first, count: 0, owner: None })
+        Ok(Self { target, path, first, count: 0, owner: None, holders: vec![] })
     }
 
     pub fn record_type(&self) -> &Name {
@@ -68,7 +72,7 @@ impl HistoryCheck {
                 if !path.leads(&scope.state_key(Some(tag), self.count), Some(&bytes), &roots.records) {
                     return Err(StatementError::Records);
                 }
-                private((scope, tag), &bytes, fields, disclosed)?
+                private((scope, tag), &mut self.holders, &bytes, fields, disclosed)?
             }
             _ => return Err(OUT_OF_PLACE),
         };
@@ -83,11 +87,12 @@ impl HistoryCheck {
             Target::Public(id, last) => (
                 id.state_key(),
                 last.map(|(_, entry)| entry),
-                Subject::Record { name: id.name(), owner, holders: vec![] },
+                Subject::Record { name: id.name(), owner, holders: vec![], first_holders: vec![] },
             ),
             Target::Private(scope, tag) => {
                 let (key, name) = (scope.state_key(Some(&tag), self.count + 1), scope.record(&tag).to_string());
-                (key, None, Subject::Record { name, owner, holders: scope.holders })
+                let first_holders = if scope.holders == self.holders { vec![] } else { scope.holders };
+                (key, None, Subject::Record { name, owner, holders: self.holders, first_holders })
             }
         };
         let is_whole = self.path.leads(&key, value.as_deref(), &self.first.records);
@@ -106,17 +111,22 @@ fn public(id: &RecordId, revision: Revision) -> Result<Entry, StatementError> {
 
 fn private(
     (scope, tag): (&Scope, &Hash),
+    current: &mut Vec<Name>,
     bytes: &ByteBuf,
     fields: Vec<DisclosedField>,
     disclosed: &[String],
 ) -> Result<Entry, StatementError> {
-    let TagEntry { revision, standing, root, author, transaction, height, created, .. } =
-        codec::decode(bytes, MAX_TRANSACTION_BYTES)?;
+    let entry: TagEntry = codec::decode(bytes, MAX_TRANSACTION_BYTES)?;
+    let before = BTreeSet::from_iter(if current.is_empty() { scope.holders.clone() } else { current.clone() });
+    *current = entry.holders_in(scope).to_vec();
+    let after = BTreeSet::from_iter(current.clone());
+    let [holders, joining, leaving] = [&before | &after, &after - &before, &before - &after].map(Vec::from_iter);
+    let TagEntry { revision, standing, root, author, transaction, height, created, readers, .. } = entry;
     let Selection { content, documents, lacks } = Selection::of(fields, disclosed, (&author, &root))?;
     let destroyed = standing == Standing::Purged;
     let action = if destroyed { Action::Purge } else { Action::of(revision, standing == Standing::Cancelled) };
     let name = Some(scope.record(tag).to_string());
     let records = vec![Record { action, name, revision: Some(revision), content, before: None }];
-    let private = Some(Privacy { holders: scope.holders.clone(), destroyed, lacks });
+    let private = Some(Privacy { holders, readers, joining, leaving, destroyed, lacks });
     Ok(Entry { transaction, height, created, author, endorsers: None, records, documents, private })
 }

@@ -31,14 +31,15 @@ pub use self::{
     entry::{Action, Entry, Privacy, Record},
     summary::{Counts, RecoveryGap, Subject, Summary},
     verifier::Verifier,
-    writer::{CertifiedHead, Source, WriteError, Writer},
+    writer::{Source, WriteError, Writer},
 };
+pub use crate::state_proof::CertifiedHead;
 use crate::{
     certified::CertifiedHeader,
     disclosure::{DisclosedField, DisclosureError},
     proven::ProvenEntry,
     receipt::MAX_RECEIPT_BYTES,
-    state_proof::StateProofError,
+    state_proof::{StateProofError, certified_by},
     validator_history::ValidatorSetChange,
 };
 use minidlt_core::{
@@ -46,7 +47,7 @@ use minidlt_core::{
     types::{Hash, Height, Name, Timestamp},
 };
 use minidlt_rules::{
-    keyed::{Moment, RecordId},
+    keyed::RecordId,
     tally::{Posting, Tally},
 };
 use minidlt_state::RecordPath;
@@ -80,6 +81,13 @@ pub enum Part {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         purge: Option<ProvenEntry>,
     },
+    /// Follows the excerpt of a batch, once for each private record in that.
+    Row {
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        fields: Vec<DisclosedField>,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        purge: Option<ProvenEntry>,
+    },
     /// An encoded revision, or the entry of a private one with its proof.
     Revision {
         bytes: ByteBuf,
@@ -108,11 +116,6 @@ pub struct Anchor {
     pub header: CertifiedHeader,
     /// The root of the tree of records.
     pub records: ProvenEntry,
-}
-
-/// The moment whose state a header certifies.
-fn certified_by(CertifiedHeader { header, .. }: &CertifiedHeader) -> Moment {
-    Moment { created: header.created, height: header.height.previous().unwrap_or_default() }
 }
 
 /// The postings of one tally from `since` to just before `until`.
@@ -163,6 +166,7 @@ pub enum RecordName {
     Private {
         #[serde(rename = "type")]
         record_type: Name,
+        /// Those of its first revision.
         holders: Vec<Name>,
         tag: Hash,
     },

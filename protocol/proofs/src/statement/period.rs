@@ -1,7 +1,7 @@
 //! Checks the statement of a period. Times never go back in a tally. So if the posting before the first one is too early,
 //! and the one after the last too late, all of the period lie between them.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, vec};
 
 use serde::Deserialize;
 
@@ -14,7 +14,7 @@ use minidlt_core::{
     codec,
     content::Content,
     frontier::Frontier,
-    limits::{MAX_BULK_TRANSACTION_BYTES, MAX_FRAME_BYTES},
+    limits::{MAX_BULK_TRANSACTION_BYTES, MAX_ENDORSEMENTS, MAX_FRAME_BYTES},
     merkle,
     types::{Hash, Height, Name, Timestamp},
 };
@@ -51,6 +51,8 @@ pub(super) struct PeriodCheck {
     frontier: Frontier,
     /// The posting whose excerpts are being read.
     block: Option<(Height, Timestamp, PostingDigest)>,
+    /// What the entries of the last batch share, and its private records that still need their rows.
+    batch: Option<(Entry, vec::IntoIter<PrivateRecord>)>,
 }
 
 impl PeriodCheck {
@@ -94,10 +96,19 @@ impl PeriodCheck {
             opening,
             frontier,
             block: None,
+            batch: None,
         })
     }
 
     pub fn add(&mut self, part: Part, disclosed: &[String], roots: &Roots) -> Result<Option<Entry>, StatementError> {
+        if let Some((shared, rest)) = &mut self.batch
+            && let Some(private) = rest.next()
+        {
+            let Part::Row { fields, purge } = part else { return Err(StatementError::Records) };
+            let mut entry = shared.clone();
+            add_private(&mut entry, private, (fields, purge), disclosed, roots)?;
+            return Ok(Some(entry));
+        }
         match (part, &mut self.block) {
             (Part::Block { height, created }, _) => {
                 ensure((self.since..self.until).contains(&created), "a block is outside of the period")?;
@@ -124,10 +135,14 @@ impl PeriodCheck {
                     }
                     _ if !fields.is_empty() || purge.is_some() => return Err(OUT_OF_PLACE),
                     Operation::Record { contents, .. } => entry.records = contents.into_iter().map(unkeyed).collect(),
-                    Operation::Revise(edits) => {
-                        let record =
-                            |edit| self.record(edit, &entry.author.organisation).ok_or(StatementError::Records);
-                        entry.records = edits.into_iter().map(record).collect::<Result<_, _>>()?;
+                    Operation::Revise(edits) => entry.records = self.records(edits, &entry.author.organisation)?,
+                    // Each row copies the endorsers, before the excerpt is proven.
+                    Operation::Batch(batch) if entry.endorsers.iter().all(|all| all.len() <= MAX_ENDORSEMENTS) => {
+                        self.batch = Some((Entry { documents: vec![], ..entry.clone() }, batch.private.into_iter()));
+                        if batch.edits.is_empty() {
+                            return Ok(None);
+                        }
+                        entry.records = self.records(batch.edits, &entry.author.organisation)?;
                     }
                     _ => return Err(StatementError::Records),
                 }
@@ -138,6 +153,10 @@ impl PeriodCheck {
             }
             _ => Err(OUT_OF_PLACE),
         }
+    }
+
+    fn records(&self, edits: Vec<Edit>, author: &Name) -> Result<Vec<Record>, StatementError> {
+        edits.into_iter().map(|edit| self.record(edit, author).ok_or(StatementError::Records)).collect()
     }
 
     fn record(&self, edit: Edit, author: &Name) -> Option<Record> {
@@ -158,6 +177,11 @@ impl PeriodCheck {
     }
 
     pub fn end(mut self) -> Result<Subject, StatementError> {
+        if self.batch.as_ref().is_some_and(|(_, rest)| !rest.as_slice().is_empty()) {
+            return Err(StatementError::Records);
+        }
+        let privacy = self.keyed.as_ref().and_then(|keyed| keyed.private.as_ref());
+        let reader = privacy.is_some_and(|privacy| privacy.readers.contains(&self.organisation));
         self.end_block();
         let Self { organisation, since, until, tally_since, parties, tally, next, opening, mut frontier, .. } = self;
         let closing = frontier.root();
@@ -169,7 +193,7 @@ impl PeriodCheck {
         if Tally::of(&frontier) != tally {
             return Err(StatementError::Records);
         }
-        Ok(Subject::Period { organisation, since, until, tally_since, parties, opening, closing })
+        Ok(Subject::Period { organisation, since, until, tally_since, parties, reader, opening, closing })
     }
 }
 
@@ -195,6 +219,7 @@ fn add_private(
     let name = Scope::record_of(&private).map(|record| record.to_string());
     entry.records = vec![Record { action, name, revision, content, before: None }];
     entry.documents = documents;
-    entry.private = Some(Privacy { holders: private.holders, destroyed, lacks });
+    let PrivateRecord { holders, readers, joining, leaving, .. } = private;
+    entry.private = Some(Privacy { holders, readers, joining, leaving, destroyed, lacks });
     Ok(())
 }

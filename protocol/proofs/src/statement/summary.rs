@@ -8,6 +8,7 @@ use super::{Action, Entry};
 use crate::genesis::Genesis;
 use minidlt_core::{
     calendar::rfc3339,
+    private::is_false,
     types::{Hash, Height, Name, Timestamp},
 };
 
@@ -66,6 +67,9 @@ pub enum Subject {
         tally_since: Timestamp,
         /// Where the type's policies look for organisations in a record, as of the statement: JSON pointers.
         parties: Vec<String>,
+        /// Whether the type names the organisation as a reader, as of the statement.
+        #[serde(skip_serializing_if = "is_false")]
+        reader: bool,
         /// The roots of the tally at both ends.
         opening: Hash,
         closing: Hash,
@@ -75,8 +79,11 @@ pub enum Subject {
         name: String,
         /// The organisation that created it.
         owner: Name,
-        /// Empty if it is public.
+        /// Those after its last revision. Empty if it is public.
         holders: Vec<Name>,
+        /// Empty if they are the same.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        first_holders: Vec<Name>,
     },
 }
 
@@ -92,13 +99,19 @@ pub struct Counts {
     pub destroyed: u64,
     /// Not destroyed, and without a field that the statement discloses.
     pub lacking: u64,
+    /// Those of `lacking` that show no field at all.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub without_content: u64,
     /// With fields that are shown, and only one holder.
     pub unchecked: u64,
 }
 
+fn is_zero(count: &u64) -> bool {
+    *count == 0
+}
+
 impl Counts {
     pub(super) fn add(&mut self, entry: &Entry, disclosed: usize) {
-        self.transactions += 1;
         for record in &entry.records {
             match record.action {
                 Action::Create => self.records += 1,
@@ -106,7 +119,7 @@ impl Counts {
                 Action::Cancel => self.cancellations += 1,
                 // A purge is the last entry, and covers all before it.
                 Action::Purge => {
-                    (self.destroyed, self.lacking) = (self.private, 0);
+                    (self.destroyed, self.lacking, self.without_content) = (self.private, 0, 0);
                     return;
                 }
             }
@@ -115,6 +128,7 @@ impl Counts {
             self.private += 1;
             self.destroyed += u64::from(private.destroyed);
             self.lacking += u64::from(!private.destroyed && !private.lacks.is_empty());
+            self.without_content += u64::from(!private.destroyed && disclosed > 0 && private.lacks.len() == disclosed);
             self.unchecked += u64::from(private.holders.len() == 1 && private.lacks.len() < disclosed);
         }
     }
@@ -137,7 +151,7 @@ impl Summary {
 
     /// What is not shown or not proven, in sentences.
     pub fn caveats(&self) -> Vec<String> {
-        let Counts { private, destroyed, lacking, unchecked, .. } = self.counts;
+        let Counts { private, destroyed, lacking, without_content, unchecked, .. } = self.counts;
         let are = |count| if count == 1 { "is" } else { "are" };
         let shown = match self.disclosed.is_empty() || destroyed == private {
             true => "no field is shown".into(),
@@ -151,18 +165,22 @@ impl Summary {
             ),
             (lacking, format!("of these {} without some of those fields: absent, or withheld.", are(lacking))),
             (
+                without_content,
+                format!("of these {} without any content: the node may not have it.", are(without_content)),
+            ),
+            (
                 unchecked,
                 format!("of these {} held by the author alone: nobody else checked the values.", are(unchecked)),
             ),
         ];
         let of_private = of_private.into_iter().filter(|(count, _)| *count > 0);
         let of_subject: Vec<String> = match &self.subject {
-            Subject::Period { organisation, tally_since, since, parties, .. } => {
+            Subject::Period { organisation, tally_since, since, parties, reader, .. } => {
                 let begun = (tally_since.millis() > 0 && since == tally_since)
                     .then(|| format!("The tally began at {}: earlier records are in no statement.", time(*since)));
                 let concern = format!(
                     "A public record concerns {organisation} if that submitted or owns it, or the type's policies named it \
-                     then; a private one only if it was a holder from the start."
+                     then; a private one only if it was a holder or reader of that revision, and not by a later share."
                 );
                 let parties = match parties.as_slice() {
                     [] => format!(
@@ -172,7 +190,13 @@ impl Summary {
                 };
                 let unknown = "What was never submitted, or under another type, is in no statement.".into();
                 let times = "Times are those of blocks, in UTC, without the period's end.".into();
-                begun.into_iter().chain([concern, parties, times, unknown]).collect()
+                let reader = reader.then(|| {
+                    format!(
+                        "{organisation} is a reader: every revision that was addressed to it is listed, but none from \
+                         before the holders accepted it. Only a disclosed field shows that a content arrived."
+                    )
+                });
+                begun.into_iter().chain(reader).chain([concern, parties, times, unknown]).collect()
             }
             Subject::Record { holders, .. } => {
                 let others = "Later revisions, and other records with the same key, are not in it.";
@@ -207,7 +231,7 @@ impl fmt::Display for Summary {
                     [first @ .., last] => write!(f, "all {} and {last} {which}; none is missing", first.join(", ")),
                 }
             }
-            Subject::Record { name, owner, holders } => {
+            Subject::Record { name, owner, holders, .. } => {
                 let holders: Vec<&str> = holders.iter().map(Name::as_str).collect();
                 let record = match holders.as_slice() {
                     [] if name.bytes().all(|byte| byte.is_ascii_graphic()) => format!("{of} {name}"),

@@ -13,8 +13,8 @@ use minidlt_core::{
 };
 
 enum Check {
-    Period(PeriodCheck),
-    History(HistoryCheck),
+    Period(Box<PeriodCheck>),
+    History(Box<HistoryCheck>),
 }
 
 struct Body {
@@ -115,12 +115,12 @@ impl Body {
         let (record_type, disclosed, check) = match part {
             Part::Period(mut period) => {
                 let (record_type, disclosed) = (period.record_type.clone(), mem::take(&mut period.disclosed));
-                (record_type, disclosed, Check::Period(PeriodCheck::new(*period, &roots)?))
+                (record_type, disclosed, Check::Period(PeriodCheck::new(*period, &roots)?.into()))
             }
             Part::History(mut history) => {
                 let disclosed = mem::take(&mut history.disclosed);
                 let check = HistoryCheck::new(*history, roots)?;
-                (check.record_type().clone(), disclosed, Check::History(check))
+                (check.record_type().clone(), disclosed, Check::History(check.into()))
             }
             _ => return Err(OUT_OF_PLACE),
         };
@@ -130,6 +130,7 @@ impl Body {
     }
 
     fn add(&mut self, part: Part) -> Result<Option<Entry>, StatementError> {
+        self.counts.transactions += u64::from(matches!(part, Part::Excerpt { .. } | Part::Revision { .. }));
         let entry = match &mut self.check {
             Check::Period(check) => check.add(part, &self.disclosed, &self.last)?,
             Check::History(check) => Some(check.add(part, &self.disclosed, &self.last)?),

@@ -5,12 +5,10 @@ use std::{collections::BTreeSet, mem, ops::Range, vec};
 use thiserror::Error;
 
 use super::{
-    Anchor, History, MAGIC, MAX_DISCLOSED_FIELDS, MAX_DISCLOSED_NAMES_BYTES, Neighbour, Part, Period, RecordName,
-    certified_by, may_disclose, period::Definition,
+    Anchor, CertifiedHead, History, MAGIC, MAX_DISCLOSED_FIELDS, MAX_DISCLOSED_NAMES_BYTES, Neighbour, Part, Period,
+    RecordName, certified_by, may_disclose, period::Definition,
 };
-use crate::{
-    certified::CertifiedHeader, disclosure::DisclosedField, proven::ProvenEntry, validator_history::ValidatorSetChange,
-};
+use crate::{disclosure::DisclosedField, proven::ProvenEntry};
 use minidlt_core::{
     calendar::rfc3339,
     codec,
@@ -34,17 +32,8 @@ pub trait Source {
     /// `None` before the first block.
     fn head(&self) -> Result<Option<CertifiedHead>, StateError>;
     fn transaction(&self, height: Height, position: u32) -> Result<Option<TransactionBytes>, StateError>;
-    /// The content of the private record in a transaction, if the reader may see it.
+    /// The content of the private record with this id, if the reader may see it.
     fn content(&self, id: &Hash, private: &PrivateRecord) -> Result<Option<PrivateContent>, StateError>;
-}
-
-/// The latest header, and what leads to it from the genesis.
-pub struct CertifiedHead {
-    pub network: Hash,
-    pub voter_changes: Vec<ValidatorSetChange>,
-    pub header: CertifiedHeader,
-    /// The version of the state whose root it has.
-    pub version: u64,
 }
 
 /// Why there is no such statement.
@@ -88,6 +77,8 @@ pub struct Writer {
     version: u64,
     disclosed: Vec<String>,
     work: Work,
+    /// The private records of the last batch that are left, with their ids.
+    rows: vec::IntoIter<(Hash, PrivateRecord)>,
 }
 
 impl Writer {
@@ -96,7 +87,8 @@ impl Writer {
         if !may_disclose(&disclosed) {
             return Err(WriteError::Fields);
         }
-        let mut writer = Self { written: MAGIC.to_vec(), version: 0, disclosed, work: Work::Done };
+        let mut writer =
+            Self { written: MAGIC.to_vec(), version: 0, disclosed, work: Work::Done, rows: Default::default() };
         let moment = writer.anchor(source)?;
         Ok((writer, moment))
     }
@@ -191,6 +183,10 @@ impl Writer {
     }
 
     fn part(&mut self, source: &impl Source, work: &mut Work) -> Result<Option<Part>, WriteError> {
+        if let Some((id, private)) = self.rows.next() {
+            let (fields, purge) = self.private(source, &id, &private)?;
+            return Ok(Some(Part::Row { fields, purge }));
+        }
         let reader = source.state();
         Ok(match work {
             Work::Period(account, postings, (height, places)) => match places.next() {
@@ -214,8 +210,8 @@ impl Writer {
                 let entry = entry.ok_or_else(|| StateError(format!("revision {number} of a record is missing")))?;
                 let key = scope.state_key(Some(tag), number);
                 let path = Some(self.prove(source, |version| RecordPath::of(reader, version, &key))?);
-                let private = PrivateRecord::new(entry.root, scope.holders.clone());
-                let fields = self.fields(source, &entry.transaction, &private)?;
+                let private = PrivateRecord::new(entry.root, entry.holders_in(scope).to_vec());
+                let fields = self.fields(source, &entry.content().record, &private)?;
                 Some(Part::Revision { bytes: codec::encode(&entry).into(), fields, path })
             }
             Work::Done => None,
@@ -234,17 +230,30 @@ impl Writer {
         let id = id_of(&body.network, &signed.body);
         let (mut fields, mut purge) = (vec![], None);
         if let Operation::Private(private) = &body.operation {
-            let (reader, key) = (source.state(), purge_key(&id, private));
-            if state::value(reader, u64::MAX, key.as_bytes())?.is_none() {
-                fields = self.fields(source, &id, private)?;
-            } else {
-                // A purge after the anchor cannot be proven by it.
-                let proven = self.prove(source, |version| ProvenEntry::of(reader, version, &key))?;
-                purge = Some(proven).filter(|proven| proven.value.is_some());
-            }
+            (fields, purge) = self.private(source, &id, private)?;
+        } else {
+            let rows = body.operation.private_ids(id).zip(body.operation.edits().len() as u32..);
+            let rows = rows.filter(|(_, row)| records.binary_search(row).is_ok());
+            self.rows = Vec::from_iter(rows.map(|((id, private), _)| (id, private.clone()))).into_iter();
         }
         let bytes = codec::encode(&Excerpt::new(id, (&body, &signed.endorsements), record_type, &records)).into();
         Ok(Part::Excerpt { bytes, fields, purge })
+    }
+
+    /// The disclosed fields of a private record, or the proof of its purge.
+    fn private(
+        &mut self,
+        source: &impl Source,
+        id: &Hash,
+        private: &PrivateRecord,
+    ) -> Result<(Vec<DisclosedField>, Option<ProvenEntry>), WriteError> {
+        let (reader, key) = (source.state(), purge_key(id, private));
+        if state::value(reader, u64::MAX, key.as_bytes())?.is_none() {
+            return Ok((self.fields(source, id, private)?, None));
+        }
+        // A purge after the anchor cannot be proven by it.
+        let proven = self.prove(source, |version| ProvenEntry::of(reader, version, &key))?;
+        Ok((vec![], Some(proven).filter(|proven| proven.value.is_some())))
     }
 
     fn fields(&self, source: &impl Source, id: &Hash, of: &PrivateRecord) -> Result<Vec<DisclosedField>, StateError> {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
 
-use crate::registry::{KeyRules, MemberStatus, NodeRole, Policy, RecordType, Role};
+use crate::registry::{KeyRules, MemberStatus, NodeRole, Policy, Privacy, RecordType, Role};
 use minidlt_core::{
     content::Content,
     crypto::PublicKey,
@@ -26,9 +26,17 @@ pub enum Change {
     RemoveOrganisation(RemoveOrganisation),
     SetPolicy(SetPolicy),
     SetRecordType(SetRecordType),
+    AcceptRecordType(AcceptRecordType),
 }
 
 impl Change {
+    pub(crate) fn is_of_private_type(&self) -> bool {
+        match self {
+            Self::SetRecordType(set) => set.keyed.as_ref().is_some_and(|rules| rules.private.is_some()),
+            other => matches!(other, Self::AcceptRecordType(_)),
+        }
+    }
+
     /// The public key that a member gets.
     pub fn new_key(&self) -> Option<&PublicKey> {
         match self {
@@ -37,9 +45,11 @@ impl Change {
             Self::EnrolNode(enrol) => Some(&enrol.public_key),
             Self::ChangeNode(change) => change.public_key.as_ref(),
             Self::AddOrganisation(add) => Some(&add.admin.public_key),
-            Self::ChangeOrganisation(_) | Self::RemoveOrganisation(_) | Self::SetPolicy(_) | Self::SetRecordType(_) => {
-                None
-            }
+            Self::ChangeOrganisation(_)
+            | Self::RemoveOrganisation(_)
+            | Self::SetPolicy(_)
+            | Self::SetRecordType(_)
+            | Self::AcceptRecordType(_) => None,
         }
     }
 }
@@ -202,6 +212,31 @@ impl SetRecordType {
         let standing = Some(standing).filter(|standing| !standing.is_active());
         let (schema, tally) = (schema.content().clone(), tally_since.is_some());
         Self { name, revision: Some(revision), schema, policy, standing, keyed, indexes, tally }
+    }
+}
+
+/// An organisation accepts, for its records, holders and readers that were added to a private type. From version 4 of the
+/// rules on.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct AcceptRecordType {
+    pub name: Name,
+    pub organisation: Name,
+    /// Entries of the type's `holders`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub holders: Vec<String>,
+    /// Entries of the type's `readers`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub readers: Vec<Name>,
+}
+
+impl AcceptRecordType {
+    /// The change that accepts all that this organisation has not accepted yet. `None` if there is nothing.
+    pub fn pending(name: Name, organisation: Name, privacy: &Privacy) -> Option<Self> {
+        let Privacy { mut holders, mut readers, .. } = privacy.as_written();
+        holders.retain(|entry| privacy.awaits(entry, &organisation));
+        readers.retain(|reader| privacy.awaits(reader.as_str(), &organisation));
+        (!holders.is_empty() || !readers.is_empty()).then_some(Self { name, organisation, holders, readers })
     }
 }
 

@@ -4,12 +4,15 @@
 use std::collections::BTreeSet;
 
 use super::{
-    AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeRefused, ChangeUser, EnrolNode, EnrolUser,
-    RemoveOrganisation, SetPolicy, SetRecordType, ca, invariants,
+    AcceptRecordType, AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeRefused, ChangeUser, EnrolNode,
+    EnrolUser, RemoveOrganisation, SetPolicy, SetRecordType, ca, invariants,
 };
 use crate::{
     record_type::{RecordType, Schema},
-    registry::{Entry, EntryKey, FormerKey, MemberStatus, Node, Organisation, PolicyEntry, Registry, Role, User},
+    registry::{
+        DefinitionError, Entry, EntryKey, FormerKey, KeyRules, MemberStatus, Node, Organisation, PolicyEntry, Privacy,
+        Registry, Role, User,
+    },
 };
 use minidlt_core::{
     crypto::PublicKey,
@@ -45,6 +48,7 @@ pub fn entries(change: &Change, registry: &Registry, created: Timestamp) -> Resu
         Change::RemoveOrganisation(remove) => remove_organisation(remove, registry)?,
         Change::SetPolicy(set) => vec![set_policy(set, registry)?],
         Change::SetRecordType(set) => vec![set_record_type(set, registry, created)?],
+        Change::AcceptRecordType(accept) => vec![accept_record_type(accept, registry)?],
     })
 }
 
@@ -220,15 +224,43 @@ fn set_record_type(set: &SetRecordType, registry: &Registry, created: Timestamp)
     let (policy, standing) = (set.policy.clone(), set.standing.unwrap_or_default());
     // The records of this block are not counted, and those of the next one may have the same time.
     let begins = before.map_or(Timestamp::from_millis(0), |_| created.plus_millis(1));
-    let tally_since = before.and_then(|before| before.tally_since).or(set.tally.then_some(begins));
-    let (keyed, indexes) = (set.keyed.clone(), set.indexes.clone());
+    let has_tally = set.tally || set.keyed.as_ref().is_some_and(KeyRules::has_readers);
+    let tally_since = before.and_then(|before| before.tally_since).or(has_tally.then_some(begins));
+    let (mut keyed, indexes) = (set.keyed.clone(), set.indexes.clone());
+    if let Some(privacy) = keyed.as_mut().and_then(|rules| rules.private.as_mut()) {
+        *privacy = before.map_or_else(|| privacy.as_written(), |before| privacy.replacing(before.privacy()));
+    }
     let after = RecordType { schema, policy, keyed, indexes, tally_since, standing, revision };
     if before.is_some_and(|before| after == RecordType { revision, ..before.clone() }) {
         return Err(ChangeRefused::Nothing(key()));
     }
-    let checked = after.check_definition(&set.name, &registry.record_types);
+    let checked = after.check_definition(&set.name, registry);
     checked.map_err(|reason| ChangeRefused::BadType { name: set.name.clone(), reason })?;
     Ok(Entry::RecordType(set.name.clone(), after))
+}
+
+/// It names entries instead of a revision, so that all organisations can accept at the same time.
+fn accept_record_type(accept: &AcceptRecordType, registry: &Registry) -> Result<Entry, ChangeRefused> {
+    let (name, key) = (&accept.name, || EntryKey::RecordType(accept.name.clone()));
+    let before = registry.record_types.get(name).ok_or_else(|| ChangeRefused::Missing(key()))?;
+    check_changeable(key, before.standing, (before.revision, before.revision))?;
+    let mut after = before.clone();
+    if let Some(Privacy { holders, readers, accepted, .. }) = after.keyed.as_mut().and_then(|it| it.private.as_mut()) {
+        let holders = accept.holders.iter().map(|entry| (entry.as_str(), holders.contains(entry)));
+        let readers = accept.readers.iter().map(|reader| (reader.as_str(), readers.contains(reader)));
+        for (entry, is_listed) in holders.chain(readers) {
+            let Some(by) = accepted.get_mut(entry).filter(|_| is_listed) else {
+                let reason = DefinitionError::NotAdded(minidlt_core::codec::clip(entry));
+                return Err(ChangeRefused::BadType { name: name.clone(), reason });
+            };
+            by.insert(accept.organisation.clone());
+        }
+    }
+    if after == *before {
+        return Err(ChangeRefused::Nothing(key()));
+    }
+    after.revision += 1;
+    Ok(Entry::RecordType(name.clone(), after))
 }
 
 fn check_changeable(

@@ -16,8 +16,8 @@ mod rules;
 
 pub use self::{
     change::{
-        AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeUser, EnrolNode, EnrolUser, FirstAdmin,
-        FormerKeyFor, RemoveOrganisation, SetPolicy, SetRecordType,
+        AcceptRecordType, AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeUser, EnrolNode, EnrolUser,
+        FirstAdmin, FormerKeyFor, RemoveOrganisation, SetPolicy, SetRecordType,
     },
     effects::{apply, entries},
     refusal::ChangeRefused,

@@ -46,7 +46,9 @@ const OR_OWN_KEY: &str = "nobody; where the user has or gets another role than `
                           From version 2 of the rules on, all users may replace their own key";
 const RECORDS: &str = "nobody; a record of a type: the type's policy, if it has one";
 const REVISIONS: &str = "for each record, what [its type](../govern/record-types.md) asks for a new one, an amendment, a step or a cancellation";
-const HOLDERS: &str = "a peer of each holder; a record of a type: also the type's policy";
+const HOLDERS: &str =
+    "a peer of each holder; a record of a type: also the type's policy, and a submitter of each joining holder";
+const BATCH: &str = "as for `private` and `revise`, for each of its records";
 const NEW_HOLDER: &str = "a peer of the new holder";
 const PURGE: &str = "a peer of each holder; and policy `private.purge`, or an admin of each holder where there is none";
 const OR_MANY_KEYS: &str = "policy `orderers`, where the node becomes or ceases to be an active orderer. From version 2 of the rules on, also where an \
@@ -58,6 +60,7 @@ pub const RULES: &[Rule] = &[
     Rule { operation: "record", roles: &[Role::Submitter], same_organisation: false, endorsed_by: RECORDS },
     Rule { operation: "revise", roles: &[Role::Submitter], same_organisation: false, endorsed_by: REVISIONS },
     Rule { operation: "private", roles: &[Role::Submitter], same_organisation: false, endorsed_by: HOLDERS },
+    Rule { operation: "batch", roles: &[Role::Submitter], same_organisation: false, endorsed_by: BATCH },
     Rule { operation: "custody.share", roles: &[Role::Submitter], same_organisation: false, endorsed_by: NEW_HOLDER },
     Rule {
         operation: "custody.purge",
@@ -90,6 +93,7 @@ pub const RULES: &[Rule] = &[
     },
     Rule { operation: "set_policy", roles: POLICIES, same_organisation: false, endorsed_by: "policy `policies`" },
     Rule { operation: "set_record_type", roles: POLICIES, same_organisation: false, endorsed_by: "policy `policies`" },
+    Rule { operation: "accept_record_type", roles: ADMIN, same_organisation: true, endorsed_by: "nobody" },
     Rule { operation: "contract.deploy", roles: CONTRACTS, same_organisation: false, endorsed_by: OR_PROPOSED },
     Rule { operation: "contract.update", roles: CONTRACTS, same_organisation: false, endorsed_by: OR_PROPOSED },
     Rule { operation: "contract.approve", roles: CONTRACTS, same_organisation: false, endorsed_by: OF_CONTRACT },
@@ -126,6 +130,7 @@ impl Change {
             Self::RemoveOrganisation(_) => "remove_organisation",
             Self::SetPolicy(_) => "set_policy",
             Self::SetRecordType(_) => "set_record_type",
+            Self::AcceptRecordType(_) => "accept_record_type",
         }
     }
 
@@ -155,6 +160,7 @@ impl Change {
                 Some(&node.organisation)
             }
             Self::ChangeOrganisation(change) => Some(&change.organisation),
+            Self::AcceptRecordType(accept) => Some(&accept.organisation),
             Self::AddOrganisation(_) | Self::RemoveOrganisation(_) | Self::SetPolicy(_) | Self::SetRecordType(_) => {
                 None
             }
@@ -178,7 +184,7 @@ impl Change {
     /// The policies that the change must meet.
     pub fn policies(&self, registry: &Registry) -> Vec<&'static str> {
         match self {
-            Self::EnrolUser(_) | Self::ChangeUser(_) => vec![],
+            Self::EnrolUser(_) | Self::ChangeUser(_) | Self::AcceptRecordType(_) => vec![],
             Self::EnrolNode(enrol) if enrol.roles.contains(&NodeRole::Orderer) => vec![policies::ORDERERS],
             Self::EnrolNode(_) => vec![],
             Self::ChangeNode(change) => {

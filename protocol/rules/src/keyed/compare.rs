@@ -35,8 +35,12 @@ pub trait Revisions {
 
     /// `None` if there is no such record.
     fn current(&self, id: &RecordId) -> Result<Option<Revision>, Self::Error>;
-    /// A revision that a later one has replaced.
-    fn earlier(&self, id: &RecordId, revision: u64) -> Result<Revision, Self::Error>;
+    /// A revision that a later one has replaced. `None` if it is private, and was not for this organisation.
+    fn earlier(&self, id: &RecordId, revision: u64) -> Result<Option<Revision>, Self::Error>;
+    /// Whether private records are among them.
+    fn has_private(&self) -> bool {
+        false
+    }
     /// The other organisations that have a record with the key of this one, which need not exist.
     fn other_owners(&self, id: &RecordId) -> Result<Vec<Name>, Self::Error>;
     /// Checks that an edit may name these records. `of` has the owner of its record, and the links so far.
@@ -56,8 +60,8 @@ impl<R: StateReader + ?Sized> Revisions for RecordTable<'_, R> {
         self.get(id)
     }
 
-    fn earlier(&self, id: &RecordId, revision: u64) -> Result<Revision, StateError> {
-        self.replaced(id, revision)
+    fn earlier(&self, id: &RecordId, revision: u64) -> Result<Option<Revision>, StateError> {
+        self.replaced(id, revision).map(Some)
     }
 
     fn other_owners(&self, id: &RecordId) -> Result<Vec<Name>, StateError> {
@@ -158,6 +162,9 @@ impl<T: Revisions> Sheet<'_, T> {
         let current = self.table.current(&id)?;
         let read = Cell::new(current.as_ref().map_or(0, size));
         let (changes, verdict) = match &current {
+            None if rules.private.is_some() && !self.table.has_private() => {
+                (vec![], Verdict::Refused(EditRefusal::PrivateType))
+            }
             None if row.revision.is_some() || self.cancel => (vec![], Verdict::Refused(EditRefusal::Missing)),
             None => (vec![], self.check(&creation, &[])?.map_or_else(Verdict::Refused, Verdict::New)),
             Some(current) if self.cancel => (vec![], self.cancellation(row, current)),
@@ -225,7 +232,10 @@ impl<T: Revisions> Sheet<'_, T> {
         let content = applied_to(&before);
         let changes = changes(&before, &content);
         let is_as = |revision: u64| {
-            let then = self.table.earlier(id, revision)?;
+            let Some(then) = self.table.earlier(id, revision)? else {
+                read.set(read.get() + REVISION_BYTES);
+                return Ok(false);
+            };
             read.set(read.get() + size(&then));
             let then = json(&then.content);
             Ok::<_, T::Error>(is_same(&then, &applied_to(&then)))
@@ -308,6 +318,6 @@ fn size(revision: &Revision) -> usize {
 }
 
 /// What was scanned can be decoded.
-fn json(content: &Content) -> Value {
+pub(crate) fn json(content: &Content) -> Value {
     content.to_json().unwrap_or_default()
 }

@@ -16,6 +16,8 @@
 //! - An edit that changes the parties of a step that lies behind the record must meet that step's policy again. Otherwise
 //!   one could take a step as oneself, and then put in another's name.
 //! - If a policy cannot be met because the old content names nobody, the owner signs in that party's place.
+//! - In a private type the same holds for the new content, so that a party can be optional, and can leave. A step still
+//!   cannot be taken if its party is in neither content.
 
 use std::collections::BTreeSet;
 
@@ -173,9 +175,13 @@ pub fn demands(
     };
     let mut all = Vec::new();
     for (rule, policy) in &policies {
+        let names_all = |content: &Value| !policy.for_content(content).looks_into_records();
+        let may_be_empty = rules.private.is_some()
+            && edit.before.is_some()
+            && (rule == "amend" || contents.first().is_some_and(names_all));
         for (at, content) in contents.iter().enumerate() {
             let is_old = at == 0 && edit.before.is_some();
-            all.push(demand(rule, policy.for_content(content), is_fourth && is_old));
+            all.push(demand(rule, policy.for_content(content), is_fourth && (is_old || may_be_empty)));
         }
     }
     all.extend(again.into_iter().map(|(rule, policy)| demand(&rule, policy, true)));

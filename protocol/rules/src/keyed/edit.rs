@@ -94,7 +94,7 @@ pub fn keyed_type<'a>(name: &Name, registry: &'a Registry) -> Result<(&'a Record
 }
 
 /// The size of a transaction's edits, by type. The edits themselves are kept only as bytes.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Edits(pub Vec<(Name, Records)>);
 
 impl Edits {

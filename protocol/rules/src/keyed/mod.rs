@@ -38,7 +38,7 @@ mod table;
 
 /// The name in release 0.3.0.
 pub use self::compare::RowToCompare as Row;
-pub(crate) use self::{apply::are_same, edit::check_size, id::TAGS, links::resolve};
+pub(crate) use self::{apply::are_same, compare::json, edit::check_size, id::TAGS, links::resolve};
 pub use self::{
     apply::{Origin, apply},
     changes::{FieldChange, changes, is_same, whole},

@@ -22,6 +22,11 @@ pub enum EditRefused {
          have the members agree on newer rules (minidlt rules adopt 4)"
     )]
     StepDocuments(RulesVersion),
+    #[error(
+        "private types, their readers and changing holders, and batches are possible from version 4 of the rules on, and \
+         version {0} is in force; the members can agree on newer ones (minidlt rules adopt 4)"
+    )]
+    PrivateTypes(RulesVersion),
     #[error("records of type '{0}' have a key: submit them with the operation `revise`, as `minidlt submit` does")]
     HasKey(Name),
     #[error("records of type '{0}' have no key, so they cannot be amended or cancelled; submit them as plain records")]
@@ -52,6 +57,7 @@ pub enum EditRefusal {
     Step { field: String, from: String, to: String, allowed: String },
     ReferenceKey { field: String, reason: KeyError },
     Links(usize),
+    PrivateType,
 
     Taken(u64),
     Missing,
@@ -59,6 +65,7 @@ pub enum EditRefusal {
     Purged,
     Stale { named: u64, found: u64 },
     OtherContent(u64),
+    OtherHolders,
     NoTarget { field: String, target: String },
     CancelledTarget { field: String, target: String },
     AmbiguousTarget { field: String, target: String, names: String },
@@ -90,6 +97,8 @@ coded! { EditRefusal:
         "'{field}' cannot go from {from} to {to}; from there it can go to {allowed}";
     ReferenceKey { field, reason } => "bad-reference-key", "a reference in '{field}' {reason}";
     Links(limit) => "too-many-links", "it names more than {limit} records";
+    PrivateType => "type-is-private",
+        "its type is private, so it cannot be public; submit it with a current client, at a node of your organisation";
     Taken(revision) => "record-exists",
         "the key is taken, by a record that has revision {revision}; amend that, or use another key";
     Missing => "record-missing", "there is no such record";
@@ -99,6 +108,7 @@ coded! { EditRefusal:
         "it has revision {found}, and this is made from revision {named}; look at it and sign anew";
     OtherContent(revision) => "other-content",
         "`before` or `owner` is not that of revision {revision}; read the record and sign anew";
+    OtherHolders => "stale-holders", "it has other holders now, and only they can change it";
     NoTarget { field, target } => "target-missing", "'{field}' names {target}, which does not exist";
     CancelledTarget { field, target } => "target-cancelled", "'{field}' names {target}, which is cancelled";
     AmbiguousTarget { field, target, names } => "target-ambiguous",
@@ -128,7 +138,7 @@ impl EditRefused {
     /// A stable name for problem types and counters.
     pub fn kind(&self) -> &'static str {
         match self {
-            Self::Rules(_) | Self::StepDocuments(_) => "rules-too-old",
+            Self::Rules(_) | Self::StepDocuments(_) | Self::PrivateTypes(_) => "rules-too-old",
             Self::HasKey(_) | Self::NoKey(_) => "wrong-operation",
             Self::TooMany(_) => "oversized-transaction",
             Self::Unmeetable { .. } => "unknown-organisation",
@@ -150,13 +160,14 @@ impl EditRefusal {
             Self::OtherOwner(_) => "other-organisation",
             Self::Misfit(_) | Self::Schema(_) | Self::Shadowed(_) => "record-does-not-fit",
             Self::Stranger { .. } => "unknown-organisation",
+            Self::PrivateType => "type-is-private",
             Self::Nothing => "no-change",
             Self::Fixed(_) => "fixed-field",
             Self::FirstState { .. } | Self::Step { .. } => "bad-step",
             Self::Taken(_) => "record-exists",
             Self::Missing => "not-there",
             Self::Cancelled | Self::Purged => "record-cancelled",
-            Self::Stale { .. } | Self::OtherContent(_) => "stale-revision",
+            Self::Stale { .. } | Self::OtherContent(_) | Self::OtherHolders => "stale-revision",
             Self::Earlier { .. } | Self::LongHistory => "earlier-revision",
             Self::Irreversible { reason, .. } | Self::Namesake { reason, .. } => reason.kind(),
             Self::ReferenceKey { .. }

@@ -56,7 +56,7 @@ pub struct Revision {
     pub previous: Option<Hash>,
 }
 
-/// A file that belongs to a public record with a key.
+/// A file that belongs to a record with a key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Document {
@@ -64,7 +64,7 @@ pub struct Document {
     /// Its size.
     pub bytes: u64,
     pub sha256: Hash,
-    /// The transaction that added it, by which it is fetched.
+    /// The transaction that added it, by which it is fetched. For a private record, that revision's `private_id`.
     pub transaction: Hash,
 }
 

@@ -6,10 +6,11 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use super::Policy;
+use super::{Policy, Privacy};
 use crate::detail::coded;
 use minidlt_core::{
     codec::clip,
+    limits::MAX_HOLDERS,
     private::is_false,
     types::{Name, RulesVersion},
 };
@@ -46,6 +47,10 @@ pub struct KeyRules {
     pub references: BTreeMap<String, Name>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub states: Option<States>,
+    /// Makes its new records private. It is never removed. From version 4 of the rules on.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
+    #[schemars(with = "Privacy")]
+    pub private: Option<Privacy>,
 }
 
 /// The values that a field goes through.
@@ -86,6 +91,10 @@ pub enum DefinitionError {
     Target(Name),
     FixedState,
     OtherKey,
+    StaysPrivate,
+    PointerRemoved(String),
+    Stranger(String),
+    NotAdded(String),
 }
 
 coded! { DefinitionError:
@@ -101,6 +110,13 @@ coded! { DefinitionError:
     FixedState => "fixed-state", "the field of 'states' is in 'key' or 'fixed', so it could never change";
     OtherKey => "key-changed",
         "'key' and 'common' can be given only to a new type, and never change; make a type with another name";
+    StaysPrivate => "stays-private",
+        "'private' cannot be removed from a type; keep it, or make a type with another name";
+    PointerRemoved(entry) => "pointer-removed",
+        "{entry:?} cannot be removed from 'holders', or its party could never leave a record; keep it";
+    Stranger(entry) => "unknown-party",
+        "'private' has {entry:?}, which is no organisation; write its exact name, or a field as /field";
+    NotAdded(entry) => "not-added", "{entry:?} is not a holder or reader that was added to it; look at the type again";
 }
 
 impl KeyRules {
@@ -109,6 +125,10 @@ impl KeyRules {
         check_fields("key", &self.key, (1, MAX_KEY_FIELDS))?;
         check_fields("fixed", &self.fixed, (0, MAX_TYPE_LIST))?;
         check_fields("references", self.references.keys(), (0, MAX_INDEXED_FIELDS))?;
+        if let Some(privacy) = &self.private {
+            check_names("holders", &privacy.holders, (1, MAX_HOLDERS))?;
+            check_distinct("private", privacy.names().map(Into::into).collect(), (0, MAX_HOLDERS))?;
+        }
         let Some(States { field, first, steps }) = &self.states else { return Ok(()) };
         check_fields("field", [field], (1, 1))?;
         if self.key.contains(field) || self.fixed.contains(field) {
@@ -125,7 +145,21 @@ impl KeyRules {
     /// The first version of the rules whose programs can read it.
     pub fn since(&self) -> RulesVersion {
         let mut steps = self.states.iter().flat_map(|states| &states.steps);
-        if steps.any(|step| step.documents.is_some()) { RulesVersion::FOURTH } else { RulesVersion::THIRD }
+        if self.private.is_some() || steps.any(|step| step.documents.is_some()) {
+            RulesVersion::FOURTH
+        } else {
+            RulesVersion::THIRD
+        }
+    }
+
+    /// Whether its records go to readers, who need a tally to prove that they miss none.
+    pub fn has_readers(&self) -> bool {
+        self.private.as_ref().is_some_and(|privacy| !privacy.readers.is_empty())
+    }
+
+    /// Whether it has been private from the start, and so has no public records.
+    pub fn is_all_private(&self) -> bool {
+        self.private.as_ref().is_some_and(|privacy| !privacy.converted)
     }
 
     /// All its policies.

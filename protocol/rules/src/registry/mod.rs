@@ -10,6 +10,7 @@ mod explanation;
 mod key_rules;
 mod members;
 mod policy;
+mod privacy;
 mod record_type;
 mod role;
 mod rules;
@@ -28,6 +29,7 @@ pub use self::{
     },
     members::{FormerKey, MemberStatus, Node, Organisation, User},
     policy::{Policy, PolicyContext, PolicyError},
+    privacy::Privacy,
     record_type::{MAX_BLOCK_CHECK_COST, RecordType, Records, SCHEMA_CHECK_COST},
     role::{NodeRole, OWN_ROLES_SINCE, OwnRole, Role, SignerRole, UnknownRole},
     rules::{Agreement, UnfitRules},
@@ -148,6 +150,11 @@ impl Registry {
         let of_user = self.active_user(identity).into_iter().flat_map(|user| &user.roles);
         let of_node = self.active_node(identity).into_iter().flat_map(|node| &node.roles);
         of_user.copied().map(SignerRole::User).chain(of_node.copied().map(SignerRole::Node))
+    }
+
+    /// `None` unless there is such a type, and it is private.
+    pub fn privacy(&self, record_type: &Name) -> Option<&Privacy> {
+        self.record_types.get(record_type)?.privacy()
     }
 
     /// The owner of a key. Keys of revoked members stay taken.

@@ -411,7 +411,7 @@ pub(crate) fn name_at(content: &Value, pointer: &str) -> Option<Name> {
 }
 
 /// Finds the same as [`Value::pointer`]. Does not allocate for each part, because it is called for many records.
-fn value_at<'a>(content: &'a Value, pointer: &str) -> Option<&'a Value> {
+pub(super) fn value_at<'a>(content: &'a Value, pointer: &str) -> Option<&'a Value> {
     pointer.split('/').skip(1).try_fold(content, |value, part| match value {
         Value::Object(members) if part.contains('~') => members.get(&part.replace("~1", "/").replace("~0", "~")),
         Value::Object(members) => members.get(part),

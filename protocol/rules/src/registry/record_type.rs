@@ -6,10 +6,9 @@
 //! The unit is a *look*: one schema applied to one value, about 30 ns. Other work is converted into looks by the time
 //! that it takes.
 
-use std::collections::BTreeMap;
-
 use super::{
-    DefinitionError, KeyRules, MAX_INDEXED_FIELDS, MemberStatus, Policy, PolicyError, Registry, key_rules::check_fields,
+    DefinitionError, KeyRules, MAX_INDEXED_FIELDS, MemberStatus, Policy, PolicyError, Privacy, Registry,
+    key_rules::check_fields,
 };
 use crate::schema::{MAX_BASIC_SUBSCHEMAS, MAX_CHECKS, MAX_COMPILE_COST, MAX_PATTERN_READS, Schema, ValidationCost};
 use minidlt_core::{
@@ -93,6 +92,10 @@ impl RecordType {
         Self { schema, policy: None, keyed: None, indexes: vec![], tally_since: None, standing, revision: 0 }
     }
 
+    pub fn privacy(&self) -> Option<&Privacy> {
+        self.keyed.as_ref()?.private.as_ref()
+    }
+
     /// All its policies.
     pub fn policies(&self) -> impl Iterator<Item = &Policy> {
         self.policy.iter().chain(self.keyed.iter().flat_map(KeyRules::policies))
@@ -113,8 +116,9 @@ impl RecordType {
         })
     }
 
-    /// Checks its key, references, states and indexes, as the type `name` among these.
-    pub fn check_definition(&self, name: &Name, types: &BTreeMap<Name, Self>) -> Result<(), DefinitionError> {
+    /// Checks its key, references, states, indexes and holders, as the type `name`.
+    pub fn check_definition(&self, name: &Name, registry: &Registry) -> Result<(), DefinitionError> {
+        let types = &registry.record_types;
         check_fields("indexes", &self.indexes, (0, MAX_INDEXED_FIELDS))?;
         fn key(of: &RecordType) -> Option<(&[String], bool)> {
             of.keyed.as_ref().map(|rules| (rules.key.as_slice(), rules.common))
@@ -124,6 +128,17 @@ impl RecordType {
         }
         let Some(rules) = &self.keyed else { return Ok(()) };
         rules.check()?;
+        if rules.private.is_none() && registry.privacy(name).is_some() {
+            return Err(DefinitionError::StaysPrivate);
+        }
+        let is_kept = |pointer: &str| rules.private.iter().flat_map(Privacy::pointers).any(|it| it == pointer);
+        if let Some(lost) = registry.privacy(name).and_then(|before| before.pointers().find(|it| !is_kept(it))) {
+            return Err(DefinitionError::PointerRemoved(lost.into()));
+        }
+        let is_member = |entry: &str| entry.parse().is_ok_and(|name: Name| registry.organisations.contains_key(&name));
+        if let Some(stranger) = rules.private.iter().flat_map(Privacy::names).find(|entry| !is_member(entry)) {
+            return Err(DefinitionError::Stranger(stranger.into()));
+        }
         let is_unfit = |target: &&Name| *target != name && types.get(target).and_then(key).is_none();
         rules.references.values().find(is_unfit).map_or(Ok(()), |target| Err(DefinitionError::Target(target.clone())))
     }

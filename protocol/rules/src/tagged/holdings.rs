@@ -1,31 +1,40 @@
-//! Private records with a key as a holder sees them: by their keys, and with their contents. And what it checks of a
-//! content before it endorses. That is no rule of blocks, because only holders can do it.
+//! The private records that one organisation has: where they are in the state, and their revisions.
+
+use std::{cell::RefCell, collections::BTreeMap};
 
 use hmac::{Hmac, Mac as _};
 use sha2::Sha256;
 
-use super::{
-    needs::needs,
-    table::{Scope, Standing, TagEntry, TagTable},
-};
+use super::table::{Scope, Standing, TagEntry, TagTable};
 use crate::{
-    keyed::{
-        Demand, EarlierLinks, Edit, EditRefusal, Lookup, Moment, RecordId, RecordTable, Reference, Revision, Revisions,
-        are_same, check_size, demands, keyed_type, references, resolve, split_name,
-    },
-    private::{ContentId, PrivateEdit, PrivateRecord, PrivateRefused},
-    registry::{KeyRules, Policy, RecordType, Registry},
+    keyed::{EditRefusal, Lookup, Moment, RecordId, keyed_type, split_name},
+    private::{ContentId, PrivateRefused, without},
+    registry::Registry,
 };
 use minidlt_core::{
     codec,
     private::PrivateContent,
-    types::{Hash, Name, RulesVersion},
+    types::{Hash, Name},
 };
 use minidlt_state::{StateError, StateReader};
+
+/// Limit: revisions of a private record that are read for its links and documents, or for a join.
+pub const MAX_LOOKBACK: u64 = 1_000;
 
 /// The private contents that a node has.
 pub trait Contents {
     fn content(&self, id: &ContentId) -> Result<Option<PrivateContent>, StateError>;
+    /// The records with this key, of any owner, of which the node has a committed revision. An index that is not ready
+    /// answers [`PrivateRefused::NotHere`].
+    fn locate(&self, record_type: &Name, key: &str) -> Result<Vec<Location>, HoldingsError>;
+}
+
+/// What leads from a key to a record's entries in the state.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Location {
+    pub owner: Name,
+    pub first_holders: Vec<Name>,
+    pub tag: Hash,
 }
 
 #[derive(Debug)]
@@ -52,234 +61,174 @@ impl From<EditRefusal> for HoldingsError {
     }
 }
 
-/// The records of one type and one set of holders, at one moment.
+/// A private record, without its contents.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct HeldRecord {
+    pub id: RecordId,
+    pub scope: Scope,
+    pub tag: Hash,
+    /// The ledger's last entry at the moment that was asked for.
+    pub last: TagEntry,
+}
+
+impl HeldRecord {
+    /// Those after its last entry.
+    pub fn holders(&self) -> &[Name] {
+        self.last.holders_in(&self.scope)
+    }
+}
+
+/// The private records of the organisation `own`. Keep it for a whole request: it reads each secret once.
 pub struct Holdings<'a, R: ?Sized> {
-    reader: &'a R,
+    pub(super) reader: &'a R,
+    pub(super) registry: &'a Registry,
+    pub(super) own: &'a Name,
     contents: &'a dyn Contents,
-    moment: Moment,
-    scope: Scope,
-    /// `None` until the holders have one. Then they have no records, either.
-    secret: Option<Hmac<Sha256>>,
+    secrets: RefCell<BTreeMap<Scope, Option<Hmac<Sha256>>>>,
 }
 
 impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
-    pub fn at(reader: &'a R, contents: &'a dyn Contents, scope: Scope, moment: Moment) -> Result<Self, HoldingsError> {
-        let secret = TagTable::at(reader, moment).get(&scope, None, 1)?.map(|entry| {
+    pub fn new(reader: &'a R, contents: &'a dyn Contents, own: &'a Name, registry: &'a Registry) -> Self {
+        Self { reader, registry, own, contents, secrets: RefCell::default() }
+    }
+
+    pub(super) fn table(&self) -> TagTable<'a, R> {
+        TagTable::at(self.reader, Moment::LATEST)
+    }
+
+    pub fn has_secret(&self, scope: &Scope) -> Result<bool, HoldingsError> {
+        Ok(self.secret(scope)?.is_some())
+    }
+
+    fn secret(&self, scope: &Scope) -> Result<Option<Hmac<Sha256>>, HoldingsError> {
+        if let Some(known) = self.secrets.borrow().get(scope) {
+            return Ok(known.clone());
+        }
+        let secret = self.table().get(scope, None, 1)?.filter(|_| scope.holders.contains(self.own)).map(|entry| {
             // A salt is a hash of the content's seed.
-            let fields = contents.content(&entry.content())?.and_then(|content| content.fields().ok());
+            let fields = self.contents.content(&entry.content())?.and_then(|content| content.fields().ok());
             let secret = fields.and_then(|fields| Hmac::new_from_slice(fields.first()?.salt.as_bytes()).ok());
             Ok::<_, HoldingsError>(secret.ok_or(PrivateRefused::NotHere)?)
         });
-        Ok(Self { reader, contents, moment, scope, secret: secret.transpose()? })
+        let secret = secret.transpose()?;
+        self.secrets.borrow_mut().insert(scope.clone(), secret.clone());
+        Ok(secret)
     }
 
-    pub fn holders(&self) -> &[Name] {
-        &self.scope.holders
+    /// `None` if the holders have no secret yet, or this organisation is not one of them.
+    pub fn tag(&self, scope: &Scope, id: &RecordId) -> Result<Option<Hash>, HoldingsError> {
+        let mac = self.secret(scope)?.map(|secret| secret.chain_update(codec::encode(&(&id.key, &id.owner))));
+        Ok(mac.map(|mac| Hash::from_bytes(mac.finalize().into_bytes().into())))
     }
 
-    pub fn has_secret(&self) -> bool {
-        self.secret.is_some()
-    }
-
-    /// `None` if the holders have no secret yet.
-    pub fn tag(&self, id: &RecordId) -> Option<Hash> {
-        let mac = self.secret.clone()?.chain_update(codec::encode(&(&id.key, &id.owner)));
-        Some(Hash::from_bytes(mac.finalize().into_bytes().into()))
-    }
-
-    /// Finds a record by its name, as [`RecordTable::find`] does.
-    pub fn find(&self, rules: &KeyRules, name: &str, own: &Name, registry: &Registry) -> Result<Lookup, HoldingsError> {
-        self.find_entry(rules, name, own, registry)?.try_map(|id, entry| self.revision(id, entry))
-    }
-
-    /// The same without its content, so also if it was purged.
-    pub fn find_entry(
+    /// The record at a location. `None` if it did not exist at that moment.
+    pub fn located(
         &self,
-        rules: &KeyRules,
-        name: &str,
-        own: &Name,
-        registry: &Registry,
-    ) -> Result<Lookup<TagEntry>, StateError> {
-        let (key, named) = split_name(name, rules, registry);
-        let of = |owner: &Name| {
-            let id = RecordId::new(&self.scope.record_type, rules, key.into(), owner);
-            Ok::<_, StateError>(self.last(&id)?.map(|entry| (id, entry)))
+        (record_type, key): (&Name, &str),
+        location: Location,
+        moment: Moment,
+    ) -> Result<Option<HeldRecord>, StateError> {
+        let Ok((_, rules)) = keyed_type(record_type, self.registry) else { return Ok(None) };
+        let Location { owner, first_holders: holders, tag } = location;
+        let id = RecordId::new(record_type, rules, key.into(), &owner);
+        let scope = Scope { record_type: record_type.clone(), holders };
+        Ok(TagTable::at(self.reader, moment).last(&scope, Some(&tag))?.map(|last| HeldRecord { id, scope, tag, last }))
+    }
+
+    /// The records of all owners with this key. Unless `holders` is empty, only those with these first or current
+    /// holders, among whom this organisation may be added. Only that finds purged records.
+    pub fn namesakes(
+        &self,
+        (record_type, key): (&Name, &str),
+        holders: &[Name],
+        moment: Moment,
+    ) -> Result<Vec<HeldRecord>, HoldingsError> {
+        let Ok((_, rules)) = keyed_type(record_type, self.registry) else { return Ok(vec![]) };
+        // Where holders never change, their secret finds all, also while the index is rebuilt.
+        let needs_index = rules.private.is_some() || !holders.contains(self.own);
+        let mut locations = if needs_index { self.contents.locate(record_type, key)? } else { vec![] };
+        let scope = Scope { record_type: record_type.clone(), holders: holders.to_vec() };
+        for owner in holders {
+            let tag = self.tag(&scope, &RecordId::new(record_type, rules, key.into(), owner))?;
+            locations.extend(tag.map(|tag| Location { owner: owner.clone(), first_holders: holders.to_vec(), tag }));
+        }
+        let others = without(holders, std::slice::from_ref(self.own));
+        let is_wanted = |held: &HeldRecord| match holders {
+            [] => held.last.standing != Standing::Purged,
+            _ => [&held.scope.holders, held.holders()].into_iter().any(|these| these == holders || these == others),
         };
-        let mut all = Vec::from_iter(of(named.as_ref().unwrap_or(own))?);
-        if all.is_empty() && named.is_none() && !rules.common {
-            all = self.scope.holders.iter().filter_map(|owner| of(owner).transpose()).collect::<Result<_, _>>()?;
+        let mut all = BTreeMap::new();
+        for location in locations {
+            let found = self.located((record_type, key), location, moment)?.filter(is_wanted);
+            all.extend(found.map(|held| ((held.id.clone(), held.scope.clone(), held.tag), held)));
         }
-        if all.iter().any(|(_, entry)| entry.standing == Standing::Active) {
-            all.retain(|(_, entry)| entry.standing == Standing::Active);
+        Ok(all.into_values().collect())
+    }
+
+    /// The records that a name means to `owner`, by the rules for public ones. They differ only in their holders.
+    pub(super) fn lookup(
+        &self,
+        (record_type, name, owner): (&Name, &str, &Name),
+        (holders, moment): (&[Name], Moment),
+        counts: impl Fn(&HeldRecord) -> bool,
+    ) -> Result<Lookup<Vec<HeldRecord>>, HoldingsError> {
+        let Ok((_, rules)) = keyed_type(record_type, self.registry) else { return Ok(Lookup::Missing) };
+        let (key, named) = split_name(name, rules, self.registry);
+        let id = RecordId::new(record_type, rules, key.into(), named.as_ref().unwrap_or(owner));
+        let mut all = self.namesakes((record_type, key), holders, moment)?;
+        all.retain(|held| counts(held) && (named.is_none() || held.id == id));
+        if !prefer(&mut all, |held| held.id == id) {
+            prefer(&mut all, |held| held.last.standing == Standing::Active);
         }
-        Ok(match <[_; 1]>::try_from(all) {
-            Ok([(id, entry)]) => Lookup::Found(id, entry.into()),
-            Err(all) if all.is_empty() => Lookup::Missing,
-            Err(all) => Lookup::Ambiguous(all.into_iter().map(|(id, _)| id).collect()),
+        let mut ids: Vec<RecordId> = all.iter().map(|held| held.id.clone()).collect();
+        ids.dedup();
+        Ok(match <[_; 1]>::try_from(ids) {
+            Ok([id]) => Lookup::Found(id, all.into()),
+            Err(ids) if ids.is_empty() => Lookup::Missing,
+            Err(ids) => Lookup::Ambiguous(ids),
         })
     }
 
-    /// Whether there is such a record, or was until it was purged. No content is read.
-    pub fn has(&self, id: &RecordId) -> Result<bool, StateError> {
-        Ok(self.last(id)?.is_some())
+    /// Of records with one name, the one that is meant.
+    pub(super) fn choose(&self, mut all: Vec<HeldRecord>) -> Result<Option<HeldRecord>, PrivateRefused> {
+        prefer(&mut all, |held| held.holders().contains(self.own));
+        if all.len() <= 1 {
+            return Ok(all.pop());
+        }
+        let listed = |held: &HeldRecord| held.holders().iter().map(Name::as_str).collect::<Vec<_>>().join(",");
+        Err(PrivateRefused::Ambiguous(all.iter().map(listed).collect::<Vec<_>>().join(" and by ")))
     }
 
-    fn last(&self, id: &RecordId) -> Result<Option<TagEntry>, StateError> {
-        self.tag(id).map_or(Ok(None), |tag| TagTable::at(self.reader, self.moment).last(&self.scope, Some(&tag)))
-    }
-
-    fn revision(&self, id: &RecordId, entry: TagEntry) -> Result<Revision, HoldingsError> {
-        let Some(content) = self.contents.content(&entry.content())? else {
-            let last = TagTable::at(self.reader, Moment::LATEST).last(&self.scope, self.tag(id).as_ref())?;
-            let is_purged = last.is_some_and(|last| last.standing == Standing::Purged);
-            return Err(if is_purged { EditRefusal::Purged.into() } else { PrivateRefused::NotHere.into() });
-        };
-        let TagEntry { revision, owner, standing, author, transaction, height, created, .. } = entry;
-        let (cancelled, content, links) = (standing == Standing::Cancelled, content.record, vec![]);
-        Ok(Revision {
-            revision,
-            owner,
-            cancelled,
-            content,
-            links,
-            documents: vec![],
-            author,
-            transaction,
-            height,
-            created,
-            previous: None,
-        })
-    }
-
-    /// Checks a revision against its tag, the one before, and its type. Returns the policies that it must meet.
-    fn check(
+    /// One revision. `None` if there is none, or it was not for this organisation.
+    pub(super) fn revision(
         &self,
-        (keyed, PrivateContent { record: content, attachments, .. }): (PrivateEdit, &PrivateContent),
-        (record_type, rules): (&RecordType, &KeyRules),
-        author: &Name,
-        registry: &Registry,
-    ) -> Result<Vec<Demand>, HoldingsError> {
-        let table = TagTable::at(self.reader, self.moment);
-        let replaced = keyed.replaces().map(|revision| table.get(&self.scope, keyed.tag(), revision)).transpose()?;
-        let replaced = replaced.map(|found| found.ok_or(PrivateRefused::NotHere)).transpose()?;
-        let owner = replaced.as_ref().map(|entry| entry.owner.clone());
-        let mut edit = Edit { owner, ..Edit::create(self.scope.record_type.clone(), content.clone()) };
-        let id = edit.id(rules, author)?;
-        if keyed.tag() != Some(&self.tag(&id).ok_or(PrivateRefused::NotHere)?) {
-            return Err(PrivateRefused::Claim("its tag is not that of its key").into());
+        held: &HeldRecord,
+        revision: u64,
+    ) -> Result<Option<(TagEntry, PrivateContent)>, HoldingsError> {
+        let (table, scope, tag) = (self.table(), &held.scope, Some(&held.tag));
+        let entry =
+            if revision == held.last.revision { Some(held.last.clone()) } else { table.get(scope, tag, revision)? };
+        let Some(entry) = entry.filter(|_| revision <= held.last.revision) else { return Ok(None) };
+        if let Some(content) = self.contents.content(&entry.content())? {
+            return Ok(Some((entry, content)));
         }
-        check_size(content)?;
-        if let Some(entry) = replaced {
-            let before = self.revision(&id, entry)?;
-            let cancels = matches!(keyed, PrivateEdit::Cancel { .. });
-            if cancels && !are_same(&before.content, content) {
-                return Err(PrivateRefused::Claim("a cancellation repeats the content that it replaces").into());
-            }
-            edit = before.edit(edit.record_type, edit.content.filter(|_| !cancels));
+        if table.last(scope, tag)?.is_some_and(|last| last.standing == Standing::Purged) {
+            return Err(EditRefusal::Purged.into());
         }
-        if registry.rules >= RulesVersion::FOURTH {
-            edit.documents.clone_from(attachments);
-        }
-        let demands = demands(&edit, record_type, rules, author, registry.rules)?;
-        if let Some(content) = &edit.content {
-            let named = references(rules, content)?.into_iter().collect();
-            self.check_references(named, &edit, (edit.owner(author), &[]), registry)??;
-        }
-        Ok(demands)
-    }
-
-    /// Whether a reference names a private record of the same holders that is not cancelled.
-    fn has_target(
-        &self,
-        (_, target, name): &Reference<'_>,
-        own: &Name,
-        registry: &Registry,
-    ) -> Result<bool, HoldingsError> {
-        let Ok((_, rules)) = keyed_type(target, registry) else { return Ok(false) };
-        let scope = Scope { record_type: (*target).clone(), holders: self.scope.holders.clone() };
-        match Self::at(self.reader, self.contents, scope, self.moment)?.find(rules, name, own, registry) {
-            Ok(found) => Ok(matches!(found, Lookup::Found(_, found) if !found.cancelled)),
-            Err(HoldingsError::Refused(PrivateRefused::Edit(_))) => Ok(false),
-            Err(error) => Err(error),
-        }
+        let before = table.get(scope, tag, revision - 1)?;
+        let is_holder = before.iter().chain([&entry]).any(|entry| entry.holders_in(scope).contains(self.own));
+        if is_holder || entry.readers.contains(self.own) { Err(PrivateRefused::NotHere.into()) } else { Ok(None) }
     }
 }
 
-impl<R: StateReader + ?Sized> Revisions for Holdings<'_, R> {
-    type Error = HoldingsError;
-
-    fn current(&self, id: &RecordId) -> Result<Option<Revision>, HoldingsError> {
-        self.last(id)?.map(|entry| self.revision(id, entry)).transpose()
-    }
-
-    fn earlier(&self, id: &RecordId, revision: u64) -> Result<Revision, HoldingsError> {
-        let tag = self.tag(id).ok_or(EditRefusal::Missing)?;
-        let entry = TagTable::at(self.reader, self.moment).get(&self.scope, Some(&tag), revision)?;
-        self.revision(id, entry.ok_or(EditRefusal::Missing)?)
-    }
-
-    fn other_owners(&self, id: &RecordId) -> Result<Vec<Name>, HoldingsError> {
-        let mut others = Vec::new();
-        for owner in self.scope.holders.iter().filter(|owner| id.owner.as_ref().is_some_and(|own| own != *owner)) {
-            others.extend(self.has(&RecordId { owner: Some(owner.clone()), ..id.clone() })?.then(|| owner.clone()));
-        }
-        Ok(others)
-    }
-
-    /// No links are stored, so what the replaced content named is not looked up again.
-    fn check_references(
-        &self,
-        named: Vec<Reference<'_>>,
-        edit: &Edit,
-        (owner, _): (&Name, &[RecordId]),
-        registry: &Registry,
-    ) -> Result<Result<(), EditRefusal>, HoldingsError> {
-        let rules = keyed_type(&edit.record_type, registry).ok().map(|(_, rules)| rules);
-        let kept = rules.zip(edit.before.as_ref()).and_then(|(rules, before)| references(rules, before).ok());
-        let (kept, public) = (kept.unwrap_or_default(), RecordTable::at(self.reader, self.moment));
-        for reference in named.iter().filter(|reference| !kept.contains(reference)) {
-            if let Err(refusal) =
-                resolve(&public, [reference.clone()], owner, &EarlierLinks::default(), None, registry)?
-                && !self.has_target(reference, owner, registry)?
-            {
-                return Ok(Err(refusal));
-            }
-        }
-        Ok(Ok(()))
-    }
+/// The numbers of the revisions that are read, from this one back.
+pub(super) fn back_from(revision: u64) -> impl Iterator<Item = u64> {
+    (1..=revision).rev().take(MAX_LOOKBACK as usize)
 }
 
-/// Checks what a private record says of its content: its tag, and the signatures that it needs. `author` is an
-/// organisation.
-pub fn check_held(
-    (private, content): (&PrivateRecord, &PrivateContent),
-    author: &Name,
-    (reader, contents): (&(impl StateReader + ?Sized), &dyn Contents),
-    registry: &Registry,
-) -> Result<(), HoldingsError> {
-    let Some((name, record_type)) = private.record_type.as_ref().and_then(|it| registry.record_types.get_key_value(it))
-    else {
-        return Ok(());
-    };
-    let policies: Vec<Policy> = match (private.keyed, Scope::of(private).zip(record_type.keyed.as_ref())) {
-        (Some(PrivateEdit::Secret), _) if !content.attachments.is_empty() => {
-            return Err(PrivateRefused::Claim("a secret has no attachments").into());
-        }
-        (Some(PrivateEdit::Secret), _) => vec![],
-        (Some(keyed), Some((scope, rules))) => {
-            let holdings = Holdings::at(reader, contents, scope, Moment::LATEST)?;
-            let demands = holdings.check((keyed, content), (record_type, rules), author, registry)?;
-            demands.into_iter().map(|demand| demand.policy).collect()
-        }
-        _ => Vec::from_iter(record_type.policy_for_private(&content.record)),
-    };
-    if needs(name, policies, &private.holders, author)? != private.needs {
-        let why = if content.attachments.is_empty() {
-            "its `needs` are not the signatures that its type asks for"
-        } else {
-            "its `needs` are not the signatures that its type asks for; attach files to a step only if that has `documents: true`"
-        };
-        return Err(PrivateRefused::Claim(why).into());
-    }
-    Ok(())
+/// Keeps only the preferred records, if there are any. Returns whether there are.
+fn prefer(all: &mut Vec<HeldRecord>, is_preferred: impl Fn(&HeldRecord) -> bool) -> bool {
+    let has_any = all.iter().any(&is_preferred);
+    all.retain(|held| !has_any || is_preferred(held));
+    has_any
 }

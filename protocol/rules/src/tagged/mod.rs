@@ -13,14 +13,26 @@
 //! |---|---|
 //! | `table` | what the state has of them, and their execution |
 //! | `needs` | the signatures that a content asks for, as others may see them |
-//! | `holdings` | the records as a holder sees them, and its checks |
+//! | `holdings` | the records that one organisation has |
+//! | `parties` | who holds a revision, and what a new holder gets |
+//! | `targets` | which records a private one may name |
+//! | `check` | what a holder checks before it endorses |
+//! | `view` | public and private records together |
+//! | `fields` | what a compared row needs to become a private record |
 
+mod check;
+mod fields;
 mod holdings;
 mod needs;
+mod parties;
 mod table;
+mod targets;
+mod view;
 
 pub use self::{
-    holdings::{Contents, Holdings, HoldingsError, check_held},
+    fields::PrivateFields,
+    holdings::{Contents, HeldRecord, Holdings, HoldingsError, Location, MAX_LOOKBACK},
     needs::needs,
     table::{MAX_SCOPES, Scope, Standing, TagEntry, TagTable},
+    view::{PrivateRevision, RecordView, ViewedRecord},
 };

@@ -6,7 +6,7 @@ use sha2::{Digest as _, Sha256};
 
 use crate::{
     keyed::{EditRefusal, Moment, Origin, TAGS},
-    private::{ContentId, PrivateEdit, PrivateRecord, PrivateRefused},
+    private::{ContentId, PrivateEdit, PrivateRecord, PrivateRefused, private_id},
 };
 use minidlt_core::{
     codec,
@@ -20,10 +20,10 @@ use minidlt_state::{self as state, StateError, StateReader, StateRow, Writes};
 pub const MAX_SCOPES: usize = 4_096;
 
 /// The records among which a key is unique, and which have one secret.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Scope {
     pub record_type: Name,
-    /// In order.
+    /// Those of a record's first revision, in order.
     pub holders: Vec<Name>,
 }
 
@@ -31,7 +31,8 @@ impl Scope {
     /// `None` if the record has no key.
     pub fn of(private: &PrivateRecord) -> Option<Self> {
         let record_type = private.keyed.and(private.record_type.clone())?;
-        Some(Self { record_type, holders: private.holders.clone() })
+        let first = if private.first_holders.is_empty() { &private.holders } else { &private.first_holders };
+        Some(Self { record_type, holders: first.clone() })
     }
 
     /// What tells the record with this tag from all others. It covers the holders, so others cannot take a tag that they
@@ -54,6 +55,12 @@ impl Scope {
             None => secrets_of(record_type) + &holders.iter().map(Name::as_str).collect::<Vec<_>>().join(","),
         };
         format!("{key}/{revision}\0").into_bytes()
+    }
+
+    /// Whether any holders have a secret for a type. Otherwise it has no private records.
+    pub fn exists_for(reader: &(impl StateReader + ?Sized), record_type: &Name) -> Result<bool, StateError> {
+        let from = secrets_of(record_type).into_bytes();
+        Ok(!state::range(reader, u64::MAX, &from, &[from.as_slice(), &[u8::MAX]].concat(), 1)?.is_empty())
     }
 
     /// Those of a type that have a secret, and among whose holders an organisation is.
@@ -102,14 +109,35 @@ pub struct TagEntry {
     pub height: Height,
     /// The time of its block.
     pub created: Timestamp,
+    /// Those after this revision, unless they are the first ones.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub holders: Vec<Name>,
+    /// Those of this revision.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub readers: Vec<Name>,
+    /// Its position among the private records of a batch.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub index: Option<u16>,
 }
 
 impl TagEntry {
     fn after(before: Option<Self>, standing: Standing, root: Hash, origin: &Origin<'_>) -> Self {
         let Origin { author, transaction, block: Moment { created, height }, .. } = *origin;
-        let (revision, owner) =
-            before.map_or_else(|| (1, author.organisation.clone()), |it| (it.revision + 1, it.owner));
-        Self { revision, owner, standing, root, author: author.clone(), transaction, height, created }
+        let (revision, owner, holders) = before
+            .map_or_else(|| (1, author.organisation.clone(), vec![]), |it| (it.revision + 1, it.owner, it.holders));
+        Self {
+            revision,
+            owner,
+            standing,
+            root,
+            author: author.clone(),
+            transaction,
+            height,
+            created,
+            holders,
+            readers: vec![],
+            index: None,
+        }
     }
 
     fn decode(bytes: &[u8]) -> Result<Self, StateError> {
@@ -117,10 +145,15 @@ impl TagEntry {
     }
 
     pub fn content(&self) -> ContentId {
-        ContentId { record: self.transaction, root: self.root }
+        ContentId { record: private_id(&self.transaction, self.index), root: self.root }
     }
 
-    fn moment(&self) -> Moment {
+    /// The holders after this revision.
+    pub fn holders_in<'a>(&'a self, scope: &'a Scope) -> &'a [Name] {
+        if self.holders.is_empty() { &scope.holders } else { &self.holders }
+    }
+
+    pub fn moment(&self) -> Moment {
         Moment { created: self.created, height: self.height }
     }
 }
@@ -165,10 +198,16 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
         Ok(last)
     }
 
+    /// The current holders of the record that this is a revision of.
+    pub fn holders_of(&self, private: &PrivateRecord) -> Result<Vec<Name>, StateError> {
+        let Some((scope, keyed)) = Scope::of(private).zip(private.keyed) else { return Ok(private.holders.clone()) };
+        Ok(self.last(&scope, keyed.tag())?.map_or_else(|| private.holders.clone(), |it| it.holders_in(&scope).to_vec()))
+    }
+
     /// What a private record writes, or why it fails. Nothing if it has no key.
     pub fn execute(
         &self,
-        private: &PrivateRecord,
+        (private, index): (&PrivateRecord, Option<u16>),
         origin: &Origin<'_>,
     ) -> Result<Result<Option<StateRow>, PrivateRefused>, StateError> {
         let Some((scope, keyed)) = Scope::of(private).zip(private.keyed) else { return Ok(Ok(None)) };
@@ -180,18 +219,24 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
             (Some(last), _) if last.standing == Standing::Purged => Some(EditRefusal::Purged),
             (Some(last), _) if last.standing == Standing::Cancelled => Some(EditRefusal::Cancelled),
             (Some(last), None) => Some(EditRefusal::Taken(last.revision)),
-            (Some(last), Some(named)) => {
-                (named != last.revision).then_some(EditRefusal::Stale { named, found: last.revision })
+            (Some(last), Some(named)) if named != last.revision => {
+                Some(EditRefusal::Stale { named, found: last.revision })
+            }
+            (Some(last), Some(_)) => {
+                (last.holders_in(&scope) != private.holders_before()).then_some(EditRefusal::OtherHolders)
             }
         };
         if let Some(conflict) = conflict {
             return Ok(Err(conflict.into()));
         }
         let standing = if matches!(keyed, PrivateEdit::Cancel { .. }) { Standing::Cancelled } else { Standing::Active };
-        Ok(Ok(Some(write(&scope, keyed.tag(), &TagEntry::after(last, standing, private.root, origin)))))
+        let holders = Some(private.holders_after()).filter(|after| *after != scope.holders).unwrap_or_default();
+        let readers = private.readers.clone();
+        let entry = TagEntry { holders, readers, index, ..TagEntry::after(last, standing, private.root, origin) };
+        Ok(Ok(Some(write(&scope, keyed.tag(), &entry))))
     }
 
-    /// What the purge of the private record in transaction `id` writes, or why it fails. Nothing if that has no key.
+    /// What the purge of the private record `id` writes, or why it fails. Nothing if that has no key.
     pub fn purge(
         &self,
         (id, private): (&Hash, &PrivateRecord),
@@ -199,7 +244,7 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
     ) -> Result<Result<Option<StateRow>, &'static str>, StateError> {
         let Some((scope, keyed)) = Scope::of(private).zip(private.keyed) else { return Ok(Ok(None)) };
         // The loser of a race has the tag of the winner.
-        if self.get(&scope, keyed.tag(), keyed.revision())?.is_none_or(|entry| entry.transaction != *id) {
+        if self.get(&scope, keyed.tag(), keyed.revision())?.is_none_or(|entry| entry.content().record != *id) {
             return Ok(Err("that transaction failed, so it is no private record"));
         }
         let last = self.last(&scope, keyed.tag())?.filter(|last| last.standing != Standing::Purged);
@@ -207,14 +252,14 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
         Ok(Ok(end.map(|end| write(&scope, keyed.tag(), &end))))
     }
 
-    /// The transactions of all revisions of the record that this is one of. Empty if it has no key.
+    /// The ids of all revisions of the record that this is one of. Empty if it has no key.
     pub fn revisions_of(&self, private: &PrivateRecord) -> Result<Vec<Hash>, StateError> {
         let Some((scope, keyed)) = Scope::of(private).zip(private.keyed) else { return Ok(vec![]) };
         let mut all = Vec::new();
         while let Some(entry) = self.get(&scope, keyed.tag(), all.len() as u64 + 1)?
             && entry.standing != Standing::Purged
         {
-            all.push(entry.transaction);
+            all.push(entry.content().record);
         }
         Ok(all)
     }

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     keyed::Edit,
     registry::{Policy, RecordType, Registry, name_at},
-    transaction::{Body, Endorsement, Operation},
+    transaction::{Batch, Body, Endorsement, Operation},
 };
 use minidlt_core::{
     content::Content,
@@ -27,7 +27,7 @@ pub struct Excerpt {
 }
 
 /// What an excerpt is made of: the position of a transaction in its block, and those of its records. Without these, all
-/// its records of the type.
+/// its records of the type. The rows of a batch are always listed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Place(pub u32, pub Vec<u32>);
 
@@ -47,6 +47,12 @@ impl Excerpt {
                 documents: documents.clone(),
             },
             Operation::Revise(edits) => Operation::Revise(chosen(edits, records, |edit| edit.record_type == *of)),
+            Operation::Batch(batch) => {
+                let rows = || records.iter().map(|row| *row as usize);
+                let edits = rows().filter_map(|row| batch.edits.get(row)).cloned().collect();
+                let private = rows().filter_map(|row| batch.private.get(row.checked_sub(batch.edits.len())?));
+                Operation::Batch(Batch { private: private.cloned().collect(), edits }.into())
+            }
             whole => whole.clone(),
         };
         let endorsers = endorsements.iter().map(|one| one.endorser.clone()).collect();
@@ -75,23 +81,35 @@ impl<'a> Parties<'a> {
         let mut add = |at: u32, parties: BTreeSet<Name>| {
             parties.into_iter().for_each(|party| concerned.entry(party).or_default().push(at));
         };
+        let of_all = || self.named.iter().copied().chain([&author.organisation]);
         match operation {
-            Operation::Private(private) => return private.holders.iter().map(|one| (one.clone(), vec![])).collect(),
+            Operation::Private(private) => return private.recipients().map(|one| (one.clone(), vec![])).collect(),
             Operation::Record { contents, .. } => {
                 contents.iter().zip(0..).for_each(|(content, at)| add(at, self.named_in(content)));
             }
-            Operation::Revise(edits) => {
-                for (Edit { owner, before, content, .. }, at) in
-                    edits.iter().zip(0..).filter(|(edit, _)| edit.record_type == *self.name)
-                {
-                    let named = before.iter().chain(content).flat_map(|content| self.named_in(content));
-                    add(at, named.chain(owner.clone()).collect());
+            Operation::Revise(edits) => self.of_edits(edits).for_each(|(at, parties)| add(at, parties)),
+            Operation::Batch(batch) => {
+                for (at, parties) in self.of_edits(&batch.edits) {
+                    add(at, of_all().cloned().chain(parties).collect());
                 }
+                let rows = batch.private.iter().zip(batch.edits.len() as u32..);
+                for (private, at) in rows.filter(|(private, _)| private.record_type.as_ref() == Some(self.name)) {
+                    add(at, private.recipients().cloned().collect());
+                }
+                return concerned;
             }
             _ => {}
         }
-        concerned.extend(self.named.iter().copied().chain([&author.organisation]).map(|one| (one.clone(), vec![])));
+        concerned.extend(of_all().map(|one| (one.clone(), vec![])));
         concerned
+    }
+
+    /// The positions of the edits of this type, each with the organisations that it names.
+    fn of_edits(&self, edits: &[Edit]) -> impl Iterator<Item = (u32, BTreeSet<Name>)> {
+        edits.iter().zip(0..).filter(|(edit, _)| edit.record_type == *self.name).map(|(edit, at)| {
+            let named = edit.before.iter().chain(&edit.content).flat_map(|content| self.named_in(content));
+            (at, named.chain(edit.owner.clone()).collect())
+        })
     }
 
     fn named_in(&self, content: &Content) -> BTreeSet<Name> {

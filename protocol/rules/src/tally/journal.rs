@@ -3,11 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{Account, Excerpt, Place, Posting, PostingDigest, excerpt::Parties};
-use crate::{
-    keyed::Moment,
-    registry::Registry,
-    transaction::{Effect, Transaction},
-};
+use crate::{keyed::Moment, private::PrivateRecord, registry::Registry, transaction::Transaction};
 use minidlt_core::{codec, merkle, types::Name};
 use minidlt_state::{StateError, StateReader, Writes};
 
@@ -25,14 +21,10 @@ impl<'a> Journal<'a> {
 
     /// Counts a transaction that has taken effect.
     pub fn add(&mut self, transaction: &Transaction, position: u32) -> Result<(), StateError> {
-        let (one, several) = match &transaction.effect {
-            Effect::Records { record_type, .. } => (record_type.as_ref(), None),
-            Effect::Private(private) if !private.is_secret() => (private.record_type.as_ref(), None),
-            Effect::Revise(edits) => (None, Some(edits.types())),
-            _ => return Ok(()),
-        };
-        let registry = self.registry;
-        let types = one.into_iter().chain(several.into_iter().flatten());
+        if transaction.private_records().iter().any(PrivateRecord::is_secret) {
+            return Ok(());
+        }
+        let (registry, types) = (self.registry, transaction.effect.kind().record_types().into_iter());
         let types = types.filter_map(|name| registry.record_types.get_key_value(name));
         let mut types = types.filter(|(_, found)| found.tally_since.is_some()).peekable();
         if types.peek().is_none() {

@@ -30,6 +30,8 @@ const LIGHT_COST: u64 = 1 << 13;
 const BULK_COST_PER_BYTE: u64 = 8;
 const BULK_COST_PER_EDIT: u64 = 512;
 const BULK_VALUES_PER_KIB: usize = 256;
+/// About what the signed part of a private record has.
+const VALUES_PER_PRIVATE_RECORD: usize = 16;
 
 /// How long checking a transaction may take. It is no rule of blocks: nodes use it to share their time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -58,19 +60,30 @@ impl Transaction {
         if has_ca || self.module_bytes() > 0 || self.new_schema(registry).is_some() {
             return Weight::Heavy;
         }
-        let edits = if let Effect::Revise(edits) = &self.effect { edits.count() as u64 } else { 0 };
-        let values = self.typed_records().map(|(_, records)| records.values).sum();
+        let edits = self.effect.edits().map_or(0, |edits| edits.count() as u64);
+        let values = self.typed_records().map(|(_, records)| records.values).sum::<usize>();
+        let values = values + VALUES_PER_PRIVATE_RECORD * self.private_records().len();
         Weight::of(self.records_cost(registry).saturating_sub(BULK_COST_PER_EDIT * edits), values, self.size())
     }
 
-    /// The weight of checking the content of its private record.
-    pub fn content_weight(&self, content: &PrivateContent, registry: &Registry) -> Weight {
-        let name = if let Effect::Private(private) = &self.effect { private.record_type.as_ref() } else { None };
-        let Some(found) = name.and_then(|name| registry.record_types.get(name)) else { return Weight::Light };
-        let record = content.record.as_bytes();
-        let size = Records { count: 1, values: codec::scan(record, Profile::Json).unwrap_or(0), bytes: record.len() };
-        let looks = found.validation_cost(&size).max(found.revision_cost(&size)) + found.rereading_cost(&size);
-        Weight::of(looks, size.values, size.bytes)
+    /// The weight of checking the contents of its private records.
+    pub fn content_weight(&self, contents: &[PrivateContent], registry: &Registry) -> Weight {
+        // A join reads earlier revisions for their attachments, however small it is itself.
+        if self.private_records().iter().any(|private| !private.joining.is_empty()) {
+            return Weight::Heavy;
+        }
+        let (mut looks, mut values, mut bytes) = (0_u64, 0, 0);
+        for (private, content) in self.private_records().iter().zip(contents) {
+            let Some(found) = private.record_type.as_ref().and_then(|it| registry.record_types.get(it)) else {
+                continue;
+            };
+            let record = content.record.as_bytes();
+            let size =
+                Records { count: 1, values: codec::scan(record, Profile::Json).unwrap_or(0), bytes: record.len() };
+            looks += found.validation_cost(&size).max(found.revision_cost(&size)) + found.rereading_cost(&size);
+            (values, bytes) = (values + size.values, bytes + size.bytes);
+        }
+        Weight::of(looks.saturating_sub(BULK_COST_PER_EDIT * contents.len().saturating_sub(1) as u64), values, bytes)
     }
 
     /// Refuses what the rules in force allow, but would take too much time or memory to verify. This is a check on arrival
@@ -92,7 +105,7 @@ impl Transaction {
     fn typed_records(&self) -> impl Iterator<Item = (&Name, &Records)> {
         let (plain, keyed) = match &self.effect {
             Effect::Records { record_type: Some(name), records } => (Some((name, records)), &[][..]),
-            Effect::Revise(edits) => (None, &edits.0[..]),
+            Effect::Revise { edits, .. } => (None, &edits.0[..]),
             _ => (None, &[][..]),
         };
         plain.into_iter().chain(keyed.iter().map(|(name, records)| (name, records)))
@@ -129,8 +142,7 @@ impl Transaction {
             Effect::Contract(change) => change.fuel(),
             Effect::Invoke(invoke) => invoke.fuel,
             Effect::Records { .. }
-            | Effect::Revise(_)
-            | Effect::Private(_)
+            | Effect::Revise { .. }
             | Effect::Custody(_)
             | Effect::Evidence(_)
             | Effect::Withdraw(_)
@@ -142,8 +154,7 @@ impl Transaction {
     pub fn records(&self) -> usize {
         match &self.effect {
             Effect::Records { records, .. } => records.count,
-            Effect::Revise(edits) => edits.count(),
-            Effect::Private(_) => 1,
+            Effect::Revise { edits, private } => edits.count() + private.len(),
             Effect::Withdraw(_)
             | Effect::Custody(_)
             | Effect::Evidence(_)
@@ -155,12 +166,15 @@ impl Transaction {
 
     /// The cost of checking its records or its schema again by this registry, in the unit of [`crate::record_type`].
     pub fn validation_cost(&self, registry: &Registry) -> u64 {
-        match &self.effect {
-            Effect::Records { .. } | Effect::Revise(_) if registry.rules >= RulesVersion::FOURTH => {
+        let public = match &self.effect {
+            Effect::Records { .. } | Effect::Revise { .. } if registry.rules >= RulesVersion::FOURTH => {
                 self.records_cost(registry)
             }
             _ => self.base_cost(registry),
-        }
+        };
+        let tagged = self.private_records().iter().filter(|it| it.keyed.is_some() || it.needs.is_some()).count() as u64;
+        // Any batch fits a block by itself.
+        public + (tagged * TAGGED_COST).min(MAX_BLOCK_CHECK_COST.saturating_sub(public))
     }
 
     fn base_cost(&self, registry: &Registry) -> u64 {
@@ -168,14 +182,13 @@ impl Transaction {
             Effect::Records { record_type: Some(name), records } => {
                 registry.record_types.get(name).map_or(0, |record_type| record_type.validation_cost(records))
             }
-            Effect::Revise(edits) => edits.cost(registry),
+            Effect::Revise { edits, .. } => edits.cost(registry),
             Effect::Change(change) if matches!(**change, Change::SetRecordType(_)) => SCHEMA_CHECK_COST,
             // The first version of the rules does not count them.
             Effect::Change(_) if registry.rules.is_first() => 0,
             Effect::Change(_) => CHANGE_COST,
             Effect::Custody(_) | Effect::Withdraw(_) => CUSTODY_COST,
-            Effect::Private(private) if private.keyed.is_some() || private.needs.is_some() => TAGGED_COST,
-            Effect::Records { record_type: None, .. } | Effect::Private(_) | Effect::Evidence(_) => 0,
+            Effect::Records { record_type: None, .. } | Effect::Evidence(_) => 0,
             Effect::Contract(_) | Effect::Invoke(_) => 0,
         }
     }
@@ -189,6 +202,7 @@ impl Transaction {
     pub fn waiting_size(&self) -> usize {
         let decoded = match &self.effect {
             Effect::Invoke(invoke) => invoke.input.len(),
+            Effect::Revise { private, .. } if self.is_batch() => self.size() + size_of_val(&private[..]),
             Effect::Change(_) | Effect::Contract(_) => self.size(),
             _ => 0,
         };

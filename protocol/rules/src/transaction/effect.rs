@@ -25,8 +25,11 @@ pub enum Effect {
         record_type: Option<Name>,
         records: Records,
     },
-    Revise(Edits),
-    Private(Box<PrivateRecord>),
+    /// The operations `revise`, `private` and `batch`.
+    Revise {
+        edits: Edits,
+        private: Vec<PrivateRecord>,
+    },
     Custody(Box<CustodyChange>),
     Evidence(Box<UnverifiedEvidence>),
     Change(Box<Change>),
@@ -43,10 +46,17 @@ impl Effect {
                 let records = check_contents(&contents, size)?;
                 Ok(Self::Records { record_type, records })
             }
-            Operation::Revise(edits) => Ok(Self::Revise(Edits::of(&edits).map_err(Refusal::Malformed)?)),
+            Operation::Revise(edits) => {
+                Ok(Self::Revise { edits: Edits::of(&edits).map_err(Refusal::Malformed)?, private: vec![] })
+            }
+            Operation::Batch(batch) => {
+                batch.check_form().map_err(Refusal::Malformed)?;
+                let edits = if batch.edits.is_empty() { Ok(Edits::default()) } else { Edits::of(&batch.edits) };
+                Ok(Self::Revise { edits: edits.map_err(Refusal::Malformed)?, private: batch.private })
+            }
             Operation::Private(private) => {
                 private.check_form().map_err(Refusal::Malformed)?;
-                Ok(Self::Private(private))
+                Ok(Self::Revise { edits: Edits::default(), private: vec![*private] })
             }
             Operation::Custody(change) => {
                 change.check_form().map_err(Refusal::Malformed)?;
@@ -81,11 +91,19 @@ impl Effect {
         }
     }
 
+    /// The sizes of its public edits. `None` if it has none.
+    pub fn edits(&self) -> Option<&Edits> {
+        match self {
+            Self::Revise { edits, .. } if !edits.0.is_empty() => Some(edits),
+            _ => None,
+        }
+    }
+
     /// The roles of which this author needs at least one. Empty if none is needed; a contract's own policy says who may
     /// call it.
     pub(super) fn roles(&self, author: &Identity, registry: &Registry) -> &'static [Role] {
         match self {
-            Self::Records { .. } | Self::Revise(_) | Self::Private(_) => &[Role::Submitter],
+            Self::Records { .. } | Self::Revise { .. } => &[Role::Submitter],
             Self::Custody(change) => governance::roles_for(change.kind()),
             Self::Evidence(_) | Self::Invoke(_) => &[],
             Self::Withdraw(_) => Withdrawal::roles(author, registry),

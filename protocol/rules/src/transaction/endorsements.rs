@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::{Content, Effect, Refusal, Transaction};
 use crate::{
     contract, governance,
-    private::{PrivateRecord, PrivateRefused},
+    private::PrivateRefused,
     record_type::{self, TypeRefused},
     registry::{Explanation, NodeRole, Policy, PolicyContext, Registry, SignerRole, wording},
 };
@@ -31,21 +31,9 @@ impl Transaction {
                     None => Ok(()),
                 }
             }
-            Effect::Revise(_) => {
-                let Some(consent) = self.consent(registry)?.filter(|consent| !consent.demands.is_empty()) else {
-                    return Ok(());
-                };
-                let signers = self.signers(registry);
-                let Some(unmet) = consent.demands.iter().find(|demand| !demand.is_met(&signers, registry)) else {
-                    return Ok(());
-                };
-                // Nobody is asked for a signature if that cannot help.
-                consent.demands.iter().try_for_each(|demand| demand.check_meetable(registry))?;
-                let missing = unmet.explain(&signers, registry).missing();
-                Err(TypeRefused::Policy { name: unmet.record_type.clone(), missing }.into())
-            }
-            Effect::Private(_) | Effect::Custody(_) => {
-                let explained = self.explain(registry);
+            Effect::Revise { .. } | Effect::Custody(_) => {
+                self.check_consent(registry)?;
+                let explained = self.explain_private(registry);
                 let lacking = explained.into_iter().map(|(_, explained)| explained).filter(|explained| !explained.met);
                 match lacking.map(|lacking| lacking.missing()).collect::<Vec<_>>() {
                     missing if missing.is_empty() => Ok(()),
@@ -57,6 +45,21 @@ impl Transaction {
             Effect::Contract(change) => Ok(contract::permit(change, &self.signers(registry), registry)?),
             Effect::Invoke(invoke) => Ok(contract::permit_call(invoke, &self.signers(registry), registry).map(drop)?),
         }
+    }
+
+    /// Checks the signatures that its public edits need.
+    fn check_consent(&self, registry: &Registry) -> Result<(), Refusal> {
+        let Some(consent) = self.consent(registry)?.filter(|consent| !consent.demands.is_empty()) else {
+            return Ok(());
+        };
+        let signers = self.signers(registry);
+        let Some(unmet) = consent.demands.iter().find(|demand| !demand.is_met(&signers, registry)) else {
+            return Ok(());
+        };
+        // Nobody is asked for a signature if that cannot help.
+        consent.demands.iter().try_for_each(|demand| demand.check_meetable(registry))?;
+        let missing = unmet.explain(&signers, registry).missing();
+        Err(TypeRefused::Policy { name: unmet.record_type.clone(), missing }.into())
     }
 
     /// Explains, for each policy that applies, which parts its signers meet.
@@ -74,13 +77,12 @@ impl Transaction {
                 let of_type = name.map(|name| format!("record type '{name}'"));
                 of_type.zip(explained).into_iter().collect()
             }
-            Effect::Revise(_) => {
+            Effect::Revise { .. } | Effect::Custody(_) => {
                 let (consent, signers) = (self.consent(registry).ok().flatten(), self.signers(registry));
                 let demands = consent.iter().flat_map(|consent| &consent.demands);
-                demands.map(|demand| (demand.name(), demand.explain(&signers, registry))).collect()
+                let public = demands.map(|demand| (demand.name(), demand.explain(&signers, registry)));
+                public.chain(self.explain_private(registry)).collect()
             }
-            Effect::Private(private) => self.explain_private(private, registry),
-            Effect::Custody(change) => explain_each(change.policies(registry), &self.signers(registry), registry),
             Effect::Evidence(_) | Effect::Withdraw(_) => vec![],
             Effect::Change(change) => {
                 let explained = governance::explain(change, &self.signers(registry), registry);
@@ -136,27 +138,31 @@ impl Transaction {
         let of_contract = |name| in_force(before, name) != in_force(now, name);
         let other = match &self.effect {
             Effect::Records { record_type, .. } => record_type.as_ref().is_some_and(of_type),
-            Effect::Revise(edits) => edits.types().any(of_type),
+            Effect::Revise { edits, private } if private.is_empty() => edits.types().any(of_type),
             Effect::Invoke(invoke) => of_contract(&invoke.contract),
             Effect::Withdraw(_) => false,
             // The holders are organisations, whose standing and nodes count.
-            Effect::Private(_) | Effect::Custody(_) | Effect::Evidence(_) | Effect::Change(_) | Effect::Contract(_) => {
-                true
-            }
+            Effect::Revise { .. }
+            | Effect::Custody(_)
+            | Effect::Evidence(_)
+            | Effect::Change(_)
+            | Effect::Contract(_) => true,
         };
         // Who must hold documents depends on which organisations have a peer.
         other || self.has_documents() || self.signed_by().any(signer)
     }
 
-    /// Explains which holders have confirmed that they hold a private record, and which parts of its type's policy are
-    /// met. For both, only signatures of holders count: others cannot see the content.
-    fn explain_private(&self, private: &PrivateRecord, registry: &Registry) -> Vec<(String, Explanation)> {
-        let policies = private.type_policy(registry).into_iter().chain(&private.needs);
-        let of_type =
-            policies.filter_map(|it| Some((format!("record type '{}'", private.record_type.as_ref()?), it.clone())));
-        let mut signers = self.signers(registry);
-        signers.retain(|signer| private.holders.contains(&signer.organisation));
-        explain_each([("holders".to_owned(), private.policy())].into_iter().chain(of_type), &signers, registry)
+    /// Explains the policies of a change of custody, or those of its private records, each once. For these, only
+    /// signatures of holders count: others cannot see the content.
+    fn explain_private(&self, registry: &Registry) -> Vec<(String, Explanation)> {
+        if let Effect::Custody(change) = &self.effect {
+            return explain_each(change.policies(registry), &self.signers(registry), registry);
+        }
+        let Some(holders) = self.holders() else { return vec![] };
+        let (mut signers, mut seen) = (self.signers(registry), BTreeSet::new());
+        signers.retain(|signer| holders.contains(&signer.organisation));
+        let policies = self.distinct_private().flat_map(|(_, private)| private.policies(registry));
+        explain_each(policies.filter(|policy| !self.is_batch() || seen.insert(policy.clone())), &signers, registry)
     }
 
     /// Explains which parts of the record type's policy its signers meet.

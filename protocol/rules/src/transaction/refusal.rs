@@ -163,6 +163,12 @@ impl Refusal {
 
     /// Whether the same transaction may be accepted later.
     pub fn is_transient(&self) -> bool {
+        if let Self::Private(refused) = self {
+            return matches!(
+                refused.cause(),
+                PrivateRefused::Full(_) | PrivateRefused::DiskFull | PrivateRefused::NotHere
+            );
+        }
         matches!(
             self,
             Self::MempoolFull(_)
@@ -171,7 +177,6 @@ impl Refusal {
                 | Self::CollectingFull
                 | Self::CollectingShareFull(_)
                 | Self::FarFuture { .. }
-                | Self::Private(PrivateRefused::Full(_) | PrivateRefused::DiskFull | PrivateRefused::NotHere)
         )
     }
 }

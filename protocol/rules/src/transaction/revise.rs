@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use super::{Content, Effect, Operation, Refusal, Transaction};
+use super::{Content, Operation, Refusal, Transaction};
 use crate::{
     keyed::{self, Consent, Edit, EditRefusal, EditRefused, Edits, Moment, Origin},
     record_type::{self, MAX_BLOCK_CHECK_COST, SchemaMismatch},
@@ -15,8 +15,12 @@ use minidlt_state::{StateError, StateReader, Writes};
 impl Transaction {
     /// The edits. Empty for other operations.
     pub fn edits(&self) -> Result<Vec<Edit>, Refusal> {
+        if self.effect.edits().is_none() {
+            return Ok(vec![]);
+        }
         match self.body()?.operation {
             Operation::Revise(edits) => Ok(edits),
+            Operation::Batch(batch) => Ok(batch.edits),
             _ => Ok(vec![]),
         }
     }
@@ -24,12 +28,13 @@ impl Transaction {
     /// Checks the edits against their types, and returns what they need. [`Self::verify`] keeps the result, so this is
     /// done again only if a type has changed. `None` for other operations.
     pub(super) fn consent(&self, registry: &Registry) -> Result<Option<Arc<Consent>>, Refusal> {
-        let Effect::Revise(sizes) = &self.effect else { return Ok(None) };
+        let Some(sizes) = self.effect.edits() else { return Ok(None) };
         if let Some(known) = self.consent.as_ref().filter(|known| known.holds_for(sizes, registry)) {
             return Ok(Some(known.clone()));
         }
         permit(sizes, registry)?;
         let (edits, author) = (self.edits()?, &self.author.organisation);
+        check_public(&edits, registry)?;
         check_schemas(&edits, author, registry)?;
         Ok(Some(Consent::of(&edits, sizes, author, registry)?.into()))
     }
@@ -43,16 +48,40 @@ impl Transaction {
         let (head, block) = (Moment::LATEST, Moment::LATEST);
         let origin =
             Origin { author: &self.author, transaction: self.id, created: self.created, head, block, registry };
-        if let Effect::Private(private) = &self.effect {
-            return Ok(TagTable::at(reader, head).execute(private, &origin)?.err().map(Refusal::from));
-        }
-        let Effect::Revise(_) = &self.effect else { return Ok(None) };
-        let edits = self.edits().and_then(|edits| check_parties(&edits, registry).map(|()| edits));
-        match edits {
-            Ok(edits) => Ok(keyed::apply(&edits, &origin, reader, &mut Writes::new())?.err().map(Refusal::from)),
+        match self.edits().and_then(|edits| check_parties(&edits, registry).map(|()| edits)) {
+            Ok(edits) => Ok(self.revise(&edits, &origin, reader, &mut Writes::new())?.err()),
             Err(refusal) => Ok(Some(refusal)),
         }
     }
+
+    /// Executes its [edits](Self::edits) and its private records. If one of them fails, `writes` stays as it was.
+    pub fn revise(
+        &self,
+        edits: &[Edit],
+        origin: &Origin<'_>,
+        reader: &(impl StateReader + ?Sized),
+        writes: &mut Writes,
+    ) -> Result<Result<(), Refusal>, StateError> {
+        let (table, mut rows) = (TagTable::at(reader, origin.head).with(writes), Vec::new());
+        // The records are distinct, so none reads what another writes.
+        for (at, private) in self.private_records().iter().enumerate() {
+            match table.execute((private, self.index(at)), origin)? {
+                Ok(row) => rows.extend(row),
+                Err(refused) => return Ok(Err(refused.in_row(self.row(at)).into())),
+            }
+        }
+        Ok(keyed::apply(edits, origin, reader, writes)?.map(|()| writes.extend(rows)).map_err(Refusal::from))
+    }
+}
+
+/// In a private type, only records from before it was private have public edits. The error names no key.
+fn check_public(edits: &[Edit], registry: &Registry) -> Result<(), EditRefused> {
+    edits.iter().enumerate().try_for_each(|(at, edit)| match registry.privacy(&edit.record_type) {
+        Some(privacy) if !privacy.converted || edit.replaces.is_none() => {
+            Err(EditRefusal::PrivateType.of(at, &edit.record_type))
+        }
+        _ => Ok(()),
+    })
 }
 
 /// Makes the checks that need only the sizes of the edits.

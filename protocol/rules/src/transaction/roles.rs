@@ -38,8 +38,8 @@ impl Effect {
                 _ => vec![],
             },
             Self::Invoke(invoke) => invoke.needs.iter().collect(),
-            Self::Private(private) => private.needs.iter().collect(),
-            Self::Records { .. } | Self::Revise(_) | Self::Custody(_) | Self::Evidence(_) | Self::Withdraw(_) => vec![],
+            Self::Revise { private, .. } => private.iter().flat_map(|private| &private.needs).collect(),
+            Self::Records { .. } | Self::Custody(_) | Self::Evidence(_) | Self::Withdraw(_) => vec![],
         }
     }
 }

@@ -6,13 +6,13 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_bytes::ByteBuf;
 
-use super::Refusal;
+use super::{Batch, Refusal};
 use crate::{
     contract::{ContractChange, Invoke},
     evidence::Evidence,
     governance::Change,
     keyed::Edit,
-    private::{CustodyChange, PrivateRecord},
+    private::{CustodyChange, PrivateRecord, private_id},
     withdrawal::Withdrawal,
 };
 use minidlt_core::{
@@ -71,12 +71,47 @@ pub enum Operation {
     Revise(Vec<Edit>),
     /// Takes back a signature on a transaction that is not committed yet.
     Withdraw(Box<Withdrawal>),
+    /// Revises several private records, or private and public ones. From version 4 of the rules on.
+    Batch(Box<Batch>),
 }
 
 impl Operation {
     /// An operation that stores records without a type.
     pub fn records(contents: Vec<Content>) -> Self {
         Self::Record { record_type: None, contents, documents: vec![] }
+    }
+
+    /// The operation for these edits and private records: `revise`, `private` or `batch`.
+    pub fn revising(edits: Vec<Edit>, mut private: Vec<PrivateRecord>) -> Self {
+        match private.len() {
+            0 => Self::Revise(edits),
+            1 if edits.is_empty() => Self::Private(private.remove(0).into()),
+            _ => Self::Batch(Batch { private, edits }.into()),
+        }
+    }
+
+    /// Its edits of public records.
+    pub fn edits(&self) -> &[Edit] {
+        match self {
+            Self::Revise(edits) => edits,
+            Self::Batch(batch) => &batch.edits,
+            _ => &[],
+        }
+    }
+
+    pub fn private_records(&self) -> &[PrivateRecord] {
+        match self {
+            Self::Private(private) => std::slice::from_ref(private),
+            Self::Batch(batch) => &batch.private,
+            _ => &[],
+        }
+    }
+
+    /// Its private records with their ids, in the transaction with this id.
+    pub fn private_ids(&self, transaction: Hash) -> impl Iterator<Item = (Hash, &PrivateRecord)> {
+        let is_batch = matches!(self, Self::Batch(_));
+        let all = self.private_records().iter().zip(0..u16::MAX);
+        all.map(move |(private, index)| (private_id(&transaction, is_batch.then_some(index)), private))
     }
 }
 

@@ -1,9 +1,12 @@
 //! Records with a key, on a chain in memory.
 
+mod batches;
 mod consent;
+mod consortium;
 mod execution;
 mod links;
 mod private;
+mod private_types;
 mod proofs;
 mod sheets;
 mod steps;

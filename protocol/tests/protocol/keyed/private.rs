@@ -8,9 +8,9 @@ use minidlt_protocol::{
     private::{Attachment, ContentId, CustodyChange, PrivateContent, PrivateEdit, PrivateRecord, Purge, Share},
     registry::{Policy, Role},
     state::StateError,
-    tagged::{Contents, Holdings, HoldingsError, Scope, TagTable, check_held},
+    tagged::{Contents, Holdings, HoldingsError, Location, RecordView, Scope, TagTable},
     transaction::{Content, Operation, Transaction},
-    types::{Hash, RulesVersion},
+    types::{Hash, Name, RulesVersion},
 };
 use serde_json::{Value, json};
 
@@ -32,6 +32,11 @@ struct Holders {
 impl Contents for Holders {
     fn content(&self, id: &ContentId) -> Result<Option<PrivateContent>, StateError> {
         Ok(self.contents.get(&id.root).cloned())
+    }
+
+    /// Records whose holders are given need no index.
+    fn locate(&self, _: &Name, _: &str) -> Result<Vec<Location>, HoldingsError> {
+        Err(StateError("there is no index".into()).into())
     }
 }
 
@@ -62,14 +67,16 @@ impl Holders {
     }
 
     fn tag(&self, record_type: &str, named: &str) -> Hash {
-        let holdings = Holdings::at(&self.food.ledger.state, self, scope(record_type), Moment::LATEST).unwrap();
-        holdings.tag(&id(record_type, named)).unwrap()
+        let (ledger, own) = (&self.food.ledger, name("Org01"));
+        let holdings = Holdings::new(&ledger.state, self, &own, &ledger.registry);
+        holdings.tag(&scope(record_type), &id(record_type, named)).unwrap().unwrap()
     }
 
     /// Why a holder does not endorse it, or `ok`.
     fn held(&self, record: &PrivateRecord) -> String {
         let (ledger, content) = (&self.food.ledger, &self.contents[&record.root]);
-        match check_held((record, content), &name("Org01"), (&ledger.state, self), &ledger.registry) {
+        let own = name("Org01");
+        match Holdings::new(&ledger.state, self, &own, &ledger.registry).check(&[], &[(record, content)], &own) {
             Ok(()) => "ok".into(),
             Err(HoldingsError::Refused(refused)) => refused.to_string(),
             Err(HoldingsError::State(error)) => panic!("{error}"),
@@ -120,8 +127,11 @@ fn private_key_is_taken_once_and_a_purge_ends_its_record() {
         moments.push(holders.food.now());
     }
     for (moment, revision) in moments.iter().zip(1..) {
-        let holdings = Holdings::at(&holders.food.ledger.state, &holders, scope("lot"), *moment).unwrap();
-        let found = holdings.current(&id("lot", "P-1@Org01")).unwrap().unwrap();
+        let (reader, registry, both) =
+            (&holders.food.ledger.state, &holders.food.ledger.registry, scope("lot").holders);
+        let holdings = Holdings::new(reader, &holders, &both[0], registry);
+        let view = RecordView { reader, registry, moment: *moment, private: Some(&holdings), holders: &both };
+        let found = view.current(&id("lot", "P-1@Org01")).unwrap().unwrap();
         assert_eq!((found.revision, &found.content.to_json().unwrap()["kg"]), (revision, &json!(revision)));
     }
 
@@ -233,8 +243,9 @@ fn attachments_of_a_private_step_need_the_signatures_of_an_amendment() {
         content["status"] = json!("received");
         let step = holders.record("shipment", PrivateEdit::Amend { tag, replaces: 1 }, &content);
         let (ledger, plain) = (&holders.food.ledger, holders.contents[&step.root].clone());
-        let by_receiver =
-            |content| check_held((&step, &content), &name("Org02"), (&ledger.state, &holders), &ledger.registry);
+        let own = name("Org02");
+        let holdings = Holdings::new(&ledger.state, &holders, &own, &ledger.registry);
+        let by_receiver = |content| holdings.check(&[], &[(&step, &content)], &own);
         assert!(by_receiver(plain.clone()).is_ok());
         let terms = Attachment { name: "terms.txt".into(), bytes: 3, sha256: Hash::ZERO };
         assert_eq!(by_receiver(plain.with_attachments(vec![terms])).is_err(), is_refused);

@@ -25,15 +25,18 @@ pub fn frame(state: &State, height: Height, filter: &Filter, access: Option<&Acc
     text.ok_or_else(|| Problem::internal(format!("block {height} is missing")))
 }
 
-fn keeps(filter: &Filter, TransactionView { body, content, result, .. }: &TransactionView) -> bool {
+fn keeps(filter: &Filter, view: &TransactionView) -> bool {
+    let TransactionView { body, result, .. } = view;
     match &body.operation {
         _ if result.as_ref().is_some_and(|result| !result.is_ok()) => false,
-        Operation::Private(private) => {
-            !private.is_secret()
-                && filter.passes(private.record_type.as_ref(), content.as_ref().and_then(Option::as_ref))
-        }
         // It names no type, and whoever keeps a private record must hear of its purge.
         Operation::Custody(_) => true,
-        _ => contents(body).into_iter().any(|(record_type, content)| filter.passes(record_type, content)),
+        _ => {
+            contents(body).into_iter().any(|(record_type, content)| filter.passes(record_type, content))
+                || body.operation.private_records().iter().zip(view.private_views()).any(|(private, shown)| {
+                    !private.is_secret()
+                        && filter.passes(private.record_type.as_ref(), shown.content.flatten().as_ref())
+                })
+        }
     }
 }

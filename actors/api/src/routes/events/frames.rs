@@ -62,7 +62,7 @@ pub fn is_old(state: &State, height: Height) -> bool {
 
 /// The reader's right to see private records, if the block may have some.
 pub fn private_access(state: &State, height: Height, view: View, reader: &Identity) -> Option<Access> {
-    let is_private = |transaction: &SharedTransaction| matches!(transaction.effect, Effect::Private(_));
+    let is_private = |transaction: &SharedTransaction| !transaction.private_records().is_empty();
     let has_private = || state.api.ledger.recent(height).is_none_or(|block| block.transactions.iter().any(is_private));
     state.private.access(reader).ok().filter(|_| view == View::Full && has_private())
 }

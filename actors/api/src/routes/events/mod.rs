@@ -86,6 +86,7 @@ fn subject(query: EventsQuery, conditions: Vec<Condition>) -> Result<Subject, Pr
             ..
         } => Ok(Subject::Revisions(name, conditions)),
         EventsQuery { revisions: Some(_), .. } => Err(Problem::bad_request("revisions goes only with from and where")),
+        EventsQuery { private: Some(_), .. } => Err(Problem::bad_request("private goes only with revisions")),
         EventsQuery { record_type, view: None | Some(View::Full), contract: None, event: None, .. } if is_filtered => {
             Ok(Subject::Matches(conditions::Filter { record_type, conditions }))
         }
@@ -123,8 +124,14 @@ pub async fn get(
         told: None,
     });
     let registry = state.api.members.registry();
+    let mut with_private = false;
     if let Some(name) = &query.revisions {
-        type_named(name, &registry)?;
+        let is_all_private = type_named(name, &registry)?.1.is_all_private();
+        with_private = query.private.unwrap_or(is_all_private)
+            && match state.private.access(&caller.identity) {
+                Err(refusal) if is_all_private => return Err(refusal.into()),
+                access => access.is_ok(),
+            };
     }
     if let Some(name) = query.record_type.as_ref().filter(|name| !registry.record_types.contains_key(*name)) {
         return Err(no_type(name));
@@ -149,6 +156,8 @@ pub async fn get(
         taken,
         next,
         subject,
+        with_private,
+        lacking_since: None,
         proposals,
         reported: None,
         has_caught_up: false,
@@ -209,6 +218,7 @@ enum End {
     Unwelcome,
     /// The reader may not use the API any more, and why.
     Dismissed(&'static str),
+    Lacking,
     Stopping,
     Failed,
 }
@@ -219,7 +229,7 @@ impl End {
         match self {
             Self::Slow => Some("slow-subscriber"),
             Self::Unwelcome => Some("unwelcome-frame"),
-            Self::Gone | Self::Dismissed(_) | Self::Stopping | Self::Failed => None,
+            Self::Gone | Self::Dismissed(_) | Self::Lacking | Self::Stopping | Self::Failed => None,
         }
     }
 }
@@ -227,6 +237,10 @@ impl End {
 /// Limit: the time between pings, or between frames that tell the progress. They keep proxies and firewalls from
 /// closing an idle connection.
 const PING_EVERY: Duration = Duration::from_secs(20);
+/// Limit: how long a stream waits for private contents. Then it omits those of a reader, and ends for those of a holder.
+const CONTENTS_WAIT: Duration = Duration::from_secs(60);
+/// How often a stream checks whether private contents have arrived.
+const CONTENTS_POLL: Duration = Duration::from_millis(100);
 /// A reader has the time for a frame once for each part of this size.
 const PART_BYTES: usize = 1 << 20;
 
@@ -238,6 +252,10 @@ struct Stream {
     taken: watch::Receiver<()>,
     next: Height,
     subject: Subject,
+    /// Whether revisions include private ones.
+    with_private: bool,
+    /// When it began to wait for their contents. The blocks of one catch-up share one wait.
+    lacking_since: Option<Instant>,
     /// If the reader wants to hear of them.
     proposals: Option<ProposalChanges>,
     /// The height up to which the reader knows that it has everything. `None` before the first frame.
@@ -269,6 +287,7 @@ impl Stream {
                 (CloseCode::Unsupported, Some(format!("nothing is read here but control frames; {resume}")))
             }
             End::Dismissed(why) => (CloseCode::Policy, Some(format!("{why}; {resume}"))),
+            End::Lacking => (CloseCode::Again, Some(format!("this node is still fetching private records; {resume}"))),
             End::Stopping => (CloseCode::Away, Some(format!("the node stops; {resume}"))),
             End::Failed => (CloseCode::Error, Some(format!("the node failed; {resume}"))),
         };
@@ -303,6 +322,7 @@ impl Stream {
     }
 
     async fn catch_up(&mut self, head: Height) -> Result<(), End> {
+        self.lacking_since = None;
         while self.next <= head {
             if let Some(why) = self.reader.why_dismissed(&self.state) {
                 return Err(End::Dismissed(why));
@@ -343,7 +363,21 @@ impl Stream {
             }
             Subject::Revisions(name, conditions) => {
                 let (node, name, conditions, from) = (state.clone(), name.clone(), conditions.clone(), self.next);
-                let found = blocking(move || records::next(&node, &name, &conditions, from, head)).await;
+                let access = self.with_private.then(|| state.private.access(&self.reader.identity)).transpose();
+                let access = access.map_err(|_| End::Dismissed("you may no longer read private records"))?;
+                let is_overdue = self.lacking_since.is_some_and(|since| since.elapsed() > CONTENTS_WAIT);
+                let found =
+                    blocking(move || records::next(&node, &name, &conditions, access.as_ref(), from, head, is_overdue))
+                        .await;
+                let Some(found) = found.transpose() else {
+                    drop(turn);
+                    if is_overdue {
+                        return Err(End::Lacking);
+                    }
+                    self.lacking_since.get_or_insert_with(Instant::now);
+                    tokio::time::sleep(CONTENTS_POLL).await;
+                    return Ok(());
+                };
                 found.map(|Scan { upto, frame }| (upto, frame.map(ByteString::from)))
             }
         };

@@ -67,8 +67,10 @@ pub async fn attachment(
     let (turn, node, wanted) = (state.transfers.wait(&caller.identity).await?, state.clone(), name.clone());
     let file = blocking(move || {
         let unknown = || Problem::not_found(format!("proposal {id} has no attachment {wanted:?} here"));
-        let proposal = viewer.find(&id)?;
-        let content = proposal.transaction().documents().or(viewer.content(&proposal, usize::MAX)?);
+        let proposal = node.api.proposals.inbox.store.get_by_prefix(&id).filter(|proposal| viewer.sees(proposal));
+        let proposal = proposal.ok_or(NotKept::Unknown(id))?;
+        let named = proposal.transaction().private_ids().filter(|(record, _)| *record == id);
+        let content = proposal.transaction().documents().or(viewer.contents(named, usize::MAX)?.pop());
         let content = content.ok_or_else(unknown)?;
         let attached = content.attached().unwrap_or_default();
         let (leaf, _) = attached.iter().find(|(_, one)| one.name == wanted).ok_or_else(unknown)?;

@@ -6,7 +6,7 @@ use actix_web::web;
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_protocol::{
     draft::Draft,
-    private::PrivateContent,
+    private::{PrivateContent, PrivateRecord},
     proposals::{NotKept, NoteKind, Outcome, Proposal},
     registry::{MemberStatus, Registry},
     transaction::{Readable, open},
@@ -47,7 +47,7 @@ impl Viewer {
 
     /// Who may not read private records still sees what became of his own.
     pub fn sees(&self, proposal: &Proposal) -> bool {
-        proposal.private().is_none() || self.may_read_private() || proposal.transaction().author == self.who
+        proposal.holders().is_none() || self.may_read_private() || proposal.transaction().author == self.who
     }
 
     pub fn find(&self, id: &Hash) -> Result<Arc<Proposal>, Problem> {
@@ -76,16 +76,25 @@ impl Viewer {
         Ok(ended.unwrap_or_else(|| proposal.clone()))
     }
 
-    /// The content of its private record, if the caller may read it and it has at most so many bytes.
-    pub fn content(&self, proposal: &Proposal, most: usize) -> Result<Option<PrivateContent>, Problem> {
-        let Some((access, private)) = self.access.as_ref().zip(proposal.private()) else { return Ok(None) };
-        match access.view().content(&proposal.id(), private)? {
-            Visibility::Content(content) if content.size() <= most => {
-                access.log(&proposal.id());
-                Ok(Some(*content))
+    /// The contents of these private records of a proposal, if the caller may read all and they fit into `room` bytes.
+    pub fn contents<'a>(
+        &self,
+        records: impl Iterator<Item = (Hash, &'a PrivateRecord)>,
+        mut room: usize,
+    ) -> Result<Vec<PrivateContent>, Problem> {
+        let Some(access) = &self.access else { return Ok(vec![]) };
+        let mut all = Vec::new();
+        for (id, private) in records {
+            match access.view().content(&id, private)? {
+                Visibility::Content(content) if content.size() <= room => {
+                    room -= content.size();
+                    all.push((id, *content));
+                }
+                _ => return Ok(vec![]),
             }
-            _ => Ok(None),
         }
+        all.iter().for_each(|(id, _)| access.log(id));
+        Ok(all.into_iter().map(|(_, content)| content).collect())
     }
 
     pub fn listed(&self, proposal: &Proposal) -> Result<String, Problem> {
@@ -135,13 +144,15 @@ impl Viewer {
         {
             ending.reason.push_str(", but not on the ledger: a copy can be committed until it expires");
         }
+        let mut contents = self.contents(transaction.private_ids(), content_bytes)?;
         Ok(WaitingProposal {
             id: transaction.id,
             author: transaction.author.clone(),
             created: transaction.created,
             expires: transaction.expires,
             operation: draft.map(|draft| Readable(&draft.body.operation)),
-            content: self.content(proposal, content_bytes)?,
+            content: contents.pop_if(|_| !transaction.is_batch()),
+            contents,
             endorsers: proposal.endorsers().cloned().collect(),
             waits_for: transaction.waits_for(&policies),
             policies: policies.into_iter().map(NeededPolicy::from).collect(),
@@ -158,5 +169,5 @@ impl Viewer {
 fn opened(proposal: &Proposal) -> Result<Draft, Problem> {
     let opened = open(proposal.transaction().bytes.as_slice());
     let (signed, body) = opened.map_err(|refusal| Problem::internal(refusal.to_string()))?;
-    Ok(Draft { signed, body, id: proposal.id(), content: None })
+    Ok(Draft { signed, body, id: proposal.id(), content: None, batch: vec![] })
 }

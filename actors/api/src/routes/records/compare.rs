@@ -7,18 +7,16 @@ use std::{
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_protocol::{
-    contract::SharedReader,
     detail::ErrorDetail,
-    keyed::{Comparison, Demand, RecordId, RecordTable, Revisions as _, RowToCompare, Sheet, Verdict},
-    private::{PrivateEdit, PrivateRecord, PrivateRefused},
+    keyed::{self, Comparison, Demand, Edit, RecordId, RowToCompare, Sheet, Verdict},
+    private::{Attachment, PrivateRefused},
     record_type,
     registry::{Explanation, Policy, PolicyContext, RecordType, Registry, Requirement, SignerRole, waits_for},
-    tagged::{Holdings, HoldingsError, Scope, needs},
+    tagged::{HoldingsError, Scope, Standing, needs},
     transaction::{Content, Refusal},
     types::{Hash, Identity, Name},
     values::Formats,
 };
-use minidlt_storage::ledger::reader::ReadError;
 use minidlt_wire::{
     ComparedRow, ComparedRows, NeededSigner, Objection, PrivateFields, ProblemKind, Record, RecordQuery, RowStatus,
     Rows, SheetRow,
@@ -26,9 +24,9 @@ use minidlt_wire::{
 };
 
 use super::{
-    holders::{Holders, listed, scope},
     moment,
     new_keys::NewKeys,
+    selection::{Selection, View, listed, with_own},
     type_named,
 };
 use crate::{
@@ -71,84 +69,124 @@ pub async fn post(
 }
 
 fn compare(state: &State, caller: &Identity, name: &Name, asked: Rows) -> Result<ComparedRows, Problem> {
-    let Rows { rows, fields, insist, accept_keys, cancel, holders } = asked;
+    let Rows { rows, fields, insist, accept_keys, cancel, holders, private, skip_references, attach } = asked;
     if rows.len() > COMPARED_ROWS {
         return Err(Problem::payload_too_large(format!("{} rows; at most {COMPARED_ROWS} are compared", rows.len())));
     }
-    let (registry, reader) = (&*state.api.members.registry(), state.api.ledger.state());
+    let registry = &*state.api.members.registry();
     let (moment, height) = moment(state, RecordQuery::default())?;
-    let judge = SignerFinder { caller, registry };
+    let judge = SignerFinder { caller, registry, tells_holders: private };
     let is_unkeyed = registry.record_types.get(name).is_some_and(|found| found.keyed.is_none() && !cancel);
     // This tells nothing of what is held, so whoever submits may ask.
     if is_unkeyed {
         let found = record_type::active(name, registry).map_err(|refused| Problem::refused(&Refusal::from(refused)))?;
-        let scope = (!holders.is_empty()).then(|| scope(caller, name, holders)).transpose()?;
-        let rows = rows.iter().map(|row| judge.without_key(&row.content, (name, found), scope.as_ref())).collect();
+        let holders = with_own(caller, holders)?;
+        let rows = rows.iter().map(|row| judge.without_key(&row.content, (name, found), &holders)).collect();
         return Ok(ComparedRows { height, rows, secret_missing: false });
     }
-    let holders = (!holders.is_empty()).then(|| Holders::new(state, caller, name, holders)).transpose()?;
+    let has_private = private || !holders.is_empty();
+    let mut selection = Selection::new(state, caller, name, holders, Some(has_private))?;
+    // Only those who may read private records learn which keys are held.
+    selection.access = selection.access.or_else(|| state.private.access(caller).ok());
     let (record_type, rules) = type_named(name, registry)?;
+    let mut rules = rules.clone();
+    rules.references.retain(|_, _| !skip_references);
+    let rules = &rules;
     let formats = Formats::of_type(record_type);
     let (record_type, author) = ((name, record_type, rules), &caller.organisation);
     let fields = fields.map(BTreeSet::from_iter);
     let mut new_keys = (!insist && !accept_keys).then(|| NewKeys::new(rules));
-    let Some(holders) = holders else {
-        let table = RecordTable::at(&*reader, moment);
+    selection.read(state, moment, |all, _| {
+        let table = View { private: all.private.filter(|_| has_private), ..*all };
         let sheet = Sheet { table, registry, record_type, formats, author, fields, insist, cancel };
-        // Others must not learn which keys are held.
-        let access = state.private.access(caller).ok().filter(|_| !insist && !cancel);
-        let private = access.as_ref().map(|access| access.all_holdings(&reader, name)).transpose()?.unwrap_or_default();
-        let tags: usize = private.iter().map(|holdings| if rules.common { 1 } else { holdings.holders().len() }).sum();
-        // Cancelling a record is how a wrong key is corrected.
-        let exists = |id: &RecordId| Ok(sheet.table.standing(id)?.is_some_and(|(_, cancelled)| !cancelled));
+        let guarded =
+            if insist || cancel || !all.holders.is_empty() { vec![] } else { holder_lists(all, name, author)? };
+        let tags: usize = guarded.iter().map(Vec::len).sum();
+        let is_held_by_others = |row: &RowToCompare| -> Result<bool, HoldingsError> {
+            let edit = Edit { owner: row.owner.clone(), ..Edit::create(name.clone(), row.content.clone()) };
+            Ok(sheet.table.held(&edit.id(rules, author)?)?.is_some_and(|held| !held.holders().contains(author)))
+        };
         let rows = each(rows, |row| {
-            let comparison = sheet.compare(row).map_err(ReadError::from)?;
-            let (read, held) = (comparison.read + tags * TAG_BYTES, held_privately(&comparison, &private)?);
-            let objection = held.or(suspicious(&comparison, new_keys.as_mut(), exists)?);
-            Ok((
-                read,
-                shown(comparison, new_keys.as_ref(), |demands| {
-                    objection.clone().map_or_else(|| judge.public(demands), Err)
-                }),
-            ))
-        });
-        return Ok(ComparedRows { height, rows: rows?, secret_missing: false });
-    };
-    let sheet =
-        Sheet { table: holders.at(&reader, moment)?, registry, record_type, formats, author, fields, insist, cancel };
-    let rows = each(rows, |row| {
-        let comparison = match sheet.compare(row) {
-            Err(HoldingsError::Refused(PrivateRefused::Edit(purged))) => {
-                return Ok((0, row_of(RowStatus::Refused, Err(objection(purged.kind(), &purged, purged.details())))));
+            let compared = match of_row(sheet.compare(row)) {
+                // They may never send the missing revision, so it must not fail the other rows.
+                Err(HoldingsError::Refused(refused)) if is_held_by_others(row)? => Err(private_objection(refused)),
+                other => other?,
+            };
+            let mut comparison = match compared {
+                Ok(comparison) => comparison,
+                Err(objection) => return Ok((0, row_of(RowStatus::Refused, Err(objection)))),
+            };
+            if attach && let (Verdict::Unchanged, Some(current)) = (&comparison.verdict, &comparison.current) {
+                // Who must sign does not depend on the file.
+                let documents = vec![Attachment { name: String::new(), bytes: 0, sha256: Hash::ZERO }];
+                let edit = Edit { documents, ..current.edit(name.clone(), Some(current.content.clone())) };
+                let demands = keyed::demands(&edit, record_type.1, rules, author, registry.rules);
+                comparison.verdict = demands.map_or_else(Verdict::Refused, Verdict::Changed);
             }
-            compared => compared?,
+            let existing = comparison.id.as_ref().filter(|_| has_private && comparison.current.is_some());
+            let current = existing.map(|id| sheet.table.get(id)).transpose()?.flatten().map(|it| selection.show(it));
+            let fields = of_row(sheet.private_fields(row, &comparison, caller))?;
+            let held =
+                if matches!(fields, Ok(None)) { held_privately(&comparison, all, &guarded, author)? } else { None };
+            let objection = held.or(suspicious(&comparison, new_keys.as_mut(), &sheet.table)?);
+            let read = comparison.read + tags * TAG_BYTES;
+            let row = shown(comparison, new_keys.as_ref(), |demands| match objection.map_or(fields, Err)? {
+                Some(fields) => Ok(judge.private(name, fields, true)),
+                None => judge.public(demands),
+            });
+            Ok((read, ComparedRow { current: row.current.map(|public| current.unwrap_or(public)), ..row }))
+        })?;
+        let scope = Scope { record_type: name.clone(), holders: all.holders.to_vec() };
+        let secret_missing = match sheet.table.private {
+            Some(holdings) if !private => !holdings.has_secret(&scope)?,
+            _ => rows.iter().any(|row| row.private.as_ref().is_some_and(|fields| fields.keyed.is_none())),
         };
-        comparison.current.iter().for_each(|current| holders.log(current));
-        let replaces = comparison.current.as_ref().map(|current| current.revision);
-        let keyed = comparison.id.as_ref().and_then(|id| sheet.table.tag(id)).map(|tag| match replaces {
-            None => PrivateEdit::Create { tag },
-            Some(replaces) if cancel => PrivateEdit::Cancel { tag, replaces },
-            Some(replaces) => PrivateEdit::Amend { tag, replaces },
-        });
-        let objection = suspicious(&comparison, new_keys.as_mut(), |id| Ok(sheet.table.has(id)?))?;
-        let signing = |demands: &[Demand]| {
-            objection.clone().map_or(Ok(()), Err)?;
-            let policies = demands.iter().map(|demand| demand.policy.clone());
-            let signers = judge.private(policies, &holders.scope, keyed)?;
-            Ok(Signers { private: signers.private.filter(|_| keyed.is_some()), ..signers })
-        };
-        Ok((comparison.read, shown(comparison, new_keys.as_ref(), signing)))
-    });
-    Ok(ComparedRows { height, rows: rows?, secret_missing: !sheet.table.has_secret() })
+        Ok(ComparedRows { height, rows, secret_missing })
+    })
+}
+
+/// Separates the refusal of one row from an error of the whole request.
+fn of_row<T>(result: Result<T, HoldingsError>) -> Result<Result<T, Objection>, HoldingsError> {
+    match result {
+        Err(HoldingsError::Refused(refused)) if refused != PrivateRefused::NotHere => {
+            Ok(Err(private_objection(refused)))
+        }
+        other => other.map(Ok),
+    }
+}
+
+fn private_objection(refused: PrivateRefused) -> Objection {
+    match &refused {
+        PrivateRefused::Edit(edit) => objection(edit.kind(), edit, edit.details()),
+        PrivateRefused::Ambiguous(_) => objection(ProblemKind::AmbiguousKey.name(), &refused, refused.details()),
+        _ => objection(refused.kind(), &refused, refused.details()),
+    }
+}
+
+/// The holders among whose records the key of a public row is looked for. Their secrets also find purged records, and
+/// need no index. In a private type, an empty list stands for all.
+fn holder_lists(view: &View<'_>, name: &Name, own: &Name) -> Result<Vec<Vec<Name>>, HoldingsError> {
+    let Some(holdings) = view.private else { return Ok(vec![]) };
+    if view.registry.privacy(name).is_some() {
+        return Ok(vec![vec![]]);
+    }
+    let has_secret = |scope: &Scope| !matches!(holdings.has_secret(scope), Err(HoldingsError::Refused(_)));
+    Ok(Scope::all(view.reader, name, own)?.into_iter().filter(has_secret).map(|scope| scope.holders).collect())
 }
 
 /// Objects to a new row whose key is probably not meant.
 fn suspicious(
     row: &Comparison,
     keys: Option<&mut NewKeys>,
-    exists: impl Fn(&RecordId) -> Result<bool, ReadError>,
-) -> Result<Option<Objection>, ReadError> {
+    view: &View<'_>,
+) -> Result<Option<Objection>, HoldingsError> {
     let (Some(id), Verdict::New(_), Some(keys)) = (&row.id, &row.verdict, keys) else { return Ok(None) };
+    let has_public = view.holders.is_empty() && view.registry.privacy(&id.record_type).is_none_or(|it| it.converted);
+    // Cancelling a record is how a wrong key is corrected.
+    let exists = |id: &RecordId| -> Result<bool, HoldingsError> {
+        Ok((has_public && view.public().standing(id)?.is_some_and(|(_, cancelled)| !cancelled))
+            || view.namesakes(id)?.iter().any(|held| held.id == *id && held.last.standing == Standing::Active))
+    };
     let detail = keys.suspicion(id, exists)?.map(|why| format!("{why}, or confirm the key (accept_keys)"));
     Ok(detail.map(|detail| objection(ProblemKind::SuspiciousKey.name(), &detail, Vec::new())))
 }
@@ -156,12 +194,15 @@ fn suspicious(
 /// Objects to a row whose key a private record has, whichever holder owns that. Most likely its holders were forgotten.
 fn held_privately(
     row: &Comparison,
-    private: &[Holdings<'_, SharedReader>],
+    view: &View<'_>,
+    lists: &[Vec<Name>],
+    own: &Name,
 ) -> Result<Option<Objection>, HoldingsError> {
     let (Some(id), Verdict::New(_) | Verdict::Changed(_)) = (&row.id, &row.verdict) else { return Ok(None) };
-    for holdings in private {
-        if holdings.has(id)? || !holdings.other_owners(id)?.is_empty() {
-            let holders = listed(holdings.holders());
+    for holders in lists {
+        let found = View { holders, ..*view }.namesakes(id)?;
+        if let Some(held) = found.iter().find(|held| held.holders().contains(own)) {
+            let holders = listed(held.holders());
             let detail = format!("it is private to {holders}; name these holders, or use force to publish it for good");
             return Ok(Some(objection(ProblemKind::HeldPrivately.name(), &detail, Vec::new())));
         }
@@ -200,7 +241,7 @@ type Signing = Result<Signers, Objection>;
 fn shown(
     Comparison { id, current, changes, kept, verdict, awaits, follows, .. }: Comparison,
     new_keys: Option<&NewKeys>,
-    sign: impl Fn(&[Demand]) -> Signing,
+    sign: impl FnOnce(&[Demand]) -> Signing,
 ) -> ComparedRow {
     let passed = |status| row_of(status, Ok(Signers::default()));
     let row = match verdict {
@@ -243,6 +284,8 @@ fn objection(kind: &str, detail: &impl ToString, errors: Vec<ErrorDetail>) -> Ob
 struct SignerFinder<'a> {
     caller: &'a Identity,
     registry: &'a Registry,
+    /// Whether the client understands holders for each row.
+    tells_holders: bool,
 }
 
 impl SignerFinder<'_> {
@@ -252,29 +295,28 @@ impl SignerFinder<'_> {
         Ok(self.missing(demands.iter().map(|demand| &demand.policy)))
     }
 
-    fn private(
-        &self,
-        policies: impl IntoIterator<Item = Policy>,
-        scope: &Scope,
-        keyed: Option<PrivateEdit>,
-    ) -> Signing {
-        let refused = |refusal: PrivateRefused| objection(refusal.kind(), &refusal, refusal.details());
-        let Scope { record_type, holders } = scope.clone();
-        let needs = needs(&record_type, policies, &holders, &self.caller.organisation).map_err(refused)?;
-        let is_keyed = self.registry.record_types.get(&record_type).is_some_and(|found| found.keyed.is_some());
-        // Before the holders have a secret, there is no tag. What is checked here needs none.
-        let stand_in = keyed.or(is_keyed.then_some(PrivateEdit::Secret));
-        let record_type = Some(record_type);
-        let record = PrivateRecord { record_type, keyed: stand_in, needs, ..PrivateRecord::new(Hash::ZERO, holders) };
-        record.permit(self.caller, self.registry).map_err(refused)?;
-        let peers = record.policy();
-        let policies = record.type_policy(self.registry).into_iter().chain(&record.needs).chain([&peers]);
-        let mut missing = self.missing(policies);
-        missing.needs.retain(|signer| scope.holders.contains(&signer.organisation));
-        Ok(Signers { private: Some(PrivateFields { keyed, needs: record.needs }), ..missing })
+    fn private(&self, name: &Name, fields: PrivateFields, is_keyed: bool) -> Signers {
+        let mut policies = fields.record(name, Hash::ZERO).policies(self.registry);
+        // People are named before the holders' peers.
+        policies.rotate_left(1);
+        let mut missing = self.missing(policies.iter().map(|(_, policy)| policy));
+        missing.needs.retain(|signer| fields.holders.contains(&signer.organisation));
+        let private = match fields.keyed {
+            _ if self.tells_holders => Some(fields),
+            None if is_keyed => None,
+            keyed => Some(PrivateFields { keyed, needs: fields.needs, ..PrivateFields::default() }),
+        };
+        Signers { private, ..missing }
     }
 
-    fn without_key(&self, content: &Content, of: (&Name, &RecordType), scope: Option<&Scope>) -> ComparedRow {
+    fn private_without_key(&self, name: &Name, policy: Option<Policy>, holders: &[Name]) -> Signing {
+        let needs = needs(name, policy, holders, &self.caller.organisation).map_err(private_objection)?;
+        let fields = PrivateFields { needs, holders: holders.to_vec(), ..PrivateFields::default() };
+        fields.record(name, Hash::ZERO).permit(self.caller, self.registry).map_err(private_objection)?;
+        Ok(self.private(name, fields, false))
+    }
+
+    fn without_key(&self, content: &Content, of: (&Name, &RecordType), holders: &[Name]) -> ComparedRow {
         let (name, record_type) = of;
         let fits = record_type.schema.check_exactly(slice::from_ref(content));
         let fits =
@@ -283,9 +325,9 @@ impl SignerFinder<'_> {
             let policy = policy.for_content(&content.to_json().unwrap_or_default());
             Demand { record_type: name.clone(), rule: String::new(), policy }
         };
-        let signing = fits.and_then(|()| match scope {
-            Some(scope) => self.private(record_type.policy_for_private(content), scope, None),
-            None => self.public(record_type.policy.as_ref().map(demand).as_slice()),
+        let signing = fits.and_then(|()| match holders {
+            [] => self.public(record_type.policy.as_ref().map(demand).as_slice()),
+            _ => self.private_without_key(name, record_type.policy_for_private(content), holders),
         });
         row_of(RowStatus::New, signing)
     }

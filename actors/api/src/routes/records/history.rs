@@ -6,17 +6,17 @@ use minidlt_protocol::{
     keyed::{Edit, Moment, RecordTable, Revision, changes, keyed_type},
     private::PrivateRecord,
     receipt::Receipt,
-    tagged::{Scope, Standing, TagTable},
-    transaction::{Body, Operation, open},
+    tagged::{Scope, Standing, TagTable, ViewedRecord},
+    transaction::{Body, open},
     types::Identity,
 };
 use minidlt_storage::ledger::reader::ReadError;
 use minidlt_wire::{
-    HistoricRecord, Record, RecordHistory, RecordQuery, RevisionStatus, RevisionsQuery,
+    HistoricRecord, RecordHistory, RecordQuery, RevisionStatus, RevisionsQuery,
     limits::{PAGE_BYTES, PAGE_REVISIONS},
 };
 
-use super::{Found, Target};
+use super::{Target, moment, selection::View};
 use crate::{
     State,
     server::{
@@ -28,6 +28,9 @@ use crate::{
     },
 };
 
+/// Reading an earlier private revision counts as at least so many bytes of a page.
+const REVISION_BYTES: usize = 256;
+
 pub async fn get(
     state: web::Data<State>,
     By(caller): By,
@@ -35,36 +38,47 @@ pub async fn get(
     Query(query): Query<RevisionsQuery>,
 ) -> Result<HttpResponse, Problem> {
     let (target, reading) = (Target::new(path.into_inner(), &caller.identity)?, state.clone());
-    let target = target.held_by(&state, &caller.identity, query.holders.as_deref())?;
+    let target = target.held_by(&state, &caller.identity, query.holders.as_deref(), query.private)?;
     let (after, limit) = (query.after.unwrap_or_default(), page_limit(query.limit, PAGE_REVISIONS, PAGE_REVISIONS)?);
-    in_turn(&state.pages, &caller.identity, move || encode(&page(&reading, &target, after, limit)?)).await
+    in_turn(&state.pages, &caller.identity, move || {
+        let (moment, height) = moment(&reading, RecordQuery::default())?;
+        target.selection.read(&reading, moment, |view, contents| {
+            let current = target.find(view, contents, (height, false))?;
+            encode(&page(&reading, (&target, view), &current, after, limit)?)
+        })
+    })
+    .await
 }
 
-fn page(state: &State, target: &Target, after: u64, limit: usize) -> Result<RecordHistory, Problem> {
-    let Found { id, revision: current, other_owners } = target.find(state, RecordQuery::default())?;
-    let revision = |number: u64| match number == current.revision {
-        true => Ok(current.clone()),
-        false => target.earlier(state, &id, number),
-    };
-    let json = |revision: &Revision| revision.content.to_json().unwrap_or_default();
-    let mut before = (1..current.revision).contains(&after).then(|| revision(after)).transpose()?.as_ref().map(json);
-    let (mut revisions, mut bytes) = (Vec::new(), 0);
-    for number in (after..current.revision).take(limit).map(|before| before + 1) {
-        if bytes >= PAGE_BYTES {
-            break;
+/// Skips the revisions that were not for this organisation. The one after such a gap shows no changes.
+fn page(
+    state: &State,
+    (target, view): (&Target, &View<'_>),
+    current: &ViewedRecord,
+    after: u64,
+    limit: usize,
+) -> Result<RecordHistory, Problem> {
+    let json = |found: &ViewedRecord| found.revision.content.to_json().unwrap_or_default();
+    let mut before = view.revision(current, after)?.as_ref().inspect(|found| target.selection.log(found)).map(json);
+    let (mut revisions, mut bytes, last) = (Vec::new(), 0, current.revision.revision);
+    for done in after..last {
+        if revisions.len() >= limit || bytes >= PAGE_BYTES {
+            return Ok(RecordHistory { revisions, next: Some(done) });
         }
-        let revision = revision(number)?;
-        let content = json(&revision);
+        let Some(found) = view.revision(current, done + 1)? else {
+            (before, bytes) = (None, bytes + REVISION_BYTES);
+            continue;
+        };
+        let (content, size) = (json(&found), found.revision.content.as_bytes().len());
         let changes = before.map(|before| changes(&before, &content)).unwrap_or_default();
-        let (endorsers, read) = endorsers(state, &revision)?.unzip();
-        // This bounds the work, and the answer.
-        bytes += read.unwrap_or_default().max(revision.content.as_bytes().len());
-        let record = Record { other_owners: other_owners.clone(), ..Record::new(id.clone(), revision) };
-        revisions.push(HistoricRecord { record, endorsers, changes });
+        let (endorsers, read) = endorsers(state, &found.revision)?.unzip();
+        // This bounds the work, and the answer. A private revision is completed from all earlier ones.
+        bytes += read.unwrap_or_default().max(size);
+        bytes += found.private.as_ref().map_or(0, |_| done as usize * size.max(REVISION_BYTES));
+        revisions.push(HistoricRecord { record: target.show(view, found)?, endorsers, changes });
         before = Some(content);
     }
-    let next = revisions.last().map(|last| last.record.revision).filter(|last| *last < current.revision);
-    Ok(RecordHistory { revisions, next })
+    Ok(RecordHistory { revisions, next: None })
 }
 
 /// Who endorsed a revision, and the size of its transaction. `None` if that is not on this chain.
@@ -74,14 +88,13 @@ fn endorsers(state: &State, revision: &Revision) -> Result<Option<(Vec<Identity>
     Ok(Some((signed.endorsements.into_iter().map(|one| one.endorser).collect(), bytes.as_slice().len())))
 }
 
-/// The revisions that a successful transaction made, in the order of its edits.
+/// The revisions that a successful transaction made: its edits, then its private records.
 pub fn made_by(state: &State, body: &Body) -> Result<Vec<RevisionStatus>, ReadError> {
-    let edits = match &body.operation {
-        Operation::Revise(edits) => edits,
-        Operation::Private(private) => return private_status(state, private).map(Vec::from_iter),
-        _ => return Ok(vec![]),
-    };
-    made_by_edits(state, body, edits.iter())
+    let mut all = made_by_edits(state, body, body.operation.edits().iter())?;
+    for private in body.operation.private_records() {
+        all.extend(private_status(state, private)?);
+    }
+    Ok(all)
 }
 
 /// How many of the revisions that a receipt's transaction made have been replaced.

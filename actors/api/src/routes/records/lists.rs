@@ -1,17 +1,27 @@
 //! The records of a type, and those that the links of one lead to.
 
 use actix_web::{HttpRequest, HttpResponse, web};
-use minidlt_protocol::types::Name;
+use minidlt_protocol::{
+    tagged::{HoldingsError, Scope, ViewedRecord},
+    types::Name,
+};
 use minidlt_storage::index::{
+    PrivateSource,
     links::{self, Link, LinkQuery},
     records,
 };
 use minidlt_wire::{
-    Direction, Directions, LinksQuery, Record, RecordLink, RecordLinks, RecordPage, RecordQuery, RecordsQuery,
+    Direction, Directions, LinksQuery, RecordLink, RecordLinks, RecordPage, RecordQuery, RecordsQuery,
     limits::{DEFAULT_PAGE_LINKS, DEFAULT_PAGE_RECORDS, INDEX_WAIT, PAGE_LINKS, PAGE_RECORDS, WALKED_RECORDS},
 };
 
-use super::{Target, cursor::Pages, references::Names, type_named};
+use super::{
+    Target,
+    cursor::Pages,
+    references::Names,
+    selection::{Selection, named},
+    type_named,
+};
 use crate::{
     State,
     routes::query::{apply_type, with_conditions},
@@ -31,9 +41,10 @@ pub async fn of_type(
     request: HttpRequest,
 ) -> Result<HttpResponse, Problem> {
     let record_type: Name = part("type", &path)?;
-    let (RecordsQuery { owner, cancelled, height, time, limit, after, .. }, mut conditions) =
+    let (RecordsQuery { owner, cancelled, height, time, limit, after, holders, private, .. }, mut conditions) =
         with_conditions(request.query_string())?;
     let limit = page_limit(limit, DEFAULT_PAGE_RECORDS, PAGE_RECORDS)?;
+    let selection = Selection::new(&state, &caller.identity, &record_type, named(holders.as_deref())?, private)?;
     let pages = Pages::of(&state, &request, RecordQuery { height, time }, after.as_deref())?;
     let registry = state.api.members.registry();
     apply_type(&mut conditions, Some(&record_type), &registry);
@@ -43,11 +54,23 @@ pub async fn of_type(
         state.api.index.reach(Some(as_of.height), INDEX_WAIT).await;
     }
     let asked = records::RecordQuery { record_type, as_of, conditions, owner, with_cancelled: cancelled == Some(true) };
+    let own = caller.identity.organisation.clone();
     in_turn(&state.questions, &caller.identity, move || {
-        let page = reading.api.index.records(&asked, pages.begin.as_ref().map(|(id, _)| id), limit)?;
-        let records = page.records.into_iter().filter(|(_, revision)| names.are_in(revision));
-        let records = records.map(|(id, revision)| Record::new(id, revision)).collect();
-        encode(&RecordPage { height: as_of.height, records, next: page.next.map(|id| pages.cursor((id, false))) })
+        selection.read(&reading, as_of.moment, |view, contents| {
+            // Both facts are public.
+            let may_have_private = || -> Result<bool, HoldingsError> {
+                let name = &asked.record_type;
+                Ok(view.registry.privacy(name).is_some() || !Scope::all(view.reader, name, &own)?.is_empty())
+            };
+            let private_omitted = (private == Some(false)).then(may_have_private).transpose()?;
+            let private = contents.map(|contents| PrivateSource::new(view, contents));
+            let page =
+                reading.api.index.records(&asked, pages.begin.as_ref().map(|(id, _)| id), limit, private.as_ref())?;
+            let records = page.records.into_iter().filter(|found| names.are_in(&found.revision));
+            let records = records.map(|found| selection.show(found)).collect();
+            let (next, lacking) = (page.next.map(|id| pages.cursor((id, false))), private.and_then(|it| it.lacking()));
+            encode(&RecordPage { height: as_of.height, records, next, lacking, private_omitted })
+        })
     })
     .await
 }
@@ -57,9 +80,10 @@ pub async fn links(
     By(caller): By,
     path: web::Path<(String, String)>,
     request: HttpRequest,
-    Query(LinksQuery { direction, depth, height, time, limit, after }): Query<LinksQuery>,
+    Query(LinksQuery { direction, depth, height, time, limit, after, holders, private }): Query<LinksQuery>,
 ) -> Result<HttpResponse, Problem> {
     let (target, reading) = (Target::new(path.into_inner(), &caller.identity)?, state.clone());
+    let target = target.held_by(&state, &caller.identity, holders.as_deref(), private)?;
     let limit = page_limit(limit, DEFAULT_PAGE_LINKS, PAGE_LINKS)?;
     if depth == Some(0) {
         return Err(wrong("depth", "0", "from 1 on; leave it out for any depth"));
@@ -75,23 +99,27 @@ pub async fn links(
         Directions::Both => [links::Direction::Out, links::Direction::In].into(),
     };
     in_turn(&state.questions, &caller.identity, move || {
-        let found = target.find_at(&reading, (as_of.moment, as_of.height), time.is_some())?;
-        let depth = depth.unwrap_or(u32::MAX);
-        let asked = LinkQuery { record: found.id.clone(), as_of, directions, depth, most_records: WALKED_RECORDS };
-        let begin = pages.begin.clone();
-        let begin = begin.map(|(id, is_in)| (if is_in { links::Direction::In } else { links::Direction::Out }, id));
-        let page = reading.api.index.links(&asked, begin.as_ref(), limit)?;
-        let next = page.next.map(|(direction, id)| pages.cursor((id, direction == links::Direction::In)));
-        let links = page.links.into_iter().map(shown).collect();
-        encode(&RecordLinks { height: as_of.height, record: found.into(), links, next })
+        target.selection.read(&reading, as_of.moment, |view, contents| {
+            let found = target.find(view, contents, (as_of.height, time.is_some()))?;
+            let private = contents.map(|contents| PrivateSource::new(view, contents));
+            let depth = depth.unwrap_or(u32::MAX);
+            let asked = LinkQuery { record: found.id.clone(), as_of, directions, depth, most_records: WALKED_RECORDS };
+            let begin = pages.begin.clone();
+            let begin = begin.map(|(id, is_in)| (if is_in { links::Direction::In } else { links::Direction::Out }, id));
+            let page = reading.api.index.links(&asked, begin.as_ref(), limit, private.as_ref())?;
+            let next = page.next.map(|(direction, id)| pages.cursor((id, direction == links::Direction::In)));
+            let links = page.links.into_iter().map(|link| shown(link, &target.selection)).collect();
+            let (record, lacking) = (target.show(view, found)?, private.and_then(|it| it.lacking()));
+            encode(&RecordLinks { height: as_of.height, record, links, next, lacking })
+        })
     })
     .await
 }
 
-fn shown(Link { direction, depth, via, id, revision }: Link) -> RecordLink {
+fn shown(Link { direction, depth, via, id, revision, private }: Link, selection: &Selection) -> RecordLink {
     let direction = match direction {
         links::Direction::Out => Direction::Out,
         links::Direction::In => Direction::In,
     };
-    RecordLink { direction, depth, via, record: Record::new(id, revision) }
+    RecordLink { direction, depth, via, record: selection.show(ViewedRecord { id, revision, private }) }
 }

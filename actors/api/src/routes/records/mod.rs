@@ -3,28 +3,26 @@
 pub mod compare;
 mod cursor;
 pub mod history;
-mod holders;
 pub mod lists;
 mod new_keys;
 mod references;
+mod selection;
 
 use actix_web::{HttpResponse, http::header, web};
 use minidlt_protocol::{
-    keyed::{
-        Lookup, Moment, RecordId, RecordTable, Revision, Revisions as _, check_key, check_spelling, keyed_type,
-        split_name,
-    },
-    record_proof::MAX_PROVEN_OWNERS,
+    keyed::{Lookup, Moment, RecordId, Revisions as _, check_key, check_spelling, keyed_type, split_name},
+    private::PrivateRefused,
+    record_proof::{MAX_PROVEN_OWNERS, RecordProof},
     registry::{KeyRules, RecordType, Registry},
     statement::RecordName,
-    tagged::Scope,
+    tagged::{HeldRecord, HoldingsError, Scope, ViewedRecord},
     transaction::Refusal,
     types::{Height, Identity, Name},
 };
-use minidlt_storage::ledger::reader::ReadError;
-use minidlt_wire::{OneRecordQuery, ProblemKind, Record, RecordQuery};
+use minidlt_storage::vault::IndexedContents;
+use minidlt_wire::{OneRecordQuery, ProblemKind, Record, RecordProofQuery, RecordQuery};
 
-use self::holders::Holders;
+use self::selection::{Selection, View, listed, named};
 use super::wait;
 use crate::{
     State,
@@ -66,79 +64,73 @@ pub(super) struct Target {
     pub record_type: Name,
     name: String,
     own: Name,
-    /// `None` if the record is public.
-    holders: Option<Holders>,
+    selection: Selection,
 }
 
-/// The record that a [`Target`] means.
-struct Found {
-    id: RecordId,
-    revision: Revision,
-    other_owners: Vec<Name>,
+/// Adds the links and documents of a private revision. In a type without `private`, it is shown even without them.
+fn complete(view: &View<'_>, found: ViewedRecord) -> Result<ViewedRecord, HoldingsError> {
+    match view.complete(found.clone()) {
+        Err(HoldingsError::Refused(PrivateRefused::NotHere))
+            if view.registry.privacy(&found.id.record_type).is_none() =>
+        {
+            Ok(found)
+        }
+        completed => completed,
+    }
 }
 
-impl From<Found> for Record {
-    fn from(Found { id, revision, other_owners }: Found) -> Self {
-        Self { other_owners, ..Self::new(id, revision) }
+/// What to add to the answer that a record was not found.
+fn lacking(contents: Option<&IndexedContents<'_>>) -> String {
+    match contents.map_or(0, IndexedContents::lacking) {
+        0 => String::new(),
+        count => format!(", but it may be among the private revisions that this node is still getting ({count})"),
     }
 }
 
 impl Target {
     pub fn new((record_type, name): (String, String), caller: &Identity) -> Result<Self, Problem> {
-        Ok(Self { record_type: part("type", &record_type)?, name, own: caller.organisation.clone(), holders: None })
+        let (own, selection) = (caller.organisation.clone(), Selection::default());
+        Ok(Self { record_type: part("type", &record_type)?, name, own, selection })
     }
 
-    /// The private record of this name, if the query names holders.
-    pub fn held_by(self, state: &State, caller: &Identity, holders: Option<&str>) -> Result<Self, Problem> {
-        let Some(holders) = holders else { return Ok(self) };
-        let names = holders.split(',').map(|name| part("holders", name)).collect::<Result<_, _>>()?;
-        Ok(Self { holders: Some(Holders::new(state, caller, &self.record_type, names)?), ..self })
+    /// Applies the parameters `holders` and `private`.
+    pub fn held_by(
+        self,
+        state: &State,
+        caller: &Identity,
+        holders: Option<&str>,
+        private: Option<bool>,
+    ) -> Result<Self, Problem> {
+        Ok(Self { selection: Selection::new(state, caller, &self.record_type, named(holders)?, private)?, ..self })
     }
 
-    /// A revision that a later one has replaced.
-    fn earlier(&self, state: &State, id: &RecordId, revision: u64) -> Result<Revision, Problem> {
-        let reader = state.api.ledger.state();
-        let Some(holders) = &self.holders else {
-            return Ok(RecordTable::at(&*reader, Moment::LATEST).replaced(id, revision).map_err(ReadError::from)?);
-        };
-        let found = holders.at(&reader, Moment::LATEST)?.earlier(id, revision)?;
-        holders.log(&found);
-        Ok(found)
+    /// The other organisations whose records a key alone might have meant. A public record needs no private index.
+    fn other_owners(&self, view: &View<'_>, found: &ViewedRecord) -> Result<Vec<Name>, Problem> {
+        let view = View { private: view.private.filter(|_| found.private.is_some()), ..*view };
+        Ok(if self.name == found.id.key { view.other_owners(&found.id)? } else { vec![] })
     }
 
-    /// The other organisations whose records a key alone might have meant.
-    fn other_owners(&self, state: &State, id: &RecordId, moment: Moment) -> Result<Vec<Name>, Problem> {
-        let reader = state.api.ledger.state();
-        Ok(match &self.holders {
-            _ if self.name != id.key => vec![],
-            Some(holders) => holders.at(&reader, moment)?.other_owners(id)?,
-            None => RecordTable::at(&*reader, moment).other_owners(id).map_err(ReadError::from)?,
-        })
-    }
-
-    /// `None` if there is no such record at this moment.
-    fn look_up(&self, state: &State, moment: Moment) -> Result<Option<(RecordId, Revision)>, Problem> {
-        let (Self { record_type, name, own, holders }, registry) = (self, state.api.members.registry());
-        let (RecordType { schema, .. }, rules) = type_named(record_type, &registry)?;
-        let (key, _) = split_name(name, rules, &registry);
+    /// The record that is meant, without its content. `None` if there is none.
+    fn identify(
+        &self,
+        view: &View<'_>,
+        contents: Option<&IndexedContents<'_>>,
+    ) -> Result<Option<(RecordId, Option<HeldRecord>)>, Problem> {
+        let Self { record_type, name, own, .. } = self;
+        let (RecordType { schema, .. }, rules) = type_named(record_type, view.registry)?;
+        let (key, _) = split_name(name, rules, view.registry);
         check_key(key).map_err(|why| wrong("key", name, format_args!("it {why}")))?;
-        let reader = state.api.ledger.state();
-        let found = match holders {
-            Some(holders) => holders.at(&reader, moment)?.find(rules, name, own, &registry)?,
-            None => RecordTable::at(&*reader, moment)
-                .find((record_type, rules), name, own, &registry)
-                .map_err(ReadError::from)?,
-        };
-        match found {
-            Lookup::Found(id, revision) => {
-                holders.iter().for_each(|holders| holders.log(&revision));
-                Ok(Some((id, *revision)))
+        match view.identify(record_type, name, own)? {
+            Lookup::Found(id, held) => Ok(Some((id, *held))),
+            Lookup::Missing => {
+                // Only now: a record may be from an earlier schema.
+                check_spelling(key, rules, schema.content()).map_err(|why| wrong("key", name, why))?;
+                if contents.map_or(Ok(false), |contents| contents.lacks_held(record_type))? {
+                    let detail = format!("this node has no {record_type} {name}{}; try again later", lacking(contents));
+                    return Err(Problem::not_ready(detail));
+                }
+                Ok(None)
             }
-            // Only now: a record may be from an earlier schema.
-            Lookup::Missing => match check_spelling(key, rules, schema.content()) {
-                Ok(()) => Ok(None),
-                Err(why) => Err(wrong("key", name, why)),
-            },
             Lookup::Ambiguous(ids) => {
                 let names = ids.iter().map(RecordId::name).collect::<Vec<_>>().join(", ");
                 let detail = format!("several organisations have a {record_type} {name}; ask for one of {names}");
@@ -147,38 +139,83 @@ impl Target {
         }
     }
 
-    fn find(&self, state: &State, asked: RecordQuery) -> Result<Found, Problem> {
-        self.find_at(state, moment(state, asked)?, asked.time.is_some())
+    fn absent(
+        &self,
+        view: &View<'_>,
+        contents: Option<&IndexedContents<'_>>,
+        (height, is_time): (Height, bool),
+    ) -> Problem {
+        let when = if is_time { "at that time".into() } else { format!("as of block {height}") };
+        let holders = &self.selection.holders;
+        let held = if holders.is_empty() { String::new() } else { format!(" that exactly {} hold", listed(holders)) };
+        let Self { record_type, name, .. } = self;
+        let is_private = type_named(record_type, view.registry).is_ok_and(|(_, rules)| rules.private.is_some());
+        let hint = if is_private { "; it may be private to other organisations, or purged" } else { "" };
+        Problem::not_found(format!("there is no {record_type} {name}{held} {when}{}{hint}", lacking(contents)))
+            .at(height)
     }
 
-    fn find_at(&self, state: &State, (moment, height): (Moment, Height), is_time: bool) -> Result<Found, Problem> {
-        let absent = || {
-            let when = if is_time { "at that time".into() } else { format!("as of block {height}") };
-            let held = self.holders.as_ref().map(|holders| format!(" that exactly {holders} hold")).unwrap_or_default();
-            Problem::not_found(format!("there is no {} {}{held} {when}", self.record_type, self.name)).at(height)
+    /// Its latest revision. `when` is the last block that counts, and whether a time was asked for.
+    fn find(
+        &self,
+        view: &View<'_>,
+        contents: Option<&IndexedContents<'_>>,
+        when: (Height, bool),
+    ) -> Result<ViewedRecord, Problem> {
+        let found = match self.identify(view, contents)? {
+            Some((_, Some(held))) => view.latest(&held)?,
+            Some((id, None)) => view.get(&id)?,
+            None => None,
         };
-        let (id, revision) = self.look_up(state, moment)?.ok_or_else(absent)?;
-        Ok(Found { other_owners: self.other_owners(state, &id, moment)?, id, revision })
+        found.ok_or_else(|| self.absent(view, contents, when))
     }
 
-    /// How a statement names the record, and the fields that hold its key.
+    fn show(&self, view: &View<'_>, found: ViewedRecord) -> Result<Record, Problem> {
+        let other_owners = self.other_owners(view, &found)?;
+        Ok(Record { other_owners, ..self.selection.show(complete(view, found)?) })
+    }
+
+    /// How a statement names the record, and the fields that hold its key. A purged record still has a history.
     pub fn for_statement(&self, state: &State) -> Result<(RecordName, Vec<String>), Problem> {
-        let registry = state.api.members.registry();
-        let Some(holders) = &self.holders else {
-            return Ok((RecordName::Public(self.find(state, RecordQuery::default())?.id), vec![]));
-        };
-        let ((_, rules), reader) = (type_named(&self.record_type, &registry)?, state.api.ledger.state());
-        let holdings = holders.at(&reader, Moment::LATEST)?;
-        // A purged record has no content to be found by, and still has a history.
-        let id = match holdings.find_entry(rules, &self.name, &self.own, &registry).map_err(ReadError::from)? {
-            Lookup::Found(id, _) => id,
-            _ => self.find(state, RecordQuery::default())?.id,
-        };
-        let tag = holdings.tag(&id).ok_or_else(|| Problem::internal("a private record has no tag"))?;
-        let Scope { record_type, holders } = holders.scope.clone();
-        // A key within an object is not shown unasked, because the whole object would be.
-        let fields = rules.key.iter().filter(|field| !field.contains('.')).cloned().collect();
-        Ok((RecordName::Private { record_type, holders, tag }, fields))
+        let (moment, height) = moment(state, RecordQuery::default())?;
+        self.selection.read(state, moment, |view, contents| {
+            let (id, held) =
+                self.identify(view, contents)?.ok_or_else(|| self.absent(view, contents, (height, false)))?;
+            let Some(HeldRecord { scope: Scope { record_type, holders }, tag, .. }) = held else {
+                return Ok((RecordName::Public(id), vec![]));
+            };
+            let (_, rules) = type_named(&record_type, view.registry)?;
+            // A key within an object is not shown unasked, because the whole object would be.
+            let fields = rules.key.iter().filter(|field| !field.contains('.')).cloned().collect();
+            Ok((RecordName::Private { record_type, holders, tag }, fields))
+        })
+    }
+
+    /// The proof of its current revision, or of its absence.
+    fn prove(&self, state: &State, disclose: Option<&str>) -> Result<RecordProof, Problem> {
+        let ledger = &state.api.ledger;
+        let head = ledger.head();
+        let certified = head.height.previous().ok_or_else(Problem::nothing_certified)?;
+        self.selection.read(state, ledger.moment(certified)?, |view, contents| {
+            let (_, rules) = type_named(&self.record_type, view.registry)?;
+            let ids = match (self.identify(view, contents)?, contents) {
+                (Some((_, Some(held))), Some(contents)) => {
+                    view.latest(&held)?;
+                    let head = ledger.certified_head()?.ok_or_else(Problem::nothing_certified)?;
+                    let disclose = minidlt_parse::names::of_parameter(disclose);
+                    let (proof, id) = RecordProof::of_private(&**view.reader, head, &held, contents, &disclose)?;
+                    self.selection.access.iter().for_each(|access| access.log(&id));
+                    return Ok(proof);
+                }
+                (Some((id, _)), _) => vec![id],
+                // The absence of a private record cannot be proven.
+                _ if !view.holders.is_empty() || rules.is_all_private() => {
+                    return Err(self.absent(view, contents, (certified, false)));
+                }
+                _ => self.candidates(view.registry)?,
+            };
+            ledger.record_proof(&head, &ids)?.ok_or_else(Problem::nothing_certified)
+        })
     }
 
     /// The records whose absence shows that there is none of this name.
@@ -200,12 +237,15 @@ pub async fn get(
     state: web::Data<State>,
     By(caller): By,
     path: web::Path<(String, String)>,
-    Query(OneRecordQuery { height, time, holders }): Query<OneRecordQuery>,
+    Query(OneRecordQuery { height, time, holders, private }): Query<OneRecordQuery>,
 ) -> Result<HttpResponse, Problem> {
     let (target, reading) = (Target::new(path.into_inner(), &caller.identity)?, state.clone());
-    let target = target.held_by(&state, &caller.identity, holders.as_deref())?;
+    let target = target.held_by(&state, &caller.identity, holders.as_deref(), private)?;
     in_turn(&state.shown, &caller.identity, move || {
-        encode(&Record::from(target.find(&reading, RecordQuery { height, time })?))
+        let (moment, height) = moment(&reading, RecordQuery { height, time })?;
+        target.selection.read(&reading, moment, |view, contents| {
+            encode(&target.show(view, target.find(view, contents, (height, time.is_some()))?)?)
+        })
     })
     .await
 }
@@ -214,19 +254,14 @@ pub async fn proof(
     state: web::Data<State>,
     By(caller): By,
     path: web::Path<(String, String)>,
+    Query(RecordProofQuery { holders, private, disclose }): Query<RecordProofQuery>,
 ) -> Result<HttpResponse, Problem> {
     let (target, reading) = (Target::new(path.into_inner(), &caller.identity)?, state.clone());
+    let target = target.held_by(&state, &caller.identity, holders.as_deref(), private)?;
     let file = format!("attachment; filename=\"{}.proof.json\"", target.record_type);
     wait::certified(&state).await;
     let made = made_in_turn(&state.pages, &caller.identity, move || {
-        let ledger = &reading.api.ledger;
-        let head = ledger.head();
-        let certified = head.height.previous().ok_or_else(Problem::nothing_certified)?;
-        let ids = match target.look_up(&reading, ledger.moment(certified)?)? {
-            Some((id, _)) => vec![id],
-            None => target.candidates(&reading.api.members.registry())?,
-        };
-        Ok(ledger.record_proof(&head, &ids)?.ok_or_else(Problem::nothing_certified)?.to_text())
+        Ok(target.prove(&reading, disclose.as_deref())?.to_text())
     });
     // The text is canonical, so a client must write it to a file unchanged.
     let text = made.await?;

@@ -31,7 +31,7 @@ impl NewKeys {
         (key != id.key).then(|| RecordId { key, ..id.clone() }.name())
     }
 
-    /// Why this key is probably not meant. Private keys cannot be listed, so `exists` is asked for its likely forms.
+    /// Why this key is probably not meant. `exists` is asked for its likely forms.
     pub fn suspicion<E>(
         &mut self,
         id: &RecordId,

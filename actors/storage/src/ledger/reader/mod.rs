@@ -5,6 +5,7 @@
 
 mod changes;
 mod membership;
+mod private;
 mod queries;
 mod receipts;
 mod records;
@@ -20,9 +21,10 @@ use minidlt_protocol::{
     evidence::EvidenceRecord,
     genesis::{ChainEnd, Lineage},
     membership::MembershipProof,
+    private::ID_PREFIX_BYTES,
     receipt::{CertifiedHeader, Receipt},
     registry::Registry,
-    state::{self, ExecutionResult},
+    state::{self, ExecutionResult, RecordReader as _},
     state_proof::{STATE_PROOF_VERSION, StateProof},
     statement::CertifiedHead,
     transaction::TransactionBytes,
@@ -32,7 +34,8 @@ use minidlt_protocol::{
 use rocksdb::{DBPinnableSlice, checkpoint::Checkpoint};
 use tokio::sync::watch;
 
-use self::{membership::ProofCache, receipts::Receipts};
+pub use self::private::CommittedPrivate;
+use self::{membership::ProofCache, private::BatchCache, receipts::Receipts};
 pub use super::database::ReadError;
 use super::{
     blocks::{self, Outline, Pieces},
@@ -72,6 +75,7 @@ pub struct Reader {
     introductions: Arc<ProofCache>,
     /// The most changes of validators that a proof had. The log warns of too many once after each change.
     seen_changes: Arc<AtomicUsize>,
+    batches: Arc<BatchCache>,
 }
 
 impl Reader {
@@ -82,8 +86,8 @@ impl Reader {
         heads: watch::Receiver<Head>,
         registries: watch::Receiver<Arc<Registry>>,
     ) -> Self {
-        let (receipts, introductions, seen_changes) = (Arc::default(), Arc::default(), Arc::default());
-        Self { database, engine, compiler, heads, registries, receipts, introductions, seen_changes }
+        let (receipts, introductions, seen_changes, batches) = Default::default();
+        Self { database, engine, compiler, heads, registries, receipts, introductions, seen_changes, batches }
     }
 
     /// Today's id of the network. Old blocks may have [another](Lineage::network_at).
@@ -145,6 +149,12 @@ impl Reader {
     pub fn locate(&self, id: &Hash) -> Result<Option<Inclusion>, ReadError> {
         let found = self.database.get(Family::Transactions, id.as_bytes())?;
         found.map(|bytes| located(id, &bytes)).transpose()
+    }
+
+    /// Finds a transaction by the first 30 bytes of its id, which the ids of its private records share. Returns its id, too.
+    pub fn locate_prefix(&self, id: &Hash) -> Result<Option<(Hash, Inclusion)>, ReadError> {
+        let Some(id) = self.database.id_with_prefix(&id.as_bytes()[..ID_PREFIX_BYTES])? else { return Ok(None) };
+        Ok(self.locate(&id)?.map(|inclusion| (id, inclusion)))
     }
 
     /// The execution results of committed transactions, in the order of `ids`.

@@ -159,6 +159,10 @@ impl StateReader for Scratch {
 }
 
 impl RecordReader for Scratch {
+    fn id_with_prefix(&self, prefix: &[u8]) -> Result<Option<Hash>, StateError> {
+        self.ledger.id_with_prefix(prefix)
+    }
+
     /// Also finds transactions of later blocks, which the caller ignores because of their height. The row that leads to
     /// the transaction is checked later, with the other [indexes](super::indexes).
     fn committed(&self, id: &Hash) -> Result<Option<CommittedTransaction>, StateError> {

@@ -2,6 +2,7 @@
 
 mod answers;
 mod long_chain;
+mod private;
 mod records;
 mod recovery;
 
@@ -91,7 +92,7 @@ impl World {
         if is_ours {
             self.private.insert(root, content.record.clone());
             let id = ContentId { record: transaction.id, root };
-            assert!(self.vault.keep(&[New::of(&transaction, id, content)]).unwrap().is_empty());
+            assert!(self.vault.keep(&New::all(&transaction, &[id], content.into())).unwrap().is_empty());
         }
         transaction
     }

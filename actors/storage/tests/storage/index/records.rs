@@ -317,9 +317,9 @@ fn searching(record_type: Option<&str>, conditions: Vec<Condition>) -> Transacti
 fn list(index: &Index, query: &RecordQuery, limit: usize) -> (Vec<(RecordId, u64)>, usize) {
     let (mut all, mut looked_at, mut begin) = (Vec::new(), 0, None);
     loop {
-        let page = index.records(query, begin.as_ref(), limit).unwrap();
+        let page = index.records(query, begin.as_ref(), limit, None).unwrap();
         assert!(page.records.len() <= limit && page.looked_at <= COST);
-        all.extend(page.records.into_iter().map(|(id, revision)| (id, revision.revision)));
+        all.extend(page.records.into_iter().map(|found| (found.id, found.revision.revision)));
         (looked_at, begin) = (looked_at + page.looked_at, page.next);
         if begin.is_none() {
             return (all, looked_at);
@@ -330,7 +330,7 @@ fn list(index: &Index, query: &RecordQuery, limit: usize) -> (Vec<(RecordId, u64
 fn walk(index: &Index, query: &LinkQuery, limit: usize) -> Result<Vec<Link>, SearchError> {
     let (mut all, mut begin) = (Vec::new(), None);
     loop {
-        let page = index.links(query, begin.as_ref(), limit)?;
+        let page = index.links(query, begin.as_ref(), limit, None)?;
         assert!(page.links.len() <= limit);
         all.extend(page.links);
         begin = page.next;

@@ -15,6 +15,12 @@ pub enum Failure {
     Refused(Objection),
     Usage(String),
     Node(String),
+    /// The rows that some holders did not take, with the first request that failed.
+    #[serde(untagged)]
+    Unsent {
+        request: RequestId,
+        unsent: Vec<Value>,
+    },
 }
 
 impl From<Error<RequestId>> for Failure {

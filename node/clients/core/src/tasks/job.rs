@@ -5,25 +5,24 @@ use std::{rc::Rc, slice};
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_core::{
     codec,
-    content::Content,
-    private::PrivateContent,
+    private::{PrivateContent, PrivateContents},
     types::{Hash, Identity, Name, Timestamp},
 };
 use minidlt_rules::{
     private::{PrivateEdit, PrivateRecord},
-    rows::{ComparedRows, Objection, PrivateFields, Rows},
+    rows::{ComparedRows, Rows},
     transaction::Operation,
 };
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json, to_value};
-use sha2::{Digest as _, Sha256};
 
 use super::exchange::{Exchange, RequestId};
 use crate::{
+    audience::Audiences,
     batches::waits_for,
     error::{Error, Result},
     host::{Host, PAUSE_MILLIS},
-    private::record_of,
+    private::{build, derived},
     sheet::{Change, Sheet},
 };
 
@@ -33,6 +32,8 @@ pub struct Job {
     pub author: Identity,
     /// Random bytes, from which the seed of each private record is derived.
     pub seed: Hash,
+    /// Whether only nodes of the author's organisation are asked.
+    pub is_private: bool,
 }
 
 impl Host for Job {
@@ -44,7 +45,7 @@ impl Host for Job {
     }
 
     async fn compare(&self, record_type: &Name, rows: &Rows) -> Result<ComparedRows, RequestId> {
-        let body = serde_json::to_string(rows).map_err(unfit)?;
+        let body = serde_json::to_string(rows).map_err(Error::unfit)?;
         self.http("POST", &format!("/v1/record-types/{record_type}/compare"), Some(body)).await
     }
 
@@ -60,7 +61,7 @@ impl Job {
 
     async fn http<T: DeserializeOwned>(&self, method: &str, path: &str, body: Option<String>) -> Result<T, RequestId> {
         // No other node may learn the keys and contents of private records.
-        let only = self.sheet.options.holders.as_ref().map(|_| [&self.author.organisation]);
+        let only = self.is_private.then_some([&self.author.organisation]);
         let request = json!({ "method": method, "path": path, "body": body, "only": only });
         let (_, answer) = self.exchange.request("http", request).await?;
         serde_json::from_slice(answer.as_bytes()).map_err(|_| Error::Node("unexpected JSON"))
@@ -68,16 +69,8 @@ impl Job {
 
     /// The transaction of some keyed records.
     pub fn edits(&self, part: &[Change]) -> Result<Value, RequestId> {
-        let mut transaction = match part {
-            _ if self.holders().is_empty() => {
-                let operation = Operation::Revise(part.iter().map(|one| one.edit.clone()).collect());
-                public(&operation, &to_value(&operation).map_err(unfit)?)
-            }
-            [Change { edit, private, .. }] => {
-                self.private(record_of(edit, private).ok_or(Error::Node("another revision"))?, private.clone(), None)?
-            }
-            _ => return Err(Error::Node("a cycle of private records")),
-        };
+        let (operation, contents) = build::<RequestId>(part, &self.author, &self.next_seed())?;
+        let mut transaction = self.transaction(&operation, contents)?;
         transaction["endorse"] = waits_for(part).is_some().into();
         Ok(transaction)
     }
@@ -85,39 +78,43 @@ impl Job {
     /// The transaction of some records without a key.
     pub fn records(&self, part: &[Change], keep_for: Option<u64>) -> Result<Value, RequestId> {
         let mut contents: Vec<_> = part.iter().filter_map(|change| change.edit.content.clone()).collect();
-        if let Some(record) = contents.pop_if(|_| !self.holders().is_empty()) {
-            return self.private(record, PrivateFields { keyed: None, ..part[0].private.clone() }, keep_for);
-        }
         let (record_type, documents) = (Some(self.sheet.record_type.clone()), self.sheet.options.attachments.clone());
-        let record = to_value(contents.first()).map_err(unfit)?;
-        Ok(public(&Operation::Record { record_type, contents, documents }, &record))
+        let Some(record) = contents.pop_if(|_| !self.holders().is_empty()) else {
+            return self.transaction(&Operation::Record { record_type, contents, documents }, vec![]);
+        };
+        let content =
+            PrivateContent::new(self.author.clone(), *self.next_seed().as_bytes(), record).with_attachments(documents);
+        let until = keep_for.map(|millis| Timestamp::from_millis(self.exchange.now.get()).plus_millis(millis));
+        let record = PrivateRecord::new(content.root().map_err(Error::unfit)?, self.holders().to_vec());
+        let record = PrivateRecord { record_type, until, needs: part[0].private.needs.clone(), ..record };
+        self.transaction(&Operation::Private(record.into()), vec![content])
     }
 
-    pub fn private(&self, record: Content, fields: PrivateFields, keep_for: Option<u64>) -> Result<Value, RequestId> {
-        let PrivateFields { keyed, needs } = fields;
-        let (attach, shown) = (keyed != Some(PrivateEdit::Secret), to_value(&record).map_err(unfit)?);
-        let seed = Sha256::digest([&self.seed.as_bytes()[..], &self.exchange.next_number().to_be_bytes()].concat());
-        let files = if attach { self.sheet.options.attachments.clone() } else { Vec::new() };
-        let content = PrivateContent::new(self.author.clone(), seed.into(), record).with_attachments(files);
-        let until = keep_for.map(|millis| Timestamp::from_millis(self.exchange.now.get()).plus_millis(millis));
-        let (holders, record_type) = (self.holders().to_vec(), Some(self.sheet.record_type.clone()));
-        let record = PrivateRecord { root: content.root().map_err(unfit)?, holders, record_type, until, keyed, needs };
-        let [operation, content] = [codec::encode(&Operation::Private(record.into())), codec::encode(&content)]
-            .map(|one| STANDARD.encode(one));
+    pub async fn commit(&self, part: &[Change]) -> Result<(RequestId, String), RequestId> {
+        self.exchange.request("submit", self.edits(part)?).await
+    }
+
+    fn next_seed(&self) -> Hash {
+        derived(&self.seed, self.exchange.next_number())
+    }
+
+    fn transaction(&self, operation: &Operation, contents: Vec<PrivateContent>) -> Result<Value, RequestId> {
+        // This tells the user what a submission holds, if its outcome is unknown.
+        let record = match (operation, &contents[..]) {
+            (Operation::Record { contents, .. }, _) => to_value(contents.first()),
+            (_, []) => to_value(operation),
+            (_, [only]) => to_value(&only.record),
+            (_, all) => to_value(Vec::from_iter(all.iter().map(|content| &content.record))),
+        };
+        let (record, first) = (record.map_err(Error::unfit)?, operation.private_records().first());
         // The node that gave the tag has the revision before it.
-        let only = if keyed.is_some() { slice::from_ref(&self.author.organisation) } else { self.holders() };
+        let own = slice::from_ref(&self.author.organisation);
+        let only = first.map(|first| if first.keyed.is_some() { own } else { &first.holders[..] });
+        let content = first.map(|_| STANDARD.encode(codec::encode(&PrivateContents(contents))));
+        let attach = first.is_none_or(|first| first.keyed != Some(PrivateEdit::Secret));
         Ok(json!({
-            "operation": operation, "content": content, "record": shown, "only": only, "endorse": false, "attach": attach,
+            "operation": STANDARD.encode(codec::encode(operation)), "content": content, "record": record, "only": only,
+            "endorse": false, "attach": attach, "audience": Audiences::of(operation).to_json(),
         }))
     }
-}
-
-/// `record` tells the user what a submission holds, if its outcome is unknown.
-fn public(operation: &Operation, record: &Value) -> Value {
-    let operation = STANDARD.encode(codec::encode(operation));
-    json!({ "operation": operation, "content": null, "record": record, "only": null, "endorse": false, "attach": true })
-}
-
-fn unfit(reason: impl ToString) -> Error<RequestId> {
-    Error::Refused(Objection { kind: "record-does-not-fit".into(), detail: reason.to_string(), ..Objection::default() })
 }

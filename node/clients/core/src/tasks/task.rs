@@ -25,11 +25,12 @@ use super::{
 };
 use crate::{
     batches::{by_parties, cut, send_all, waits_for},
+    edits::{HeldEdit, prepare},
     error::{Error, Reason, RowError},
-    host::Host,
+    host::{Host, KeyedTypes, keyed_types},
     load::{InputRows, Load, Sending},
     merge::fields,
-    private::{agree_on_secret, check_edit, holders},
+    private::holders,
     proposals::{UNDER_WAY, propose, skip_proposed},
     sheet::{Change, InputRow, Options, Sheet, pages, replaced},
     survey::survey,
@@ -72,6 +73,8 @@ enum Task {
     ProposeAll(Delivery),
     /// Returns the transaction of one edit. The node is asked if it is private, or with `check`.
     Edit { edit: Edit, check: Option<bool> },
+    /// Returns one transaction for edits of any types.
+    Apply { edits: Vec<HeldEdit> },
 }
 
 #[derive(Default, Deserialize)]
@@ -111,17 +114,21 @@ impl Start {
         options.fields = fields(&options.columns).or(options.fields);
         let exchange = Rc::new(Exchange::default());
         exchange.now.set(now);
-        let job = Job { exchange: exchange.clone(), sheet: Sheet { record_type, options }, author, seed };
+        let is_private = options.holders.is_some();
+        let job = Job { exchange: exchange.clone(), sheet: Sheet { record_type, options }, author, seed, is_private };
         let last =
             |outcome: Result<_, _>| outcome.map_or_else(|why| json!({ "failed": why }), |done| json!({ "done": done }));
         Machine { exchange, task: run(job, task, rows).map(last).fuse().boxed_local() }
     }
 }
 
-async fn run(job: Job, task: Task, rows: Vec<Content>) -> Result<Value, Failure> {
+async fn run(mut job: Job, task: Task, rows: Vec<Content>) -> Result<Value, Failure> {
     if !job.sheet.options.attachments.is_empty() && rows.len() != 1 && !matches!(task, Task::Edit { .. }) {
         return Err(Failure::Usage("attachments belong to a single record: give one row".into()));
     }
+    let types = keyed_types(&job).await?;
+    job.sheet.options.rules = types.get(&job.sheet.record_type).cloned().unwrap_or_default();
+    job.is_private = job.sheet.is_private();
     match task {
         Task::Load(delivery) => load(&job, &keyed(rows)?, &delivery).await,
         Task::Compare {} => Ok(json!(compare(&job, &keyed(rows)?).await?)),
@@ -129,15 +136,28 @@ async fn run(job: Job, task: Task, rows: Vec<Content>) -> Result<Value, Failure>
         Task::Parties {} => Ok(parties(&job, rows).await?.iter().map(|batch| summary(batch)).collect()),
         Task::ProposeAll(delivery) => propose_all(&job, rows, &delivery).await,
         Task::Edit { edit, check } => {
-            let mut change = Change::new(0, edit, ComparedRow::default());
-            if check == Some(true) || !job.holders().is_empty() {
-                change = check_edit(&job, job.holders(), change.edit).await?;
+            let mut held = HeldEdit { edit, holders: job.holders().to_vec() };
+            if job.is_private && held.edit.documents.is_empty() {
+                held.edit.documents.clone_from(&job.sheet.options.attachments);
             }
-            let mut transaction = job.edits(&[change])?;
-            transaction["endorse"] = true.into();
-            Ok(transaction)
+            if check == Some(true) && !held.may_be_private(&types) {
+                held.check(&job, &types, true).await?;
+            }
+            apply(job, &types, vec![held]).await
         }
+        Task::Apply { edits } => apply(job, &types, edits).await,
     }
+}
+
+async fn apply(mut job: Job, types: &KeyedTypes, mut edits: Vec<HeldEdit>) -> Result<Value, Failure> {
+    for one in edits.iter_mut().filter(|one| !one.holders.is_empty()) {
+        one.holders = holders(&job.author.organisation, &one.holders);
+    }
+    job.is_private = edits.iter().any(|one| one.may_be_private(types));
+    let changes = prepare((&job, types), &edits, true, async |part: &[Change]| job.commit(part).await).await?;
+    let mut transaction = job.edits(&changes)?;
+    transaction["endorse"] = true.into();
+    Ok(transaction)
 }
 
 fn keyed(rows: Vec<Content>) -> Result<Vec<InputRow>, Failure> {
@@ -178,23 +198,25 @@ async fn preview(job: &Job, rows: &[InputRow]) -> Result<Value, Failure> {
         shown.push(json!(verdict));
         changes.extend(replaced(&verdict).map(|_| job.sheet.change::<RequestId>(row, verdict)));
     };
-    survey((job, &job.sheet), all(rows), each, keep(&mut errors)).await?;
+    let plan = survey((job, &job.sheet), all(rows), each, keep(&mut errors)).await?;
     let mut changes = changes.into_iter().collect::<Result<Vec<_>, _>>()?;
     changes.iter().for_each(|change| shown[change.row]["edit"] = json!(change.edit));
     changes.retain(|change| !errors.contains_key(&change.row));
     let waiting = by_parties(changes).into_iter().filter(|batch| waits_for(batch).is_some()).flatten().collect();
     let parties: Value = by_parties(waiting).iter().map(|batch| summary(batch)).collect();
-    Ok(json!({ "rows": shown, "errors": described(errors.into_values()), "parties": parties }))
+    Ok(json!({
+        "rows": shown, "errors": described(errors.into_values()), "parties": parties,
+        "audience": plan.audiences.to_json(), "outsiders": plan.outsiders,
+    }))
 }
 
 async fn load(job: &Job, rows: &[InputRow], delivery: &Delivery) -> Result<Value, Failure> {
-    let (Job { sheet, exchange, .. }, mut errors) = (job, BTreeMap::new());
-    let (mut verdicts, mut bytes, mut unsigned, mut lacks_secret) = (Vec::new(), 0_usize, Vec::new(), false);
+    let (Job { sheet, .. }, mut errors) = (job, BTreeMap::new());
+    let (mut verdicts, mut bytes, mut unsigned) = (Vec::new(), 0_usize, Vec::new());
     let each = |row: InputRow, verdict: ComparedRow, _| {
         if !verdict.waits_for.is_empty() && !delivery.propose && !delivery.endorsers {
             unsigned.push(Reason::NeedsSignatures { people: verdict.waits_for.clone() }.at(row.number, &verdict));
         }
-        lacks_secret |= sheet.options.holders.is_some() && replaced(&verdict).is_some() && verdict.private.is_none();
         let current = verdict.current.as_ref().map_or(0, |current| current.content.as_bytes().len());
         bytes = bytes.saturating_add(size_of::<ComparedRow>() + row.bytes() + current);
         verdicts.extend((bytes < KEPT_BYTES).then_some(verdict));
@@ -203,12 +225,8 @@ async fn load(job: &Job, rows: &[InputRow], delivery: &Delivery) -> Result<Value
     unsigned.into_iter().for_each(keep(&mut errors));
     refuse(errors.into_values())?;
     let load = Load::new(job, sheet.clone(), || all(rows), plan);
-    if lacks_secret {
-        let commit = async |record, fields| exchange.request("submit", job.private(record, fields, None)?).await;
-        agree_on_secret(job, (&sheet.record_type, job.holders()), commit).await?;
-    } else {
-        load.verdicts.replace(verdicts);
-    }
+    load.verdicts.replace(verdicts);
+    load.agree_on_secrets(async |part: &[Change]| job.commit(part).await).await?;
     deliver(job, &load, delivery).await
 }
 
@@ -240,7 +258,7 @@ async fn deliver(job: &Job, load: &Load<'_, Job>, delivery: &Delivery) -> Result
         job.exchange.progress.replace_with(|report| update(report.take(), &[(list, id)]));
     };
     earlier.iter().for_each(|(one, rows)| note("proposals", (rows[0], rows.len()), one["id"].clone()));
-    let commit = async |part: &[Change]| job.exchange.request("submit", job.edits(part)?).await;
+    let commit = async |part: &[Change]| job.commit(part).await;
     let committed = |part: &[Change], (_, id): (_, String)| note("transactions", (part[0].row, part.len()), id.into());
     let sending = |before_proposals| Sending { most: COMPARED_ROWS, in_order: false, before_proposals };
     load.run(sending(true), &commit, &committed).await?;
@@ -250,6 +268,11 @@ async fn deliver(job: &Job, load: &Load<'_, Job>, delivery: &Delivery) -> Result
     };
     propose(parts, delivery.replaces, send).await?;
     load.run(sending(false), &commit, &committed).await?;
+    let unsent = load.unsent.take();
+    if let Some(first) = unsent.first() {
+        let all = unsent.iter().map(|one| json!({ "rows": one.rows, "holders": one.holders, "request": one.cause }));
+        return Err(Failure::Unsent { request: first.cause, unsent: all.collect() });
+    }
     Ok(update(Value::Null, &Vec::from_iter(ids.take().into_values())))
 }
 

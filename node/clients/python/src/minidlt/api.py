@@ -208,6 +208,19 @@ class Origin(TypedDict):
     network: Hash
 
 
+class Privacy(TypedDict):
+    """Makes all new records of a type private."""
+
+    accepted: NotRequired[dict[str, list[Name]]]
+    """Set by the ledger: the holders and readers that were added later, each with who has accepted it."""
+    converted: NotRequired[bool]
+    """Set by the ledger: the type existed before it was private, so it may have public records."""
+    holders: list[str]
+    """Organisations, or JSON pointers to fields that name one. An empty field names nobody."""
+    readers: NotRequired[list[Name]]
+    """Organisations that get each revision after its commit."""
+
+
 class PrivateCreation(TypedDict):
     tag: Hash
 
@@ -274,6 +287,24 @@ class RecordProofPath(TypedDict):
     """The two hashes in another record's leaf, if the way ends there."""
     owner: NotRequired[Name]
     """Left out if the type's keys are common."""
+
+
+class RecordProofPrivateField(TypedDict):
+    attachment: NotRequired[bool]
+    """Whether it is an attachment, and its value the size and the SHA-256 of the file."""
+    inclusion: Inclusion
+    name: str
+    salt: Hash
+    value: Any
+    """Any JSON."""
+
+
+class RecordProofPrivate(TypedDict):
+    """Only for a private record."""
+
+    fields: list[RecordProofPrivateField]
+    first_holders: list[Name]
+    tag: Hash
 
 
 class Refusal(TypedDict):
@@ -455,6 +486,17 @@ class WithdrawnProposal(TypedDict):
     status: Literal["withdrawn"]
 
 
+class AcceptRecordType(TypedDict):
+    """An organisation accepts, for its records, holders and readers that were added to a private type. From version 4 of the rules on."""
+
+    holders: NotRequired[list[str]]
+    """Entries of the type's `holders`."""
+    name: Name
+    organisation: Name
+    readers: NotRequired[list[Name]]
+    """Entries of the type's `readers`."""
+
+
 class ActivitySample(TypedDict):
     at: Time
     """When it ended."""
@@ -491,6 +533,21 @@ class BackupDirectory(TypedDict):
     directory: Name
 
 
+class BatchRecord(TypedDict):
+    """A private record of a batch."""
+
+    attachments: NotRequired[list[Attachment]]
+    """The files that belong to it."""
+    content: NotRequired[dict[str, Any] | None]
+    """As the `content` of a transaction."""
+    key: NotRequired[str]
+    """With `content`: the record's key."""
+    owner: NotRequired[Name]
+    """The organisation that created the record, with `key`."""
+    private_id: Hash
+    """The id by which it is shown, shared, disclosed and purged."""
+
+
 class BlockHash(TypedDict):
     hash: Hash
     height: int
@@ -518,9 +575,9 @@ class CustodyChangePurge(TypedDict):
     """Has all who hold the content destroy it, with all revisions if it has a key. A peer of each holder endorses this, and promises to do so."""
 
     holders: list[Name]
-    """The holders that the record names."""
+    """The record's current holders."""
     record: Hash
-    """The id of the record's transaction."""
+    """The record's id: that of its transaction, or its `private_id` in a batch."""
 
 
 CustodyChangeShare = TypedDict(
@@ -549,14 +606,14 @@ class DisableContract(TypedDict):
 
 
 class Document(TypedDict):
-    """A file that belongs to a public record with a key."""
+    """A file that belongs to a record with a key."""
 
     bytes: int
     """Its size."""
     name: str
     sha256: Hash
     transaction: Hash
-    """The transaction that added it, by which it is fetched."""
+    """The transaction that added it, by which it is fetched. For a private record, that revision's `private_id`."""
 
 
 class Edit(TypedDict):
@@ -659,6 +716,8 @@ class KeyedRecord(TypedDict):
     documents: NotRequired[list[Document]]
     """The files that this revision and earlier ones have added, the oldest first: the last 64."""
     height: int
+    holders: NotRequired[list[Name]]
+    """Only for a private record: its holders after this revision."""
     key: str
     links: list[RecordId]
     """The records that its references name."""
@@ -668,8 +727,14 @@ class KeyedRecord(TypedDict):
     """If it was asked for by its key alone: the other organisations that have a record with that key."""
     owner: Name
     """The organisation that created it."""
+    private_id: NotRequired[Hash]
+    """The id by which this private revision is shown, shared, disclosed and purged."""
+    readers: NotRequired[list[Name]]
+    """Who else gets this private revision."""
     revision: int
     """The first is 1."""
+    superseded_by: NotRequired[int]
+    """The ledger's latest revision, if the caller's organisation does not get that."""
     transaction: Hash
     type: Name
 
@@ -892,6 +957,14 @@ class PrivateContent(TypedDict):
     """The content of a private record: the record itself, which is a JSON object, and the seed of its salts."""
     holders: list[Name]
     id: Hash
+    key: NotRequired[str]
+    """Of a keyed record."""
+    owner: NotRequired[Name]
+    """The organisation that created the record, with `key`."""
+    readers: NotRequired[list[Name]]
+    """Who else gets it."""
+    transaction: NotRequired[Hash]
+    """The batch that it is in, if any."""
     type: Name | None
     until: Time | None
     """When the holders destroy it."""
@@ -916,19 +989,36 @@ PrivateEdit: TypeAlias = Literal["secret"] | PrivateEditPrivateEdit | PrivateEdi
 class PrivateFields(TypedDict):
     """The fields of the operation `private` that only a holder's node can tell."""
 
+    attachments: NotRequired[list[Attachment]]
+    """The files that the content must repeat for a joining holder. The node has them."""
+    first_holders: NotRequired[list[Name]]
+    holders: NotRequired[list[Name]]
+    """This and the rest come only if the request has `private`."""
+    joining: NotRequired[list[Name]]
     keyed: NotRequired[PrivateEdit]
+    """Left out while the holders have no secret for the type. Submit one, and compare again."""
+    leaving: NotRequired[list[Name]]
     needs: NotRequired[Policy]
+    readers: NotRequired[list[Name]]
 
 
 class PrivateRecord(TypedDict):
     """A private record as it is on the ledger."""
 
+    first_holders: NotRequired[list[Name]]
+    """The holders of the first revision, if they differ from `holders`."""
     holders: list[Name]
     """The organisations that hold the content, each once and in order. The author's is one of them."""
+    joining: NotRequired[list[Name]]
+    """Those of `holders` that get the record with this revision."""
     keyed: NotRequired[PrivateEdit]
     """What it does, if its type has a key."""
+    leaving: NotRequired[list[Name]]
+    """Those of `holders` that get no later revision."""
     needs: NotRequired[Policy]
     """The signatures that its type asks for because of its content. The holders check this before they endorse."""
+    readers: NotRequired[list[Name]]
+    """Those that get the content after the commit, as its type says."""
     root: Hash
     """The Merkle root of the content."""
     type: NotRequired[Name]
@@ -960,12 +1050,18 @@ class RecordEvent(TypedDict):
     """Any JSON."""
     documents: NotRequired[list[Attachment]]
     """The files that this revision added."""
+    holders: NotRequired[list[Name]]
+    """Only for a private record: its holders after this revision."""
     key: str
     name: str
     """`KEY@OWNER`, or the key if the type's keys are common."""
     owner: Name
     position: int
     """The place of the transaction in its block."""
+    private_id: NotRequired[Hash]
+    """The id by which this private revision is shown, shared, disclosed and purged."""
+    readers: NotRequired[list[Name]]
+    """Who else gets this private revision."""
     revision: int
     """The first is 1."""
     transaction: Hash
@@ -976,6 +1072,8 @@ class RecordEvents(TypedDict):
 
     created: NotRequired[Time]
     height: int
+    omitted: NotRequired[list[Hash]]
+    """The private ids of revisions that are left out, whatever the conditions: the frame is full, or your organisation only reads them and has not got them within a minute. Ask `GET /v1/transactions/{id}/private` for each."""
     revisions: list[RecordEvent]
     type: Name
 
@@ -995,6 +1093,8 @@ class RecordLinks(TypedDict):
 
     height: int
     """No later block counts."""
+    lacking: NotRequired[int]
+    """Private revisions that this node is still getting. The answer may lack their records."""
     links: list[RecordLink]
     next: str | None
     """The `after` of the next page; null on the last one. An empty page may have one, too."""
@@ -1013,8 +1113,12 @@ class RecordPage(TypedDict):
 
     height: int
     """No later block counts."""
+    lacking: NotRequired[int]
+    """Private revisions that this node is still getting. The answer may lack their records."""
     next: str | None
     """The `after` of the next page; null on the last one. An empty page may have one, too."""
+    private_omitted: NotRequired[bool]
+    """With `private=false`: whether your organisation may have private records of this type."""
     records: list[KeyedRecord]
 
 
@@ -1077,6 +1181,8 @@ class Rows(TypedDict):
 
     accept_keys: NotRequired[bool]
     """Allow suspicious keys, and nothing else that `insist` allows."""
+    attach: NotRequired[bool]
+    """Files will be attached, so a row that equals its record is `changed`."""
     cancel: NotRequired[bool]
     """The rows name records that are to be cancelled. Those that can be are `changed`."""
     fields: NotRequired[list[str]]
@@ -1085,7 +1191,11 @@ class Rows(TypedDict):
     """Compare with the private records that exactly these organisations hold, and the caller's."""
     insist: bool
     """Allow a row to bring an earlier revision back, to have a suspicious key, or to be public although the caller's organisation holds a private record with its key. A whole row with its `revision` is then taken exactly as it is written."""
+    private: NotRequired[bool]
+    """The client understands holders for each row. Private records are then found by their keys, and new ones get the holders that their type names."""
     rows: list[SheetRow]
+    skip_references: NotRequired[bool]
+    """Do not check references, because the same transaction may create their targets. Submitting checks them."""
 
 
 class RulesStatus(TypedDict):
@@ -1289,8 +1399,32 @@ class WaitingProposalContent(TypedDict):
     """32 random bytes, which only the holders know."""
 
 
+class WaitingProposalContent1(TypedDict):
+    """The content of a private record: the record itself, which is a JSON object, and the seed of its salts."""
+
+    attachments: NotRequired[list[Attachment]]
+    """The files that belong to the record. They travel and are stored apart."""
+    author: Identity
+    """Who submits the record."""
+    record: dict[str, Any]
+    seed: Hash
+    """32 random bytes, which only the holders know."""
+
+
 class WholeProposalContent(TypedDict):
     """Of a private record, unless it is destroyed. A list leaves out one of more than 4 KiB. Before you sign, check it against the root in the signed bytes."""
+
+    attachments: NotRequired[list[Attachment]]
+    """The files that belong to the record. They travel and are stored apart."""
+    author: Identity
+    """Who submits the record."""
+    record: dict[str, Any]
+    seed: Hash
+    """32 random bytes, which only the holders know."""
+
+
+class WholeProposalContent1(TypedDict):
+    """The content of a private record: the record itself, which is a JSON object, and the seed of its salts."""
 
     attachments: NotRequired[list[Attachment]]
     """The files that belong to the record. They travel and are stored apart."""
@@ -1414,7 +1548,7 @@ class ComparedRow(TypedDict):
     plain_name: NotRequired[str]
     """For `new`, unless suspicious keys are allowed: the plain form of `name`, if that differs, as `7` for `007`. Use it to find keys that look alike in different requests."""
     private: NotRequired[PrivateFields]
-    """With `holders`, for `new` and `changed`: what the operation `private` must have for this row."""
+    """With `holders` or `private`, for `new` and `changed`: what the operation `private` must have for this row."""
     refusal: NotRequired[Refusal]
     """For `refused`: why."""
     status: Literal["new", "changed", "unchanged", "outdated", "cancelled", "refused"]
@@ -1427,7 +1561,7 @@ class ComparedRows(TypedDict):
     height: int
     rows: list[ComparedRow]
     secret_missing: NotRequired[bool]
-    """The holders have no secret for this type yet, so no row has `private`. Submit one, and compare again."""
+    """The holders have no secret for this type yet, so no row has `private`. Submit one, and compare again. If the request has `private`: some row lacks `keyed` for that reason."""
 
 
 class ConsensusStatus(TypedDict):
@@ -1659,6 +1793,42 @@ class Header(TypedDict):
     transactions_root: Hash
 
 
+class HeldContentContent(TypedDict):
+    """The content of a private record: the record itself, which is a JSON object, and the seed of its salts."""
+
+    attachments: NotRequired[list[Attachment]]
+    """The files that belong to the record. They travel and are stored apart."""
+    author: Identity
+    """Who submits the record."""
+    record: dict[str, Any]
+    seed: Hash
+    """32 random bytes, which only the holders know."""
+
+
+class HeldContent(TypedDict):
+    """One private record of a transaction."""
+
+    before: NotRequired[Any]
+    """On request: the content that it replaced, if your organisation got that revision."""
+    content: HeldContentContent
+    """The content of a private record: the record itself, which is a JSON object, and the seed of its salts."""
+    key: NotRequired[str]
+    """Of a keyed record."""
+    owner: Name | None
+    """The organisation that created a keyed record."""
+    private_id: Hash
+
+
+class HeldContents(TypedDict):
+    """The private records of a transaction, except purged ones and those of other organisations."""
+
+    lacking: int
+    """How many are left out because this node is still fetching them."""
+    next: int | None
+    """Where the next page begins."""
+    records: list[HeldContent]
+
+
 class HistoricRecord(TypedDict):
     """One revision of a record with a key."""
 
@@ -1667,7 +1837,7 @@ class HistoricRecord(TypedDict):
     cancelled: bool
     """A cancellation keeps the content."""
     changes: list[FieldChange]
-    """What differs from the revision before. Empty for the first."""
+    """What differs from the revision before. Empty for the first, and if the caller's organisation did not get that one."""
     content: Any
     """Any JSON."""
     created: Time
@@ -1677,6 +1847,8 @@ class HistoricRecord(TypedDict):
     endorsers: list[Identity] | None
     """Who signed it besides its author. Null if its block is from before a recovery."""
     height: int
+    holders: NotRequired[list[Name]]
+    """Only for a private record: its holders after this revision."""
     key: str
     links: list[RecordId]
     """The records that its references name."""
@@ -1686,8 +1858,14 @@ class HistoricRecord(TypedDict):
     """If it was asked for by its key alone: the other organisations that have a record with that key."""
     owner: Name
     """The organisation that created it."""
+    private_id: NotRequired[Hash]
+    """The id by which this private revision is shown, shared, disclosed and purged."""
+    readers: NotRequired[list[Name]]
+    """Who else gets this private revision."""
     revision: int
     """The first is 1."""
+    superseded_by: NotRequired[int]
+    """The ledger's latest revision, if the caller's organisation does not get that."""
     transaction: Hash
     type: Name
 
@@ -1754,6 +1932,14 @@ class PolicyAtHeight(TypedDict):
     key: str
     """Its key in the state, such as `user/trader@Org01`."""
     value: PolicyEntry
+
+
+class PrivateBatch(TypedDict):
+    """Revisions of private records with the same holders, and public edits: all of these, or none. Its rows are numbered from 0, the edits first."""
+
+    edits: NotRequired[list[Edit]]
+    """They have no documents."""
+    private: list[PrivateRecord]
 
 
 class RecordHistory(TypedDict):
@@ -1882,6 +2068,8 @@ class KeyRules(TypedDict):
     """Fields that no amendment changes."""
     key: list[str]
     """The fields that make the key. Each holds text or a whole number. Never changes."""
+    private: NotRequired[Privacy]
+    """Makes its new records private. It is never removed. From version 4 of the rules on."""
     references: NotRequired[dict[str, Name]]
     """Fields that name records, each with the type of these."""
     states: NotRequired[States]
@@ -2009,6 +2197,7 @@ class VoterChange(TypedDict):
 class Change(TypedDict):
     """One change of the registry."""
 
+    accept_record_type: NotRequired[AcceptRecordType]
     add_organisation: NotRequired[AddOrganisation]
     change_node: NotRequired[ChangeNode]
     change_organisation: NotRequired[ChangeOrganisation]
@@ -2084,6 +2273,7 @@ Operation: TypeAlias = (
 class ProposedOperation(TypedDict):
     """What a proposal does."""
 
+    batch: NotRequired[PrivateBatch]
     change: NotRequired[Change]
     contract: NotRequired[ToldContractChange]
     custody: NotRequired[CustodyChange]
@@ -2119,7 +2309,7 @@ class RecordProof(TypedDict):
     """The proof of one record, or of its absence, as a file."""
 
     definition: NotRequired[Proven]
-    """For an absent record, its type: that tells whether keys have owners."""
+    """For an absent or private record, its type: that tells whether keys have owners."""
     header: CertifiedHeader
     """The header with the state root. It belongs to the block after the one that produced the state."""
     key: str
@@ -2127,9 +2317,11 @@ class RecordProof(TypedDict):
     """The version of the format."""
     network: Hash
     paths: list[RecordProofPath]
-    """The way to the record. For an absent one, a way for each organisation that might have had it."""
+    """The way to the record. For an absent one, a way for each organisation that might have had it. For a private one, also the way to where its next revision would be."""
+    private: NotRequired[RecordProofPrivate]
+    """Only for a private record."""
     revision: str | None
-    """The encoded revision. Null if there is no such record."""
+    """The encoded revision, or the entry of a private one. Null if there is no such record."""
     root: Proven
     """The root of the tree of records."""
     type: Name
@@ -2140,6 +2332,8 @@ class RecordProof(TypedDict):
 class SignedOperation(TypedDict):
     """What a transaction does."""
 
+    batch: NotRequired[PrivateBatch]
+    """Revises several private records, or private and public ones. From version 4 of the rules on."""
     change: NotRequired[Change]
     """Changes members, policies or record types."""
     contract: NotRequired[ContractChange]
@@ -2186,11 +2380,17 @@ class Transaction(TypedDict):
     expires: Time
     """A block created after this time cannot contain the transaction."""
     id: Hash
+    key: NotRequired[str]
+    """With the `content` of a keyed record: its key."""
     network: Hash
     """The id of the network that the transaction is for."""
     nonce: int
     """Distinguishes transactions that are otherwise equal."""
     operation: SignedOperation
+    owner: NotRequired[Name]
+    """The organisation that created the record, with `key`."""
+    private: NotRequired[list[BatchRecord]]
+    """For a batch: its private records, in their order."""
     result: NotRequired[Result]
     """In blocks: what came of it. Records without a key cannot fail, so they have it only on request."""
     signature: Signature
@@ -2206,6 +2406,8 @@ class WaitingProposal(TypedDict):
     """Whether no signature of a person is missing."""
     content: NotRequired[WaitingProposalContent]
     """Of a private record, unless it is destroyed. A list leaves out one of more than 4 KiB. Before you sign, check it against the root in the signed bytes."""
+    contents: NotRequired[list[WaitingProposalContent1]]
+    """The same for a batch, in the order of its private records."""
     created: Time
     ended: NotRequired[Ending]
     """What became of it, if it waits no more."""
@@ -2246,6 +2448,8 @@ class WholeProposal(TypedDict):
     """Whether no signature of a person is missing."""
     content: NotRequired[WholeProposalContent]
     """Of a private record, unless it is destroyed. A list leaves out one of more than 4 KiB. Before you sign, check it against the root in the signed bytes."""
+    contents: NotRequired[list[WholeProposalContent1]]
+    """The same for a batch, in the order of its private records."""
     created: Time
     digest: Hash
     """The id, which is the SHA-256 of the message. ECDSA may sign it without hashing it again."""
@@ -2315,7 +2519,7 @@ class FoundTransaction(TypedDict):
     height: int
     id: Hash
     matches: list[int]
-    """The places of the records that meet the conditions, from 0. Empty without conditions. For `revise`, those of its edits, by their `content`, or a cancellation's `before`."""
+    """The places of the records that meet the conditions, from 0. Empty without conditions. For `revise`, those of its edits, by their `content`, or a cancellation's `before`. For `batch`, its rows: edits, then private records."""
     position: int
     result: Result
     revisions: NotRequired[list[RevisionStatus]]

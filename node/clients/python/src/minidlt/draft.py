@@ -22,6 +22,7 @@ from .files import replacement_of
 from .model import moment
 from .operations import signed_form
 from .proofs import network_of
+from .rows import private_ids_of, private_records_in
 from .user import Identity, User
 from .verifier import ask
 
@@ -41,13 +42,22 @@ class Draft:
     endorsers: tuple[Identity, ...]
     signed: Signed = field(repr=False)
     record: Json = field(default=None, repr=False)
-    """The private record, if it holds one. Its `operation` has only the root and the holders."""
+    """The private record, or a list if it holds several. Its `operation` has only the root and the holders."""
     attachments: list[api.Attachment] = field(default_factory=list, repr=False, compare=False)
     """The files that belong to its record. `Ledger.proposal_attachment` returns those of a proposal."""
     _files: Sequence[Path] = field(default=(), repr=False, compare=False)
     """The attachments themselves, if it was signed here."""
     _is_proposed: bool = field(default=False, repr=False, compare=False)
     """Whether it comes from a node, which has its content and files."""
+    contents: list[dict[str, Any]] = field(default_factory=list, repr=False, compare=False)
+    """The private `id`, the `record` and the `attachments` of each private record. Empty if they are destroyed."""
+    audience: list[dict[str, Any]] = field(default_factory=list, repr=False, compare=False)
+    """Who will see which private `rows`: `holders`, including those `joining` or `leaving`, and `readers`."""
+
+    @property
+    def holders(self) -> list[str] | None:
+        """The holders of its private records, if it has any."""
+        return next((one["holders"] for one in private_records_in(self.operation)), None)
 
     @property
     def id(self) -> str:
@@ -97,7 +107,7 @@ class Draft:
         """Return the draft of what was signed here, or was checked."""
         transaction, content = parts_of(item)
         # Whoever endorses a text would sign files that he does not see. So a content with files stays apart.
-        told = transaction if "attachments" in content else item
+        told = transaction if any("attachments" in one for one in _each(content)) else item
         draft = cls._ask(network_of(genesis), "draft", transaction=b64encode(told).decode())
         return replace(draft._with(content), _files=files)
 
@@ -105,32 +115,39 @@ class Draft:
     def _of_proposal(cls, proposal: api.WholeProposal, genesis: str) -> Draft:
         """Return the draft of a proposal. Raise `BadDraft` if its content is not the one that was signed."""
         draft = cls.of_transaction(proposal["transaction"], genesis)
-        if content := proposal.get("content"):
+        single, held = proposal.get("content"), []
+        for content in [single] if single else proposal.get("contents", []):
             files = tuple(
                 Attachment(one["name"], one["bytes"], one["sha256"]) for one in content.get("attachments", [])
             )
-            held = PrivateContent(draft.author, bytes.fromhex(content["seed"]), content["record"], files)
-            if held.root().hex() != draft.operation.get("private", {}).get("root"):
+            held.append(PrivateContent(draft.author, bytes.fromhex(content["seed"]), content["record"], files))
+        if held:
+            if [one.root().hex() for one in held] != [one["root"] for one in private_records_in(draft.operation)]:
                 why = f"the content that the node gave is not the one that proposal {draft.id} names; sign nothing"
                 raise BadDraft(why)
-            draft = cls._of_signed(cbor2.dumps({"transaction": draft.signed.item, "content": held.to_map()}), genesis)
+            sent = _one_or_list([one.to_map() for one in held])
+            draft = cls._of_signed(cbor2.dumps({"transaction": draft.signed.item, "content": sent}), genesis)
         return replace(draft, _is_proposed=True)
 
-    def _with(self, content: dict[str, Any]) -> Draft:
-        """Return it with this content, if that has attachments."""
-        if "attachments" not in content:
+    def _with(self, content: Any) -> Draft:
+        """Return it with this content, or list of contents."""
+        if not content:
             return self
         item = cbor2.dumps({"transaction": parts_of(self.signed.item)[0], "content": content})
-        attachments = [one | {"sha256": one["sha256"].hex()} for one in content["attachments"]]
-        record = cbor2.loads(content["record"])
-        return replace(self, signed=replace(self.signed, item=item), record=record, attachments=attachments)
+        contents: list[dict[str, Any]] = []
+        for private_id, one in zip(private_ids_of(self.id, self.operation), _each(content), strict=True):
+            files = [file | {"sha256": file["sha256"].hex()} for file in one.get("attachments", ())]
+            contents.append({"id": private_id, "record": cbor2.loads(one["record"]), "attachments": files})
+        attachments = [file for one in contents for file in one["attachments"]]
+        record, signed = _one_or_list([one["record"] for one in contents]), replace(self.signed, item=item)
+        return replace(self, signed=signed, record=record, attachments=attachments, contents=contents)
 
     def endorse(self, *endorsers: User) -> Draft:
         """Return it with the endorsements of these users, who should have read its `operation` before.
 
         Raise `BadDraft` if one of them signed it already, or if it lacks the content of its private record.
         """
-        if endorsers and "private" in self.operation and self.record is None:
+        if endorsers and self.holders and self.record is None:
             raise BadDraft(
                 f"transaction {self.id} lacks its private content, so nobody sees what he signs; "
                 "get the proposal from a node of a holder"
@@ -150,11 +167,19 @@ class Draft:
         found = ask({question: {"network": network, **given}}, BadDraft)
         signed = Signed(found["id"], found["expires"], b64decode(found["transaction"]))
         endorsers = tuple(Identity.of(one) for one in found["endorsers"])
-        author, record = Identity.of(found["author"]), found["record"]
-        draft = cls(found["text"], network, author, found["operation"], endorsers, signed, record)
+        author, record, audience = Identity.of(found["author"]), found["record"], found["audience"]
+        draft = cls(found["text"], network, author, found["operation"], endorsers, signed, record, audience=audience)
         if record is None:
             return replace(draft, attachments=documents_in(draft.operation))
         return draft._with(parts_of(signed.item)[1])
+
+
+def _each(content: Any) -> list[Any]:
+    return content if isinstance(content, list) else [content]
+
+
+def _one_or_list(items: list[Any]) -> Any:
+    return items[0] if len(items) == 1 else items
 
 
 def read_draft(path: str | Path, genesis: str) -> Draft:
@@ -166,6 +191,6 @@ def write_draft(draft: Draft, path: str | Path) -> None:
     """Write it to a file, for others to endorse. If this fails, a file that exists stays as it is."""
     path = Path(path)
     # A file that exists keeps its mode. A new one with a private record is its owner's alone.
-    mode = S_IMODE(path.stat().st_mode) if path.exists() else 0o600 if "private" in draft.operation else None
+    mode = S_IMODE(path.stat().st_mode) if path.exists() else 0o600 if draft.holders else None
     with replacement_of(path, mode) as file:
         file.write(draft.text.encode())

@@ -1,7 +1,7 @@
 """What `Ledger.revise` takes.
 
 An edit of a record names its revision, so it has no effect if the record has changed since it was read. It also repeats
-the record's content: leave that as it was read.
+the record's content: leave that as it was read. The edit of a private record has its `holders`, and is never published.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ def create(record_type: str, content: Mapping[str, Json]) -> api.Edit:
 
 def amend(record: api.KeyedRecord, content: Mapping[str, Json]) -> api.Edit:
     """Give a record a whole new content."""
-    return edit_of(_shown(record), {**content})
+    return edit_of(record, {**content})
 
 
 def set(record: api.KeyedRecord, fields: Mapping[str, Json]) -> api.Edit:  # noqa: A001
@@ -30,11 +30,4 @@ def set(record: api.KeyedRecord, fields: Mapping[str, Json]) -> api.Edit:  # noq
 
 def cancel(record: api.KeyedRecord) -> api.Edit:
     """Cancel a record, for ever. Its key stays taken."""
-    return edit_of(_shown(record), None)
-
-
-def _shown(record: api.KeyedRecord) -> api.KeyedRecord:
-    """Refuse a private record: everybody sees an edit."""
-    if "holders" in record:
-        raise ValueError("the record is private: use set or cancel of records(record_type, private_to=…)")
-    return record
+    return edit_of(record, None)

@@ -126,12 +126,16 @@ def sign(
 
 def network_in(item: bytes) -> str:
     """Return the id of the network for which a transaction was signed. It may come with a private content."""
-    signed = cbor2.loads(parts_of(item)[0])
-    return bytes(cbor2.loads(signed["body"])["network"]).hex()
+    return bytes(body_of(item)["network"]).hex()
 
 
-def parts_of(item: bytes) -> tuple[bytes, dict[str, Any]]:
-    """Take apart what is sent: a signed transaction, and the content with which it may come."""
+def body_of(item: bytes) -> Any:
+    """Decode what the author signed."""
+    return cbor2.loads(cbor2.loads(parts_of(item)[0])["body"])
+
+
+def parts_of(item: bytes) -> tuple[bytes, Any]:
+    """Take apart what is sent: a signed transaction, and the content, or list of contents, with which it may come."""
     sent = cbor2.loads(item)
     return (sent["transaction"], sent["content"]) if "transaction" in sent else (item, {})
 

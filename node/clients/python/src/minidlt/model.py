@@ -8,6 +8,7 @@ from typing import Any, Literal, NamedTuple, cast
 
 from . import api
 from .errors import LedgerError
+from .rows import edits_in, lacks_content, private_ids_of, private_records_in, private_views_of
 from .user import Identity
 
 # The largest block as JSON is smaller.
@@ -49,12 +50,22 @@ class Transaction:
         """
         if self.result is not None and self.result["status"] == "failed":
             return []
-        if "private" in self.operation:
-            keyed: Any = self.operation["private"].get("keyed", {})
-            return [] if self.content is None or keyed == "secret" or "cancel" in keyed else [self.content]
-        if "revise" in self.operation:
-            return [edit["content"] for edit in self.operation["revise"] if "content" in edit]
-        return list(self.operation["record"]["contents"]) if "record" in self.operation else []
+        if "record" in self.operation:
+            return list(self.operation["record"]["contents"])
+        return [row for row in self._rows() if row is not None]
+
+    def _rows(self) -> list[Any]:
+        """Return the new content of each edit and private record, or `None`."""
+        rows: list[Any] = [edit.get("content") for edit in edits_in(self.operation)]
+        for record, view in zip(private_records_in(self.operation), private_views_of(self.json), strict=False):
+            keyed: Any = record.get("keyed", {})
+            rows.append(None if keyed == "secret" or "cancel" in keyed else view.get("content"))
+        return rows
+
+    @property
+    def private_ids(self) -> list[str]:
+        """The ids by which its private records are read, shared, disclosed and purged."""
+        return private_ids_of(self.id, self.operation)
 
     @property
     def lost(self) -> bool:
@@ -62,7 +73,7 @@ class Transaction:
 
         Only `blocks` with `without_lost` yields such. Ask for the transaction later: a node may still get the record.
         """
-        return self.height is not None and self.json.get("content", self) is None
+        return self.height is not None and lacks_content(self.json)
 
     @classmethod
     def of(
@@ -92,7 +103,7 @@ class Found:
     matches: list[int]
     """Which of its records meet the conditions, from 0."""
     edits: list[int] = field(default_factory=list)
-    """Of ``revise``: which of its edits meet them, also cancellations. `transaction.revisions` has one for each."""
+    """Of ``revise`` and ``batch``: which rows meet them, also cancellations. `transaction.revisions` has each."""
 
     @classmethod
     def of(cls, value: api.FoundTransaction) -> Found:
@@ -100,10 +111,10 @@ class Found:
         height, result = value["height"], value["result"]
         transaction = Transaction.of(value["transaction"], height, result, value.get("revisions"))
         matches = value["matches"]
-        if edits := transaction.operation.get("revise"):
-            # The node counts edits, and not all of them are among the records.
+        if edits := transaction.operation.keys() & {"revise", "batch"}:
+            # The node counts rows, and not all of them are among the records.
             found = set(matches) if transaction.records else set()
-            places = [at for at, edit in enumerate(edits) if "content" in edit]
+            places = [at for at, row in enumerate(transaction._rows()) if row is not None]
             matches = [at for at, place in enumerate(places) if place in found]
         elif "keyed" in transaction.operation.get("private", {}) and not transaction.records:
             matches = []

@@ -19,7 +19,7 @@ def signed_form(value: Any, path: str = "", depth: int = 0) -> Any:
             name: _member(name, member, place, depth + 1)
             for name, member, place in fields(value, path, depth)
             # The API shows a type without indexes with an empty list, which is never signed.
-            if (member is not None or name in _NULLABLE) and not (name == "indexes" and member in ([], ()))
+            if (member is not None or name in _NULLABLE) and not (name in {"indexes", "readers"} and member in ([], ()))
         }
     if isinstance(value, list | tuple):
         return [signed_form(one, place, depth + 1) for one, place in elements(value, path, depth)]
@@ -31,6 +31,9 @@ def _member(name: str, value: Any, path: str, depth: int) -> Any:
         # The API shows since when a type has a tally. Signed is only `true`.
         tally = value.get("tally", value.get("tally_since") is not None)
         value = {**value, "tally_since": None, "tally": None if tally is False else tally}
+    # Everybody sees an edit.
+    if name in {"revise", "edits"} and isinstance(value, list | tuple) and any("holders" in one for one in value):
+        raise ValueError(f"{path}: the record is private: use revise or draft_edits of a Ledger")
     if name in _READERS:
         return _READERS[name](value, path)
     if name in _BYTES and isinstance(value, str):

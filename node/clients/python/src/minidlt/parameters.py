@@ -23,6 +23,11 @@ def field_names(given: Iterable[str], path: str) -> list[str]:
     return [text(name, path) for name in given]
 
 
+def listed(names: Iterable[str]) -> str:
+    """Write a list of names."""
+    return ",".join(name.replace(",", r"\,") for name in names)
+
+
 def millis(time: datetime | None) -> str | None:
     """Write a time, without floats, which would miss a block by a millisecond."""
     return None if time is None else str((time.astimezone(timezone.utc) - moment(0)) // timedelta(milliseconds=1))

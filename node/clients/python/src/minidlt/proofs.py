@@ -14,6 +14,7 @@ from typing import Any
 
 from . import api
 from .errors import BadProof
+from .rows import private_ids_of
 from .verifier import ask
 
 
@@ -60,8 +61,10 @@ class Proof:
     def verify(self) -> Proven:
         """Check it without any node. Raise `BadProof` if it does not hold, or proves something else."""
         proven = verify(self.text, self.genesis)
-        found = proven.details.get("id", proven.details.get("key"))
-        if self.about not in {None, found}:
+        said = proven.details
+        found = said.get("private_id") or said.get("id") or said["key"]
+        within = private_ids_of(found, said["transaction"]["operation"]) if proven.kind == "receipt" else []
+        if self.about not in {None, found, *within}:
             raise BadProof(f"it is about {found}, not about {self.about}")
         return proven
 
@@ -93,6 +96,8 @@ class ProvenRecord:
     """Whose record it is, or who has none with this key. Empty if the type's keys are common."""
     record: api.KeyedRecord | None
     """It may be `cancelled`. `None` if there is no such record."""
+    caveats: tuple[str, ...] = ()
+    """Of a private record, whose content has only the disclosed fields: what is not shown or not proven."""
 
 
 def verify_record(proof: str, genesis: str) -> ProvenRecord:
@@ -115,9 +120,8 @@ class RecordProof:
         """Check it without any node. Raise `BadProof` if it does not hold, or is about another record."""
         said = ask({"verify_record": {"genesis": self.genesis, "proof": self.text, "about": self._about}})
         created = datetime.fromtimestamp(said["created"] / 1000, timezone.utc)
-        return ProvenRecord(
-            said["network"], said["height"], created, said["type"], said["key"], said["owners"], said["record"]
-        )
+        facts = said["type"], said["key"], said["owners"], said["record"], tuple(said.get("caveats", ()))
+        return ProvenRecord(said["network"], said["height"], created, *facts)
 
     def save(self, path: str | Path) -> None:
         """Write it to a file, byte for byte."""

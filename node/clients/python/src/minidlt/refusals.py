@@ -98,7 +98,7 @@ class NotIndexed(Refused, kind="not-indexed"):
 class AmbiguousKey(Refused, kind="ambiguous-key"):
     """Several organisations have a record with this key, and the caller's has none.
 
-    Name the owner, as in `KEY@OWNER`.
+    Name the owner, as in `KEY@OWNER`, or the holders.
     """
 
 
@@ -689,6 +689,34 @@ class TypeNotPrivate(Refused, kind="type-not-private"):
     """The policy of the record type cannot be met for a private record with these holders.
 
     The detail says what it needs.
+    """
+
+
+class TypeIsPrivate(Refused, kind="type-is-private"):
+    """The record would be public, and its type is private.
+
+    Use a current client, and a node of your organisation.
+    """
+
+
+class WrongHolders(Refused, kind="wrong-holders"):
+    """The holders are not those that the type and the content name.
+
+    Leave the choice of holders to the type.
+    """
+
+
+class WrongReaders(Refused, kind="wrong-readers"):
+    """The readers are not those that the type gives for these holders.
+
+    Submit the rows again, with a current client.
+    """
+
+
+class DuplicateKey(Refused, kind="duplicate-key"):
+    """A holder has a record with this key already, with other holders or in public.
+
+    Amend that record, or use another key.
     """
 
 

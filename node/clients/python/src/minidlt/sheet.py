@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
-from typing import Literal
+from typing import Literal, cast
 
 from . import api
 from .lists import check_records
@@ -57,4 +57,4 @@ def edit_of(record: api.KeyedRecord, content: Mapping[str, Json] | None) -> api.
     edit["before"] = record["content"]
     if content is not None:
         edit["content"] = content
-    return edit
+    return cast(api.Edit, {**edit, "holders": record["holders"]}) if "holders" in record else edit

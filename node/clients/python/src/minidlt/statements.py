@@ -56,6 +56,8 @@ class Statement:
     def entries(self) -> Iterator[dict[str, Any]]:
         """Yield each transaction as JSON, with its `records` and `documents`, the oldest first.
 
+        Each private record of a batch has its own entry.
+
         The file is read and verified again. If it has changed, `BadProof` is raised, at the latest after the last one.
         """
         reader = StatementReader(self.genesis)

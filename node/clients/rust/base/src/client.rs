@@ -12,7 +12,7 @@ use minidlt_protocol::{
     transaction::{Content, Operation},
     types::{Hash, Height, Name},
 };
-use minidlt_wire::{FoundTransactions, Record, RecordQuery, TransactionsQuery};
+use minidlt_wire::{FoundTransactions, OneRecordQuery, Record, TransactionsQuery};
 use serde_json::Value;
 
 use crate::{
@@ -23,14 +23,14 @@ use crate::{
     },
     changes::{decide_with, result_of},
     error::ClientError,
-    keyed::Request,
+    keyed::{Request, changes_of},
     notices::Notices,
     proofs::{
         receipts,
         statements::{self, Question},
     },
     session::Session,
-    signer::Signer,
+    signer::{Envelope, Signer},
     time::now,
     transport::node::NodeClient,
 };
@@ -40,7 +40,8 @@ const LIFETIME_MILLIS: u64 = 3_600_000;
 /// Time for the block after a transaction's, which its receipt needs.
 const RECEIPT_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// A user's connection to a network. If a node fails, the next one in the user's settings is asked.
+/// A user's connection to a network. If a node fails, the next one in the user's settings is asked. Once it has
+/// handled a private type or edit, it uses only nodes of the user's organisation.
 pub struct Client {
     session: Session,
     node: NodeClient,
@@ -84,23 +85,25 @@ impl Client {
         attach(&mut operation, files)?;
         let signed = Signer::new(&self.session.user, LIFETIME_MILLIS)?.sign_operation(operation, now());
         let signed = signed.map_err(|refusal| ClientError::Usage(format!("it would not be accepted: {refusal}")))?;
-        let id = signed.id;
-        let outcome = decide_with(&self.session.nodes, &id, &signed.bytes, files).await?;
-        let (height, result) = result_of(outcome).map_err(|reason| ClientError::NotCommitted { id, reason })?;
-        Ok(Commit { id, height, result })
+        commit(&self.session, signed, files).await
     }
 
     /// Creates, amends or cancels records with a key, all or none. `None` if they are all so already.
     pub async fn revise(&self, requests: &[Request]) -> Result<Option<Commit>, ClientError> {
-        match Request::edits(requests, &self.node).await? {
-            edits if edits.is_empty() => Ok(None),
-            edits => self.commit(Operation::Revise(edits)).await.map(Some),
+        let (mut session, types) = (self.session.clone(), Vec::from_iter(requests.iter().map(|one| &one.record_type)));
+        let node = session.node_for(self.node.clone(), &types).await?;
+        let edits = Request::held_edits(requests, &node, Some(true)).await?;
+        if edits.is_empty() {
+            return Ok(None);
         }
+        let (changes, _) = changes_of(&edits, (&mut session, node), true).await?;
+        commit(&session, Signer::new(&session.user, LIFETIME_MILLIS)?.sign_changes(&changes)?, &[]).await.map(Some)
     }
 
     /// The current revision of a record. `key` may be `KEY@OWNER`.
     pub async fn record(&self, record_type: &Name, key: &str) -> Result<Record, ClientError> {
-        self.node.record(record_type, key, &RecordQuery::default()).await
+        let node = self.session.clone().node_for(self.node.clone(), &[record_type]).await?;
+        node.held_record(record_type, key, &OneRecordQuery { private: Some(true), ..Default::default() }).await
     }
 
     /// A page of the transactions that match a query. Each can be read as a [`minidlt_wire::FoundTransaction`].
@@ -144,4 +147,10 @@ impl Client {
     pub fn node(&self) -> &NodeClient {
         &self.node
     }
+}
+
+async fn commit(session: &Session, signed: Envelope, files: &[AttachmentFile]) -> Result<Commit, ClientError> {
+    let (id, outcome) = (signed.id, decide_with(&session.nodes, &signed.id, &signed.bytes, files).await?);
+    let (height, result) = result_of(outcome).map_err(|reason| ClientError::NotCommitted { id, reason })?;
+    Ok(Commit { id, height, result })
 }

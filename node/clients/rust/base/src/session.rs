@@ -16,6 +16,7 @@ use tokio::time::sleep;
 use crate::{
     api::{
         proven,
+        record_types::is_any_private,
         status::{is_apart, lag},
     },
     error::ClientError,
@@ -83,9 +84,10 @@ impl Session {
         }
         // The others come first: they are asked when this node has failed.
         self.nodes.sort_by_key(|other| other.url() == node.url());
-        let session = Rc::new(self);
         Ok(node.or_at(move || {
-            let session = session.clone();
+            let mut session = self.clone();
+            // `only_of` may have excluded one since, whose connection is still open.
+            session.nodes.retain(|node| !node.verdict().is_excluded());
             async move { session.first_alive().await.map(|(another, _)| another) }.boxed_local()
         }))
     }
@@ -178,6 +180,18 @@ impl Session {
              an organisation's own CA, according to the genesis or a ledger proof; specify another with \
              --node{because}"
         )))
+    }
+
+    /// Keeps only the nodes of the user's organisation, and returns the first that answers.
+    pub async fn own_node(&mut self) -> Result<NodeClient, ClientError> {
+        let own = self.user.identity.organisation.clone();
+        self.only_of(std::slice::from_ref(&own)).await?;
+        self.clone().into_node().await
+    }
+
+    /// A node that may learn keys of these types: this one or, if a type is private, [`Self::own_node`].
+    pub async fn node_for(&mut self, node: NodeClient, types: &[&Name]) -> Result<NodeClient, ClientError> {
+        if is_any_private(&node, types, &self.user.genesis).await? { self.own_node().await } else { Ok(node) }
     }
 
     /// Asks the nodes that have answered for the CAs of these organisations, where a node's certificate leaves a doubt or is

@@ -2,6 +2,7 @@
 
 use std::{fmt::Display, time::Duration};
 
+use minidlt_client_core::{error::Error, private::build, sheet::Change};
 use minidlt_config::{Problem, user::UserSettings};
 use minidlt_import::Place;
 use minidlt_protocol::{
@@ -9,7 +10,7 @@ use minidlt_protocol::{
     crypto::{PublicKey, SecretKey, Signature},
     keyed::Edit,
     limits::MAX_BULK_TRANSACTION_BYTES,
-    private::{Attachment, PrivateContent, PrivateRecord, WithContent},
+    private::{Attachment, PrivateContent, PrivateContents, PrivateRecord, WithContent},
     record_type::RecordType,
     tagged::needs,
     transaction::{Body, Content, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes},
@@ -136,26 +137,44 @@ impl Signer {
         };
         let needs = record_type.as_ref().zip(self.definition.as_ref()).map_or(Ok(None), of_type);
         let needs = needs.map_err(|refusal| ClientError::Usage(format!("it would not be accepted: {refusal}")))?;
-        self.sign_private_with(record_type, (private, PrivateFields { keyed: None, needs }), record, now)
+        self.sign_private_with(record_type, (private, PrivateFields { needs, ..Default::default() }), record, now)
     }
 
     /// The same, with the fields that a node has told.
     pub fn sign_private_with(
         &mut self,
         record_type: Option<Name>,
-        (Private { holders, keep_for, attachments }, PrivateFields { keyed, needs }): (Private, PrivateFields),
+        (Private { holders, keep_for, attachments }, PrivateFields { keyed, needs, .. }): (Private, PrivateFields),
         record: Content,
         now: Timestamp,
     ) -> Result<Envelope, ClientError> {
-        let mut seed = [0; 32];
-        openssl::rand::rand_bytes(&mut seed)?;
-        let content = PrivateContent::new(self.author.clone(), seed, record).with_attachments(attachments);
-        let refused = |reason: &dyn Display| ClientError::Usage(format!("it would not be accepted: {reason}"));
+        let content = PrivateContent::new(self.author.clone(), random_seed()?, record).with_attachments(attachments);
         let root = content.root().map_err(|error| refused(&error))?;
         let until = keep_for.map(|time| now.plus_millis(u64::try_from(time.as_millis()).unwrap_or(u64::MAX)));
-        let operation = Operation::Private(PrivateRecord { root, holders, record_type, until, keyed, needs }.into());
+        let record = PrivateRecord { record_type, until, keyed, needs, ..PrivateRecord::new(root, holders) };
+        self.sign_with_contents(Operation::Private(record.into()), vec![content], now)
+    }
+
+    /// Signs changes of public and private records, which take effect together.
+    pub fn sign_changes(&mut self, changes: &[Change]) -> Result<Envelope, ClientError> {
+        match build::<()>(changes, &self.author, &Hash::from_bytes(random_seed()?)) {
+            Ok((operation, contents)) => self.sign_with_contents(operation, contents, time::now()),
+            Err(Error::Refused(refusal)) => Err(refused(&refusal.detail)),
+            Err(_) => Err(ClientError::Edit("the node reports another revision; try again".into())),
+        }
+    }
+
+    fn sign_with_contents(
+        &mut self,
+        operation: Operation,
+        contents: Vec<PrivateContent>,
+        now: Timestamp,
+    ) -> Result<Envelope, ClientError> {
         let prepared = self.sign_operation(operation, now).map_err(|refusal| refused(&refusal))?;
-        let item = codec::encode(&WithContent { transaction: prepared.bytes, content });
+        if contents.is_empty() {
+            return Ok(prepared);
+        }
+        let item = codec::encode(&WithContent { transaction: prepared.bytes, content: PrivateContents(contents) });
         if item.len() > MAX_BULK_TRANSACTION_BYTES {
             let size = item.len();
             return Err(refused(&format_args!("it has {size} bytes, and the limit is {MAX_BULK_TRANSACTION_BYTES}")));
@@ -165,8 +184,7 @@ impl Signer {
 
     /// Signs edits of records with a key, which take effect together.
     pub fn sign_edits(&mut self, edits: Vec<Edit>) -> Result<Envelope, ClientError> {
-        let signed = self.sign_operation(Operation::Revise(edits), time::now());
-        signed.map_err(|refusal| ClientError::Usage(format!("it would not be accepted: {refusal}")))
+        self.sign_with_contents(Operation::Revise(edits), vec![], time::now())
     }
 
     /// The same for any operation.
@@ -194,6 +212,16 @@ impl Signer {
             place: None,
         })
     }
+}
+
+fn random_seed() -> Result<[u8; 32], ClientError> {
+    let mut seed = [0; 32];
+    openssl::rand::rand_bytes(&mut seed)?;
+    Ok(seed)
+}
+
+fn refused(reason: &dyn Display) -> ClientError {
+    ClientError::Usage(format!("it would not be accepted: {reason}"))
 }
 
 #[cfg(test)]

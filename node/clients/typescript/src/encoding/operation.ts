@@ -44,11 +44,17 @@ const namesOf: Reader = (value, path, depth) => {
   return members ? Object.fromEntries(members) : structure(value, path, depth);
 };
 
+/** Everybody sees an edit. */
+const publicEdit: Reader = (value, path, depth) => {
+  if (!(value as { holders?: unknown } | null)?.holders) return structure(value, path, depth);
+  throw new TypeError(`${path}: the record is private: use revise or draftEdits of a Ledger`);
+};
+
 /** Members that the API shows as `null`, `[]` or `false`, and that are signed only with a value. */
-const OPTIONAL = new Set(["before", "content", "indexes", "keyed", "tally"]);
+const OPTIONAL = new Set(["before", "content", "indexes", "keyed", "private", "tally"]);
 const isLeftOut = ([name, member]: [string, unknown]) =>
   (OPTIONAL.has(name) && member === null) ||
-  (name === "indexes" && Array.isArray(member) && member.length === 0) ||
+  ((name === "indexes" || name === "readers") && Array.isArray(member) && member.length === 0) ||
   (name === "tally" && member === false);
 
 /** How members are encoded that JSON shows in another form. */
@@ -58,6 +64,8 @@ const READERS: Readonly<Record<string, Reader>> = {
   content: encodeJsonAt,
   contents: listOf(encodeJson),
   references: namesOf,
+  revise: listOf(publicEdit),
+  edits: listOf(publicEdit),
   schema: encodeJson,
   module: bytes(fromBase64),
   block: hex,

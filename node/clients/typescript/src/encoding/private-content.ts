@@ -81,10 +81,17 @@ export type SentContent = Structure & {
   readonly attachments?: readonly { readonly name: string; readonly bytes: number; readonly sha256: Uint8Array }[];
 };
 
+/** Several are a list, in the order of their records. */
+export type SentContents = SentContent | SentContent[];
+
 /** Takes apart what is sent: a signed transaction, which may come with a content. */
-export function partsOf(item: Uint8Array): { readonly transaction: Uint8Array; readonly content?: SentContent } {
-  const sent = decode<{ transaction: Uint8Array; content: SentContent } | { body: Uint8Array }>(item);
+export function partsOf(item: Uint8Array): { readonly transaction: Uint8Array; readonly content?: SentContents } {
+  const sent = decode<{ transaction: Uint8Array; content: SentContents } | { body: Uint8Array }>(item);
   return "transaction" in sent ? sent : { transaction: item };
+}
+
+export function contentsIn(sent: SentContents = []): SentContent[] {
+  return "record" in sent ? [sent] : sent;
 }
 
 /** Returns the attachments of a content. */

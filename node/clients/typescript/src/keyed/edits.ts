@@ -3,37 +3,30 @@
  * it was read.
  */
 
-import type * as api from "../api.js";
-import { type KeyedRecord, editOf, merged } from "./record.js";
+import { type Edit, type KeyedRecord, editOf, merged } from "./record.js";
 
 /** Creates a record. */
-export function create(type: string, content: object): api.Edit {
+export function create(type: string, content: object): Edit {
   return { type, content: given(content) };
 }
 
 /** Gives a record a whole new content. */
-export function amend(record: KeyedRecord<unknown>, content: object): api.Edit {
-  return editOf(shown(record), given(content));
+export function amend(record: KeyedRecord<unknown>, content: object): Edit {
+  return editOf(record, given(content));
 }
 
 /** Changes some fields of a record, and keeps the others. A field that is given as `undefined` is removed. */
-export function set(record: KeyedRecord<unknown>, fields: object): api.Edit {
+export function set(record: KeyedRecord<unknown>, fields: object): Edit {
   return amend(record, merged(record, fields));
 }
 
 /** Cancels a record, for ever. Its key stays taken. */
-export function cancel(record: KeyedRecord<unknown>): api.Edit {
-  return editOf(shown(record));
+export function cancel(record: KeyedRecord<unknown>): Edit {
+  return editOf(record);
 }
 
 /** Without a content, an amendment would be a cancellation. */
 function given(content: unknown): object {
   if (typeof content !== "object" || content === null) throw new TypeError("content: an object is expected");
   return content;
-}
-
-/** Everybody sees an edit. */
-function shown(record: KeyedRecord<unknown>): KeyedRecord<unknown> {
-  if (record.holders) throw new TypeError("the record is private: use set or cancel of records(type, { privateTo })");
-  return record;
 }

@@ -1,6 +1,7 @@
 /** Compares rows with the ledger and loads them, by tasks of the client core. Repeating a load is safe. */
 
 import type * as api from "../api.js";
+import type { Audience } from "../encoding/rows.js";
 import type { Member } from "../encoding/transaction.js";
 import type { RowFault } from "../errors.js";
 import type { Attachable } from "../platform.js";
@@ -29,8 +30,10 @@ export interface LoadOptions extends CompareOptions, ProposeOptions {
   readonly amend?: boolean | "named";
   /** Propose the records that other people must sign. Default: they are errors, unless there are `endorsers`. */
   readonly propose?: boolean;
-  /** What one proposal holds. Default: `parties`. A private record always has its own. */
+  /** What one proposal holds. Default: `parties`. */
   readonly per?: Per;
+  /** With `privateTo`: put many rows into one transaction or proposal, as a private type does. Needs rules 4. */
+  readonly batch?: boolean;
   /** Files for the only row, if it is new or differs: in Node.js also their paths. Of a public one, all members get them. */
   readonly attachments?: readonly Attachable[];
   /** Users who sign what other people must sign. */
@@ -65,11 +68,22 @@ export interface Preview {
   readonly errors: readonly RowFault[];
   /** The rows that other people must sign. */
   readonly parties: readonly Parties[];
+  /** Who gets the private rows that are new or changed. */
+  readonly audience: readonly Audience[];
+  /** Organisations that an amendment newly names, but that do not get the record. */
+  readonly outsiders: readonly string[];
 }
 
-function sheetOf({ fields, columns, insist, force = insist, acceptKeys, amend }: LoadOptions): object {
+function sheetOf({ fields, columns, insist, force = insist, acceptKeys, amend, batch }: LoadOptions): object {
   const which = amend === "named" ? amend : amend ? "all" : "none";
-  return { fields, columns, force: Boolean(force), accept_keys: Boolean(acceptKeys), amend: which };
+  return {
+    fields,
+    columns,
+    force: Boolean(force),
+    accept_keys: Boolean(acceptKeys),
+    amend: which,
+    batch: Boolean(batch),
+  };
 }
 
 export function compare(table: Table, rows: Rows<unknown>, options: CompareOptions): Promise<api.ComparedRow[]> {
@@ -96,8 +110,7 @@ export async function load(table: Table, rows: Rows<unknown>, options: LoadOptio
       await session.proposals.propose(draft, { replaces, reason });
       return draft.id;
     }
-    const submission = await session.sign(transaction, { endorsers, files });
-    return (await (await submission.start()).committed()).id;
+    return table.commit(transaction, { endorsers, files });
   };
   // The core reports each id once.
   const ids = { transactions: [] as string[], proposals: [] as string[] };

@@ -8,11 +8,14 @@ import { jsonOf } from "../encoding/values.js";
 export type Fields = Readonly<Record<string, unknown>>;
 
 /** One revision of a record with a key. */
-export type KeyedRecord<Content = Fields> = Omit<api.KeyedRecord, "content"> & {
+export type KeyedRecord<Content = Fields> = Omit<api.KeyedRecord, "content" | "holders"> & {
   readonly content: Content;
   /** Only of a private record. */
   readonly holders?: readonly string[];
 };
+
+/** The edit of a private record has its `holders`, and is never published. */
+export type Edit = api.Edit & { readonly holders?: readonly string[] };
 
 /** How to get the content of each record that was read, with `5.0` apart from `5`. */
 const originals = new WeakMap<object, () => unknown>();
@@ -30,15 +33,23 @@ export function parseRecords<Answer>(
   for (const [at, record] of recordsOf(answer).entries()) {
     if (!record) continue;
     originals.set(record, () => (exact ??= recordsOf(parseWithFloats(text) as Answer))[at]?.content);
-    if (holders) Object.assign(record, { holders });
+    // Nodes of release 0.3 do not give them.
+    if (holders && !record.holders) Object.assign(record, { holders });
   }
   return answer;
 }
 
 /** Returns the edit that gives a record this content, or without one cancels it. */
-export function editOf(record: KeyedRecord<unknown>, content?: object): api.Edit {
-  const { type, owner, revision: replaces } = record;
-  return { type, owner, replaces, before: originalOf(record), ...(content !== undefined && { content }) };
+export function editOf(record: KeyedRecord<unknown>, content?: object): Edit {
+  const { type, owner, revision: replaces, holders } = record;
+  return {
+    type,
+    owner,
+    replaces,
+    before: originalOf(record),
+    ...(holders && { holders }),
+    ...(content !== undefined && { content }),
+  };
 }
 
 /** Returns a record's content with these fields on top. */

@@ -1,16 +1,18 @@
 /** The records of one type with a key. */
 
 import type * as api from "../api.js";
+import { LedgerError } from "../errors.js";
 import { ENDORSE_OPTIONS, type EndorseOptions, FOLLOW_OPTIONS, type FollowOptions } from "../options.js";
 import { RecordProof } from "../proofs/record-proof.js";
 import type { Statement } from "../proofs/statement.js";
 import { PROPOSE_OPTIONS } from "../proposals/proposals.js";
 import { type Condition, conditionsOf, timeOf } from "../queries/search.js";
-import { type StatementOptions, fetchHistory } from "../queries/statements.js";
+import { type StatementOptions, disclosed, fetchHistory } from "../queries/statements.js";
+import { NotFound } from "../refusals.js";
 import type { Draft, DraftOptions } from "../submissions/draft.js";
 import type { Committed } from "../submissions/submission.js";
 import { type Names, known } from "../support/option-names.js";
-import { type Query, route } from "../transport/connection.js";
+import { type Query, type Request, route } from "../transport/connection.js";
 import { textOf } from "../transport/problems.js";
 import {
   type CompareOptions,
@@ -22,7 +24,7 @@ import {
   preview,
 } from "./load.js";
 import { type Fields, type KeyedRecord, editOf, merged } from "./record.js";
-import type { Session, Table } from "./table.js";
+import type { Table } from "./table.js";
 import type { Rows } from "./task.js";
 
 const PAGE = 1000;
@@ -34,7 +36,25 @@ export interface AsOf {
   readonly time?: Date;
 }
 
-export interface ListOptions extends AsOf {
+export interface PrivateOption {
+  /** Whether to include private records. Default: only in a type that has always been private. */
+  readonly private?: boolean;
+}
+
+interface PageOptions extends AsOf, PrivateOption {
+  /** Accept the answer even if the node lacks private records. Default: that is an error at the end. */
+  readonly partial?: boolean;
+}
+
+interface RevisionsOptions extends FollowOptions, PrivateOption {
+  /**
+   * Gets the private ids of revisions that the node lacks, or that exceed a message. `Ledger.private` reads them.
+   * Default: they are an error.
+   */
+  readonly onOmitted?: (ids: readonly string[], height: number) => unknown;
+}
+
+export interface ListOptions extends PageOptions {
   /** A record must meet all conditions. */
   readonly where?: readonly Condition[];
   /** Only this organisation's records. */
@@ -43,7 +63,7 @@ export interface ListOptions extends AsOf {
   readonly cancelled?: boolean;
 }
 
-export interface LinksOptions extends AsOf {
+export interface LinksOptions extends PageOptions {
   /** `out`: what the record names. `in`: what names it. Default: both. */
   readonly direction?: "out" | "in" | "both";
   /** Most steps. Default: any number. */
@@ -60,8 +80,8 @@ export type RevisionEvent<Content = Fields> = Omit<api.RecordEvent, "content"> &
 };
 
 const AS_OF: Names<AsOf> = { height: true, time: true };
-const LIST: Names<ListOptions> = { ...AS_OF, where: true, owner: true, cancelled: true };
-const LINKS: Names<LinksOptions> = { ...AS_OF, direction: true, depth: true };
+const LIST: Names<ListOptions> = { ...AS_OF, where: true, owner: true, cancelled: true, private: true, partial: true };
+const LINKS: Names<LinksOptions> = { ...AS_OF, direction: true, depth: true, private: true, partial: true };
 const COMPARE: Names<CompareOptions> = { fields: true, columns: true, force: true, insist: true, acceptKeys: true };
 const LOAD: Names<LoadOptions> = {
   ...COMPARE,
@@ -69,6 +89,7 @@ const LOAD: Names<LoadOptions> = {
   amend: true,
   propose: true,
   per: true,
+  batch: true,
   attachments: true,
   endorsers: true,
   onProgress: true,
@@ -80,7 +101,7 @@ const LOAD: Names<LoadOptions> = {
  * A record's name is its key, such as `L-0042`: that of the user's organisation, or else of the only one that has this
  * key. `L-0042@Farm` names the owner. The fields of a key have `/` between them.
  *
- * Private records cannot be listed, linked or followed, and are proven only by a `statement`.
+ * A name also finds a private record, at the nodes of the user's organisation.
  */
 export class KeyedRecords<Content extends object = Fields> {
   readonly type: string;
@@ -99,6 +120,18 @@ export class KeyedRecords<Content extends object = Fields> {
     const revision = listed.record_types.find(({ name }) => name === this.type)?.revision;
     const type = { ...definition, name: this.type, ...(revision !== undefined && { revision }) };
     return (await session.send({ change: { set_record_type: type } }, options)).committed();
+  }
+
+  /** As an admin, accepts for the organisation these holders and readers, which were added to a private type. */
+  async accept(entries: {
+    readonly holders?: readonly string[];
+    readonly readers?: readonly string[];
+  }): Promise<Committed> {
+    const { holders = [], readers = [] } = known(entries, { holders: true, readers: true });
+    const { session } = this.#table;
+    const { organisation } = session.user.identity;
+    const accepted = { name: this.type, organisation, readers, ...(holders.length > 0 && { holders }) };
+    return (await session.send({ change: { accept_record_type: accepted } }, {})).committed();
   }
 
   /**
@@ -131,13 +164,13 @@ export class KeyedRecords<Content extends object = Fields> {
   ): Promise<Committed> {
     known(options, ENDORSE_OPTIONS);
     const found = await this.#record(record);
-    return this.#table.commit(editOf(found, merged(found, fields)), options);
+    return (await this.#table.session.send({ revise: [editOf(found, merged(found, fields))] }, options)).committed();
   }
 
   /** Cancels a record for ever, and waits for the commit. One that was read before must not have changed since. */
   async cancel(record: string | KeyedRecord<Content>, options: EndorseOptions = {}): Promise<Committed> {
     known(options, ENDORSE_OPTIONS);
-    return this.#table.commit(editOf(await this.#record(record)), options);
+    return (await this.#table.session.send({ revise: [editOf(await this.#record(record))] }, options)).committed();
   }
 
   /** Signs what `set` does, or with `null` what `cancel` does, and sends nothing. `Ledger.propose` takes the result. */
@@ -149,50 +182,64 @@ export class KeyedRecords<Content extends object = Fields> {
     const lifetime = this.#table.session.proposals.lifetimeOr(known(options, { lifetimeMs: true }).lifetimeMs);
     const found = await this.#record(record);
     const edit = editOf(found, fields === null ? undefined : merged(found, fields));
-    return this.#table.draft(await this.#table.prepare(edit), { lifetimeMs: await lifetime });
+    return this.#table.draft(await this.#table.prepare([edit]), { lifetimeMs: await lifetime });
   }
 
   /** Returns a record, which may be `cancelled`. Throws `NotFound` if there is none. */
   async get(name: string, options: AsOf = {}): Promise<KeyedRecord<Content>> {
     const query = asOf(known(options, AS_OF));
-    return (await this.#table.read<api.KeyedRecord>(this.#path(name), query, (one) => [one])) as KeyedRecord<Content>;
+    const [table, path] = [this.#table, this.#path(name)];
+    const read = (scope: Request) => table.read<api.KeyedRecord>(scope, path, query, (one) => [one], table.holders);
+    return (await table.find(read)) as KeyedRecord<Content>;
   }
 
   /** Yields the records, all as of one moment. */
   async *list(options: ListOptions = {}): AsyncGenerator<KeyedRecord<Content>, void> {
-    this.#public("lists");
     const { where = [], owner, cancelled } = known(options, LIST);
     const query = { ...asOf(options), where: conditionsOf(where), owner, cancelled: cancelled ? "true" : undefined };
     const path = route`/v1/records/${this.type}`;
-    for await (const page of this.#pages<api.RecordPage>(path, { ...query, limit: PAGE }, (page) => page.records)) {
+    const scope = await this.#table.scope(options.private);
+    const read = (from: Query) =>
+      this.#table.read<api.RecordPage>(scope, path, { ...query, ...from, limit: PAGE }, (page) => page.records);
+    for await (const page of pagesOf(read, options.partial)) {
       yield* page.records as KeyedRecord<Content>[];
     }
   }
 
   /** Yields the revisions of a record, the oldest first, with who signed each and what it changed. */
   async *history(name: string): AsyncGenerator<api.HistoricRecord & KeyedRecord<Content>, void> {
-    for await (const page of this.#pages<api.RecordHistory>(
-      `${this.#path(name)}/history`,
-      {},
-      (one) => one.revisions,
-    )) {
+    const [table, path] = [this.#table, `${this.#path(name)}/history`];
+    const read = (from: Query) =>
+      table.find((scope) => table.read<api.RecordHistory>(scope, path, from, (one) => one.revisions, table.holders));
+    for await (const page of pagesOf(read)) {
       yield* page.revisions as (api.HistoricRecord & KeyedRecord<Content>)[];
     }
   }
 
   /** Yields the records that a record names, and those that name it, the nearest first. Some may be cancelled. */
   async *links(name: string, options: LinksOptions = {}): AsyncGenerator<api.RecordLink, void> {
-    this.#public("links");
     const { direction, depth } = known(options, LINKS);
     const query = { ...asOf(options), direction, depth };
     const recordsOf = ({ links }: api.RecordLinks) => links.map(({ record }) => record);
-    for await (const page of this.#pages(`${this.#path(name)}/links`, query, recordsOf)) yield* page.links;
+    const [path, scope] = [`${this.#path(name)}/links`, await this.#table.scope(options.private)];
+    const read = (from: Query) => this.#table.read(scope, path, { ...query, ...from }, recordsOf);
+    for await (const page of pagesOf(read, options.partial)) yield* page.links;
   }
 
-  /** Returns the proof of a record's current revision, or that there is none. It is as of the block before the last. */
-  async prove(name: string): Promise<RecordProof> {
-    const { connection, user } = this.#public("proofs");
-    const answer = await connection.send("GET", `${this.#path(name)}/proof`);
+  /**
+   * Returns the proof of a record's current revision, or that there is no public one. It is as of the block before the
+   * last. That of a private one shows its key, and what is named in `disclose`.
+   */
+  async prove(name: string, options: Pick<StatementOptions, "disclose"> = {}): Promise<RecordProof> {
+    const { connection, user } = this.#table.session;
+    const disclose = disclosed(known(options, { disclose: true }).disclose ?? []);
+    // Otherwise the node would prove that there is no public record.
+    const found = await this.get(name).catch((error: unknown) => {
+      if (error instanceof NotFound) return undefined;
+      throw error;
+    });
+    const { only, query } = await this.#table.scope(found?.holders || disclose ? true : undefined);
+    const answer = await connection.send("GET", `${this.#path(name)}/proof`, { only, query: { ...query, disclose } });
     return new RecordProof(textOf(answer), user.genesis, { type: this.type, name, own: user.identity.organisation });
   }
 
@@ -204,7 +251,9 @@ export class KeyedRecords<Content extends object = Fields> {
   statement(name: string, options: StatementOptions): Promise<Statement<Blob | string>>;
   async statement(name: string, options: StatementOptions = {}): Promise<Statement<Blob | string>> {
     const { session, type, holders } = this.#table;
-    return fetchHistory(session, { type, name, holders }, `${this.#path(name)}/statement`, options);
+    const path = `${this.#path(name)}/statement`;
+    const fetch = (scope: Request) => fetchHistory(session, { type, name, holders }, path, scope, options);
+    return this.#table.find(fetch, options.disclose?.length ? true : undefined);
   }
 
   /**
@@ -212,13 +261,19 @@ export class KeyedRecords<Content extends object = Fields> {
    *
    * To keep a copy, `list` the records at a height, and follow from the next one.
    */
-  follow(options: FollowOptions = {}): AsyncGenerator<RevisionEvent<Content>, void> {
-    const frames = this.#public("streams").frames<api.RecordEvents>(
-      { revisions: this.type },
-      known(options, FOLLOW_OPTIONS),
-    );
+  follow(options: RevisionsOptions = {}): AsyncGenerator<RevisionEvent<Content>, void> {
+    const table = this.#table;
+    if (table.holders) throw new TypeError("a stream cannot select by holders: omit privateTo, and give private: true");
+    const { private: wanted, onOmitted } = known(options, { ...FOLLOW_OPTIONS, private: true, onOmitted: true });
+    const query = { revisions: this.type, private: wanted?.toString() };
+    const frames = table.session.frames<api.RecordEvents>(query, options, () => table.isPrivate(wanted));
     return (async function* () {
-      for await (const { height, revisions } of frames) {
+      for await (const { height, revisions, omitted } of frames) {
+        if (omitted?.length) {
+          if (!onOmitted)
+            throw new LedgerError(`the node omitted private revisions of block ${height}: give onOmitted`);
+          await onOmitted(omitted, height);
+        }
         yield* revisions.map((revision) => ({ height, ...revision }) as RevisionEvent<Content>);
       }
     })();
@@ -232,28 +287,25 @@ export class KeyedRecords<Content extends object = Fields> {
 
   async #record(record: string | KeyedRecord<Content>): Promise<KeyedRecord<Content>> {
     if (typeof record !== "object") return this.get(record);
-    // Else a private record could be shown to others.
-    if (record.type === this.type && record.holders?.join() === this.#table.holders?.join()) return record;
+    // Whoever names holders does not mean to publish.
+    if (record.type === this.type && (record.holders || !this.#table.holders)) return record;
     throw new TypeError("the record is of another type, or has other holders");
   }
+}
 
-  /** Returns the session, if the records are public. */
-  #public(what: string): Session {
-    if (this.#table.holders) throw new TypeError(`there are no ${what} of private records`);
-    return this.#table.session;
+/** A page may be empty and still have a next one. */
+async function* pagesOf<Page extends { readonly next: string | number | null; readonly lacking?: number | null }>(
+  read: (from: Query) => Promise<Page>,
+  partial = false,
+): AsyncGenerator<Page, void> {
+  let isIncomplete = false;
+  for (let page: Page | undefined; page?.next !== null;) {
+    page = await read({ after: page?.next ?? undefined });
+    isIncomplete ||= Boolean(page.lacking);
+    yield page;
   }
-
-  /** A page may be empty and still have a next one. */
-  async *#pages<Page extends { readonly next: string | number | null }>(
-    path: string,
-    query: Query,
-    recordsOf: (page: Page) => api.KeyedRecord[],
-  ): AsyncGenerator<Page, void> {
-    for (let page: Page | undefined; page?.next !== null;) {
-      page = await this.#table.read(path, { ...query, after: page?.next ?? undefined }, recordsOf);
-      yield page;
-    }
-  }
+  if (isIncomplete && !partial)
+    throw new LedgerError("the answer is incomplete: the node still lacks private records; try later, or give partial");
 }
 
 function asOf({ height, time }: AsOf): Query {

@@ -1,17 +1,20 @@
-/** The requests and transactions for one record type: for its public records, or the private ones of some holders. */
+/** The requests and transactions for one record type. */
 
 import type * as api from "../api.js";
 import type { Operation } from "../encoding/operation.js";
 import { checkJson } from "../encoding/values.js";
+import { LedgerError } from "../errors.js";
 import type { EndorseOptions, FollowOptions, RecordDraftOptions } from "../options.js";
 import type { User } from "../platform.js";
 import type { Proposals } from "../proposals/proposals.js";
+import { AmbiguousKey, NotFound, NotReady } from "../refusals.js";
 import { Draft } from "../submissions/draft.js";
-import type { Committed, Submission } from "../submissions/submission.js";
+import type { Submission } from "../submissions/submission.js";
 import type { Files } from "../submissions/upload.js";
-import type { Connection, Query } from "../transport/connection.js";
+import type { Connection, Query, Request } from "../transport/connection.js";
 import { textOf } from "../transport/problems.js";
-import { type RecordsOf, parseRecords } from "./record.js";
+import type { Privacy } from "./privacy.js";
+import { type Edit, type RecordsOf, parseRecords } from "./record.js";
 import { type Handlers, type Prepared, type Rows, jsonOfRows, runTask } from "./task.js";
 
 type SignOptions = Pick<RecordDraftOptions, "endorsers" | "lifetimeMs" | "keepForMs"> & { readonly files?: Files };
@@ -20,27 +23,63 @@ type SignOptions = Pick<RecordDraftOptions, "endorsers" | "lifetimeMs" | "keepFo
 export interface Session {
   readonly user: User;
   readonly connection: Connection;
+  readonly privacy: Privacy;
   readonly proposals: Proposals;
   send(operation: Operation, options: EndorseOptions): Promise<Submission>;
   /** Sends nothing. */
   sign(transaction: Prepared, options: SignOptions): Promise<Submission>;
-  frames<Frame extends { readonly height: number }>(query: Query, options: FollowOptions): AsyncIterable<Frame>;
+  frames<Frame extends { readonly height: number }>(
+    query: Query,
+    options: FollowOptions,
+    isPrivate: () => Promise<boolean>,
+  ): AsyncIterable<Frame>;
 }
 
 export class Table {
   constructor(
     readonly session: Session,
     readonly type: string,
-    /** Of private records: all their holders, in order. */
+    /** Selects the private records with these holders, in order. */
     readonly holders: string[] | undefined,
   ) {}
 
-  read<Answer>(path: string, query: Query, recordsOf: RecordsOf<Answer>): Promise<Answer> {
-    const { session, holders } = this;
-    // No other node may learn the keys and contents.
-    const only = holders && [session.user.identity.organisation];
-    const request = { query: { ...query, holders: holders?.join() }, only };
-    return session.connection.ask("GET", path, request, (answer) => parseRecords(textOf(answer), recordsOf, holders));
+  /** Whether a query may involve private records. Only the organisation's nodes may then see it. */
+  async isPrivate(wanted: boolean | undefined): Promise<boolean> {
+    return this.holders !== undefined || (wanted ?? (await this.session.privacy.hasAny([this.type])));
+  }
+
+  /** Returns the nodes and parameters of a query. `wanted`: whether to include private records. */
+  async scope(wanted: boolean | undefined): Promise<Request> {
+    const query = this.holders ? { holders: this.holders.join() } : { private: wanted?.toString() };
+    return { query, only: (await this.isPrivate(wanted)) ? [this.session.user.identity.organisation] : undefined };
+  }
+
+  /** Asks about one record, public or private. Nodes of release 0.3 refuse `private`, so it is not always sent. */
+  async find<Answer>(ask: (scope: Request) => Promise<Answer>, wanted?: true): Promise<Answer> {
+    const own = await this.scope(true);
+    if (await this.isPrivate(wanted)) return ask(own);
+    return ask({}).catch((missing: unknown) => {
+      if (!(missing instanceof NotFound)) throw missing;
+      // Users of a public type need no node of their own organisation.
+      return ask({ ...own, patienceMs: 0 }).catch((error: unknown) => {
+        if (error instanceof NotReady) return ask(own);
+        throw error instanceof LedgerError && !(error instanceof AmbiguousKey) ? missing : error;
+      });
+    });
+  }
+
+  /** Records without holders get `holders`. */
+  read<Answer>(
+    scope: Request,
+    path: string,
+    query: Query,
+    recordsOf: RecordsOf<Answer>,
+    holders?: readonly string[],
+  ): Promise<Answer> {
+    const request = { ...scope, query: { ...query, ...scope.query } };
+    return this.session.connection.ask("GET", path, request, (answer) =>
+      parseRecords(textOf(answer), recordsOf, holders),
+    );
   }
 
   /** Runs a task of the client core on rows of this type. */
@@ -52,8 +91,8 @@ export class Table {
   ): Promise<Result> {
     const { session, type, holders } = this;
     const { name, organisation } = session.user.identity;
-    const sheet = { ...options, type, holders, author: { name, organisation } };
-    return runTask(session.connection, { task, sheet }, await jsonOfRows(rows), handlers);
+    const sheet = { holders, ...options, type, author: { name, organisation } };
+    return runTask(session, { task, sheet }, await jsonOfRows(rows), handlers);
   }
 
   /** Signs a transaction for a proposal. */
@@ -61,16 +100,18 @@ export class Table {
     return Draft.ofKept((await this.session.sign(transaction, options)).kept, this.session.user.genesis);
   }
 
-  /** Commits the edit of a record that was read. */
-  async commit(edit: api.Edit, options: EndorseOptions): Promise<Committed> {
-    if (!this.holders) return (await this.session.send({ revise: [edit] }, options)).committed();
-    const submission = await this.session.sign(await this.prepare(edit), options);
-    return (await submission.start(options)).committed();
+  /** Commits a transaction, and returns its id. */
+  async commit(transaction: Prepared, options: SignOptions = {}): Promise<string> {
+    const submission = await this.session.sign(transaction, options);
+    return (await (await submission.start()).committed()).id;
   }
 
-  /** Asks the node about an edit, and throws if it is refused. */
-  async prepare(edit: api.Edit): Promise<Prepared> {
-    checkJson(edit.content ?? null, "content");
-    return this.run({ edit: { edit, check: true } }, []);
+  /** Returns the transaction of edits, or throws their refusal. It first commits the holders' secret, if that is missing. */
+  async prepare(given: readonly Edit[], attachments: readonly api.Attachment[] = []): Promise<Prepared> {
+    for (const { content } of given) checkJson(content ?? null, "content");
+    const edits = given.map(({ holders, ...edit }) => ({ edit, holders }));
+    const single = edits.length === 1 ? edits[0] : undefined;
+    const task = single ? { edit: { edit: single.edit, check: true } } : { apply: { edits } };
+    return this.run(task, [], { attachments, holders: single?.holders }, { send: (secret) => this.commit(secret) });
   }
 }

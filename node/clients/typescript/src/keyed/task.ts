@@ -9,6 +9,7 @@ import { theVerifier } from "../proofs/proof.js";
 import { pause } from "../support/pause.js";
 import type { Connection } from "../transport/connection.js";
 import { conflict, textOf } from "../transport/problems.js";
+import { type Privacy, TYPES_PATH } from "./privacy.js";
 
 export type Rows<Content> = Iterable<Content> | AsyncIterable<Content>;
 
@@ -42,6 +43,7 @@ interface CoreRequest {
 
 interface Failure {
   readonly request?: number;
+  readonly unsent?: { rows: number[]; holders: string[]; request: number }[];
   readonly rows?: RowFault[];
   readonly refused?: api.Refusal;
   readonly usage?: string;
@@ -60,7 +62,7 @@ export async function jsonOfRows(rows: Rows<unknown>): Promise<string> {
 }
 
 export async function runTask<Result, Progress>(
-  connection: Connection,
+  { connection, privacy }: { readonly connection: Connection; readonly privacy: Privacy },
   start: { readonly task: object; readonly sheet: { readonly holders: unknown } },
   rows: string,
   { send, onProgress, parse, signal }: Handlers<Progress>,
@@ -69,12 +71,22 @@ export async function runTask<Result, Progress>(
   const errors = new Map<number | undefined, Error>();
   const replies: object[] = [];
   let wake: () => void;
+  let isPrivate = start.sheet.holders !== undefined;
   const perform = async ({ id, http, submit, propose, pause: ms = 0 }: CoreRequest) => {
     const transaction = submit ?? propose;
     if (transaction) return send?.(transaction, propose !== undefined, id);
     if (!http) return pause(ms, connection.closing).then(() => "");
+    if (http.path === TYPES_PATH && !http.only) {
+      const { record_types } = await privacy.types({ signal });
+      return JSON.stringify({ record_types: record_types.map(({ name, keyed }) => ({ name, keyed })) });
+    }
     const json = http.body !== null && { type: "application/json", body: http.body };
-    return textOf(await connection.send(http.method, http.path, { ...json, only: http.only ?? undefined, signal }));
+    const answer = textOf(
+      await connection.send(http.method, http.path, { ...json, only: http.only ?? undefined, signal }),
+    );
+    // Rows of a public type may match private records, too.
+    isPrivate ||= http.only !== null || answer.includes('"private_id":');
+    return answer;
   };
   const reply = async (request: CoreRequest) => {
     const { id } = request;
@@ -93,9 +105,14 @@ export async function runTask<Result, Progress>(
     const { requests, progress, done, failed } = ask(question) as Step<Result, Progress>;
     if (progress) onProgress?.(progress);
     if (failed) {
-      const error = errors.get(failed.request) ?? errorOf(failed, start.sheet.holders !== undefined);
+      const error = errors.get(failed.request) ?? errorOf(failed, isPrivate);
       const unknown = [...errors.values()].flatMap((one) => (one instanceof LedgerError ? one.submissions : []));
       if (error instanceof LedgerError) error.submissions = unknown;
+      const unsent = failed.unsent?.map(({ request, ...group }) => ({ ...group, error: errors.get(request) }));
+      if (unsent) {
+        Object.defineProperty(error, "unsent", { value: unsent });
+        error.message += "; the rows in unsent were not sent: repeat the load";
+      }
       throw error;
     }
     if (done) return done;

@@ -44,7 +44,7 @@ async function* documentsOf(proof: Evidence): AsyncGenerator<api.Document, void>
   } else if (proof.kind === "disclosure" && proof.result.status !== "failed") {
     for (const name of proof.attachments) {
       const { bytes, sha256 } = proof.fields[name] as Attachment;
-      yield { name, bytes, sha256, transaction: proof.id };
+      yield { name, bytes, sha256, transaction: proof.private_id ?? proof.id };
     }
   }
 }

@@ -5,6 +5,7 @@ import { stringify } from "lossless-json";
 
 import type * as api from "../api.js";
 import { fromBase64, toHex } from "../encoding/bytes.js";
+import { editsIn, privateRecordsIn } from "../encoding/rows.js";
 import type { Proven, ProvenEntry, ProvenFields, ProvenRecord, ProvenTransaction } from "./verifier.js";
 
 /** A proof in words. */
@@ -54,15 +55,17 @@ function explainTransaction(proven: ProvenTransaction | ProvenFields): Summary {
     return { summary: `The transaction of ${who} is in ${block}, but it failed and changed nothing.`, rows, limits };
   }
   const summary = `The transaction of ${who} was committed in ${block}.`;
-  if (operation.revise) {
+  if (proven.kind === "receipt" && (operation.revise ?? operation.batch)) {
     const current = "Only a proof of a record shows whether it is still current.";
-    return { summary: `${summary} It ${effectOf(operation.revise)}.`, rows, limits: `${limits} ${current}` };
+    return { summary: `${summary} It ${effectOf(operation)}.`, rows, limits: `${limits} ${current}` };
   }
-  const revision = revisionOf(operation.private?.keyed);
+  const terms = (proven.kind === "disclosure" ? proven.private : undefined) ?? operation.private;
+  const revision = revisionOf(terms?.keyed);
   if (proven.kind === "receipt") return { summary: summary + revision, rows, limits };
   const label = (name: string) => (proven.attachments.includes(name) ? `Attachment ${json(name)}` : json(name));
   rows.unshift(...Object.entries(proven.fields).map(([name, value]): [string, string] => [label(name), json(value)]));
-  const holders = operation.private?.holders ?? [];
+  if (proven.private_id) rows.push(["Private id", proven.private_id]);
+  const holders = terms?.holders ?? [];
   // The holders check the whole record before it is committed. One alone could show everybody another one.
   const alone = holders.length === 1 ? ` Nobody but ${holders.join()} checked them.` : "";
   return {
@@ -77,17 +80,23 @@ function revisionOf(edit: api.PrivateRecord["keyed"]): string {
   if (!edit || edit === "secret") return "";
   if ("cancel" in edit) return " This revision cancelled the record.";
   const revision = "amend" in edit ? edit.amend.replaces + 1 : 1;
-  return ` This is revision ${revision}. Only a statement of the record shows whether it is still current.`;
+  return ` This is revision ${revision}. Only a proof or a statement of the record shows whether it is still current.`;
 }
 
 /** Such as `created 2 records, and cancelled 1 record`. */
-function effectOf(edits: readonly api.Edit[]): string {
-  const verbs = edits.map(({ replaces, content }) => (!replaces ? "created" : content ? "amended" : "cancelled"));
+function effectOf(operation: api.SignedOperation): string {
+  const verbs: string[] = editsIn(operation).map(({ replaces, content }) =>
+    !replaces ? "created" : content ? "amended" : "cancelled",
+  );
+  for (const { keyed } of privateRecordsIn(operation)) {
+    if (!keyed || keyed === "secret") continue;
+    verbs.push(`privately ${"cancel" in keyed ? "cancelled" : "amend" in keyed ? "amended" : "created"}`);
+  }
   const counts = [...new Set(verbs)].map((verb) => [verb, verbs.filter((one) => one === verb).length] as const);
   return counts.map(([verb, count]) => `${verb} ${count} ${count === 1 ? "record" : "records"}`).join(", and ");
 }
 
-function explainRecord({ type, key, owners, record, height, created }: ProvenRecord): Summary {
+function explainRecord({ type, key, owners, record, height, created, caveats = [] }: ProvenRecord): Summary {
   const when = `On ${time(created)}, after block ${height},`;
   const what = `${type} ${visible(key)}`;
   if (record === null) {
@@ -100,7 +109,7 @@ function explainRecord({ type, key, owners, record, height, created }: ProvenRec
   }
   const { owner, revision, cancelled, author, content, links } = record;
   const rows: [name: string, value: string][] = [
-    [cancelled ? "What it said" : "What it says", json(content)],
+    [record.holders ? "Disclosed fields" : cancelled ? "What it said" : "What it says", json(content)],
     [cancelled ? "Cancelled by" : "Signed by", `${author.name}@${author.organisation}`],
     ["Committed", `in block ${record.height}, on ${time(new Date(record.created))}`],
     ["Transaction", record.transaction],
@@ -109,7 +118,11 @@ function explainRecord({ type, key, owners, record, height, created }: ProvenRec
   if (named.length > 0) rows.push(["It names", named.join("\n")]);
   const standing = cancelled ? "was permanently cancelled" : `was at revision ${revision}, which is this`;
   const limits = `That what it says is true${cancelled ? "" : ", and that nobody has amended or cancelled it since"}.`;
-  return { summary: `${when} ${what} of ${owner} ${standing}.`, rows, limits };
+  return {
+    summary: `${when} ${what} of ${owner} ${standing}.`,
+    rows,
+    limits: [limits, ...caveats.map(visible)].join(" "),
+  };
 }
 
 function explainEntry({ key, value, height, created }: ProvenEntry): Summary {

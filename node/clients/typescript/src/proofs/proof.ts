@@ -3,6 +3,7 @@
 import { platform } from "#platform";
 
 import type * as api from "../api.js";
+import { privateIdsOf } from "../encoding/rows.js";
 import { BadProof } from "../errors.js";
 import { type ErrorClass, type Proven, Verifier } from "./verifier.js";
 
@@ -76,8 +77,10 @@ export class Proof {
   /** Checks it without any node. Throws `BadProof` if it does not hold, or proves something else. */
   async verify(): Promise<Proven> {
     const proven = await verify(this.text, this.genesis);
-    const found = proven.kind === "state_proof" ? proven.key : proven.id;
-    if (this.about !== undefined && this.about !== found) {
+    const disclosed = proven.kind === "disclosure" ? proven.private_id : undefined;
+    const found = proven.kind === "state_proof" ? proven.key : (disclosed ?? proven.id);
+    const within = proven.kind === "receipt" ? privateIdsOf({ ...proven.transaction, id: found }) : [];
+    if (this.about !== undefined && ![found, ...within].includes(this.about)) {
       throw new BadProof(`it is about ${found}, not about ${this.about}`);
     }
     return proven;

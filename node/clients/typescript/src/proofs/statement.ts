@@ -33,13 +33,15 @@ interface SummaryFacts {
       "transactions" | "records" | "amendments" | "cancellations" | "private" | "destroyed" | "lacking" | "unchecked",
       number
     >
-  >;
+  > & { readonly without_content?: number };
 }
 
 /** These are all records of the type that concern an organisation, from `since` to just before `until`. */
 export interface PeriodSummary extends SummaryFacts {
   readonly subject: "period";
   readonly organisation: string;
+  /** Whether the organisation is a reader of the type. */
+  readonly reader?: boolean;
   readonly since: Date;
   readonly until: Date;
   /** Earlier records are in no statement. The beginning of 1970 if the type always had a tally. */
@@ -59,12 +61,14 @@ export interface HistorySummary extends SummaryFacts {
   readonly owner: string;
   /** Empty if it is public. */
   readonly holders: readonly string[];
+  /** If its holders have changed. */
+  readonly first_holders?: readonly string[];
 }
 
 /** What a sound statement proves. Its `subject` tells which members it has. */
 export type StatementSummary = PeriodSummary | HistorySummary;
 
-/** What a statement says of one transaction. */
+/** What a statement says of one transaction. Each private record of a batch has its own entry. */
 export interface StatementEntry {
   readonly transaction: string;
   readonly height: number;
@@ -78,6 +82,9 @@ export interface StatementEntry {
   readonly documents: readonly Attachment[];
   readonly private: {
     readonly holders: readonly string[];
+    readonly readers?: readonly string[];
+    readonly joining?: readonly string[];
+    readonly leaving?: readonly string[];
     /** It was purged, or its term is over. */
     readonly destroyed: boolean;
     /** The fields that the statement discloses, and does not show of this record. It may not have them. */

@@ -34,6 +34,9 @@ export interface ProvenFields extends ProofFacts {
   readonly id: string;
   readonly result: api.Result;
   readonly transaction: ProvenBody;
+  /** In a batch: the record that has the fields, and its id. */
+  readonly private?: api.PrivateRecord;
+  readonly private_id?: string;
   /** The disclosed fields of the record. Of an attachment, its size and its SHA-256. */
   readonly fields: Readonly<Record<string, unknown>>;
   /** Which of them are attachments. An ordinary field can look like one. */
@@ -58,6 +61,8 @@ export interface ProvenRecord extends ProofFacts {
   readonly owners: readonly string[];
   /** It may be `cancelled`. `null` if there is no such record. */
   readonly record: api.KeyedRecord | null;
+  /** Of a private record, whose content has only the disclosed fields: what is not shown or not proven. */
+  readonly caveats?: readonly string[];
 }
 
 /** Which record somebody of the organisation `own` has asked for. */

@@ -7,6 +7,7 @@ import { toHex } from "../encoding/bytes.js";
 import { parseJson, writeJson } from "../encoding/json.js";
 import type { Operation } from "../encoding/operation.js";
 import { partsOf } from "../encoding/private-content.js";
+import { privateRecordsIn } from "../encoding/rows.js";
 import { type Signer, sign } from "../encoding/transaction.js";
 import { BadDraft, LedgerError, Refused, Unreachable } from "../errors.js";
 import type { User } from "../platform.js";
@@ -121,10 +122,15 @@ export class Proposals {
     return [parseJson(textOf(answer)) as api.WholeProposal, draft];
   }
 
-  async attachment(draft: Draft, name: string): Promise<Uint8Array> {
-    const signed = draft.attachments.find((one) => one.name === name);
+  async attachment(draft: Draft, name: string, privateId?: string): Promise<Uint8Array> {
+    const files = (draft.holders ? draft.contents : [draft]).flatMap(({ id, attachments }) =>
+      attachments.map((one) => ({ ...one, id })),
+    );
+    const [signed, ...others] = files.filter((one) => one.name === name && one.id === (privateId ?? one.id));
+    if (others.some(({ id }) => id !== signed?.id))
+      throw new TypeError(`several records of proposal ${draft.id} have this attachment: give a private id`);
     if (!signed) throw new TypeError(`proposal ${draft.id} has no attachment of this name: see its attachments`);
-    const path = route`/v1/proposals/${draft.id}/attachments/${name}`;
+    const path = route`/v1/proposals/${signed.id}/attachments/${name}`;
     const { body } = await this.connection.send("GET", path, { only: this.#nodesFor(draft) });
     if (toHex(sha256(body)) === signed.sha256) return body;
     throw new BadDraft(`the node gave another file than the one in proposal ${draft.id}; sign nothing`);
@@ -137,7 +143,7 @@ export class Proposals {
       throw new TypeError("a draft already has a lifetime: omit lifetimeMs");
     const draft = what instanceof Draft ? what : await this.#draft(what, lifetimeMs);
     if (replaces !== undefined) await this.#replace(replaces, draft, reason ?? "");
-    const terms = draft.operation.private;
+    const [terms] = privateRecordsIn(draft.operation);
     // The node that told the tag has the revision before it.
     const only = terms && (terms.keyed || draft.isProposed ? this.#own : terms.holders);
     const { item } = draft.signed;
@@ -186,7 +192,7 @@ export class Proposals {
 
   /** Returns whose nodes may learn more of a proposal than its id, unless all may. */
   #nodesFor(draft: Draft): readonly string[] | undefined {
-    return draft.operation.private && this.#own;
+    return draft.holders && this.#own;
   }
 
   async #draft(operation: Operation, lifetimeMs: number | undefined): Promise<Draft> {

@@ -1,12 +1,13 @@
 /** The contents of private records that an answer lacks. */
 
 import type * as api from "../api.js";
+import { privateIdsOf, privateRecordsIn, privateViewsOf } from "../encoding/rows.js";
 import { LedgerError, Unreachable } from "../errors.js";
 import type { User } from "../platform.js";
 import { NotFound, NotReady } from "../refusals.js";
 import { pause } from "../support/pause.js";
 import { type Connection, type Request, isTransient, route } from "../transport/connection.js";
-import type { Outcome } from "./model.js";
+import { type Outcome, lacksContent } from "./model.js";
 import { pagesOf } from "./pages.js";
 
 const AT_ONCE = 16;
@@ -48,11 +49,10 @@ export class Contents {
    */
   async complete(node: string, told: api.Transaction[], options: CompletionOptions = {}): Promise<api.Transaction[]> {
     const transactions = await this.believed(node, told);
-    const isPrivate = transactions.some(({ operation }) => operation.private);
+    const isPrivate = transactions.some(({ operation }) => privateRecordsIn(operation).length > 0);
     if (!isPrivate || this.#areAsTheyCome) return transactions;
     const own = new Set((await this.areHiddenBy(node)) ? await this.ownOf(transactions) : []);
-    // With `null`, a node of the organisation says that it should have the record, and does not show it now.
-    const lacking = [...transactions.entries()].filter(([, one]) => one.content === null || own.has(one));
+    const lacking = [...transactions.entries()].filter(([, one]) => lacksContent(one) || own.has(one));
     const complete = [...transactions];
     const left = lacking.values();
     const fetchSome = async () => {
@@ -64,12 +64,17 @@ export class Contents {
 
   /** Returns transactions without what another organisation's node says of private records: it may have made it up. */
   async believed(node: string, transactions: api.Transaction[]): Promise<api.Transaction[]> {
-    const isTold = transactions.some((one) => "content" in one || "attachments" in one);
+    const isTold = transactions.some((one) =>
+      ["content", "attachments", "key", "owner", "private"].some((name) => name in one),
+    );
     if (!isTold || !(await this.areHiddenBy(node))) return transactions;
     return transactions.map((one) => {
       const bare = { ...one };
       delete bare.content;
       delete bare.attachments;
+      delete bare.key;
+      delete bare.owner;
+      if (bare.private) bare.private = privateIdsOf(one).map((private_id) => ({ private_id }));
       return bare;
     });
   }
@@ -81,9 +86,13 @@ export class Contents {
 
   /** Returns the transactions whose private records the organisation holds. */
   async ownOf(transactions: readonly api.Transaction[]): Promise<readonly api.Transaction[]> {
-    const isNamed = ({ operation }: api.Transaction) => operation.private?.holders.includes(this.organisation) === true;
-    if (transactions.some((one) => one.operation.private && !isNamed(one))) await this.#readShares();
-    return transactions.filter((one) => isNamed(one) || this.#shared.has(one.id));
+    const isNamed = ({ operation }: api.Transaction) =>
+      privateRecordsIn(operation).some(({ holders, readers = [] }) =>
+        [...holders, ...readers].includes(this.organisation),
+      );
+    if (transactions.some((one) => privateRecordsIn(one.operation).length > 0 && !isNamed(one)))
+      await this.#readShares();
+    return transactions.filter((one) => isNamed(one) || privateIdsOf(one).some((id) => this.#shared.has(id)));
   }
 
   async #readShares(): Promise<void> {
@@ -119,11 +128,14 @@ export class Contents {
         const found = await this.#connection.json<Outcome>(route`/v1/transactions/${one.id}`, request);
         if (found.status === "committed" && found.transaction) {
           const shown = { ...found.transaction, ...(one.result && { result: one.result }) };
-          if (shown.content !== null) return shown;
-          const content = await this.#contentOf(one.id, request, lostAt);
-          if (content === undefined) return shown;
-          const { record, attachments } = content;
-          return { ...shown, content: record, ...(attachments && { attachments }) };
+          for (const [at, view] of privateViewsOf(shown).entries()) {
+            const held = view.content === null && (await this.#contentOf(view.private_id, request, lostAt));
+            if (!held) continue;
+            const { record: content, attachments } = held.content;
+            const name = held.key ? { key: held.key, owner: held.owner } : {};
+            Object.assign(shown.private?.[at] ?? shown, { content, ...(attachments && { attachments }), ...name });
+          }
+          return shown;
         }
       } catch (error) {
         // The node has not got the block yet, or the record was destroyed just now.
@@ -136,14 +148,10 @@ export class Contents {
   }
 
   /** Returns a private record. If `lostAt` tells its block, and it does not come in time, returns `undefined`. */
-  async #contentOf(
-    id: string,
-    request: Request,
-    lostAt: number | undefined,
-  ): Promise<api.PrivateContent["content"] | undefined> {
-    const ask = async (patienceMs?: number) => {
+  async #contentOf(id: string, request: Request, lostAt: number | undefined): Promise<api.PrivateContent | undefined> {
+    const ask = (patienceMs?: number) => {
       const path = route`/v1/transactions/${id}/private`;
-      return (await this.#connection.json<api.PrivateContent>(path, { ...request, patienceMs })).content;
+      return this.#connection.json<api.PrivateContent>(path, { ...request, patienceMs });
     };
     if (lostAt === undefined) return ask();
     try {

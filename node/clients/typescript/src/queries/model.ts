@@ -4,6 +4,7 @@ import type * as api from "../api.js";
 import type { Identity } from "../encoding/identity.js";
 import { writeNonceAsText } from "../encoding/json.js";
 import type { Attachment } from "../encoding/private-content.js";
+import { editsIn, privateRecordsIn, privateViewsOf } from "../encoding/rows.js";
 
 /** A transaction on the ledger, or one that waits for a block. */
 export interface Transaction {
@@ -41,7 +42,7 @@ export interface Found {
   readonly transaction: Transaction;
   /** Which of its records meet the conditions, from 0. */
   readonly matches: readonly number[];
-  /** Of `revise`: which of its edits meet them, also cancellations. `transaction.revisions` has one for each. */
+  /** Of `revise` and `batch`: which of its rows meet them, also cancellations. `transaction.revisions` has one for each. */
   readonly edits: readonly number[];
 }
 
@@ -94,11 +95,11 @@ interface Place {
 }
 
 export function transactionOf(json: api.Transaction, place?: Place): Transaction {
-  const { id, author, operation, content } = json;
+  const { id, author, operation } = json;
   writeNonceAsText(json);
   const [height, result, revisions] = [place?.height, place?.result ?? json.result, place?.revisions ?? []];
-  const records = result?.status === "failed" ? [] : recordsOf(json);
-  return { id, author, operation, records, revisions, isLost: content === null, height, result, json };
+  const records = result?.status === "failed" ? [] : rowsOf(json).flat();
+  return { id, author, operation, records, revisions, isLost: lacksContent(json), height, result, json };
 }
 
 export function blockOf(json: api.Block | api.GenesisBlock): Block {
@@ -111,12 +112,13 @@ export function blockOf(json: api.Block | api.GenesisBlock): Block {
 export function foundOf(json: api.FoundTransaction): Found {
   const { height, position, created, result } = json;
   const transaction = transactionOf(json.transaction, json);
-  // The node counts edits, and not all of them are among the records.
-  const edits = transaction.operation.revise;
-  const isKeyed = edits !== undefined || transaction.operation.private?.keyed !== undefined;
-  const found = new Set(isKeyed && transaction.records.length === 0 ? [] : json.matches);
-  const places = edits?.flatMap((edit, at) => contentOf(edit).map(() => at));
-  const matches = places?.flatMap((place, at) => (found.has(place) ? [at] : [])) ?? [...found];
+  const { operation, records } = transaction;
+  const hasRows = operation.revise ?? operation.batch;
+  // The node counts rows, and not all of them are among the records.
+  const places = records.length > 0 ? rowsOf(json.transaction).flatMap((row, at) => row.map(() => at)) : [];
+  const found = new Set(json.matches);
+  const isKeyed = hasRows ?? operation.private?.keyed;
+  const matches = isKeyed ? places.flatMap((place, at) => (found.has(place) ? [at] : [])) : json.matches;
   return {
     height,
     position,
@@ -124,16 +126,25 @@ export function foundOf(json: api.FoundTransaction): Found {
     result,
     transaction,
     matches,
-    edits: edits ? json.matches : [],
+    edits: hasRows ? json.matches : [],
   };
 }
 
-function recordsOf({ operation, content }: api.Transaction): readonly unknown[] {
-  const keyed = operation.private?.keyed;
-  if (keyed === "secret" || (keyed && "cancel" in keyed)) return [];
-  return content ? [content] : (operation.record?.contents ?? operation.revise?.flatMap(contentOf) ?? []);
+/** With `null`, a node of the organisation says that it should have a private record, and does not show it now. */
+export function lacksContent(transaction: api.Transaction): boolean {
+  return privateViewsOf(transaction).some(({ content }) => content === null);
 }
 
-function contentOf({ content }: api.Edit): unknown[] {
+/** Returns for each row its new content, or nothing. */
+function rowsOf(transaction: api.Transaction): unknown[][] {
+  const { operation } = transaction;
+  const views = privateViewsOf(transaction);
+  const held = privateRecordsIn(operation).map(({ keyed }, at) =>
+    keyed === "secret" || (keyed && "cancel" in keyed) ? [] : contentOf(views[at] ?? {}),
+  );
+  return operation.record?.contents.map((one) => [one]) ?? [...editsIn(operation).map(contentOf), ...held];
+}
+
+function contentOf({ content }: { readonly content?: unknown }): unknown[] {
   return content === undefined || content === null ? [] : [content];
 }

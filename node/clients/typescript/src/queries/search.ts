@@ -107,7 +107,7 @@ export function timeOf(date: Date | undefined, name: string): number | undefined
 
 /** Whether the user's organisation holds private records that could be an answer. */
 async function mayBePrivate(connection: Connection, contents: Contents, question: Question): Promise<boolean> {
-  if (question.operation !== undefined && question.operation !== "private") return false;
+  if (!["private", "batch"].includes(question.operation ?? "private")) return false;
   const { nodes } = await connection.json<api.Nodes>("/v1/nodes");
   if (!nodes.some(({ organisation }) => organisation === contents.organisation)) return false;
   for await (const page of pagesOf(connection, { ...question, where: [], operation: "private" })) {

@@ -7,7 +7,7 @@ import type { Receive, User } from "../platform.js";
 import type { Pass, Statement, StatementSummary } from "../proofs/statement.js";
 import { READ_OPTIONS, type ReadOptions, passWith, statementOf } from "../proofs/statement-file.js";
 import { type Names, known } from "../support/option-names.js";
-import { type Connection, type Query, route } from "../transport/connection.js";
+import { type Connection, type Request, route } from "../transport/connection.js";
 import { timeOf } from "./search.js";
 
 export interface StatementOptions extends ReadOptions {
@@ -37,7 +37,7 @@ interface Asker {
 interface Question {
   readonly type: string;
   readonly path: string;
-  readonly query: Query;
+  readonly request: Request;
   readonly isAnswered: (summary: StatementSummary) => boolean;
 }
 
@@ -52,36 +52,44 @@ export async function fetchPeriod(asker: Asker, type: string, options: PeriodOpt
     summary.since.getTime() === Math.max(since ?? 0, summary.tally_since.getTime()) &&
     (until === undefined || summary.until.getTime() === until);
   const path = route`/v1/record-types/${type}/statement`;
-  return fetchStatement(asker, { type, path, query: { organisation, since, until }, isAnswered }, options);
+  return fetchStatement(asker, { type, path, request: { query: { organisation, since, until } }, isAnswered }, options);
 }
 
-/** A private record has `holders`. */
+/** The record may be private only if the request is restricted to some nodes. */
 export async function fetchHistory(
   asker: Asker,
   record: { readonly type: string; readonly name: string; readonly holders: readonly string[] | undefined },
   path: string,
+  request: Request,
   options: StatementOptions,
 ) {
   const { type, name, holders } = record;
-  if (known(options, STATEMENT).disclose?.length && !holders) {
-    throw new TypeError("disclose: all fields of a public record are shown; for a private one, give privateTo");
-  }
-  const isAnswered = (summary: StatementSummary) =>
-    summary.subject === "record" &&
-    summary.holders.join() === (holders ?? []).join() &&
+  // A reader is not among the holders.
+  const others = (names: readonly string[]) => names.filter((one) => one !== asker.user.identity.organisation).join();
+  const isAnswered = (summary: StatementSummary) => {
+    if (summary.subject !== "record") return false;
+    if (summary.holders.length === 0)
+      return !holders && [summary.name, summary.name.replace(/@[^@]*$/, "")].includes(name);
     // The name of a private record is a hash, which only its holders' nodes can make.
-    (holders !== undefined || [summary.name, summary.name.replace(/@[^@]*$/, "")].includes(name));
-  return fetchStatement(asker, { type, path, query: { holders: holders?.join() }, isAnswered }, options);
+    if (!holders) return request.only !== undefined;
+    return [summary.holders, summary.first_holders ?? summary.holders].map(others).includes(others(holders));
+  };
+  return fetchStatement(asker, { type, path, request, isAnswered }, known(options, STATEMENT));
+}
+
+/** Writes the parameter `disclose`. */
+export function disclosed(names: readonly string[]): string | undefined {
+  return names.map((name) => name.replaceAll(",", "\\,")).join() || undefined;
 }
 
 async function fetchStatement(
   { user, connection }: Asker,
-  { type, path, query, isAnswered }: Question,
+  { type, path, request, isAnswered }: Question,
   { disclose = [], out, onProgress, signal }: StatementOptions,
 ): Promise<Statement<Blob | string>> {
-  const names = disclose.map((name) => name.replaceAll(",", "\\,")).join() || undefined;
+  const names = disclosed(disclose);
   // No other node may learn the keys and the names of fields.
-  const only = (names ?? query["holders"]) === undefined ? undefined : [user.identity.organisation];
+  const only = names === undefined ? request.only : [user.identity.organisation];
   const download = async (keep: Receive) => {
     let pass: Pass = await passWith(user.genesis);
     const receive: Receive = async (piece, at) => {
@@ -96,7 +104,8 @@ async function fetchStatement(
       }
     };
     const { node } = await connection.send("GET", path, {
-      query: { ...query, disclose: names },
+      ...request,
+      query: { ...request.query, disclose: names },
       only,
       receive,
       signal,

@@ -12,12 +12,14 @@ import type { Key } from "../encoding/keys.js";
 import type { Operation } from "../encoding/operation.js";
 import {
   type Attachment,
-  type SentContent,
+  type SentContents,
   attachmentsIn,
   contentToSend,
+  contentsIn,
   partsOf,
   rootOf,
 } from "../encoding/private-content.js";
+import { type Audience, privateIdsOf, privateRecordsIn } from "../encoding/rows.js";
 import { type Member, type Signed, messageOf, sign } from "../encoding/transaction.js";
 import { BadDraft } from "../errors.js";
 import { ask, networkOf } from "../proofs/proof.js";
@@ -39,13 +41,14 @@ interface Answer {
   readonly operation: DraftOperation;
   readonly record: unknown;
   readonly endorsers: readonly Identity[];
+  readonly audience: readonly Audience[];
   readonly transaction: string;
 }
 
 /** What a draft has besides its text. */
 interface Extras {
   /** A content with attachments. It is not in the text: whoever endorses that would sign files that he does not see. */
-  readonly content?: SentContent | undefined;
+  readonly content?: SentContents | undefined;
   readonly files?: Files | undefined;
   readonly isProposed?: boolean;
 }
@@ -53,6 +56,10 @@ interface Extras {
 export interface DraftOptions {
   /** It must be endorsed and committed within this time. Default: a day. From version 3 of the rules on, up to 90. */
   readonly lifetimeMs?: number;
+}
+
+function oneOrList<Item>(items: Item[]): Item | Item[] {
+  return items.length === 1 ? (items[0] as Item) : items;
 }
 
 /** A signed transaction with the endorsements that it has so far. `Ledger.send` submits it. */
@@ -65,8 +72,18 @@ export class Draft {
   readonly expires: Date;
   /** What it does. */
   readonly operation: DraftOperation;
-  /** The private record, if it holds one. Its `operation` has only the root and the holders. */
+  /** The private record, or a list if it holds several. Its `operation` has only the root and the holders. */
   readonly record: unknown;
+  /** Each private record, with its private id and its files. Empty if they are destroyed. */
+  readonly contents: readonly {
+    readonly id: string;
+    readonly record: unknown;
+    readonly attachments: readonly Attachment[];
+  }[];
+  /** The holders of its private records, if it has any. */
+  readonly holders: readonly string[] | undefined;
+  /** Who will see its private records. Show this to whoever signs. */
+  readonly audience: readonly Audience[];
   /** The files that belong to its record. `Ledger.proposalAttachment` returns those of a proposal. */
   readonly attachments: readonly Attachment[];
   readonly endorsers: readonly Identity[];
@@ -77,7 +94,7 @@ export class Draft {
   private constructor(
     /** The id of the network that it is for. */
     readonly network: string,
-    { text, id, author, expires, operation, record, endorsers, transaction }: Answer,
+    { text, id, author, expires, operation, record, endorsers, audience, transaction }: Answer,
     extras: Extras,
   ) {
     this.text = text;
@@ -87,9 +104,17 @@ export class Draft {
     this.operation = operation;
     this.endorsers = endorsers;
     const [bytes, apart] = [fromBase64(transaction), extras.content];
-    const { content = apart } = operation.private ? partsOf(bytes) : {};
-    this.record = apart ? decode(apart.record) : record;
-    this.attachments = content ? attachmentsIn(content) : documentsIn(operation);
+    this.audience = audience;
+    this.holders = privateRecordsIn(operation)[0]?.holders;
+    const { content = apart } = this.holders ? partsOf(bytes) : {};
+    const ids = privateIdsOf({ id, operation });
+    this.contents = contentsIn(content).map((one, at) => ({
+      id: ids[at] ?? id,
+      record: decode(one.record),
+      attachments: attachmentsIn(one),
+    }));
+    this.record = apart ? oneOrList(this.contents.map((one) => one.record)) : record;
+    this.attachments = content ? this.contents.flatMap((one) => one.attachments) : documentsIn(operation);
     this.signed = { id, expires, item: apart ? encode({ transaction: bytes, content: apart }) : bytes };
     this.#extras = extras;
   }
@@ -165,19 +190,21 @@ export class Draft {
    * @internal
    */
   static async ofProposal(text: string, genesis: string): Promise<Draft> {
-    const { transaction, content } = parseWithFloats(text) as api.WholeProposal;
+    const { transaction, content, contents = [] } = parseWithFloats(text) as api.WholeProposal;
     const { id, network, author, operation, signed } = await Draft.ofTransaction(transaction, genesis);
-    const held = content && { ...content, author, seed: fromHex(content.seed) };
-    if (held && toHex(rootOf(held)) !== operation.private?.root) {
+    const held = (content ? [content] : contents).map((one) => ({ ...one, author, seed: fromHex(one.seed) }));
+    const roots = privateRecordsIn(operation).map(({ root }) => root);
+    if (held.length > 0 && held.map((one) => toHex(rootOf(one))).join() !== roots.join()) {
       throw new BadDraft(`the content that the node gave is not the one that proposal ${id} names; sign nothing`);
     }
-    const item = held ? encode({ transaction: signed.item, content: contentToSend(held) }) : signed.item;
+    const item =
+      held.length > 0 ? encode({ transaction: signed.item, content: oneOrList(held.map(contentToSend)) }) : signed.item;
     return Draft.#ofItem(network, item, { isProposed: true });
   }
 
   static #ofItem(network: string, item: Uint8Array, extras: Extras): Promise<Draft> {
     const { transaction, content } = partsOf(item);
-    const apart = content?.attachments && content;
+    const apart = contentsIn(content).some((one) => one.attachments) ? content : undefined;
     const given = { transaction: toBase64(apart ? transaction : item) };
     return Draft.#ask("draft", network, given, { ...extras, content: apart });
   }
@@ -199,7 +226,7 @@ export class Draft {
    * Throws `BadDraft` if one of them signed it already, or if it lacks the content of its private record.
    */
   async endorse(...endorsers: readonly Member[]): Promise<Draft> {
-    if (endorsers.length > 0 && this.operation.private && !this.record) {
+    if (endorsers.length > 0 && this.holders && !this.record) {
       throw new BadDraft(
         `transaction ${this.id} lacks its private content, so it cannot be reviewed; get the proposal from a holder's node`,
       );

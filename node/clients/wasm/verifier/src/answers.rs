@@ -34,6 +34,8 @@ use crate::{
 pub enum Question {
     /// Which network does this genesis file begin?
     Network { genesis: String },
+    /// Which record types does it define as private?
+    PrivateTypes { genesis: String },
     /// What does this receipt, disclosure or state proof prove?
     Verify { genesis: String, proof: String },
     /// What does this proof of a record prove? With `about`, it must be of that record.
@@ -58,6 +60,8 @@ pub enum Question {
     Endorse { network: Hash, text: String, endorsements: Vec<GivenEndorsement>, now: Timestamp },
     /// What differs between two signed transactions? Both are in base64, with their private contents.
     Changes { network: Hash, before: String, after: String, keys: Option<KeyFields> },
+    /// Who sees, joins and leaves the private records of a signed transaction?
+    Audience { network: Hash, transaction: String },
     /// Starts a task of the client core, in place of any other.
     Start(Box<Start>),
     /// Continues it.
@@ -77,6 +81,11 @@ fn read(genesis: &str) -> Result<Genesis, String> {
 impl Question {
     pub fn answer(self) -> Result<Value, String> {
         match self {
+            Self::PrivateTypes { genesis } => {
+                let types = read(&genesis)?.record_types.into_iter();
+                let names: Vec<_> = types.filter_map(|(name, one)| one.keyed?.private.map(|_| name)).collect();
+                Ok(json!({ "names": names }))
+            }
             Self::Network { genesis } => {
                 let genesis = read(&genesis)?;
                 Ok(json!({ "id": genesis.id(), "name": genesis.network }))
@@ -112,6 +121,7 @@ impl Question {
             Self::Changes { network, before, after, keys } => {
                 drafts::changes([before, after], &network, &keys.unwrap_or_default())
             }
+            Self::Audience { network, transaction } => drafts::audience(&transaction, &network),
             Self::Start(start) => Ok(TASK.with_borrow_mut(|task| task.insert(start.machine()).step())),
             Self::Resume(replies) => {
                 TASK.with_borrow_mut(|task| Ok(task.as_mut().ok_or("no task is running")?.resume(replies)))
@@ -134,7 +144,7 @@ fn proven(kind: &str, receipt: &Receipt) -> Result<Value, String> {
 
 fn disclosure(genesis: &Genesis, proof: &str) -> Result<Value, String> {
     let disclosure = Disclosure::from_text(proof).map_err(text)?;
-    disclosure.verify(genesis).map_err(text)?;
+    let transaction = disclosure.verify(genesis).map_err(text)?;
     let (mut fields, mut attachments) = (Map::new(), Vec::new());
     for DisclosedField { name, value, attachment, .. } in &disclosure.fields {
         fields.insert(name.clone(), value.to_json().map_err(text)?);
@@ -145,6 +155,9 @@ fn disclosure(genesis: &Genesis, proof: &str) -> Result<Value, String> {
     let mut answer = proven("disclosure", &disclosure.receipt)?;
     answer["fields"] = fields.into();
     answer["attachments"] = attachments.into();
+    if let Some(id) = disclosure.private_id {
+        (answer["private_id"], answer["private"]) = (json!(id), json!(disclosure.record(&transaction).map_err(text)?));
+    }
     Ok(answer)
 }
 

@@ -1,7 +1,10 @@
 //! Files with which others endorse a transaction, as the program writes them with `--out`.
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
-use minidlt_client_core::differences::{Differences, KeyFields};
+use minidlt_client_core::{
+    audience::Audiences,
+    differences::{Differences, KeyFields},
+};
 use minidlt_core::{
     crypto::Signature,
     types::{Hash, Identity, Timestamp},
@@ -37,10 +40,15 @@ pub fn read(file: &str, network: &Hash) -> Result<Value, String> {
     shown(&Draft::from_text(file, network).map_err(text)?)
 }
 
+pub fn audience(transaction: &str, network: &Hash) -> Result<Value, String> {
+    let draft = Draft::of(STANDARD.decode(transaction).map_err(text)?.into(), network).map_err(text)?;
+    Ok(Audiences::of(&draft.body.operation).to_json())
+}
+
 pub fn changes(transactions: [String; 2], network: &Hash, keys: &KeyFields) -> Result<Value, String> {
     let [before, after] = transactions.map(|transaction| {
         let draft = Draft::of(STANDARD.decode(transaction).map_err(text)?.into(), network).map_err(text)?;
-        if matches!(draft.body.operation, Operation::Private(_)) && draft.content.is_none() {
+        if draft.contents().len() < draft.body.operation.private_records().len() {
             return Err(format!("the content of proposal {} is destroyed, so nothing can be compared", draft.id));
         }
         Ok(draft)
@@ -74,6 +82,7 @@ fn shown(draft: &Draft) -> Result<Value, String> {
         "expires": draft.body.expires,
         "operation": draft.operation(),
         "endorsers": endorsers,
+        "audience": Audiences::of(&draft.body.operation).to_json(),
         "record": draft.record(),
         "transaction": STANDARD.encode(draft.to_bytes().as_slice()),
     }))

@@ -3,7 +3,7 @@
 use minidlt_core::types::Name;
 use minidlt_proofs::{
     genesis::Genesis,
-    record_proof::{ProvenRecord, RecordProof},
+    record_proof::{ProvenPrivacy, ProvenRecord, RecordProof},
 };
 use minidlt_rules::{keyed::RecordId, rows::Record};
 use serde::Deserialize;
@@ -37,21 +37,24 @@ impl RecordName {
 /// What a sound proof says.
 pub fn verify(genesis: &Genesis, proof: &str, about: Option<&RecordName>) -> Result<Value, String> {
     let proof = RecordProof::from_text(proof).map_err(text)?;
-    let ProvenRecord { height, until, ids, revision } = proof.verify(genesis).map_err(text)?;
+    let ProvenRecord { height, until, ids, revision, private } = proof.verify(genesis).map_err(text)?;
     let is_answered = |about: &&RecordName| ids.iter().any(|id| about.is_answered(id, revision.is_some()));
     if let Some(RecordName { record_type, name, .. }) = about.filter(|about| !is_answered(about)) {
         let found: Vec<_> = ids.iter().map(RecordId::to_string).collect();
         return Err(format!("it is about {}, not about {record_type} {name}", found.join(", ")));
     }
     let owners: Vec<_> = ids.iter().filter_map(|id| id.owner.as_ref()).collect();
-    let record = ids
-        .first()
-        .zip(revision)
-        .map(|(id, revision)| serde_json::to_value(Record::new(id.clone(), revision)))
-        .transpose()
-        .map_err(text)?;
-    Ok(json!({
+    let mut record = ids.first().zip(revision).map(|(id, revision)| Record::new(id.clone(), revision));
+    if let Some((record, ProvenPrivacy { holders, readers, private_id })) = record.as_mut().zip(private.clone()) {
+        (record.holders, record.readers, record.private_id) = (holders, readers, Some(private_id));
+    }
+    let record = serde_json::to_value(record).map_err(text)?;
+    let mut answer = json!({
         "kind": "record_proof", "network": proof.network, "height": height, "created": until,
         "type": proof.record_type, "key": proof.key, "owners": owners, "record": record,
-    }))
+    });
+    if let Some(private) = private {
+        answer["caveats"] = json!([private.caveat()]);
+    }
+    Ok(answer)
 }

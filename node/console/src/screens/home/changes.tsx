@@ -1,6 +1,6 @@
 /** What was done last to records of the types that concern this person. */
 
-import { type api, visible } from "minidlt/browser";
+import { type api, editsIn, privateRecordsIn, visible } from "minidlt/browser";
 
 import { href } from "../../browser/router.js";
 import { changesOf, privateEditOf } from "../../formats/keys.js";
@@ -35,10 +35,11 @@ export function Changes({ types }: { readonly types: readonly RecordType[] }) {
   const [found, again] = useLiveResource(newest, [], useRecordUpdates(REFRESH_MS));
   const own = new Set(types.filter((type) => concerns(type, me)).map(({ name }) => name));
   const isShown = ({ transaction: { operation, author }, result }: api.FoundTransaction) => {
-    const { revise, record, private: secret } = operation;
-    if (result.status === "failed") return false;
-    if (secret) return secret.holders.includes(me.identity.organisation) && privateEditOf(secret)?.is !== "secret";
-    if (record?.type === undefined && !revise) {
+    const [revise, secrets, { record }] = [editsIn(operation), privateRecordsIn(operation), operation];
+    if (result.status === "failed" || privateEditOf(operation.private)?.is === "secret") return false;
+    if (secrets.some(({ holders, readers = [] }) => [...holders, ...readers].includes(me.identity.organisation)))
+      return true;
+    if (record && record.type === undefined) {
       return author.organisation === me.identity.organisation || !hasRole(session, "submitter");
     }
     return [record?.type ?? [], typesOf(revise)].flat().some((type) => own.has(type));
@@ -76,11 +77,11 @@ export function Changes({ types }: { readonly types: readonly RecordType[] }) {
 
 function Change({ of, types }: { readonly of: api.FoundTransaction; readonly types: readonly RecordType[] }) {
   const { operation, author } = of.transaction;
-  const { revise = [], record, private: secret } = operation;
+  const [revise, secrets, { record }] = [editsIn(operation), privateRecordsIn(operation), operation];
   const records = useEditedRecords()(of.transaction, true);
   const [first] = records;
-  const type = types.find(({ name }) => name === (first ?? record ?? secret)?.type);
-  const count = record?.contents.length ?? (revise.length || 1);
+  const type = types.find(({ name }) => name === (first ?? record ?? secrets[0])?.type);
+  const count = record?.contents.length ?? revise.length + secrets.length;
   const [edit] = revise;
   const changes = count === 1 && edit && verbOf(edit) === "Amend" ? changesOf(edit.before, edit.content) : [];
   const named = records.slice(0, records.length > NAMED ? 1 : NAMED);
@@ -102,7 +103,8 @@ function Change({ of, types }: { readonly of: api.FoundTransaction; readonly typ
               {!first && type && <bdi> of {visible(type.title)}</bdi>}
             </a>
           )}{" "}
-          {count === 1 ? "was" : "were"} {deedOf(operation)} {secret && <Mark>private</Mark>}
+          {count === 1 ? "was" : "were"} {deedOf(operation)}{" "}
+          {secrets.length > 0 && <Mark>{edit ? "partly private" : "private"}</Mark>}
         </p>
         {changes.length > 0 && changes.length <= NAMED && (
           <div class="small">
@@ -118,8 +120,11 @@ function Change({ of, types }: { readonly of: api.FoundTransaction; readonly typ
 }
 
 /** What an operation did to its records. */
-function deedOf({ revise = [], private: secret }: api.SignedOperation): string {
-  const verbs = new Set([privateEditOf(secret)?.is, ...revise.map((edit) => verbOf(edit).toLowerCase())]);
+function deedOf(operation: api.SignedOperation): string {
+  const verbs = new Set([
+    ...privateRecordsIn(operation).map((one) => privateEditOf(one)?.is),
+    ...editsIn(operation).map((edit) => verbOf(edit).toLowerCase()),
+  ]);
   const deeds = Object.entries(DEEDS).flatMap(([verb, deed]) => (verbs.has(verb) ? deed : []));
   return enumerate(deeds, "or") || "submitted";
 }
@@ -130,7 +135,9 @@ async function newest(signal: AbortSignal): Promise<readonly api.FoundTransactio
       get<api.FoundTransactions>(`/v1/transactions?operation=${operation}&order=desc&limit=${LOOKED_AT}`, signal),
     ),
   );
+  // A batch can be in two of the pages.
   return pages
     .flatMap(({ transactions }) => transactions)
+    .filter(({ id }, at, all) => all.findIndex((one) => one.id === id) === at)
     .sort((one, other) => other.height - one.height || other.position - one.position);
 }

@@ -2,18 +2,15 @@
 
 import { type api, writeJson } from "minidlt/browser";
 
-import { valuesAt } from "../../formats/json.js";
-import { privateEditOf } from "../../formats/keys.js";
 import { stepsOf } from "../../formats/pointer.js";
-import { type Lookup, pagesOf, recordPages } from "../../ledger/lookups.js";
-import { editedRecords } from "../../operations/edited-records.js";
+import { type Lookup, recordPages } from "../../ledger/lookups.js";
 import { leavesOf } from "../../registry/policy.js";
 import type { RecordType } from "../../registry/record-types.js";
 import { isActive } from "../../registry/registry.js";
 import type { ListedRecord } from "../../ui/record-item.js";
 
-/** Limit: most records of one answer, and most private transactions that one request brings to be looked through. */
-const PAGE = { records: 20, transactions: 100 };
+/** Limit: most records of one answer. */
+const PAGE = 20;
 
 type Person = Pick<api.Caller, "identity" | "roles">;
 
@@ -34,13 +31,17 @@ interface Rule extends Omit<Task, "record"> {
 export function tasksOf(me: Person, types: readonly RecordType[]): readonly Lookup<Task>[] {
   // Others cannot begin a step. They are asked by a proposal.
   if (!hasRole(me, "submitter")) return [];
+  // Readers and former holders take no steps.
+  const isHeld = ({ holders, superseded_by }: api.KeyedRecord) =>
+    !superseded_by && holders?.includes(me.identity.organisation) !== false;
   const rules = types.filter(isActive).flatMap((type) => rulesOf(type, me));
-  const lookups = rules.map(({ type, to, values, owner }) => {
+  return rules.map(({ type, to, values, owner }) => {
     const where = values.map(([field, value]) => `${field}:eq:${writeJson(value)}`);
-    const ask = recordPages(type.name, { where, owner, limit: PAGE.records }, (record) => ({ record, type, to }));
+    const ask = recordPages(type.name, { where, owner, limit: PAGE }, (record) =>
+      isHeld(record) ? { record, type, to } : undefined,
+    );
     return { about: `the records of ${type.title}`, ask };
   });
-  return rules.length > 0 ? [...lookups, privateTasks(rules, me)] : [];
 }
 
 function rulesOf(type: RecordType, me: Person): readonly Rule[] {
@@ -57,36 +58,6 @@ function rulesOf(type: RecordType, me: Person): readonly Rule[] {
       ...(policy ? [] : [{ ...all, owner: own }]),
     ];
   });
-}
-
-/** Nodes list no private records. Among the transactions, from the newest on, the first with a tag is its current revision. */
-function privateTasks(rules: readonly Rule[], me: Person): Lookup<Task> {
-  const tasksIn = ({ transaction, height, result }: api.FoundTransaction, seen: Set<string>): readonly Task[] => {
-    const { is, tag = "" } = privateEditOf(transaction.operation.private) ?? {};
-    if (result.status === "failed" || seen.has(tag)) return [];
-    seen.add(tag);
-    // An amendment does not tell whose record it is. Where the owner must sign, it is mostly the author.
-    const { content, author } = transaction;
-    const isMet = ({ values, owner }: Rule) =>
-      values.every(([field, value]) => valuesAt(content, field).includes(value)) &&
-      (owner === undefined || owner === author.organisation);
-    return (is === "cancel" ? [] : rules.filter(isMet)).flatMap(({ type, to }) =>
-      editedRecords(transaction, true, [type], me).map((record) => ({
-        record: { ...record, content, height },
-        type,
-        to,
-      })),
-    );
-  };
-  const ask: Lookup<Task>["ask"] = (signal) => {
-    const seen = new Set<string>();
-    const pick = ({ transactions }: api.FoundTransactions) => ({
-      hits: transactions.flatMap((found) => tasksIn(found, seen)),
-      read: transactions.length,
-    });
-    return pagesOf("/v1/transactions", { operation: "private", order: "desc", limit: PAGE.transactions }, pick)(signal);
-  };
-  return { about: "the private records", ask };
 }
 
 /** Whether the person's organisation can be a party to records of a type. Who submits nothing reads them all. */

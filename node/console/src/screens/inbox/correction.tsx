@@ -1,15 +1,17 @@
 /** The author corrects the records and files of a proposal, and so replaces it. */
 
-import { type Draft, type Fields, type Ledger, type api, visible } from "minidlt/browser";
+import { type Draft, type Fields, type Ledger, type api, privateRecordsIn, visible } from "minidlt/browser";
+import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 
 import { go } from "../../browser/router.js";
 import { privateEditOf } from "../../formats/keys.js";
+import { contentsOf, holdersBefore, recordTypesIn } from "../../formats/operation.js";
 import { counted } from "../../formats/words.js";
 import { NOT_BINDING, useHasWithdrawalRules } from "../../ledger/proposals.js";
 import { useSession } from "../../ledger/session.js";
+import { Audiences } from "../../operations/audience.js";
 import { Holders } from "../../operations/draft-view.js";
-import { typesOf } from "../../operations/edit-titles.js";
 import { Records } from "../../operations/records.js";
 import { useRecordType } from "../../registry/record-types.js";
 import { WithRegistry, activeOrganisations, useRegistry } from "../../registry/registry.js";
@@ -27,12 +29,13 @@ import { rulesOf } from "../submit/terms.js";
 import { NoteField } from "./conversation.js";
 
 /** Returns the type and the records of a proposal, if it does nothing but write some of one type. */
-function recordsOf({ operation, record, attachments }: Draft) {
-  const { revise, private: terms } = operation;
-  const [type, ...others] = revise ? typesOf(revise) : [(operation.record ?? terms)?.type];
-  const records = operation.record?.contents ?? revise?.map(({ content }) => content) ?? [record];
-  const isWritten = records.every((one) => one !== undefined && one !== null) && privateEditOf(terms)?.is !== "cancel";
-  const isPlain = others.length === 0 && (records.length === 1 || attachments.length === 0);
+function recordsOf(draft: Draft) {
+  const { operation, attachments } = draft;
+  const [type, ...others] = new Set(recordTypesIn(operation));
+  const records = contentsOf(draft);
+  const cancels = privateRecordsIn(operation).some((terms) => privateEditOf(terms)?.is === "cancel");
+  const isWritten = records.every((one) => one !== undefined && one !== null) && !cancels;
+  const isPlain = others.length === 0 && !operation.batch?.edits && (records.length === 1 || attachments.length === 0);
   return type !== undefined && isWritten && isPlain ? { type, records } : undefined;
 }
 
@@ -90,10 +93,12 @@ function Editor({ of: draft, before, close }: EditorProps) {
   const [leftOut, setLeftOut] = useState<Readonly<Record<number, boolean>>>({});
   const [files, setFiles] = useState(before.files);
   const [reason, setReason] = useState("");
-  const { revise, private: terms } = draft.operation;
+  const { revise } = draft.operation;
+  const secrets = privateRecordsIn(draft.operation);
+  const [terms] = secrets;
   const shapeAt = (at: number) => {
     const { owner = draft.author.organisation, before: current } = revise?.[at] ?? {};
-    const amended = (privateEditOf(terms)?.is === "amend" ? before.records[at] : current) as Fields | undefined;
+    const amended = (privateEditOf(secrets[at])?.is === "amend" ? before.records[at] : current) as Fields | undefined;
     return withFieldsOf(shapeOf(before.definition, { organisations, owner, amended }), before.records[at]);
   };
   const replace = async () => {
@@ -111,9 +116,17 @@ function Editor({ of: draft, before, close }: EditorProps) {
       }
     }
     const contents = { type: before.type, records, files };
-    const preview = <Preview of={draft} contents={contents} />;
+    const sheet = sheetOf(ledger, draft, contents, before.definition);
+    // In a private type, corrected fields can name other holders.
+    const compared = before.definition.keyed?.private && terms && (await sheet.table.compare(sheet.rows));
+    const refusal = compared?.find((row) => row.refusal)?.refusal;
+    if (refusal) throw new Error(refusal.detail);
+    const signed = compared?.filter(({ status }) => status === "new" || status === "changed");
+    const preview = (
+      <Preview contents={contents}>{signed ? <Audiences of={signed} /> : <Holders of={terms} />}</Preview>
+    );
     if (!(await consent({ title: "Replace the proposal", action: "Sign", preview }))) return;
-    go("inbox", await propose(ledger, draft, contents, reason));
+    go("inbox", await propose(ledger, draft, contents, sheet, reason));
   };
   const shape = shapeAt(at);
   return (
@@ -181,7 +194,7 @@ function Files({ of: files, set }: { readonly of: readonly File[]; readonly set:
   );
 }
 
-function Preview({ of: { operation }, contents }: { readonly of: Draft; readonly contents: Contents }) {
+function Preview({ contents, children }: { readonly contents: Contents; readonly children: ComponentChildren }) {
   const { type, files } = contents;
   const binds = useHasWithdrawalRules();
   const records = contents.records.filter((record) => record !== undefined);
@@ -192,30 +205,45 @@ function Preview({ of: { operation }, contents }: { readonly of: Draft; readonly
         type {type}
         {files.length > 0 && `, with ${visible(files.map(({ name }) => name).join(", "))}`}:
       </p>
-      {operation.private && <Holders of={operation.private} />}
+      {children}
       <Records of={records} />
       {!binds && <p>{NOT_BINDING}</p>}
     </>
   );
 }
 
-/** Proposes the same with other contents, and returns the new id. An amendment replaces the same revision as before. */
-async function propose(ledger: Ledger, draft: Draft, { type, records, files }: Contents, reason: string) {
-  const { revise, private: terms } = draft.operation;
+/** The corrected keyed records as rows to load. An amendment replaces the same revision as before. */
+function sheetOf(ledger: Ledger, { operation }: Draft, { type, records }: Contents, { keyed }: api.RecordType) {
+  const secrets = privateRecordsIn(operation);
+  const rows = records.flatMap((record, at) => {
+    const { replaces = (privateEditOf(secrets[at])?.revision ?? 1) - 1, owner } = operation.revise?.[at] ?? {};
+    return record === undefined ? [] : { ...(record as object), _revision: replaces, _owner: owner };
+  });
+  const isByType = keyed?.private && privateEditOf(operation.private)?.is !== "amend";
+  return { rows, table: ledger.records(type, secrets[0] && !isByType ? { privateTo: holdersBefore(secrets[0]) } : {}) };
+}
+
+/** Proposes the same with other contents, and returns the new id. */
+async function propose(
+  ledger: Ledger,
+  draft: Draft,
+  { type, records, files }: Contents,
+  { table, rows }: ReturnType<typeof sheetOf>,
+  reason: string,
+) {
+  const { revise, batch, private: terms } = draft.operation;
   const replacing = { replaces: draft.id, reason };
   const [only] = records;
   const privately = terms && { privateTo: terms.holders };
   const attached = files.length > 0 && { attachments: files };
-  if (records.length > 1) {
+  if (records.length > 1 && !batch) {
     const edits = revise?.flatMap((edit, at) => (records[at] === undefined ? [] : { ...edit, content: records[at] }));
     const contents = records.filter((record) => record !== undefined);
     return (await ledger.propose(edits ? { revise: edits } : { record: { type, contents } }, replacing)).id;
   }
-  if (revise ?? terms?.keyed) {
-    const { replaces = (privateEditOf(terms)?.revision ?? 1) - 1, owner } = revise?.[0] ?? {};
-    const row = { ...(only as object), _revision: replaces, _owner: owner };
-    const options = { ...replacing, ...attached, amend: replaces > 0, propose: true };
-    const { proposals } = await ledger.records(type, privately).load([row], options);
+  if (revise ?? batch ?? terms?.keyed) {
+    const amend = rows.some(({ _revision }) => _revision > 0);
+    const { proposals } = await table.load(rows, { ...replacing, ...attached, amend, propose: true });
     return proposals[0] ?? draft.id;
   }
   const kept = terms?.until !== undefined && { keepForMs: terms.until - Date.now() };

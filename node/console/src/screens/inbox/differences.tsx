@@ -3,6 +3,7 @@
 import { type Draft, type DraftChange, changesOf } from "minidlt/browser";
 
 import { href } from "../../browser/router.js";
+import { contentsOf } from "../../formats/operation.js";
 import { sizeInWords } from "../../formats/words.js";
 import { useSession } from "../../ledger/session.js";
 import { Changes } from "../../operations/edits.js";
@@ -46,9 +47,7 @@ function isNoticeable(change: DraftChange): boolean {
 }
 
 function described(before: Draft, after: Draft, changes: readonly DraftChange[]) {
-  const [was = [], is = []] = [before, after].map(
-    ({ operation: { record, revise } }) => record?.contents ?? revise?.map(({ content }) => content),
-  );
+  const [was, is] = [contentsOf(before), contentsOf(after)];
   const lost = new Set(changes.map(({ part, row, field, to }) => to === undefined && `${part} ${row} ${field}`));
   return changes.map((change) => {
     const { row, to } = change;

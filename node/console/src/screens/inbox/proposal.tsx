@@ -4,6 +4,7 @@ import { type api, visible } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
 import { href } from "../../browser/router.js";
+import { withContents } from "../../formats/operation.js";
 import { nameOf } from "../../formats/words.js";
 import {
   NOT_BINDING,
@@ -69,7 +70,7 @@ function Card({ proposal }: { readonly proposal: api.WaitingProposal }) {
           <div class="proposed">
             {replaces && <Differences before={replaces} after={draft} />}
             <DraftView draft={draft} isSettled={proposal.complete || Boolean(ended)} />
-            <EditedRecords of={{ ...draft, content: draft.record }} isCommitted={ended?.outcome === "committed"} />
+            <EditedRecords of={withContents(draft, draft.record)} isCommitted={ended?.outcome === "committed"} />
           </div>
         )}
       </ResourceView>

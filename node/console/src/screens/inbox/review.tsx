@@ -10,6 +10,7 @@ import { href } from "../../browser/router.js";
 import { counted, nameOf } from "../../formats/words.js";
 import { inParallel } from "../../ledger/parallel.js";
 import { type Session, useSession } from "../../ledger/session.js";
+import { audienceOf } from "../../operations/audience.js";
 import { DraftView, Holders } from "../../operations/draft-view.js";
 import { typesOf } from "../../operations/edit-titles.js";
 import { Edits } from "../../operations/edits.js";
@@ -137,7 +138,9 @@ function kindOf({ id, operation, record, attachments }: Draft): string {
   if (attachments.length > 0) return id;
   if (operation.record) return `records ${operation.record.type}`;
   if (operation.revise) return `edits ${typesOf(operation.revise).join()}`;
-  return operation.private && record && operation.private.until === undefined ? titleOf(operation) : id;
+  return operation.private && record && operation.private.until === undefined
+    ? `${titleOf(operation)} ${audienceOf(operation.private)}`
+    : id;
 }
 
 function GroupView({ of: group }: { readonly of: Group }) {
@@ -157,7 +160,7 @@ function GroupView({ of: group }: { readonly of: Group }) {
       <p class="quiet">
         {counted(group.length, "proposal")} of <Member of={one.author} />
       </p>
-      {group.length > 1 && terms && <Holders of={terms} />}
+      {group.length > 1 && <Holders of={terms} />}
       {group.length === 1 ? <DraftView draft={one} /> : revise ? <Edits of={edits} /> : <Records of={contents} />}
     </section>
   );

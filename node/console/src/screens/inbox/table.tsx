@@ -77,9 +77,9 @@ function Tick({ id, label, selected, select }: Selection & { readonly id: string
 }
 
 /** The beginning of its first record, such as `lot 7, to "Retailer"`. The title of an amendment says enough. */
-function excerptOf({ operation, content }: api.WaitingProposal): string {
+function excerptOf({ operation, content, contents }: api.WaitingProposal): string {
   const created = operation?.revise?.find(({ replaces }) => !replaces);
-  const record: unknown = content?.record ?? operation?.record?.contents[0] ?? created?.content;
+  const record: unknown = (content ?? contents?.[0])?.record ?? operation?.record?.contents[0] ?? created?.content;
   if (record === undefined) return "";
   const fields =
     isObject(record) && Object.entries(record).map(([name, value]) => `${plain(name)} ${writeJson(value)}`);

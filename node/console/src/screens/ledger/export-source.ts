@@ -3,6 +3,7 @@
 import { type Found, type Ledger, refusals } from "minidlt/browser";
 
 import { privateEditOf } from "../../formats/keys.js";
+import { inParallel } from "../../ledger/parallel.js";
 import type { Writer } from "./export.js";
 import { type Query, without } from "./query.js";
 
@@ -23,19 +24,31 @@ export async function* whole(
 ): AsyncGenerator<Found, void> {
   for await (const one of found) {
     const { transaction } = one;
-    const { is } = privateEditOf(transaction.operation.private) ?? {};
-    if (transaction.json.content !== null || is === "secret" || is === "cancel") {
-      yield one;
-      continue;
+    const { json, operation } = transaction;
+    const { is } = privateEditOf(operation.private) ?? {};
+    if (json.private) {
+      const rows = json.private.map((row) => ({ ...row }));
+      await inParallel(
+        rows.filter(({ content }) => content === null),
+        async (row) => {
+          row.content = await contentOf(ledger, row.private_id);
+        },
+      );
+      yield { ...one, transaction: { ...transaction, json: { ...json, private: rows } } };
+    } else {
+      const record = json.content === null && is !== "secret" && is !== "cancel" && (await contentOf(ledger, json.id));
+      yield record ? { ...one, transaction: { ...transaction, records: [record] } } : one;
     }
-    try {
-      const { record } = await ledger.private(transaction.id);
-      yield { ...one, transaction: { ...transaction, records: [record] } };
-    } catch (error) {
-      // It was destroyed meanwhile.
-      if (!(error instanceof refusals.NotFound)) throw error;
-      yield one;
-    }
+  }
+}
+
+async function contentOf(ledger: Ledger, id: string) {
+  try {
+    return (await ledger.private(id)).record;
+  } catch (error) {
+    // It was destroyed meanwhile.
+    if (!(error instanceof refusals.NotFound)) throw error;
+    return null;
   }
 }
 

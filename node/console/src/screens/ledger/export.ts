@@ -47,9 +47,12 @@ export class Writer {
     }
     return rowsOf(found)
       .filter(({ record }) => record !== undefined)
-      .map(({ index, edit, record: content }) => {
-        const type = (edit ?? operation.record ?? operation.private)?.type ?? null;
-        const held = operation.private && { holders: operation.private.holders };
+      .map(({ index, edit, secret, record: content }) => {
+        const type = (edit ?? operation.record ?? secret?.terms)?.type ?? null;
+        const held = secret && {
+          holders: secret.terms.holders,
+          ...(secret.private_id && { private_id: secret.private_id }),
+        };
         const row = { height, position, index, created, id, author, type, ...held, result, content };
         if (this.format === "jsonl") return `${writeJson(row)}\n`;
         const fields = this.columns.map((column) => valueAt(content, column));

@@ -1,9 +1,10 @@
 /** Which new transactions a search would find. This is only counted here: the node finds them when they are to be shown. */
 
-import type { Transaction } from "minidlt/browser";
+import { type Transaction, editsIn } from "minidlt/browser";
 
 import { meets } from "../../formats/comparison.js";
 import { valuesAt } from "../../formats/json.js";
+import { privateRowsOf } from "../../formats/operation.js";
 import { nameOf } from "../../formats/words.js";
 import type { BlockFeed } from "../../ledger/feed.js";
 import { kindsOf } from "../../operations/titles.js";
@@ -27,19 +28,22 @@ export function newerThan(height: number, { blocks }: BlockFeed, query: Query): 
   return { count: found.length, isLeast: (blocks.at(-1)?.height ?? 0) > height + 1 };
 }
 
-function finds(query: Query, { author, operation, records, result }: Transaction): boolean {
+function finds(query: Query, { author, operation, records, result, json }: Transaction): boolean {
   const { where = [], author: wanted, organisation, operation: kind, recordType, contract } = query;
   const { name = undefined } = Object.values(operation.contract ?? {})[0] ?? {};
-  const edits = result?.status === "failed" ? [] : operation.revise;
-  const typed = edits?.filter(({ type }) => [undefined, type].includes(recordType));
-  const contents = typed?.map(({ content, before }) => content ?? before) ?? records;
+  const rows = [
+    ...editsIn(operation).map(({ type, content, before }) => ({ type, content: content ?? before })),
+    ...privateRowsOf(json).map(({ terms: { type }, content }) => ({ type, content })),
+  ];
+  const typed = result?.status === "failed" ? [] : rows.filter(({ type }) => [undefined, type].includes(recordType));
+  const contents = operation.record ? records : typed.map(({ content }) => content);
   const meetsAll = (record: unknown) =>
     where.every((one) => valuesAt(record, one[0]).some((value) => meets(value, one)));
   return (
     [undefined, nameOf(author)].includes(wanted) &&
     [undefined, author.organisation].includes(organisation) &&
     (kind === undefined || kindsOf(operation).includes(kind)) &&
-    [undefined, operation.record?.type, operation.private?.type, typed?.[0]?.type].includes(recordType) &&
+    [undefined, operation.record?.type, operation.private?.type, typed[0]?.type].includes(recordType) &&
     [undefined, operation.invoke?.contract, name].includes(contract) &&
     (where.length === 0 || contents.some(meetsAll))
   );

@@ -1,10 +1,12 @@
 /** The rows and columns of the table of what was found. */
 
-import { type Found, type api, csv } from "minidlt/browser";
+import { type Found, type api, csv, editsIn } from "minidlt/browser";
 
 import { inUtc } from "../../formats/comparison.js";
 import { amountOf, compareDecimals, isNumber } from "../../formats/decimal.js";
 import { isObject } from "../../formats/json.js";
+import { privateEditOf } from "../../formats/keys.js";
+import { type PrivateRow, privateRowsOf } from "../../formats/operation.js";
 import { nameOf } from "../../formats/words.js";
 
 /** A record, or a transaction that holds none that this user sees. */
@@ -15,6 +17,7 @@ export interface LedgerRow {
   readonly record?: unknown;
   /** Of a keyed record: what was done to it. A cancellation has no `record`. */
   readonly edit?: api.Edit;
+  readonly secret?: PrivateRow;
   /** Whether a later revision has replaced it. Nodes tell that of what was searched for. */
   readonly isSuperseded?: boolean;
   /** How many more records of this transaction are not in the table. */
@@ -28,23 +31,31 @@ const DEEPEST = 3;
 export function rowsOf(found: Found, most = Infinity): readonly LedgerRow[] {
   const { transaction, result } = found;
   const { operation, records, revisions } = transaction;
-  const edits = operation.revise;
-  const matches = edits ? found.edits : found.matches;
-  const places = result.status === "failed" ? [] : matches.length > 0 ? matches : [...(edits ?? records).keys()];
+  const [edits, secrets] = [editsIn(operation), privateRowsOf({ ...transaction.json, operation })];
+  const hasRows = (operation.revise ?? operation.batch) !== undefined;
+  const contents = hasRows ? [...edits.map(({ content }) => content ?? undefined), ...secrets.map(contentOf)] : records;
+  const matches = hasRows ? found.edits : found.matches;
+  const isHidden = operation.batch && edits.length === 0 && secrets.every(({ content }) => content === undefined);
+  const places = result.status === "failed" || isHidden ? [] : matches.length > 0 ? matches : [...contents.keys()];
   if (places.length === 0) return [{ found, index: 0, left: 0 }];
   const shown = places.slice(0, most);
   const left = places.length - shown.length;
   return shown.map((index, at) => {
-    const [edit, status] = [edits?.[index], revisions[at]];
+    const [edit, secret, status] = [edits[index], secrets[index - edits.length], revisions[at]];
     return {
       found,
       index,
-      record: edit ? (edit.content ?? undefined) : records[index],
+      record: contents[index],
+      ...(secret && { secret }),
       ...(edit && { edit }),
       ...(status && { isSuperseded: status.current > status.revision }),
       left: at === shown.length - 1 ? left : 0,
     };
   });
+}
+
+function contentOf({ terms, content }: PrivateRow): unknown {
+  return privateEditOf(terms)?.is === "cancel" ? undefined : (content ?? undefined);
 }
 
 /** Returns the fields of all records, those first that most records have. Those within others are paths with dots. */

@@ -92,7 +92,9 @@ function Heading({ order, sort, isCalm = false, children }: HeadingProps) {
 
 /** Whether there is more to say of its records than what they hold. */
 function isSpecial({ transaction: { operation } }: Found): boolean {
-  return operation.record?.type !== undefined || (operation.private ?? operation.revise) !== undefined;
+  return (
+    operation.record?.type !== undefined || (operation.private ?? operation.revise ?? operation.batch) !== undefined
+  );
 }
 
 interface LineProps {
@@ -104,13 +106,14 @@ interface LineProps {
 
 function Line({ row, columns, hasKinds, keys }: LineProps) {
   const [isOpen, setOpen] = useState(false);
-  const { found, record, edit, isSuperseded, left } = row;
+  const { found, record, edit, secret, isSuperseded, left } = row;
   const { id, author, operation, json } = found.transaction;
   const width = columns.length + Number(hasKinds);
   const isFailed = found.result.status === "failed";
-  const title = () => titleOf(edit ? { revise: [edit] } : operation, { keys });
+  const part = edit ? { revise: [edit] } : secret ? { private: secret.terms } : operation;
+  const title = () => titleOf(part, { keys });
   const recordsOf = useEditedRecords();
-  const [edited] = isFailed ? [] : recordsOf(edit ? { ...json, operation: { revise: [edit] } } : json, true);
+  const [edited] = isFailed ? [] : recordsOf({ author, operation: part, private: [secret ?? json] }, true);
   const what = () => (edited ? <RecordLink to={edited}>{title()}</RecordLink> : title());
   return (
     <>
@@ -128,7 +131,7 @@ function Line({ row, columns, hasKinds, keys }: LineProps) {
           </button>
         </td>
         <td>
-          <a href={href("transaction", id)}>
+          <a href={href("transaction", secret?.private_id ?? id)}>
             <Time ms={found.created.getTime()} short />
           </a>
           {isFailed && (
@@ -154,7 +157,7 @@ function Line({ row, columns, hasKinds, keys }: LineProps) {
           </td>
         ) : (
           <>
-            {(edit ?? privateEditOf(operation.private)) ? (
+            {(edit ?? privateEditOf(secret?.terms)) ? (
               <td class="edit">
                 <bdi>{what()}</bdi>
               </td>

@@ -16,6 +16,7 @@ import { ResourceView, Notice } from "../../ui/notice.js";
 import { Time } from "../../ui/time.js";
 import { Json } from "../../ui/values.js";
 import { SetRecordType } from "./form.js";
+import { Acceptance } from "./privacy.js";
 
 export function RecordTypeEntry({ name }: { readonly name: string }) {
   const listed = useRegistry().recordTypes.find((type) => type.name === name);
@@ -65,6 +66,7 @@ function Facts({ name, type, edit }: FactsProps) {
         <>
           <h2>{keyed ? "Key and revisions" : "Searches"}</h2>
           <KeyFacts of={facts} />
+          {keyed?.private && <Acceptance name={name} privacy={keyed.private} />}
         </>
       )}
       {typeof tally_since === "number" && (

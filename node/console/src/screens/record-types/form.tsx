@@ -13,11 +13,12 @@ import { useRegistry } from "../../registry/registry.js";
 import { Form, NameField } from "../../signing/form.js";
 import { Checkbox, InputField } from "../../ui/inputs.js";
 import { Notice } from "../../ui/notice.js";
-import { partiesOf } from "../submit/form/shape.js";
+import { holderFieldsOf, partiesOf } from "../submit/form/shape.js";
 import { FieldList } from "./field-list.js";
 import { type Field, type Fields, fieldsOf, orderedSchemaOf, schemaOf, withKeyword } from "./fields.js";
 import { KeyFields, Signers } from "./key-fields.js";
 import { type OtherRules, keyedOf, spread } from "./key-rules.js";
+import { PrivacyFields } from "./privacy.js";
 import { SampleDrop, SampleVerdict, useSample } from "./sample.js";
 
 interface SetRecordTypeProps {
@@ -28,10 +29,12 @@ interface SetRecordTypeProps {
 
 /** The version of the rules that allows keys, formats, `x-order` and tallies. */
 const LATER_RULES = 3;
+const PRIVATE_TYPE_RULES = 4;
 
 export function SetRecordType({ entry, close }: SetRecordTypeProps) {
   const registry = useRegistry();
-  const hasLaterRules = useNodeStatus().status.rules.version >= LATER_RULES;
+  const { version } = useNodeStatus().status.rules;
+  const hasLaterRules = version >= LATER_RULES;
   const [name, setName] = useState(entry?.name ?? "");
   const stateOf = (schema: api.RecordType["schema"], keyed: api.KeyRules | undefined) => {
     const { fields, rest } = fieldsOf(typeof schema === "object" ? schema : schema ? {} : { not: {} });
@@ -65,7 +68,9 @@ export function SetRecordType({ entry, close }: SetRecordTypeProps) {
   const rulesOf = (type: Omit<api.SetRecordType, "name">) =>
     writeJson(ordered([type.policy ?? null, type.keyed ?? null, hasTally(type)]));
   const isSame =
-    entry !== undefined && isSameSchema(schemaOf(edited), entry.schema) && rulesOf(set_record_type) === rulesOf(entry);
+    entry !== undefined &&
+    isSameSchema(schemaOf(edited), entry.schema) &&
+    rulesOf(set_record_type) === rulesOf(changeOf(name, entry));
   const canBeSigned = [policy, keyed?.amend, keyed?.cancel].every(
     (one) => !one || isMeetable(one, "record-type", registry),
   );
@@ -127,6 +132,14 @@ export function SetRecordType({ entry, close }: SetRecordTypeProps) {
               set={() => setOthers({ common: !others.common })}
             />
           )}
+          {keyed && version >= PRIVATE_TYPE_RULES && (
+            <PrivacyFields
+              fields={fields}
+              before={entry}
+              privacy={others.private}
+              set={(privacy) => setOthers({ private: privacy })}
+            />
+          )}
           <h3>Signers</h3>
           <Signers
             question="Require signatures on each record (the author's signature counts)"
@@ -152,8 +165,8 @@ export function SetRecordType({ entry, close }: SetRecordTypeProps) {
               <h3>Statements</h3>
               <Checkbox
                 label="Keep a tally, so that statements can prove that no record is missing (cannot be turned off)"
-                checked={tally}
-                disabled={hasTally(entry)}
+                checked={hasTally(set_record_type)}
+                disabled={hasTally(entry) || Boolean(keyed?.private?.readers?.length)}
                 set={setTally}
               />
             </>
@@ -182,11 +195,16 @@ function problemOf(fields: readonly Field[], type: api.SetRecordType, before: ap
   if (new Set(names).size < names.length) return "Two fields have the same name.";
   if (!type.keyed && fields.some(({ reference }) => reference !== undefined))
     return "Only a type with a key can have references.";
-  const known = [...names, ...(before ? partiesOf(before).filter((path) => !fieldNamesOf(before).includes(path)) : [])];
-  const lost = partiesOf(type).find((path) => !known.some((name) => `${path}.`.startsWith(`${name}.`)));
+  if (type.keyed?.private?.holders.length === 0) return "Choose at least one holder.";
+  const lostOf = (pathsOf: typeof partiesOf) => {
+    const known = [...names, ...(before ? pathsOf(before).filter((path) => !fieldNamesOf(before).includes(path)) : [])];
+    return pathsOf(type).find((path) => !known.some((name) => `${path}.`.startsWith(`${name}.`)));
+  };
+  const signer = lostOf(partiesOf);
+  const lost = signer ?? lostOf(holderFieldsOf);
   return lost === undefined
     ? undefined
-    : `The signers refer to the field “${lost}”, which does not exist. Choose another field.`;
+    : `The ${signer === undefined ? "holders" : "signers"} refer to the field “${lost}”, which does not exist. Choose another field.`;
 }
 
 function fieldNamesOf({ schema }: api.RecordType): readonly string[] {

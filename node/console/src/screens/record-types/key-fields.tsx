@@ -68,6 +68,11 @@ export function KeyFields({ fields, set, settled, state }: KeyFieldsProps) {
   );
 }
 
+/** The fields that can name an organisation. */
+export function partyFields(fields: readonly Field[]): readonly Field[] {
+  return FOR_PARTIES.flatMap((kind) => fields.filter((field) => field.name && kindOf(field) === kind));
+}
+
 interface SignersProps {
   /** What stands beside the box that asks for them. */
   readonly question: string;
@@ -78,7 +83,7 @@ interface SignersProps {
 }
 
 export function Signers({ question, label, fields, policy, set }: SignersProps) {
-  const offered = FOR_PARTIES.flatMap((kind) => fields.filter((field) => field.name && kindOf(field) === kind));
+  const offered = partyFields(fields);
   const parties = offered
     .filter((field) => kindOf(field) === "organisation")
     .map(({ name }): api.Policy => ({ organisation_in: pointerTo("", name), role: "submitter" }));

@@ -5,7 +5,8 @@ import type { api } from "minidlt/browser";
 import { type Field, OWN_TYPE } from "./fields.js";
 
 /** What no field carries, such as states, signers, or a reference in `lines.lot`. */
-export type OtherRules = Omit<api.KeyRules, "key" | "amend" | "cancel"> & {
+export type OtherRules = Omit<api.KeyRules, "key" | "amend" | "cancel" | "private"> & {
+  readonly private?: api.Privacy | undefined;
   readonly amend?: api.Policy | undefined;
   readonly cancel?: api.Policy | undefined;
 };
@@ -54,6 +55,7 @@ export function keyedOf(name: string, fields: readonly Field[], others: OtherRul
     ...(fixed.length > 0 && { fixed }),
     ...(references.length > 0 && { references: Object.fromEntries(references) }),
     ...(states && { states }),
+    ...(others.private && { private: others.private }),
   };
   return keyed;
 }

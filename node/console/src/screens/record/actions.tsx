@@ -1,4 +1,4 @@
-/** What this person can do with a record: the steps from its state, amend, cancel and prove. */
+/** What this person can do with a record: the steps from its state, amend, cancel, destroy and prove. */
 
 import { type Fields, type KeyedRecord, type api, visible } from "minidlt/browser";
 import { useState } from "preact/hooks";
@@ -13,7 +13,7 @@ import { useResource } from "../../ui/load.js";
 import { ResourceView } from "../../ui/notice.js";
 import { stateOf } from "../../ui/record-item.js";
 import { Proofs } from "./proofs.js";
-import { recordsOf } from "./reading.js";
+import { type AddressedRecord, recordsOf } from "./reading.js";
 import { StepForm } from "./step-form.js";
 
 /** A step, and what the node says of it. */
@@ -24,7 +24,7 @@ interface Choice {
 }
 
 interface ActionsProps {
-  readonly record: KeyedRecord;
+  readonly record: AddressedRecord;
   readonly type: RecordType;
   readonly title: string;
   /** Fetches the record again. */
@@ -34,8 +34,9 @@ interface ActionsProps {
 export function Actions({ record, type, title, again }: ActionsProps) {
   const session = useSession();
   const sign = useSigning();
-  const { name, holders, revision, cancelled } = record;
-  const mayEdit = hasRole(session, "submitter") && isActive(type) && !cancelled;
+  const { name, holders, revision, cancelled, private_id, superseded_by } = record;
+  const isHeld = !holders || (holders.includes(session.me.identity.organisation) && !superseded_by);
+  const mayEdit = isHeld && hasRole(session, "submitter") && isActive(type) && !cancelled;
   const [advice, askAgain] = useResource(
     async () => (mayEdit ? adviceFor(record, type) : undefined),
     [mayEdit, revision, type],
@@ -77,6 +78,14 @@ export function Actions({ record, type, title, again }: ActionsProps) {
             Cancel record
           </button>
         )}
+        {holders && private_id && isHeld && hasRole(session, "submitter", "admin") && (
+          <button
+            class="danger"
+            onClick={() => void sign({ what: { custody: { purge: { record: private_id, holders: [...holders] } } } })}
+          >
+            Destroy
+          </button>
+        )}
         <Proofs record={record} type={type} title={title} />
       </div>
       {choices.map((choice) =>
@@ -114,7 +123,12 @@ async function adviceFor(record: KeyedRecord, type: RecordType) {
   const possible = steps.filter(({ from }) => from === stateOf(record, type));
   // Asked directly, so that the buttons need not wait for the client core. A step may lead back to an earlier content.
   const compare = async (contents: readonly Fields[], cancel: boolean) => {
-    const asked = { rows: contents.map((content) => ({ content, revision, owner })), cancel, insist: true, holders };
+    const asked = {
+      rows: contents.map((content) => ({ content, revision, owner })),
+      cancel,
+      insist: true,
+      ...(holders && { holders, private: true }),
+    };
     return contents[0]
       ? (await send<api.ComparedRows>("POST", `/v1/record-types/${type.name}/compare`, asked)).rows
       : [];

@@ -2,6 +2,8 @@
 
 import type { api } from "minidlt/browser";
 
+import { listsOf } from "../../formats/lists.js";
+
 /** Limit: most rows on each side of the record. What is further away stands in the outermost. */
 export const ROWS = 8;
 
@@ -113,12 +115,6 @@ function groupsOf<One extends Linked>(layer: readonly One[], width: number, part
       room -= group.length - 1;
       return group.map((one) => [one]);
     });
-}
-
-export function listsOf<Key, Item>(pairs: readonly (readonly [Key, Item])[]): ReadonlyMap<Key, readonly Item[]> {
-  const lists = new Map<Key, Item[]>();
-  for (const [key, item] of pairs) if (!lists.get(key)?.push(item)) lists.set(key, [item]);
-  return lists;
 }
 
 function mean(numbers: readonly number[]): number {

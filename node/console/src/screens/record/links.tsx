@@ -1,17 +1,18 @@
 /** What a record is made of and where it went: as a picture, and in words. */
 
-import { type KeyedRecord, type Ledger, type api, refusals } from "minidlt/browser";
+import type { api } from "minidlt/browser";
 import { useMemo } from "preact/hooks";
 
 import { counted } from "../../formats/words.js";
 import { useRecordUpdates } from "../../ledger/record-updates.js";
-import { useSession } from "../../ledger/session.js";
+import { NodeProblem, getWhenReady } from "../../ledger/requests.js";
 import { useKnownTypes } from "../../registry/record-types.js";
 import { useRegistry } from "../../registry/registry.js";
 import { useLiveResource } from "../../ui/load.js";
 import { Notice, ResourceView } from "../../ui/notice.js";
 import { type LinkedRecord, Parties, withParties } from "./parties.js";
 import { Picture } from "./picture.js";
+import { type AddressedRecord, routeOf } from "./reading.js";
 
 /** Limit: most records in each direction: the nearest. */
 const MAX_LINKED = 2000;
@@ -22,14 +23,14 @@ const REFRESH_MS = 10_000;
 interface Walk {
   readonly records: readonly api.KeyedRecord[];
   readonly isCut: boolean;
+  readonly isLacking: boolean;
 }
 
-export function Links({ record }: { readonly record: KeyedRecord }) {
-  const { ledger } = useSession();
+export function Links({ record }: { readonly record: AddressedRecord }) {
   const { organisations } = useRegistry();
   const types = useKnownTypes();
   const [walks, again] = useLiveResource(
-    () => Promise.all([walk(ledger, record, "out"), walk(ledger, record, "in")]),
+    (signal) => Promise.all([walk(record, "out", signal), walk(record, "in", signal)]),
     [record.revision],
     useRecordUpdates(REFRESH_MS),
   );
@@ -41,7 +42,11 @@ export function Links({ record }: { readonly record: KeyedRecord }) {
     const linked = (records: readonly api.KeyedRecord[] = []) =>
       records.map((one) => withParties(one, typeOf(one.type), names));
     const [out, within] = walks.state === "ready" ? walks.value : [];
-    return { record: linked([record])[0]!, origins: linked(out?.records), destinations: linked(within?.records) };
+    return {
+      record: linked([record as api.KeyedRecord])[0]!,
+      origins: linked(out?.records),
+      destinations: linked(within?.records),
+    };
   }, [walks, types, organisations]);
   const { record: own, origins, destinations } = neighbours;
   const hasLinks = origins.length + destinations.length > 0;
@@ -52,6 +57,12 @@ export function Links({ record }: { readonly record: KeyedRecord }) {
   return (
     <section class="card" aria-label="Links">
       <h2>Links</h2>
+      {walks.state === "ready" && walks.value.some(({ isLacking }) => isLacking) && (
+        <Notice tone="warn">
+          This node is still fetching private records, so links may be missing.{" "}
+          <button onClick={again}>Try again</button>
+        </Notice>
+      )}
       <ResourceView of={walks} again={again}>
         {(walks) =>
           hasLinks ? (
@@ -65,11 +76,12 @@ export function Links({ record }: { readonly record: KeyedRecord }) {
                 <Picture of={neighbours} />
               </div>
               <p class="quiet small">
-                Private records are not followed: ask these organisations whether they have any.
+                Private records are not followed unless you can read them: ask these organisations whether they have
+                any.
               </p>
             </>
           ) : (
-            <p class="quiet">This record refers to no other record, and no public record refers to it.</p>
+            <p class="quiet">This record is not linked to any record that you can read.</p>
           )
         }
       </ResourceView>
@@ -96,17 +108,24 @@ function Cut({ count, isOut }: { readonly count: number; readonly isOut: boolean
   );
 }
 
-async function walk(ledger: Ledger, from: KeyedRecord, direction: "out" | "in", attempt = 0): Promise<Walk> {
+async function walk(from: AddressedRecord, direction: "out" | "in", signal: AbortSignal, attempt = 0): Promise<Walk> {
   const depth = DEPTHS[attempt];
   const records: api.KeyedRecord[] = [];
   try {
-    for await (const { record } of ledger.records(from.type).links(from.name, { direction, ...(depth && { depth }) })) {
-      if (records.length === MAX_LINKED) return { records, isCut: true };
-      records.push(record);
+    for (let isLacking = false, after: string | undefined; ;) {
+      const page: api.RecordLinks = await getWhenReady(
+        routeOf(from.address, "links", { direction, depth, after }),
+        signal,
+      );
+      records.push(...page.links.map(({ record }) => record));
+      isLacking ||= Boolean(page.lacking);
+      if (records.length > MAX_LINKED) return { records: records.slice(0, MAX_LINKED), isCut: true, isLacking };
+      if (page.next === null) return { records, isCut: depth !== undefined, isLacking };
+      after = page.next;
     }
-    return { records, isCut: depth !== undefined };
   } catch (error) {
-    if (!(error instanceof refusals.TooManyLinks) || attempt + 1 === DEPTHS.length) throw error;
-    return walk(ledger, from, direction, attempt + 1);
+    const isTooLarge = error instanceof NodeProblem && error.problem.type?.endsWith("too-many-links");
+    if (!isTooLarge || attempt + 1 === DEPTHS.length) throw error;
+    return walk(from, direction, signal, attempt + 1);
   }
 }

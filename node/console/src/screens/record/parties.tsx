@@ -4,10 +4,10 @@ import { type api, visible } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
 import { isObject } from "../../formats/json.js";
+import { listsOf } from "../../formats/lists.js";
 import type { RecordType } from "../../registry/record-types.js";
 import { StateMark } from "../../ui/record-item.js";
 import { RecordLink } from "../../ui/record-link.js";
-import { listsOf } from "./layers.js";
 
 /** Limit: how many records a line names until the person asks for all. */
 const NAMED = 6;

@@ -8,10 +8,10 @@ import { StatementButton, StatementForm } from "../../statements/dialog.js";
 import { Verification } from "../../statements/verification.js";
 import { useResource } from "../../ui/load.js";
 import { ResourceView } from "../../ui/notice.js";
-import { recordsOf } from "./reading.js";
+import { type AddressedRecord, recordsOf } from "./reading.js";
 
 interface ProofsProps {
-  readonly record: KeyedRecord;
+  readonly record: AddressedRecord;
   readonly type: RecordType;
   readonly title: string;
 }
@@ -21,7 +21,7 @@ export function Proofs({ record, type, title }: ProofsProps) {
   const { name, holders, content } = record;
   return (
     <StatementButton label="Prove" title={`Prove ${title}`}>
-      {!holders && <Proof record={record} />}
+      {!record.superseded_by && <Proof record={record} />}
       <section class="stack" aria-label="All revisions">
         <h3>All revisions</h3>
         <p class="quiet">
@@ -31,7 +31,7 @@ export function Proofs({ record, type, title }: ProofsProps) {
         <StatementForm
           name="history"
           fields={holders && Object.keys(content).filter((field) => !type.keyed?.key.includes(field))}
-          fetch={async (options) => recordsOf(await provable(ledger, record), record).statement(name, options)}
+          fetch={async (options) => recordsOf(await provable(ledger, record), record.address).statement(name, options)}
         />
       </section>
     </StatementButton>
@@ -42,7 +42,7 @@ function Proof({ record }: Pick<ProofsProps, "record">) {
   const { ledger } = useSession();
   const { type, name, revision } = record;
   const [proof, again] = useResource(
-    async () => (await provable(ledger, record)).records(type).prove(name),
+    async () => recordsOf(await provable(ledger, record), record.address).prove(name),
     [revision],
   );
   return (

@@ -1,6 +1,7 @@
 import type { KeyedRecord } from "minidlt/browser";
 
 import { href } from "../../browser/router.js";
+import { withContents } from "../../formats/operation.js";
 import { useProposalResource } from "../../ledger/proposals.js";
 import { useSession } from "../../ledger/session.js";
 import { useEditedRecords } from "../../operations/edited-records.js";
@@ -18,13 +19,17 @@ export function Proposals({ record }: { readonly record: KeyedRecord }) {
     const folders = ["asks_you", "yours"] as const;
     return Promise.all(folders.map((folder) => ledger.proposalPage({ folder, limit: LOOKED_AT }, signal)));
   }, []);
-  const about = (pages.state === "ready" ? pages.value.flatMap((page) => page.proposals) : []).filter((proposal) =>
-    recordsOf({ ...proposal, content: proposal.content?.record }, false).some(
-      ({ type, name, key, holders }) =>
-        type === record.type &&
-        holders?.join() === record.holders?.join() &&
-        (holders ? key === record.key : name === record.name),
-    ),
+  const about = (pages.state === "ready" ? pages.value.flatMap((page) => page.proposals) : []).filter(
+    ({ author, operation, content, contents }) =>
+      recordsOf(
+        withContents({ author, operation: operation ?? {} }, content?.record ?? contents?.map((one) => one.record)),
+        false,
+      ).some(
+        ({ type, name, key, holders }) =>
+          type === record.type &&
+          holders?.join() === record.holders?.join() &&
+          (holders ? key === record.key : name === record.name),
+      ),
   );
   return (
     <>

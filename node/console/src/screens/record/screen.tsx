@@ -1,14 +1,15 @@
 /** The page of a keyed record: `#/record/TYPE/NAME`, and behind that the holders of a private one. */
 
-import { type KeyedRecord, refusals, visible } from "minidlt/browser";
+import { refusals, visible } from "minidlt/browser";
 import { useEffect } from "preact/hooks";
 
 import { type ScreenProps, href } from "../../browser/router.js";
-import { enumerate } from "../../formats/words.js";
 import { useRecordUpdates } from "../../ledger/record-updates.js";
 import { useSession } from "../../ledger/session.js";
+import { audienceOf } from "../../operations/audience.js";
 import { type RecordType, useRecordTypes } from "../../registry/record-types.js";
 import { WithRegistry } from "../../registry/registry.js";
+import { PrivateElsewhere } from "../../signing/foreign-node.js";
 import { Members } from "../../ui/field-value.js";
 import { useLiveResource } from "../../ui/load.js";
 import { Mark, Notice, ResourceView } from "../../ui/notice.js";
@@ -18,18 +19,20 @@ import { Actions } from "./actions.js";
 import { Documents } from "./documents.js";
 import { Links } from "./links.js";
 import { Proposals } from "./proposals.js";
-import { recordAt } from "./reading.js";
+import { type AddressedRecord, recordAt } from "./reading.js";
 import "./screen.css";
 import { Timeline } from "./timeline.js";
 
 const REFRESH_MS = 1000;
 
 export function RecordScreen({ path }: ScreenProps) {
-  const [type = "", name = "", holders, revisedBy] = path;
+  const [type = "", name = "", holders] = path;
   const [types, again] = useRecordTypes();
+  const { isAtHome } = useSession().keys;
   const found = types.state === "ready" ? types.value.find((one) => one.name === type) : undefined;
+  if (!isAtHome && (holders ?? found?.keyed?.private)) return <PrivateElsewhere />;
   if (found?.keyed && name !== "") {
-    const address = { type, name, holders: holders ? holders.split(",") : undefined, revisedBy };
+    const address = { type, name, holders: holders ? holders.split(",") : undefined };
     return <Lookup key={path.join("/")} type={found} address={address} />;
   }
   return (
@@ -69,14 +72,25 @@ function Lookup({ type, address }: { readonly type: RecordType; readonly address
 }
 
 interface DetailsProps {
-  readonly record: KeyedRecord;
+  readonly record: AddressedRecord;
   readonly type: RecordType;
   readonly title: string;
   readonly again: () => void;
 }
 
 function Details({ record, type, title, again }: DetailsProps) {
-  const { key, owner, holders, cancelled, content, links, other_owners: others = [] } = record;
+  const own = useSession().me.identity.organisation;
+  const {
+    key,
+    owner,
+    holders,
+    readers = [],
+    superseded_by,
+    cancelled,
+    content,
+    links,
+    other_owners: others = [],
+  } = record;
   return (
     <>
       <header class="record-head">
@@ -87,13 +101,19 @@ function Details({ record, type, title, again }: DetailsProps) {
             {holders && <Mark>private</Mark>}
           </div>
           <p class="quiet">
-            Created by {owner}. {holders && `Only ${enumerate(holders)} can read it.`}
+            Created by {owner}. {audienceOf(record)}
           </p>
         </div>
         <Actions record={record} type={type} title={title} again={again} />
       </header>
       {cancelled && (
         <Notice tone="warn">This record was permanently cancelled. Its last content is shown below.</Notice>
+      )}
+      {holders && (superseded_by !== undefined || ![...holders, ...readers].includes(own)) && (
+        <Notice tone="warn">
+          {own} has revision {record.revision}, and does not get later ones.
+          {superseded_by && ` It is superseded by revision ${superseded_by}.`}
+        </Notice>
       )}
       {others.length > 0 && (
         <Notice>
@@ -115,7 +135,7 @@ function Details({ record, type, title, again }: DetailsProps) {
           </section>
           <Timeline record={record} type={type} />
         </div>
-        {!holders && <Links record={record} />}
+        <Links record={record} />
       </WithRegistry>
     </>
   );

@@ -1,11 +1,12 @@
 /** The revisions of a record, the last one first: who signed each, and what it changed. */
 
-import { type KeyedRecord, type api, visible } from "minidlt/browser";
+import { type api, visible } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
 import { href } from "../../browser/router.js";
 import { textOf } from "../../formats/json.js";
 import { enumerate } from "../../formats/words.js";
+import { audienceOf } from "../../operations/audience.js";
 import type { RecordType } from "../../registry/record-types.js";
 import { memberOf, useRegistry } from "../../registry/registry.js";
 import { FieldValue } from "../../ui/field-value.js";
@@ -14,13 +15,13 @@ import { ResourceView } from "../../ui/notice.js";
 import { Pager } from "../../ui/pager.js";
 import { Time } from "../../ui/time.js";
 import { Member } from "../../ui/values.js";
-import { revisionsOf } from "./reading.js";
+import { type AddressedRecord, revisionsOf } from "./reading.js";
 
 /** Limit: how many are shown at once. */
 const PAGE = 10;
 
 interface TimelineProps {
-  readonly record: KeyedRecord;
+  readonly record: AddressedRecord;
   readonly type: RecordType;
 }
 
@@ -28,7 +29,7 @@ export function Timeline({ record, type }: TimelineProps) {
   const [skipped, skip] = useState(0);
   const last = record.revision - skipped;
   const [revisions, again] = useResource(
-    (signal) => revisionsOf(record, Math.max(1, last - PAGE + 1), last, signal),
+    (signal) => revisionsOf(record.address, Math.max(1, last - PAGE + 1), last, signal),
     [last],
   );
   return (
@@ -40,6 +41,9 @@ export function Timeline({ record, type }: TimelineProps) {
             {revisions.toReversed().map((one) => (
               <Revision key={one.revision} of={one} record={record} type={type} />
             ))}
+            {revisions.length < Math.min(PAGE, last) && (
+              <li class="quiet">Your organisation did not get the other revisions.</li>
+            )}
           </ol>
         )}
       </ResourceView>
@@ -50,7 +54,17 @@ export function Timeline({ record, type }: TimelineProps) {
 
 function Revision({ of, record, type }: TimelineProps & { readonly of: api.HistoricRecord }) {
   const { nodes } = useRegistry();
-  const { revision, transaction, author, endorsers, created, cancelled, changes, documents = [], links } = of;
+  const {
+    revision,
+    private_id: transaction = of.transaction,
+    author,
+    endorsers,
+    created,
+    cancelled,
+    changes,
+    documents = [],
+    links,
+  } = of;
   const step = changes.find(({ field }) => field === type.keyed?.states?.field);
   const deed = cancelled ? "Cancelled" : revision === 1 ? "Created" : step ? `Marked as ${textOf(step.to)}` : "Amended";
   const added = documents.filter((one) => one.transaction === transaction).map(({ name }) => name);
@@ -81,6 +95,7 @@ function Revision({ of, record, type }: TimelineProps & { readonly of: api.Histo
           </div>
         );
       })}
+      {audienceOf(of) !== audienceOf(record) && <p class="quiet small">{audienceOf(of)}</p>}
       {added.length > 0 && <p>Added {visible(enumerate(added))}</p>}
       <p class="quiet small">
         <a href={href("transaction", transaction)}>Revision {revision}</a>, signed by{" "}

@@ -6,7 +6,7 @@ import { counted } from "../../formats/words.js";
 import { useResource } from "../../ui/load.js";
 import { Notice } from "../../ui/notice.js";
 import { exportOf } from "./sheet.js";
-import type { Source } from "./source.js";
+import { type Source, supersededInWords } from "./source.js";
 
 const [MAX_ROWS, MAX_TEXT] = [2 ** 20 - 1, 32_767];
 /** By the codes of the workbook writer. */
@@ -28,7 +28,7 @@ export function ExportDialog({ source, close }: { readonly source: Source; reado
     save(name, file);
     return facts;
   }, []);
-  const { omitted = [], lost = 0 } = made.state === "ready" ? made.value : {};
+  const { omitted = [], lost = 0, superseded = 0 } = made.state === "ready" ? made.value : {};
   return (
     <dialog ref={dialog} aria-labelledby="export" onClose={close}>
       <h2 id="export">Export</h2>
@@ -47,12 +47,13 @@ export function ExportDialog({ source, close }: { readonly source: Source; reado
         </Notice>
       )}
       {lost > 0 && (
-        <Notice tone="warn">The file omits {counted(lost, "private record")} missing from this node.</Notice>
+        <Notice tone="warn">The file may omit {counted(lost, "private record")} missing from this node.</Notice>
       )}
+      {superseded > 0 && <Notice tone="warn">The file includes {supersededInWords(superseded)}.</Notice>}
       <p class="quiet small">
-        {type.keyed
-          ? "Cancelled and private records are left out. To amend many records, edit the workbook and load it again. Keep its last two columns. "
-          : "The file includes the private records that you can read, so share it with care. "}
+        The file includes the private records that you can read, so share it with care.{" "}
+        {type.keyed &&
+          "Cancelled records are left out. To amend many records, edit the workbook and load it again. Keep its last two columns. "}
         A sheet holds at most {MAX_ROWS.toLocaleString()} records, and a cell {MAX_TEXT.toLocaleString()} characters.
         Whole numbers of more than 15 digits become text.
       </p>

@@ -3,6 +3,7 @@
 import type { Block } from "minidlt/browser";
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 
+import { recordTypesIn } from "../../formats/operation.js";
 import { useBlockFeed } from "../../ledger/feed.js";
 import { useSession } from "../../ledger/session.js";
 import type { RecordType } from "../../registry/record-types.js";
@@ -64,7 +65,10 @@ export function useList(type: RecordType, { filters, owner, day, cancelled }: Se
   fresh.changed = blocks.find((block) => touches(block, type.name))?.height ?? fresh.changed;
   // A search of transactions tells only the block of the newest that it found.
   const covered = Math.max(type.keyed ? 0 : fresh.head, fresh.scan.height ?? fresh.head);
-  const isOld = fresh.changed > covered && fresh.scan.state !== "reading" && timeOf(selection) === undefined;
+  // A reader's node gets contents after their block.
+  const isLacking = type.keyed !== undefined && fresh.scan.lost > 0;
+  const isOld =
+    fresh.scan.state !== "reading" && (isLacking || (fresh.changed > covered && timeOf(selection) === undefined));
   const follows = scan.state === "complete" && scan.cost <= FOLLOWED.cost && rows.length <= size.wanted;
   const last = useRef(-Infinity);
   useEffect(() => {
@@ -88,7 +92,6 @@ export function useList(type: RecordType, { filters, owner, day, cancelled }: Se
 }
 
 function touches({ transactions }: Block, type: string): boolean {
-  return transactions.some(({ operation: { record, revise = [], private: secret } }) =>
-    [record, secret, ...revise].some((one) => one?.type === type),
-  );
+  // A share or a purge does not name the type.
+  return transactions.some(({ operation }) => operation.custody ?? recordTypesIn(operation).includes(type));
 }

@@ -2,7 +2,7 @@
 
 import { asError } from "../../ui/load.js";
 import { Observable } from "../../ui/observable.js";
-import { type Page, type RecordRow, type Source, pagesOf } from "./source.js";
+import { type Page, type RecordRow, type Source, countSuperseded, pagesOf } from "./source.js";
 
 const PROGRESS_MS = 250;
 
@@ -16,6 +16,7 @@ export class Scan extends Observable {
   count = 0;
   cost = 0;
   lost = 0;
+  superseded = 0;
 
   readonly #end = new AbortController();
   readonly #pages: AsyncGenerator<Page, void>;
@@ -73,5 +74,6 @@ export class Scan extends Observable {
     this.count += rows.length;
     this.cost += cost;
     this.lost += lost;
+    this.superseded += countSuperseded(rows);
   }
 }

@@ -9,6 +9,7 @@ import type { RecordField } from "../../formats/record-fields.js";
 import { counted } from "../../formats/words.js";
 import { hasRole, useSession } from "../../ledger/session.js";
 import { type RecordType, useRecordTypes } from "../../registry/record-types.js";
+import { PrivateElsewhere } from "../../signing/foreign-node.js";
 import { PeriodStatement } from "../../statements/period.js";
 import { Action } from "../../ui/action.js";
 import { Mark, Notice, ResourceView } from "../../ui/notice.js";
@@ -25,10 +26,12 @@ import "./screen.css";
 
 export function Records({ path: [name = ""] }: ScreenProps) {
   const [types, again] = useRecordTypes();
+  const { isAtHome } = useSession().keys;
   return (
     <ResourceView of={types} again={again}>
       {(types) => {
         const type = types.find((type) => type.name === name);
+        if (type?.keyed?.private && !isAtHome) return <PrivateElsewhere />;
         if (type) return <OfType key={name} type={type} />;
         return (
           <>
@@ -99,8 +102,8 @@ function OfType({ type }: { readonly type: RecordType }) {
       {isKeyed && (
         <p class="quiet small">
           {view.cancelled && "Totals and exports exclude cancelled records. "}
-          Private records are not listed. <a href={href("ledger", "recordType", type.name)}>The ledger</a> shows them,
-          along with every revision.
+          Private records are listed if you can read them.{" "}
+          <a href={href("ledger", "recordType", type.name)}>The ledger</a> shows every revision.
         </p>
       )}
       {isExporting && (

@@ -7,7 +7,7 @@ import { nameOf } from "../../formats/words.js";
 import type { RecordType } from "../../registry/record-types.js";
 import { Reader } from "../submit/reader.js";
 import { otherFields } from "./columns.js";
-import { type Source, pagesOf } from "./source.js";
+import { type Source, countSuperseded, pagesOf } from "./source.js";
 import { localTime } from "./sums.js";
 
 /** Limit: most fields outside the schema that get a column, and that are named as having none. */
@@ -34,11 +34,12 @@ export async function exportOf(source: Source, signal: AbortSignal, progress: (c
   // By `_revision`, Submit recognises an export, and does not undo what others have changed since.
   const own = type.keyed ? ["_revision", "_owner"] : ["_committed", "_author"];
   const omitted = new Set<string>();
-  let [count, lost] = [0, 0];
+  let [count, lost, superseded] = [0, 0, 0];
   let workbook: Awaited<ReturnType<typeof begin>> | undefined;
   for await (const page of pagesOf(source, signal)) {
     progress((count += page.rows.length));
-    lost += page.lost ?? 0;
+    lost += page.lost;
+    superseded += countSuperseded(page.rows);
     if (page.rows.length === 0) continue;
     const contents = page.rows.map(({ content }) => (isObject(content) ? content : {}));
     const others = otherFields(type.fields, contents).map(({ name }) => name);
@@ -51,5 +52,5 @@ export async function exportOf(source: Source, signal: AbortSignal, progress: (c
     );
     workbook.writer.ask({ add_rows: { rows } });
   }
-  return { file: (workbook ?? (await begin(type, own))).end(), count, omitted: [...omitted], lost };
+  return { file: (workbook ?? (await begin(type, own))).end(), count, omitted: [...omitted], lost, superseded };
 }

@@ -3,9 +3,11 @@
 import { Ledger, type User, type api, refusals, writeJson } from "minidlt/browser";
 
 import type { Path } from "../../browser/router.js";
+import { counted } from "../../formats/words.js";
 import { withQuery } from "../../ledger/queries.js";
-import { NodeProblem, get } from "../../ledger/requests.js";
+import { TIMEOUT_MS, getWhenReady } from "../../ledger/requests.js";
 import type { RecordType } from "../../registry/record-types.js";
+import { recordPath } from "../../ui/record-link.js";
 import { whole } from "../ledger/export-source.js";
 import { rowsOf } from "../ledger/rows.js";
 import { columnsOf } from "./columns.js";
@@ -14,9 +16,6 @@ import { type Selection, endOf } from "./view.js";
 
 /** The most that a node gives at once. */
 export const PAGE = 1000;
-/** How long to wait for a node that is busy or builds its index, and how long between two questions. */
-const TIMEOUT_MS = 10_000;
-const PAUSE_MS = 500;
 
 export interface RecordRow extends Pick<api.KeyedRecord, "content" | "author" | "created"> {
   /** No other row has it. */
@@ -52,6 +51,14 @@ export function pagesOf(source: Source, signal: AbortSignal): AsyncGenerator<Pag
   return source.type.keyed ? listed(source, signal) : searched(source, signal);
 }
 
+export function countSuperseded(rows: readonly RecordRow[]): number {
+  return rows.filter(({ keyed }) => keyed?.superseded_by).length;
+}
+
+export function supersededInWords(count: number): string {
+  return `${counted(count, "superseded record")}, whose later revisions your organisation does not get`;
+}
+
 /** The moment that a selection is about, if that has passed. */
 export function timeOf({ day }: Selection): number | undefined {
   return day !== undefined && endOf(day) < Date.now() ? endOf(day) : undefined;
@@ -63,32 +70,27 @@ async function* listed({ type, selection, height, first = PAGE }: Source, signal
   const query = {
     where: where.map(([field, test, value]) => `${field}:${test}:${writeJson(value)}`),
     owner: selection.owner,
+    private: true,
     cancelled: selection.cancelled && true,
     ...(time === undefined ? { height } : { time }),
   };
-  for (let limit = first, after: string | undefined; ; limit = PAGE) {
-    const page = await ask(withQuery(`/v1/records/${type.name}`, { ...query, limit, after }), signal);
+  for (let limit = first, lacking = 0, after: string | undefined; ; limit = PAGE) {
+    const page = await getWhenReady<api.RecordPage>(
+      withQuery(`/v1/records/${type.name}`, { ...query, limit, after }),
+      signal,
+    );
     const rows = page.records
       .filter(({ content }) => keeps(content))
       .map((keyed) => {
         const { name, content, author, created } = keyed;
-        return { id: name, path: ["record", type.name, name], content, author, created, keyed };
+        return { id: keyed.private_id ?? name, path: recordPath(keyed), content, author, created, keyed };
       });
-    yield { rows, height: page.height, cost: limit, lost: 0, isLast: page.next === null };
+    // Each page reports all that the node lacks.
+    const lost = Math.max(0, (page.lacking ?? 0) - lacking);
+    lacking += lost;
+    yield { rows, height: page.height, cost: limit, lost, isLast: page.next === null };
     if (page.next === null) return;
     after = page.next;
-  }
-}
-
-async function ask(path: string, signal: AbortSignal): Promise<api.RecordPage> {
-  for (const end = performance.now() + TIMEOUT_MS; ;) {
-    try {
-      return await get<api.RecordPage>(path, signal);
-    } catch (error) {
-      const isBusy = error instanceof NodeProblem && [429, 503].includes(error.problem.status ?? 0);
-      if (!isBusy || performance.now() > end) throw error;
-      await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
-    }
   }
 }
 

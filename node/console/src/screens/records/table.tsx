@@ -30,6 +30,7 @@ export function RecordTable({ columns, rows, count, isKeyed }: TableProps) {
     const sole = moreKeys.length === 0 ? key : undefined;
     const fields = columns.filter((field) => field !== sole);
     const places = fields.map((field) => (isQuantity(field) ? placesOf(shown, field) : undefined));
+    const hasPrivate = shown.some(({ keyed }) => keyed?.holders);
     const classOf = (field: RecordField) => (isQuantity(field) ? "amount" : undefined);
     return (
       <div class="table" tabIndex={0} role="group" aria-label="Table of records">
@@ -43,6 +44,7 @@ export function RecordTable({ columns, rows, count, isKeyed }: TableProps) {
                 </th>
               ))}
               <th scope="col">{isKeyed ? "Owner" : "Submitted by"}</th>
+              {hasPrivate && <th scope="col">Visible to</th>}
             </tr>
           </thead>
           <tbody>
@@ -51,6 +53,7 @@ export function RecordTable({ columns, rows, count, isKeyed }: TableProps) {
                 <th scope="row">
                   <a href={href(...path)}>{keyed ? <bdi>{visible(keyed.key)}</bdi> : <Time ms={created} short />}</a>{" "}
                   {keyed?.cancelled && <Mark tone="bad">cancelled</Mark>}
+                  {keyed?.superseded_by && <Mark tone="warn">superseded</Mark>}
                 </th>
                 {fields.map((field, at) => (
                   <td key={field.path} class={classOf(field)}>
@@ -58,12 +61,16 @@ export function RecordTable({ columns, rows, count, isKeyed }: TableProps) {
                       field={field}
                       value={valueAt(content, field.path)}
                       links={keyed?.links}
+                      holders={keyed?.holders}
                       places={places[at]}
                       isBrief
                     />
                   </td>
                 ))}
                 <td class="quiet">{keyed?.owner ?? author.organisation}</td>
+                {hasPrivate && (
+                  <td class="quiet">{keyed?.holders?.concat(keyed.readers ?? []).join(", ") ?? "all members"}</td>
+                )}
               </tr>
             ))}
           </tbody>

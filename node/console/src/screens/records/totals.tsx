@@ -13,6 +13,7 @@ import { isDated } from "./columns.js";
 import { Groups } from "./groups.js";
 import type { List } from "./list.js";
 import { Scan } from "./scan.js";
+import { supersededInWords } from "./source.js";
 import { Sums } from "./sums.js";
 import { COMMIT, type View, withoutCancelled } from "./view.js";
 
@@ -33,14 +34,14 @@ export function Totals({ list, columns, view, show }: TotalsProps) {
   const groupings = singles.filter((field) => !isQuantity(field) && !(field.isKey && keys.length === 1));
   const by = view.by === COMMIT ? COMMIT : singles.find(({ path }) => path === view.by);
   const { sums, scan } = useSums(list, fields, by);
-  const { state, lost } = scan ?? list.scan;
+  const { state, lost, superseded } = scan ?? list.scan;
   const isComplete = sums !== undefined && state === "complete";
   return (
     <section class="card totals" aria-label="Totals" aria-busy={list.isPending || state === "reading"}>
       <div class="head">
         {isComplete ? (
           <dl>
-            <Figure title="Records" text={sums.all.count.toLocaleString()} />
+            <Figure title={lost > 0 ? "Records (incomplete)" : "Records"} text={sums.all.count.toLocaleString()} />
             {fields.map(({ path, title }, at) => (
               <Figure key={path} title={title} text={writeDecimal(sums.all.sums[at] ?? ZERO)} isSum />
             ))}
@@ -68,9 +69,13 @@ export function Totals({ list, columns, view, show }: TotalsProps) {
       <p class="unseen" role="status">
         {isComplete && !list.isPending && counted(sums.all.count, "record")}
       </p>
-      {isComplete && lost > 0 && (
+      {isComplete && superseded > 0 && (
+        <Notice tone="warn">These totals include {supersededInWords(superseded)}.</Notice>
+      )}
+      {lost > 0 && (
         <Notice tone="warn">
-          These totals exclude {counted(lost, "private record")} missing from this node. Contact its operator.
+          The table and its totals may be incomplete: this node lacks {counted(lost, "private record")}. If this
+          persists, contact its operator.
         </Notice>
       )}
       {isComplete && sums.skipped > 0 && (

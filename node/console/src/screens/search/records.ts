@@ -38,8 +38,10 @@ export function byKey(text: string, type: RecordType, organisations: readonly st
 
 /** A key of several fields has no index but its whole name. */
 async function byName(name: string, type: RecordType, signal: AbortSignal) {
-  const path = `/v1/records/${type.name}/${encodeURIComponent(name)}`;
-  const record = name.includes("/") ? await getIfThere<api.KeyedRecord>(path, signal, [400, 404, 409, 422]) : undefined;
+  const path = `/v1/records/${type.name}/${encodeURIComponent(name)}?private=true`;
+  const record = name.includes("/")
+    ? await getIfThere<api.KeyedRecord>(path, signal, [400, 403, 404, 409, 422])
+    : undefined;
   const hits: Hit[] = record ? [{ is: "record", record, type, isExact: !record.other_owners?.length }] : [];
   return { hits };
 }
@@ -73,21 +75,21 @@ function equals(field: string, text: string): string {
 
 /** By a part of the key or of any value. */
 export function byReading(text: string, type: RecordType): readonly Question[] {
-  const hitsOf = (record: api.KeyedRecord): readonly Hit[] => {
-    if (holds(record.key, text)) return [{ is: "record", record, type }];
+  const hitOf = (record: api.KeyedRecord): Hit | undefined => {
+    if (holds(record.key, text)) return { is: "record", record, type };
     const [field] =
       Object.entries(isObject(record.content) ? record.content : {}).find(([, one]) => holds(one, text)) ?? [];
-    return field === undefined ? [] : [{ is: "record", record, type, field }];
+    return field === undefined ? undefined : { is: "record", record, type, field };
   };
-  const pick = ({ records }: api.RecordPage) => ({ hits: records.flatMap(hitsOf), read: records.length });
-  const ask = pagesOf(`/v1/records/${type.name}`, { limit: READ.records }, pick);
+  const ask = recordPages(type.name, { limit: READ.records }, hitOf);
   return type.keyed ? [{ about: `the records of ${type.title}`, ask }] : [];
 }
 
-/** The same for what only transactions have: records without a key, and private ones. The newest come first. */
+/** The same for what only transactions have: records without a key. The newest come first. */
 export function byReadingTransactions(text: string): readonly Question[] {
   const hitsOf = ({ transaction, result }: api.FoundTransaction): readonly Hit[] => {
     const { operation, content } = transaction;
+    if (operation.private?.keyed) return [];
     const record = (operation.record?.contents ?? [content]).find((one) => holds(one, text));
     return record === undefined || result.status === "failed" ? [] : [{ is: "transaction", transaction, record }];
   };
@@ -99,7 +101,7 @@ export function byReadingTransactions(text: string): readonly Question[] {
     pagesOf("/v1/transactions", { operation, order: "desc", limit: READ.transactions }, pick);
   return [
     { about: "the transactions of records without a key", ask: ask("record") },
-    { about: "the private records", isDecisive: true, ask: ask("private") },
+    { about: "the private records without a key", ask: ask("private") },
   ];
 }
 

@@ -4,10 +4,7 @@ import { visible } from "minidlt/browser";
 import type { ComponentChild } from "preact";
 
 import { href } from "../../browser/router.js";
-import { privateEditOf } from "../../formats/keys.js";
-import type { useEditedRecords } from "../../operations/edited-records.js";
 import { titleOf } from "../../operations/titles.js";
-import type { RecordType } from "../../registry/record-types.js";
 import { FieldValue } from "../../ui/field-value.js";
 import { Mark } from "../../ui/notice.js";
 import { RecordItem } from "../../ui/record-item.js";
@@ -21,18 +18,11 @@ export const SECTIONS = ["By key", "By name or id", "By value"] as const;
 export interface Result {
   readonly section: (typeof SECTIONS)[number];
   readonly href: string;
-  /** What tells it from others, if several addresses lead to it. */
-  readonly id?: string;
   readonly isExact: boolean;
   readonly item: ComponentChild;
 }
 
-export function resultOf(
-  hit: Hit,
-  text: string,
-  types: readonly RecordType[],
-  recordsOf: ReturnType<typeof useEditedRecords>,
-): Result {
+export function resultOf(hit: Hit): Result {
   const isExact = hit.isExact === true;
   if (hit.is === "name") {
     const item = (
@@ -52,15 +42,6 @@ export function resultOf(
     return { section: hit.field === undefined ? "By key" : "By value", href: recordHref(hit.record), isExact, item };
   }
   const { transaction, record } = hit;
-  const [held] = record === undefined ? [] : recordsOf(transaction, true);
-  const type = types.find(({ name }) => name === held?.type);
-  if (held && type) {
-    // It may be an earlier revision, so its fields are left to its page.
-    const item = <RecordItem of={{ ...held, content: null }} type={type} />;
-    const section = held.key.toLowerCase().includes(text.toLowerCase()) ? "By key" : "By value";
-    const id = privateEditOf(transaction.operation.private)?.tag ?? transaction.id;
-    return { section, href: recordHref(held), id, isExact: held.key === text, item };
-  }
   const address = href("transaction", transaction.id);
   const item = (
     <li>
@@ -82,5 +63,5 @@ export function distinct(results: readonly Result[]): readonly Result[] {
   const rank = ({ isExact, section }: Result) => (isExact ? -1 : SECTIONS.indexOf(section));
   return results
     .toSorted((one, other) => rank(one) - rank(other))
-    .filter(({ href, id = href }) => !seen.has(id) && seen.add(id));
+    .filter(({ href }) => !seen.has(href) && seen.add(href));
 }

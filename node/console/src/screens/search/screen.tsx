@@ -6,8 +6,8 @@ import { useEffect, useMemo } from "preact/hooks";
 import type { ScreenProps } from "../../browser/router.js";
 import { useDisplayNames } from "../../ledger/display-names.js";
 import { useLookups } from "../../ledger/lookups.js";
+import { useSession } from "../../ledger/session.js";
 import { useNodeStatus } from "../../ledger/status.js";
-import { useEditedRecords } from "../../operations/edited-records.js";
 import { type RecordType, useRecordTypes } from "../../registry/record-types.js";
 import { WithRegistry, useRegistry } from "../../registry/registry.js";
 import { LookupProgress } from "../../ui/lookup-progress.js";
@@ -51,23 +51,24 @@ function Results({ text, types }: { readonly text: string; readonly types: reado
   const registry = useRegistry();
   const { status } = useNodeStatus();
   const { names } = useDisplayNames();
-  const recordsOf = useEditedRecords();
+  const { isAtHome } = useSession().keys;
   // Those that can be exact come first, then the quick ones.
   const questions = useMemo((): readonly Question[] => {
     const organisations = registry.organisations.map(({ name }) => name);
+    const readable = types.filter(({ keyed }) => isAtHome || !keyed?.private);
     const all = [
       ...byId(text),
-      ...types.flatMap((type) => byKey(text, type, organisations)),
-      ...types.flatMap((type) => byIndex(text, type)),
+      ...readable.flatMap((type) => byKey(text, type, organisations)),
+      ...readable.flatMap((type) => byIndex(text, type)),
       ...status.indexes.fields.map(({ field }) => byNodeIndex(text, field)),
       ...byReadingTransactions(text),
-      ...types.flatMap((type) => byReading(text, type)),
+      ...readable.flatMap((type) => byReading(text, type)),
     ];
     return all.toSorted((one, other) => Number(other.isDecisive ?? false) - Number(one.isDecisive ?? false));
   }, []);
   const found = useLookups(questions);
   const hits = [...namesWith(text, registry, types, names), ...found.hits];
-  const results = distinct(hits.map((hit) => resultOf(hit, text, types, recordsOf)));
+  const results = distinct(hits.map(resultOf));
   const exact = results.filter(({ isExact }) => isExact);
   const isDecided = !questions.some((question) => question.isDecisive && found.unanswered.has(question));
   useOpening(isDecided && exact.length === 1 ? exact[0]?.href : undefined);

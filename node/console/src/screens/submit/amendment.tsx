@@ -124,10 +124,10 @@ function Editor({ type, first, read, page }: EditorProps) {
     // To write an earlier value again is meant here. The revision is named, so nothing unseen is undone.
     const sheet = { type, terms, options: { force: true } };
     const row = { place: "", value, _revision: revision, _owner: owner };
-    const { verdicts, parties } = await compare(ledger, sheet, [row]);
+    const { verdicts, parties, outsiders } = await compare(ledger, sheet, [row]);
     if (verdicts[0]?.refusal) throw new BadFields(new Map(verdicts[0].errors));
     if (verdicts[0]?.status !== "changed") throw new Error("This changes nothing.");
-    const load = await send({ sheet, agreed: verdicts, plan: planOf(parties) });
+    const load = await send({ sheet, agreed: verdicts, plan: planOf(parties), outsiders });
     if (!load) return;
     await load.done;
     if (load.error) throw load.error;

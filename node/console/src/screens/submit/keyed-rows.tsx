@@ -50,7 +50,7 @@ function ComparedRows({ batch, type, terms, begin }: KeyedRowsProps) {
   const isAny = (kind: string) => refused.some(({ refusal }) => refusal?.kind === kind);
   const isAllThere = isCurrent && all.length > 0 && agreed.length + bad === 0;
   const submit = async () => {
-    const load = await send({ sheet, agreed, plan }, all.length - agreed.length);
+    const load = await send({ sheet, agreed, plan, outsiders: answer?.outsiders }, all.length - agreed.length);
     if (load) begin(load);
   };
   const problem = [
@@ -86,8 +86,8 @@ function ComparedRows({ batch, type, terms, begin }: KeyedRowsProps) {
           {(force || ["earlier-revision", "held-privately", "suspicious-key"].some(isAny)) && (
             <label class="check">
               <input type="checkbox" checked={force} onChange={() => setForce(!force)} />
-              Allow rows to restore earlier revisions{!privateTo && ", publish private records,"} or have suspicious
-              keys
+              Allow rows to restore earlier revisions{!privateTo && ", be public although some keys are private,"} or
+              have suspicious keys
             </label>
           )}
           {isCurrent && problem && <span class="quiet small">{problem}</span>}

@@ -2,18 +2,20 @@
 
 import { counted, enumerate } from "../../formats/words.js";
 import { useSession } from "../../ledger/session.js";
+import { Audiences } from "../../operations/audience.js";
 import { editsTitle } from "../../operations/edit-titles.js";
 import { Edits } from "../../operations/edits.js";
 import { Records } from "../../operations/records.js";
 import { useConsent } from "../../signing/provider.js";
+import { Notice } from "../../ui/notice.js";
 import { Load } from "./load.js";
 import { type Plan, PlanView } from "./plan.js";
 import { fieldsOf } from "./row.js";
-import type { Sheet, Verdict } from "./sheet.js";
+import { type Sheet, type Verdict, holdersOf } from "./sheet.js";
 import { attachedInWords } from "./terms.js";
 
 export const NO_SET_TIME = "Keyed records cannot have a retention period.";
-const SECRET = " If this is their first record of this type, you also create the secret that hides the keys.";
+const SECRET = " For the holders’ first record of this type, you also create the secret that hides the keys.";
 
 /** The function gives nothing if the person does not sign. */
 export function useKeyedSubmission(): (what: PreviewProps, skipped?: number) => Promise<Load | undefined> {
@@ -34,20 +36,27 @@ interface PreviewProps {
   /** Rows that are new or changed. */
   readonly agreed: readonly Verdict[];
   readonly plan: Plan;
+  /** Organisations that an amendment names, and that do not hold its record. */
+  readonly outsiders?: readonly string[] | undefined;
 }
 
 /** What is signed, and what will happen then. */
-function Preview({ sheet: { type, terms, options }, agreed, plan }: PreviewProps) {
+function Preview({ sheet: { type, terms, options }, agreed, plan, outsiders = [] }: PreviewProps) {
   const [created, changed] = [agreed.filter(({ current }) => !current), agreed.filter(({ current }) => current)];
   const columns = fieldsOf(options.columns ?? []);
   const own = useSession().me.identity.organisation;
-  const holders = terms.privateTo && enumerate([...new Set([own, ...terms.privateTo])]);
+  const holders = holdersOf(terms, own);
+  const isPrivate = (row: Verdict) => (holders ?? row.private) !== undefined;
   return (
     <>
+      <Audiences of={agreed} holders={holders} />
+      {outsiders.length > 0 && (
+        <Notice tone="warn">Naming {enumerate(outsiders)} in a field does not give them the record.</Notice>
+      )}
       <p>
-        Each revision stays on the ledger permanently.{" "}
-        {holders ? `Only ${holders} can read it.${created.length > 0 ? SECRET : ""}` : "All members can read it."}
-        {attachedInWords(terms)}
+        Each revision stays on the ledger permanently.
+        {created.some((row) => isPrivate(row) && !row.private?.keyed) && SECRET}
+        {attachedInWords(terms, agreed.every(isPrivate))}
       </p>
       <PlanView of={plan} />
       {changed.length > 0 && (

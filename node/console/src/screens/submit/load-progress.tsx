@@ -4,9 +4,11 @@ import { visible } from "minidlt/browser";
 import { useEffect, useRef } from "preact/hooks";
 
 import { href } from "../../browser/router.js";
+import { firstHolders } from "../../formats/operation.js";
 import { counted } from "../../formats/words.js";
 import { useSession } from "../../ledger/session.js";
 import { Notice } from "../../ui/notice.js";
+import { recordHref } from "../../ui/record-link.js";
 import { TransactionLink } from "../../ui/values.js";
 import type { Load } from "./load.js";
 import { holdersOf } from "./sheet.js";
@@ -59,9 +61,9 @@ export function LoadProgress({ load, end }: { readonly load: Load; readonly end:
       )}
       {isDone && !error && proposed + declined === 0 && (
         <p>
-          {agreed.slice(0, LINKED).map(({ name }, at) => [
+          {agreed.slice(0, LINKED).map(({ name, private: fields = {} }, at) => [
             at > 0 && ", ",
-            <a href={href("record", sheet.type.name, name ?? "", ...holders)}>
+            <a href={recordHref({ type: sheet.type.name, name: name ?? "", holders: firstHolders(fields) ?? holders })}>
               {agreed.length === 1 && `Open ${sheet.type.name} `}
               <bdi>{visible(name ?? "")}</bdi>
             </a>,
@@ -85,7 +87,7 @@ export function LoadProgress({ load, end }: { readonly load: Load; readonly end:
       {isDone && (
         <div class="row">
           <button onClick={end}>{error ? "Compare again" : "Submit more"}</button>
-          {!sheet.terms.privateTo && <a href={href("records", sheet.type.name)}>All records of this type</a>}
+          <a href={href("records", sheet.type.name)}>All records of this type</a>
         </div>
       )}
     </section>

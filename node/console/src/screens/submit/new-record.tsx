@@ -3,7 +3,6 @@
 import { visible } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
-import { href } from "../../browser/router.js";
 import { pointerOf } from "../../formats/pointer.js";
 import type { Terms } from "../../journal/store.js";
 import { useSession } from "../../ledger/session.js";
@@ -12,6 +11,7 @@ import { activeOrganisations, useRegistry } from "../../registry/registry.js";
 import { KeyChoice, useKeyring } from "../../signing/key-choice.js";
 import { Checkbox } from "../../ui/inputs.js";
 import { More } from "../../ui/more.js";
+import { recordHref } from "../../ui/record-link.js";
 import { BadFields, recordIn } from "./form/check.js";
 import { RecordForm } from "./form/form.js";
 import { shapeOf } from "./form/shape.js";
@@ -63,7 +63,7 @@ export function NewRecord({ type, terms, begin, load }: NewRecordProps) {
     const { status, changes = [], name, refusal, errors } = verdicts[0]!;
     if (refusal?.kind === "suspicious-key") confirm(false);
     if (name !== null && (status === "refused" ? changes.length > 0 : status !== "new")) {
-      setTaken(href("record", type.name, name, ...holdersOf(terms, owner)));
+      setTaken(recordHref({ type: type.name, name, holders: holdersOf(terms, owner) }));
       throw new BadFields(
         new Map([[pointerOf(type.keyed?.key.at(-1) ?? ""), "A record with this key already exists."]]),
       );

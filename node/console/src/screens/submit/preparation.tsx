@@ -15,7 +15,7 @@ import { NewRecord } from "./new-record.js";
 import type { Runs } from "./plain-submission.js";
 import { PlainRows } from "./plain-rows.js";
 import { DropZone, ReadingNotes } from "./source.js";
-import { type Choice, TermsChoice, rulesOf } from "./terms.js";
+import { type Choice, TermsChoice, TypeTerms, chosen, rulesOf } from "./terms.js";
 
 interface PreparationProps {
   readonly batch: Batch;
@@ -25,11 +25,13 @@ interface PreparationProps {
   readonly load: (load: Load) => void;
 }
 
-export function Preparation({ batch, terms, choose, begin, load }: PreparationProps) {
-  const { recordType, privateTo, attachments } = terms;
+export function Preparation({ batch, terms: wanted, choose, begin, load }: PreparationProps) {
+  const { recordType, privateTo, attachments } = wanted;
   const [types, again] = useRecordTypes();
   const active = types.state === "ready" ? types.value.filter(isActive) : [];
   const type = active.find(({ name }) => name === recordType);
+  const privacy = type?.keyed?.private;
+  const terms = privacy ? chosen(wanted, { privateTo: undefined, keepForMs: undefined }) : wanted;
   const isKnown = recordType === undefined || type !== undefined;
   useEffect(() => {
     if (isKnown) void batch.want(rulesOf(type, terms), Boolean(type?.keyed));
@@ -62,7 +64,11 @@ export function Preparation({ batch, terms, choose, begin, load }: PreparationPr
           <DropZone batch={batch} hint="or drop it here: CSV, Excel, OpenDocument or JSON" />
         </div>
         <ReadingNotes batch={batch} />
-        <TermsChoice terms={terms} choose={choose} />
+        {privacy ? (
+          <TypeTerms privacy={privacy} terms={terms} choose={choose} />
+        ) : (
+          <TermsChoice terms={terms} choose={choose} />
+        )}
       </section>
       {!isKnown ? (
         <ResourceView of={types} again={again}>

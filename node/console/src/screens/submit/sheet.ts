@@ -23,14 +23,19 @@ export function recordsOf(ledger: Ledger, { type, terms: { privateTo } }: Sheet)
   return ledger.records(type.name, privateTo && { privateTo });
 }
 
-/** What follows the name of a private record in an address. */
-export function holdersOf({ privateTo }: Terms, own: string): readonly string[] {
-  return privateTo ? [[...new Set([own, ...privateTo])].sort().join()] : [];
+/** The holders that the person chose, with their own organisation. */
+export function holdersOf({ privateTo }: Terms, own: string): readonly string[] | undefined {
+  return privateTo && [...new Set([own, ...privateTo])].sort();
 }
 
 export async function compare(ledger: Ledger, sheet: Sheet, rows: readonly SheetRow[], signal?: AbortSignal) {
   const asked = rows.map(({ value, _revision, _owner }) => ({ ...(value as Fields), _revision, _owner }));
-  const { rows: compared, errors, parties } = await recordsOf(ledger, sheet).preview(asked, sheet.options, signal);
+  const {
+    rows: compared,
+    errors,
+    parties,
+    outsiders,
+  } = await recordsOf(ledger, sheet).preview(asked, sheet.options, signal);
   const verdicts = compared.map((one, at): Verdict => ({ ...one, row: rows[at]!, errors: [] }));
   for (const error of errors) {
     const verdict = verdicts[error.row]!;
@@ -38,7 +43,7 @@ export async function compare(ledger: Ledger, sheet: Sheet, rows: readonly Sheet
     const errors = details ?? [sheetErrorOf(error, sheet.type, rows)];
     verdicts[error.row] = { ...verdict, status: "refused", refusal: error, errors };
   }
-  return { verdicts, parties };
+  return { verdicts, parties, outsiders };
 }
 
 function sheetErrorOf(

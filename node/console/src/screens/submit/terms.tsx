@@ -7,6 +7,7 @@ import { sizeInWords } from "../../formats/words.js";
 import type { Terms } from "../../journal/store.js";
 import { useSession } from "../../ledger/session.js";
 import { useNodeStatus } from "../../ledger/status.js";
+import { entriesInWords } from "../../registry/key-rules.js";
 import { WithRegistry, activeOrganisations, useRegistry } from "../../registry/registry.js";
 import { Checkbox } from "../../ui/inputs.js";
 import type { Rules } from "./reader.js";
@@ -65,6 +66,19 @@ export function TermsChoice({ terms, choose }: TermsProps) {
         )}
       </div>
     </details>
+  );
+}
+
+/** A private type leaves only the files to choose. */
+export function TypeTerms({
+  privacy: { holders, readers = [] },
+  ...given
+}: TermsProps & { readonly privacy: api.Privacy }) {
+  return (
+    <div class="columns">
+      <p>New records are private to {entriesInWords([...holders, ...readers])}.</p>
+      <AttachmentChoice {...given} label="Attachments, for a single record" />
+    </div>
   );
 }
 
@@ -139,15 +153,15 @@ export function AttachmentChoice({
 }
 
 /** Says which files are signed with a record. Empty if there are none. */
-export function attachedInWords({ privateTo, attachments = [] }: Terms): string {
+export function attachedInWords({ privateTo, attachments = [] }: Terms, isPrivate = privateTo !== undefined): string {
   const files = attachments.map(({ name, size }) => `${visible(name)} (${sizeInWords(size)})`).join(", ");
-  return files && ` Attached${privateTo ? "" : " permanently, for all members"}: ${files}.`;
+  return files && ` Attached${isPrivate ? "" : " permanently, for all members"}: ${files}.`;
 }
 
 /** What records of a type must satisfy on these terms. */
 export function rulesOf(type: api.RecordType | undefined, { privateTo, attachments = [] }: Terms): Rules {
   const files = attachments.map(({ name, size }) => ({ name, bytes: size, sha256: "0".repeat(64) }));
-  return { schema: type?.schema ?? null, private: privateTo ? files : null };
+  return { schema: type?.schema ?? null, private: (privateTo ?? type?.keyed?.private) ? files : null };
 }
 
 /** The terms with what a person chose instead. */

@@ -1,4 +1,4 @@
-import type { Transaction } from "minidlt/browser";
+import { type Transaction, editsIn, privateRecordsIn } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
 import { counted } from "../../formats/words.js";
@@ -11,18 +11,20 @@ import { type OpeningMap, Openings, hasHashes, placeOf } from "./openings.js";
 /** So many records are shown at once. */
 const PORTION = 20;
 
-/** What the transaction holds: its records, or the members of another operation. */
+/** What the transaction holds: its public records, or the members of another operation. */
 export function Contents({ transaction }: { readonly transaction: Transaction }) {
   const { operation, records, result } = transaction;
   if (operation.record) return <Records records={records} />;
-  if (operation.revise) {
+  const edits = editsIn(operation);
+  if (edits.length > 0) {
     return (
       <section class="card" aria-labelledby="contents">
         <h2 id="contents">{result?.status === "failed" ? "What it would have done" : "What it does"}</h2>
-        <Edits of={operation.revise} />
+        <Edits of={edits} />
       </section>
     );
   }
+  if (privateRecordsIn(operation).length > 0) return null;
   const [[kind = "", what] = []] = Object.entries(operation);
   // A change has one member, which names it.
   const [[, details] = [undefined, what]] = kind === "invoke" || kind === "withdraw" ? [] : Object.entries(what ?? {});

@@ -2,25 +2,37 @@ import type { api } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
 import { privateEditOf } from "../../formats/keys.js";
+import { type PrivateRow, firstHolders, holdersAfter } from "../../formats/operation.js";
 import { hasRole, useSession } from "../../ledger/session.js";
 import { useEntryNames } from "../../registry/entries.js";
+import { useKnownTypes } from "../../registry/record-types.js";
 import { useSigning } from "../../signing/provider.js";
+import { useResource } from "../../ui/load.js";
+import { recordsOf } from "../record/reading.js";
 
 interface CustodyProps {
   readonly id: string;
-  readonly secret: api.PrivateRecord;
+  readonly row: PrivateRow;
   readonly again: () => void;
 }
 
 /** Gives a private record to others, or has it destroyed. */
-export function Custody({ id, secret, again }: CustodyProps) {
-  const { root, holders } = secret;
+export function Custody({ id, row: { terms: secret, key, owner }, again }: CustodyProps) {
+  const { root, type = "" } = secret;
   const isKeyed = privateEditOf(secret) !== undefined;
   const session = useSession();
   const sign = useSigning();
-  const others = useEntryNames("organisations").filter((name) => !holders.includes(name));
+  const { keyed } = useKnownTypes().find(({ name }) => name === type) ?? {};
+  // Only the current holders may act, and in a private type they can change.
+  const [current] = useResource(async () => {
+    if (!keyed?.private || key === undefined) return undefined;
+    const name = keyed.common ? key : `${key}@${owner}`;
+    return (await recordsOf(session.ledger, { type, name, holders: firstHolders(secret) }).get(name)).holders;
+  }, [keyed, key]);
+  const holders = (current.state === "ready" && current.value) || holdersAfter(secret);
+  const others = useEntryNames("organisations").filter((name) => !secret.holders.includes(name));
   const [to, setTo] = useState("");
-  if (!hasRole(session, "submitter", "admin")) return null;
+  if (!hasRole(session, "submitter", "admin") || !holders.includes(session.me.identity.organisation)) return null;
   const ask = async (custody: api.CustodyChange) => {
     const { state } = await sign({ what: { custody } });
     if (state === "committed") again();
@@ -53,7 +65,7 @@ export function Custody({ id, secret, again }: CustodyProps) {
         </form>
       )}
       <div class="row">
-        <button class="danger" onClick={() => void ask({ purge: { record: id, holders } })}>
+        <button class="danger" onClick={() => void ask({ purge: { record: id, holders: [...holders] } })}>
           Destroy
         </button>
         <span class="quiet small">

@@ -2,19 +2,28 @@ import { type Transaction, type api, refusals } from "minidlt/browser";
 
 import { href } from "../../browser/router.js";
 import { privateEditOf } from "../../formats/keys.js";
+import type { PrivateRow } from "../../formats/operation.js";
 import { useSession } from "../../ledger/session.js";
+import { audienceOf } from "../../operations/audience.js";
 import { PrivateAttachments } from "../../ui/attachments.js";
 import { Fact } from "../../ui/fact.js";
+import { FieldValue } from "../../ui/field-value.js";
 import { useResource } from "../../ui/load.js";
 import { Notice } from "../../ui/notice.js";
+import { usePage } from "../../ui/pager.js";
+import { Table } from "../../ui/table.js";
 import { Time } from "../../ui/time.js";
+import { TransactionLink } from "../../ui/values.js";
 import { Custody } from "./custody.js";
 import { Disclosure } from "./disclosure.js";
 import { Fields } from "./fields.js";
 
+/** Limit: how many records of a batch are listed at once. */
+const PAGE = 20;
+
 interface PrivateProps {
   readonly transaction: Transaction;
-  readonly secret: api.PrivateRecord;
+  readonly row: PrivateRow;
   readonly again: () => void;
 }
 
@@ -25,17 +34,19 @@ interface Content {
 
 /** A private record as its holders see it, and beside it what all others see. */
 export function PrivateRecord(given: PrivateProps) {
-  const { transaction, secret } = given;
+  const { transaction } = given;
+  const secret = given.row.terms;
   // A secret has nothing to show, and the content of what failed is destroyed.
   const isRecord = privateEditOf(secret)?.is !== "secret" && transaction.result?.status !== "failed";
   return isRecord ? <Held {...given} /> : <Outside secret={secret} height={transaction.height} />;
 }
 
-function Held({ transaction, secret, again }: PrivateProps) {
+function Held({ transaction, row, again }: PrivateProps) {
   const { ledger, me } = useSession();
-  const { id, height, json } = transaction;
+  const { height, json } = transaction;
+  const { terms: secret, private_id: id = transaction.id } = row;
   const [content] = useResource(async (): Promise<Content> => {
-    if (json.content) return { record: json.content, attachments: json.attachments ?? [] };
+    if (row.content) return { record: row.content, attachments: row.attachments ?? [] };
     return ledger.private(id);
   }, [json]);
   const isHolder = secret.holders.includes(me.identity.organisation);
@@ -65,7 +76,7 @@ function Held({ transaction, secret, again }: PrivateProps) {
       )}
       {/* Also for holders who may not read it, or have lost it: they can still have it destroyed. */}
       {isHolder && height !== undefined && content.state !== "loading" && !isDestroyed && (
-        <Custody id={id} secret={secret} again={again} />
+        <Custody id={id} row={row} again={again} />
       )}
     </>
   );
@@ -95,6 +106,7 @@ function Outside({ secret, height }: { readonly secret: api.PrivateRecord; reado
             </>
           )}
         </Fact>
+        {(secret.readers ?? secret.joining ?? secret.leaving) && <Fact name="This revision">{audienceOf(secret)}</Fact>}
         <Fact name="Kept until">{until === undefined ? "its holders destroy it" : <Time ms={until} />}</Fact>
         <Fact name="Type">{type ?? "none"}</Fact>
         <dt>Hash</dt>
@@ -103,6 +115,27 @@ function Outside({ secret, height }: { readonly secret: api.PrivateRecord; reado
       <p class="quiet small">
         Members also see who submitted it and when. The hash does not reveal its fields, attachments or size.
       </p>
+    </section>
+  );
+}
+
+/** Links to each private record of a batch, where it can be proven, shared and destroyed. */
+export function BatchRows({ of }: { readonly of: readonly PrivateRow[] }) {
+  const [shown, pager] = usePage(of, PAGE);
+  const rows = shown.map(({ private_id: id = "", terms, content }) => ({
+    key: id,
+    cells: [
+      <TransactionLink id={id} />,
+      `${privateEditOf(terms)?.is} ${terms.type}`,
+      <FieldValue value={content} isBrief />,
+      audienceOf(terms),
+    ],
+  }));
+  return (
+    <section class="card" aria-label="Private records">
+      <h2>Private records</h2>
+      <Table columns={["Private id", "Action", "Content", "Visibility"]} rows={rows} />
+      {pager}
     </section>
   );
 }

@@ -4,6 +4,7 @@ import { type Transaction as Found, documentsIn, refusals } from "minidlt/browse
 import { useEffect, useRef } from "preact/hooks";
 
 import { type ScreenProps, href } from "../../browser/router.js";
+import { privateRowsOf } from "../../formats/operation.js";
 import { useBlockFeed } from "../../ledger/feed.js";
 import { useSession } from "../../ledger/session.js";
 import { EditedRecords } from "../../operations/edited-records.js";
@@ -16,7 +17,7 @@ import { ResourceView, Mark, Notice } from "../../ui/notice.js";
 import { Json } from "../../ui/values.js";
 import { Contents } from "./contents.js";
 import { Facts } from "./facts.js";
-import { PrivateRecord } from "./private-record.js";
+import { BatchRows, PrivateRecord } from "./private-record.js";
 import { Receipt } from "./receipt.js";
 import "./screen.css";
 import { Superseded, supersededIn } from "./superseded.js";
@@ -59,14 +60,23 @@ function Lookup({ id }: { readonly id: string }) {
       </>
     );
   }
-  return <Details transaction={transaction.value} again={again} />;
+  return <Details asked={id} transaction={transaction.value} again={again} />;
 }
 
-function Details({ transaction, again }: { readonly transaction: Found; readonly again: () => void }) {
+interface DetailsProps {
+  /** The transaction's id, or that of a private record in it. */
+  readonly asked: string;
+  readonly transaction: Found;
+  readonly again: () => void;
+}
+
+function Details({ asked, transaction, again }: DetailsProps) {
   const { ledger } = useSession();
   const { id, operation, height, result, json } = transaction;
   const isFailed = result?.status === "failed";
   const documents = isFailed ? [] : documentsIn(operation);
+  const rows = privateRowsOf(json);
+  const row = rows.find(({ private_id = id }) => private_id === asked);
   const keys = useKeys();
   const isSuperseded = supersededIn(transaction).length > 0;
   return (
@@ -89,11 +99,9 @@ function Details({ transaction, again }: { readonly transaction: Found; readonly
       <Superseded transaction={transaction} />
       <EditedRecords of={json} isCommitted={height !== undefined && !isFailed} />
       <Facts transaction={transaction} />
-      {operation.private ? (
-        <PrivateRecord transaction={transaction} secret={operation.private} again={again} />
-      ) : (
-        <Contents transaction={transaction} />
-      )}
+      {row && <PrivateRecord transaction={transaction} row={row} again={again} />}
+      <Contents transaction={transaction} />
+      {operation.batch && <BatchRows of={rows} />}
       {documents.length > 0 && (
         <section class="card" aria-labelledby="documents">
           <h2 id="documents">Documents</h2>

@@ -1,7 +1,8 @@
 /** Which revisions of a transaction later ones have replaced. */
 
-import type { Transaction, api } from "minidlt/browser";
+import { type Transaction, type api, privateRecordsIn } from "minidlt/browser";
 
+import { privateEditOf } from "../../formats/keys.js";
 import { plain } from "../../operations/edit-titles.js";
 import { useEditedRecords } from "../../operations/edited-records.js";
 import { usePage } from "../../ui/pager.js";
@@ -23,10 +24,10 @@ interface SupersededProps {
 export function Superseded({ transaction, children }: SupersededProps) {
   const superseded = supersededIn(transaction);
   const [shown, pager] = usePage(superseded, PAGE);
-  const secret = transaction.operation.private;
+  const tags = new Set(privateRecordsIn(transaction.operation).map((one) => privateEditOf(one)?.tag));
   const recordsOf = useEditedRecords();
   // Only who has the content of a private record knows its key.
-  const [held] = secret ? recordsOf(transaction.json, true) : [];
+  const held = tags.size > 0 ? recordsOf(transaction.json, true) : [];
   const [count, all] = [superseded.length, transaction.revisions.length];
   if (count === 0) return null;
   return (
@@ -39,7 +40,11 @@ export function Superseded({ transaction, children }: SupersededProps) {
       )}
       <ul class="bare">
         {shown.map((status) => (
-          <Revision key={`${status.type}/${status.name}`} status={status} record={secret ? held : status} />
+          <Revision
+            key={`${status.type}/${status.name}`}
+            status={status}
+            record={tags.has(status.name) ? held.find(({ tag }) => tag === status.name) : status}
+          />
         ))}
       </ul>
       {pager}

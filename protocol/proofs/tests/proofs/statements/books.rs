@@ -37,7 +37,9 @@ pub fn time(height: u64) -> Timestamp {
 
 pub struct Books {
     pub food: Food,
-    contents: BTreeMap<Hash, PrivateContent>,
+    pub contents: BTreeMap<Hash, PrivateContent>,
+    /// By private id.
+    roots: BTreeMap<Hash, Hash>,
     /// The pages that only earlier versions have cannot be read.
     pub pruned: Cell<u64>,
 }
@@ -52,13 +54,14 @@ fn note(text: &str) -> Operation {
     Operation::Record { record_type: Some(name("note")), contents, documents: vec![] }
 }
 
-fn lot(number: &str, kg: u64) -> Edit {
+pub fn lot(number: &str, kg: u64) -> Edit {
     create("lot", json!({"number": number, "kg": kg}))
 }
 
 impl Books {
-    pub fn of(genesis: Genesis) -> Self {
-        Self { food: Food::of(genesis), contents: BTreeMap::new(), pruned: Cell::new(0) }
+    pub fn of(mut genesis: Genesis) -> Self {
+        genesis.users.iter_mut().for_each(|user| user.roles.extend([Role::PolicyInvoker]));
+        Self { food: Food::of(genesis), contents: BTreeMap::new(), roots: BTreeMap::new(), pruned: Cell::new(0) }
     }
 
     /// Trades name their buyer, and are public or private. Lots and assets have a key. Notes get their tally in block 6.
@@ -69,7 +72,6 @@ impl Books {
         for of in ["trade", "lot", "asset"] {
             genesis.record_types.get_mut(&name(of)).unwrap().tally = true;
         }
-        genesis.users.iter_mut().for_each(|user| user.roles.extend([Role::PolicyInvoker]));
         let mut books = Self::of(genesis);
         let revise = |edits: Vec<Edit>| Operation::Revise(edits);
         let deal = |price: u64| json!({"buyer": "Org03", "price": price, "note": "secret"});
@@ -118,7 +120,7 @@ impl Books {
         Operation::Change(Change::SetRecordType(SetRecordType { tally, indexes, ..now }).into())
     }
 
-    fn private(&mut self, of: &str, keyed: Option<PrivateEdit>, record: &Value) -> Operation {
+    pub fn private(&mut self, of: &str, keyed: Option<PrivateEdit>, record: &Value) -> Operation {
         let content =
             PrivateContent::new(identity(TRADER.0), [self.contents.len() as u8; 32], Content::from_json(record));
         let file = Attachment { name: "deal.pdf".into(), bytes: 3, sha256: Hash::from_bytes([9; 32]) };
@@ -135,6 +137,7 @@ impl Books {
             let others = match operation {
                 Operation::Change(_) | Operation::Custody(_) => [&ADMINS[1..], &PEERS[..]].concat(),
                 Operation::Revise(_) => [TRADER, BROKER].into_iter().filter(|other| *other != author).collect(),
+                Operation::Batch(_) => [&PEERS[..3], &[BROKER]].concat(),
                 _ => PEERS[..3].to_vec(),
             };
             food.network.shared(&food.sign(&[vec![author], others].concat(), operation))
@@ -142,6 +145,8 @@ impl Books {
         let transactions: Vec<_> = transactions.into_iter().map(sign).collect();
         food.chain.push(food.network.certified(&food.ledger.head, &transactions, &[0, 1, 2, 3]));
         food.ledger.take(&food.network, food.chain.last().unwrap());
+        self.roots
+            .extend(transactions.iter().flat_map(|one| one.private_ids()).map(|(id, private)| (id, private.root)));
         transactions.iter().map(|transaction| transaction.id).collect()
     }
 
@@ -236,7 +241,7 @@ impl Source for Books {
         Ok(self.food.chain[height.get() as usize - 1].block.transactions.get(position as usize).cloned())
     }
 
-    fn content(&self, _: &Hash, private: &PrivateRecord) -> Result<Option<PrivateContent>, StateError> {
-        Ok(self.contents.get(&private.root).cloned())
+    fn content(&self, id: &Hash, _: &PrivateRecord) -> Result<Option<PrivateContent>, StateError> {
+        Ok(self.roots.get(id).and_then(|root| self.contents.get(root)).cloned())
     }
 }

@@ -1,6 +1,7 @@
 //! Statements of a real chain: what they hold, and what they say.
 
 mod books;
+mod private_types;
 mod vectors;
 
 use minidlt_protocol::{

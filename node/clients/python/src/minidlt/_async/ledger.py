@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import secrets
 import time
-from collections.abc import AsyncIterator, Awaitable, Iterable, Mapping, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime, timedelta
 from hashlib import sha256
@@ -21,7 +21,7 @@ from .. import api
 from ..documents import attachment_of, documents_of, with_documents
 from ..draft import Draft
 from ..encoding import Json, PrivateContent, Signed, content, sign, to_json
-from ..errors import Unanswered
+from ..errors import LedgerError, Unanswered
 from ..keys import Key
 from ..lists import check_records
 from ..model import Block, Event, Folder, Found, Parties, PrivateRecord, ProposalResult, RowsResult, Transaction
@@ -29,6 +29,7 @@ from ..operations import signed_form
 from ..parameters import condition, millis
 from ..proofs import Proof, disclose, network_of
 from ..refusals import NotFound, ReceiptNotReady
+from ..rows import private_ids_of, private_records_in
 from ..sheet import Per, read_records
 from ..statements import Statement
 from ..user import User
@@ -38,6 +39,7 @@ from .bulk import AsyncBulk, AsyncResults, RefusalHandler
 from .connection import AsyncConnection, route
 from .io import Records, aside, begin
 from .node import AsyncNode
+from .privacy import AsyncPrivacy
 from .proposals import AsyncProposals, for_all
 from .reader import AsyncReader, Outcome
 from .records import AsyncKeyedRecords
@@ -79,6 +81,7 @@ class AsyncLedger:
         self.connection = AsyncConnection(user, patience)
         self._reader = AsyncReader(self.connection, user.identity.organisation)
         self._proposals = AsyncProposals(self.connection, user, self.send)
+        self._privacy = AsyncPrivacy(self.connection, user)
         self._lifetime = lifetime
         self._network: bytes | None = None
 
@@ -149,7 +152,9 @@ class AsyncLedger:
         if keep_for is not None:
             raise ValueError("only private records have a term: give private_to")
         files = [Path(path) for path in attachments]
-        return await self._sign_public(_record(record, record_type), record, lifetime, files=files, endorsers=endorsers)
+        operation = _record(record, record_type)
+        await self._privacy.check_public(record_type)
+        return await self._sign_public(operation, record, lifetime, files=files, endorsers=endorsers)
 
     async def _sign_public(
         self,
@@ -191,6 +196,7 @@ class AsyncLedger:
             return sign(self.user, network[0], _record(record, record_type, place), self._lifetime)
 
         async def start() -> int:
+            await self._privacy.check_public(record_type)
             network.append(await self._network_id())
             return await self._next_height()
 
@@ -221,11 +227,26 @@ class AsyncLedger:
         if isinstance(what, Draft):
             draft = await aside(what.endorse, *endorsers)
             # Only they may see a private record, which comes with the draft.
-            holders = draft.operation.get("private", {}).get("holders")
-            submission = AsyncSubmission(self, draft.signed, draft.operation, holders, draft._files)
+            submission = AsyncSubmission(self, draft.signed, draft.operation, draft.holders, draft._files)
             return await self._submitted(submission, before_sending)
-        signed = sign(self.user, await self._network_id(), signed_form(what), self._lifetime, endorsers)
-        return await self._submitted(AsyncSubmission(self, signed, what), before_sending)
+        return await self._submitted(await self._sign_operation(what, (), endorsers), before_sending)
+
+    async def _sign_operation(
+        self,
+        what: Mapping[str, Any],
+        attachments: Sequence[str | Path],
+        endorsers: Sequence[User],
+        lifetime: float | None = None,
+    ) -> AsyncSubmission:
+        """Sign any operation. Edits that may be private go through the client core."""
+        files, given = [Path(path) for path in attachments], what.get("revise") or ()
+        types = [text(one["type"], "type") for one in given]
+        if not (any("holders" in one for one in given) or (types and await self._privacy.has_any(types))):
+            return await self._sign_public(signed_form(what), what, lifetime, files=files, endorsers=endorsers)
+        edits = [{"holders": one.pop("holders", []), "edit": one} for one in read_records(given, "revise")]
+        task = AsyncTask(self, {"type": types[0], "holders": edits[0]["holders"] or None}, endorsers, files)
+        how: Json = {"edit": {"edit": edits[0]["edit"]}} if len(edits) == 1 else {"apply": {"edits": edits}}
+        return await task.sign(await task.run(how, []), lifetime)
 
     # Proposals
 
@@ -265,6 +286,8 @@ class AsyncLedger:
 
         `replaces` is the id of a proposal of the user, which ends in favour of this one. `reason` says why.
         """
+        if not isinstance(draft, Draft) and draft.keys() == {"revise"}:
+            draft, lifetime = await self.draft_edits(draft["revise"], lifetime=lifetime), None
         return await self._proposals.propose(draft, replaces, reason, lifetime)
 
     async def proposal_lifetime(self) -> float:
@@ -343,9 +366,12 @@ class AsyncLedger:
         """Return the node's details of a proposal, such as its notes and how it ended, and the same as `proposal`."""
         return await self._proposals.get(transaction, ended)
 
-    async def proposal_attachment(self, draft: Draft, name: str) -> bytes:
-        """Return one of the `attachments` of a proposal. Raise `BadDraft` if it is not the file that was signed."""
-        return await self._proposals.attachment(draft, name)
+    async def proposal_attachment(self, draft: Draft, name: str, private_id: str | None = None) -> bytes:
+        """Return one of the `attachments` of a proposal. Raise `BadDraft` if it is not the file that was signed.
+
+        `private_id` says which of its `contents`, if several have a file of this name.
+        """
+        return await self._proposals.attachment(draft, name, private_id)
 
     async def decline(self, transaction: str, reason: str) -> api.WholeProposal:
         """Say that the user will not sign a proposal, and why. It ends if its policy cannot be met without him."""
@@ -454,7 +480,8 @@ class AsyncLedger:
     def records(self, record_type: str, *, private_to: Sequence[str] | None = None) -> AsyncKeyedRecords:
         """Return the records of a keyed type, to load, read and amend them.
 
-        With `private_to`, the private ones that exactly these organisations and the user's own hold.
+        With `private_to`, the private ones that exactly these organisations and the user's own hold. A private type
+        needs it only to choose between records with the same key.
         """
         return AsyncKeyedRecords(self._table(record_type, private_to))
 
@@ -468,11 +495,19 @@ class AsyncLedger:
         """Commit what the functions of `minidlt.edits` return, also of several types: all of it, or none.
 
         A conflict, such as a record that has changed since it was read, raises a refusal such as `StaleRevision`, or
-        `Failed`. A single edit can have `attachments`, which all members get.
+        `Failed`. A single edit can have `attachments`; those of a public record go to all members. Public and private
+        records can be mixed, if the private ones have the same holders.
         """
-        what, files = {"revise": edits}, [Path(path) for path in attachments]
-        submission = await self._sign_public(signed_form(what), what, files=files, endorsers=endorsers)
+        submission = await self._sign_operation({"revise": edits}, attachments, endorsers)
         return await (await self._submitted(submission, None)).committed()
+
+    async def draft_edits(
+        self, edits: Sequence[api.Edit], *, attachments: Sequence[str | Path] = (), lifetime: float | None = None
+    ) -> Draft:
+        """Sign edits as `revise` does, and send nothing of them. `propose` takes the result."""
+        lifetime = await self._proposals.lifetime(lifetime)
+        signed = await self._sign_operation({"revise": edits}, attachments, (), lifetime)
+        return await aside(Draft._of_signed, signed.signed.item, self.user.genesis, signed._files)
 
     # Documents
 
@@ -497,7 +532,7 @@ class AsyncLedger:
     # Private records
 
     async def private(self, transaction: str) -> PrivateRecord:
-        """Return a private record that the user's organisation holds."""
+        """Return a private record that the user's organisation holds. In a batch, its `private_id` names it."""
         found = await self._private(transaction)
         held = found["content"]
         return PrivateRecord(transaction, held["record"], found["holders"], held.get("attachments", []), found)
@@ -515,9 +550,8 @@ class AsyncLedger:
         return await (await self.send({"custody": what})).committed()
 
     async def purge(self, transaction: str, *, endorsers: Sequence[User] = ()) -> AsyncCommitted:
-        """Have all holders destroy a private record. An admin of each of them must agree."""
-        private = await self._committed_private(transaction)
-        what = {"purge": {"record": transaction, "holders": private["holders"]}}
+        """Have all holders destroy a private record. An admin of each current holder must agree."""
+        what = {"purge": {"record": transaction, "holders": await self._current_holders(transaction)}}
         return await (await self.send({"custody": what}, endorsers=endorsers)).committed()
 
     async def disclose(self, transaction: str, fields: Sequence[str]) -> Proof:
@@ -533,10 +567,24 @@ class AsyncLedger:
     async def _committed_private(self, transaction: str) -> api.PrivateRecord:
         # Without its content, which may be lost: then it can still be purged.
         found: Outcome = await self.connection.json(route("transactions", transaction))
-        private = check(found)["transaction"]["operation"].get("private")
-        if private is None:
-            raise ValueError(f"transaction {transaction} holds no private record")
-        return private
+        shown = check(found)["transaction"]
+        ids = private_ids_of(shown["id"], shown["operation"])
+        if transaction.lower() not in ids:
+            why = "is a batch: give the private_id of a record" if ids else "holds no private record"
+            raise ValueError(f"transaction {transaction} {why}")
+        return private_records_in(shown["operation"])[ids.index(transaction.lower())]
+
+    async def _current_holders(self, private_id: str) -> list[str]:
+        private = await self._committed_private(private_id)
+        if (record_type := private.get("type")) and await self._privacy.has_any([record_type]):
+            records = self.records(record_type, private_to=private.get("first_holders", private["holders"]))
+            # A lost record can be purged, too. The ledger refuses holders that are not the current ones.
+            with suppress(LedgerError):
+                if "key" in (held := await self._private(private_id)):
+                    is_common = (await self.entry("record-types", record_type))["value"]["keyed"].get("common")
+                    name = f"{held['key']}" if is_common else f"{held['key']}@{held['owner']}"
+                    return (await records.get(name))["holders"]
+        return [one for one in private["holders"] if one not in private.get("leaving", ())]
 
     # Reading
 
@@ -716,13 +764,18 @@ class AsyncLedger:
         parameters = {"contract": text(contract, "contract"), **({} if name is None else {"event": text(name, "name")})}
         return _events(self._frames(parameters, start))
 
-    def _frames(self, parameters: dict[str, str], start: int | None) -> AsyncIterator[Any]:
+    def _frames(
+        self, parameters: dict[str, str], start: int | None, is_private: Callable[[], Awaitable[bool]] | None = None
+    ) -> AsyncIterator[Any]:
         """Yield the frames of a stream that does not have every block."""
-        return self._follow(parameters, begin(self._start(start)))
+        return self._follow(parameters, begin(self._start(start)), is_private)
 
-    async def _follow(self, parameters: dict[str, str], start: Awaitable[int]) -> AsyncIterator[Any]:
+    async def _follow(
+        self, parameters: dict[str, str], start: Awaitable[int], is_private: Callable[[], Awaitable[bool]] | None
+    ) -> AsyncIterator[Any]:
         network = (await self._network_id()).hex()
-        async for frame in AsyncStream[Any](self.connection, await start, parameters, network=network).frames():
+        only = self.user.identity.organisation if is_private and await is_private() else None
+        async for frame in AsyncStream[Any](self.connection, await start, parameters, network=network).frames(only):
             yield frame
 
     async def _start(self, start: int | None) -> int:

@@ -13,6 +13,7 @@ from typing import Any, cast
 from .. import api
 from ..errors import LedgerError, Unreachable
 from ..refusals import NotFound
+from ..rows import lacks_content, private_ids_of, private_records_in
 from .connection import AsyncConnection, route
 from .io import sleep
 from .node import Answer, AsyncNode
@@ -22,6 +23,7 @@ Query = Sequence[tuple[str, Any]]
 
 _PATH = "/v1/transactions"
 _PAUSE = 0.2
+_PRIVATE_MEMBERS = "content", "attachments", "key", "owner", "private"
 
 
 class AsyncReader:
@@ -60,29 +62,23 @@ class AsyncReader:
         `source` is the organisation whose node told of the transactions. Raise `Unreachable` if no own node shows the
         records in time. With the time at which they were `committed`, go on without lost ones: their content is null.
         """
-        private = [one for one in transactions if "private" in one["operation"]]
+        private = [one for one in transactions if private_records_in(one["operation"])]
         if source == self._own:
             # Null is what this node cannot show now. What is missing is not for this user, or was destroyed.
-            missing = [one for one in private if one.get("content", one) is None]
+            missing = [one for one in private if lacks_content(one)]
         else:
             _drop_contents(transactions)
             missing = await self._held(private)
         for one in missing:
             shown = await self._from_own_node(one["id"], committed)
-            if shown is None:
-                one["content"] = None
-                continue
-            if "content" in shown:
-                one["content"] = shown["content"]
-            if "attachments" in shown:
-                one["attachments"] = shown["attachments"]
+            cast(dict[str, Any], one).update({name: part for name, part in shown.items() if name in _PRIVATE_MEMBERS})
 
-    async def _from_own_node(self, ident: str, committed: float | None) -> api.Transaction | None:
-        """Return a transaction with its private record, or `None` if this is lost."""
-        is_lacking = False
+    async def _from_own_node(self, ident: str, committed: float | None) -> api.Transaction:
+        """Return a transaction with its private records. The content of a lost one is null."""
+        incomplete: api.Transaction | None = None
 
         async def ask(node: AsyncNode) -> api.Transaction:
-            nonlocal is_lacking
+            nonlocal incomplete
             try:
                 found: Outcome | None = await node.json("GET", f"{_PATH}/{ident}")
             except NotFound:
@@ -90,8 +86,8 @@ class AsyncReader:
             if not found or found.get("status") != "committed":
                 raise Unreachable("it does not have this block yet")
             transaction = cast(api.Committed, found)["transaction"]
-            if transaction.get("content", found) is None:
-                is_lacking = True
+            if lacks_content(transaction):
+                incomplete = transaction
                 raise Unreachable(
                     "it is still getting the record; if no holder has it, "
                     "read on with blocks(without_lost=True), or have it purged"
@@ -101,23 +97,25 @@ class AsyncReader:
         def is_lost() -> bool:
             # Old records are waited for in vain only once. One of a new block may still be on its way.
             is_old = committed is not None and time.time() > committed + self._connection.patience
-            return is_lacking and is_old and self._lost_one
+            return incomplete is not None and is_old and self._lost_one
 
         try:
             return await self._connection.first(ask, only=[self._own], is_enough=is_lost)
         except Unreachable as error:
-            if is_lacking and committed is not None:
+            if incomplete is not None and committed is not None:
                 self._lost_one = True
-                return None
+                return incomplete
             why = f"only nodes of {self._own} can show the private record of transaction {ident}: {error}"
             raise Unreachable(why) from error
 
     async def _held(self, private: Sequence[api.Transaction]) -> list[api.Transaction]:
         """Return those of these private records that the organisation holds."""
-        held = {one["id"] for one in private if self._own in one["operation"]["private"]["holders"]}
+        records = ((one["id"], record) for one in private for record in private_records_in(one["operation"]))
+        held = {ident for ident, record in records if self._own in (*record["holders"], *record.get("readers", ()))}
         if len(held) < len(private):
             await self._read_shares()
-        return [one for one in private if one["id"] in held or one["id"] in self._shared]
+        held |= {one["id"] for one in private if self._shared.intersection(private_ids_of(one["id"], one["operation"]))}
+        return [one for one in private if one["id"] in held]
 
     async def _read_shares(self) -> None:
         following = self._next_shares
@@ -129,7 +127,7 @@ class AsyncReader:
 
     async def _may_be_private(self, query: Query) -> bool:
         """Whether the organisation holds private records that could be an answer."""
-        if dict(query).get("operation", "private") != "private":
+        if dict(query).get("operation", "private") not in {"private", "batch"}:
             return False
         nodes: api.Nodes = await self._connection.json("/v1/nodes")
         if all(node["organisation"] != self._own for node in nodes["nodes"]):
@@ -204,5 +202,7 @@ class AsyncReader:
 def _drop_contents(transactions: Sequence[api.Transaction]) -> None:
     """Forget what a node of another organisation says about private records: it may have made it up."""
     for one in transactions:
-        one.pop("content", None)
-        one.pop("attachments", None)
+        for name in _PRIVATE_MEMBERS:
+            cast(dict[str, Any], one).pop(name, None)
+        if "batch" in one["operation"]:
+            one["private"] = [{"private_id": ident} for ident in private_ids_of(one["id"], one["operation"])]

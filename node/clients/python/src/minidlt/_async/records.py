@@ -4,14 +4,17 @@ from __future__ import annotations
 
 import builtins
 from collections.abc import AsyncIterator, Callable, Iterable, Mapping, Sequence
+from contextlib import suppress
 from datetime import datetime
 from pathlib import Path
 from typing import Any, Literal
 
 from .. import api
+from ..errors import LedgerError
 from ..model import RevisionEvent
-from ..parameters import condition, field_names, millis
+from ..parameters import condition, field_names, listed, millis
 from ..proofs import RecordProof
+from ..refusals import NotFound
 from ..sheet import LoadReport, Per, edit_of, read_rows
 from ..statements import Statement
 from ..user import User
@@ -19,10 +22,11 @@ from ..values import Json, plain, text
 from .connection import route
 from .statements import fetch_history
 from .submission import AsyncCommitted
-from .table import AsyncTable
-from .tasks import AsyncSender, AsyncTask
+from .table import AsyncTable, Scope
+from .tasks import AsyncTask
 
 _PAGE = 1000
+_OmittedHandler = Callable[[list[str], int], object]
 
 
 class AsyncKeyedRecords:
@@ -32,7 +36,8 @@ class AsyncKeyedRecords:
     this key. ``L-0042@Farm`` names the owner. The fields of a key have ``/`` between them. With a `height` or a `time`,
     records are as they were then.
 
-    Private records cannot be listed, linked or followed, and only a `statement` proves one.
+    A name also finds a private record, at the nodes of the user's organisation. `list`, `links` and `follow` include
+    private records with `private`: by default only in a type that has always been private.
     """
 
     def __init__(self, table: AsyncTable) -> None:
@@ -45,10 +50,17 @@ class AsyncKeyedRecords:
         With ``"tally": True``, statements can be made of its periods. A tally never ends.
         """
         ledger = self._table.ledger
-        listed: api.RecordTypes = await ledger.connection.json(route("record-types"))
-        revision = next((one["revision"] for one in listed["record_types"] if one["name"] == self.record_type), None)
+        types: api.RecordTypes = await ledger.connection.json(route("record-types"))
+        revision = next((one["revision"] for one in types["record_types"] if one["name"] == self.record_type), None)
         change = {"set_record_type": {**definition, "name": self.record_type, "revision": revision}}
         return await (await ledger.send({"change": change}, endorsers=endorsers)).committed()
+
+    async def accept(self, *, holders: Iterable[str] = (), readers: Iterable[str] = ()) -> AsyncCommitted:
+        """As an admin, accept for the organisation these holders and readers, which were added to a private type."""
+        ledger = self._table.ledger
+        entries = {"holders": field_names(holders, "holders") or None, "readers": field_names(readers, "readers")}
+        accepted = {"name": self.record_type, "organisation": ledger.user.identity.organisation, **entries}
+        return await (await ledger.send({"change": {"accept_record_type": accepted}})).committed()
 
     async def load(
         self,
@@ -61,6 +73,7 @@ class AsyncKeyedRecords:
         fields: Iterable[str] | None = None,
         propose: bool = False,
         per: Per = "parties",
+        batch: bool = False,
         lifetime: float | None = None,
         replaces: str | None = None,
         reason: str = "",
@@ -83,8 +96,12 @@ class AsyncKeyedRecords:
         proposals are not proposed again, and declined ones only with `force`. `insist` is its earlier name.
 
         `attachments` belong to the only row, if it is new or differs. Of a public one, all members get them.
+
+        Rows of a private type share transactions; with `private_to` they do only with `batch`. If a holder is down, the
+        other rows are sent, and the error has the rest in `unsent`.
         """
         sheet = self._sheet(fields, force or insist, accept_keys) | {"amend": "all" if amend else "none"}
+        sheet["batch"] = bool(batch)
         task = AsyncTask(self._table.ledger, sheet, endorsers, [*map(Path, attachments)], lifetime, replaces, reason)
         how = {"propose": bool(propose), "endorsers": bool(endorsers), "replaces": replaces is not None, "per": per}
         report = LoadReport()
@@ -120,11 +137,11 @@ class AsyncKeyedRecords:
     ) -> AsyncCommitted:
         """Change some fields of a record, and wait for the commit. One that was read must not have changed since."""
         found = await self._record(record)
-        return await self._table.commit(edit_of(found, plain({**found["content"], **fields})), endorsers)
+        return await self._commit(edit_of(found, plain({**found["content"], **fields})), endorsers)
 
     async def cancel(self, record: str | api.KeyedRecord, *, endorsers: Sequence[User] = ()) -> AsyncCommitted:
         """Cancel a record for ever, and wait for the commit. One that was read must not have changed since."""
-        return await self._table.commit(edit_of(await self._record(record), None), endorsers)
+        return await self._commit(edit_of(await self._record(record), None), endorsers)
 
     async def get(self, name: str, *, height: int | None = None, time: datetime | None = None) -> api.KeyedRecord:
         """Return a record, which may be `cancelled`. Raise `NotFound` if there is none."""
@@ -137,17 +154,19 @@ class AsyncKeyedRecords:
         *where: tuple[str, str, Json],
         owner: str | None = None,
         cancelled: bool = False,
+        private: bool | None = None,
+        partial: bool = False,
         height: int | None = None,
         time: datetime | None = None,
     ) -> AsyncIterator[api.KeyedRecord]:
         """Yield the records that meet all conditions, such as ``("kg", "ge", 500)``, all as of one moment.
 
-        With `cancelled`, also those that are.
+        With `cancelled`, also those that are. Unless `partial`, fail at the end if the node lacks private records.
         """
-        self._public("lists")
+        scope = await self._table.scope(private)
         query = {"where": [condition(*one) for one in where], "owner": plain(owner, "owner"), "cancelled": cancelled}
         query |= {"height": height, "time": millis(time), "limit": _PAGE}
-        async for record in self._items(route("records", self.record_type), query, "records"):
+        async for record in self._items(route("records", self.record_type), query, "records", scope, partial=partial):
             yield record
 
     async def history(self, name: str) -> AsyncIterator[api.HistoricRecord]:
@@ -162,22 +181,32 @@ class AsyncKeyedRecords:
         *,
         direction: Literal["out", "in", "both"] = "both",
         depth: int | None = None,
+        private: bool | None = None,
+        partial: bool = False,
         height: int | None = None,
         time: datetime | None = None,
     ) -> AsyncIterator[api.RecordLink]:
         """Yield the records that a record names (``out``) and those that name it (``in``), the nearest first.
 
-        Without a `depth`, any number of steps are taken. Some records may be cancelled.
+        Without a `depth`, any number of steps are taken. Some records may be cancelled. `partial` is as for `list`.
         """
-        self._public("links")
+        scope = await self._table.scope(private)
         query = {"direction": direction, "depth": depth, "height": height, "time": millis(time)}
-        async for link in self._items(self._path(name, "links"), query, "links"):
+        async for link in self._items(self._path(name, "links"), query, "links", scope, partial=partial):
             yield link
 
-    async def prove(self, name: str) -> RecordProof:
-        """Return the proof of a record's current revision, or that there is none, as of the block before the last."""
-        ledger = self._public("proofs")
-        answer = await ledger.connection.send("GET", self._path(name, "proof"))
+    async def prove(self, name: str, *, disclose: Iterable[str] = ()) -> RecordProof:
+        """Return the proof of a record's current revision, as of the block before the last, or that none is public.
+
+        Of a private record it shows the key, and the fields and attachments in `disclose`.
+        """
+        ledger, path, names = self._table.ledger, self._path(name, "proof"), field_names(disclose, "disclose")
+        is_private = bool(names)
+        # Otherwise the node would prove that there is no public record.
+        with suppress(NotFound):
+            is_private = is_private or "holders" in await self.get(name)
+        scope, query = await self._table.scope(is_private or None), {"disclose": listed(names) or None}
+        answer = await self._table.ask(scope, query, lambda node, params: node.ask("GET", path, params=params))
         about = {"type": self.record_type, "name": name, "own": ledger.user.identity.organisation}
         return RecordProof(answer.text, ledger.user.genesis, about)
 
@@ -188,12 +217,20 @@ class AsyncKeyedRecords:
         """
         return await fetch_history(self._table, self._path(name, "statement"), text(name, "name"), Path(path), disclose)
 
-    def follow(self, start: int | None = None) -> AsyncIterator[RevisionEvent]:
+    def follow(
+        self, start: int | None = None, *, private: bool | None = None, on_omitted: _OmittedHandler | None = None
+    ) -> AsyncIterator[RevisionEvent]:
         """Yield the revisions that took effect, each once, from this height on, and then new ones as they come.
 
         To keep a copy, `list` the records at a height, and follow from the next one.
+
+        A node omits private revisions that it lacks, or that exceed a message. That is an error, unless `on_omitted`
+        takes their private ids and the block's height. `Ledger.private` reads them.
         """
-        return _revisions(self._public("streams")._frames({"revisions": self.record_type}, start))
+        if self._table.holders:
+            raise ValueError("a stream cannot select by holders: omit private_to, and give private=True")
+        query = {"revisions": self.record_type} | ({} if private is None else {"private": str(bool(private)).lower()})
+        return _revisions(self._table.ledger._frames(query, start, lambda: self._table.is_private(private)), on_omitted)
 
     def _sheet(self, fields: Iterable[str] | None, force: bool, accept_keys: bool) -> dict[str, Json]:
         names = None if fields is None else field_names(fields, "fields")
@@ -208,29 +245,39 @@ class AsyncKeyedRecords:
     async def _record(self, record: str | api.KeyedRecord) -> api.KeyedRecord:
         if not isinstance(record, Mapping):
             return await self.get(record)
-        # Else a private record could be shown to others.
-        if record["type"] != self.record_type or record.get("holders") != self._table.holders:
+        # Whoever names holders does not mean to publish.
+        if record["type"] != self.record_type or (self._table.holders and "holders" not in record):
             raise ValueError("the record is of another type, or has other holders")
         return record
 
-    def _public(self, what: str) -> AsyncSender:
-        """Return the ledger, if the records are public."""
-        if self._table.holders:
-            raise ValueError(f"there are no {what} of private records")
-        return self._table.ledger
+    async def _commit(self, edit: api.Edit, endorsers: Sequence[User]) -> AsyncCommitted:
+        return await (await self._table.ledger.send({"revise": [edit]}, endorsers=endorsers)).committed()
 
-    async def _items(self, path: str, query: Mapping[str, Any], member: str) -> AsyncIterator[Any]:
-        after = None
+    async def _items(
+        self, path: str, query: Mapping[str, Any], member: str, scope: Scope | None = None, *, partial: bool = False
+    ) -> AsyncIterator[Any]:
+        after, is_incomplete = None, False
         # A page may be empty and still have a next one.
         while True:
-            page: dict[str, Any] = await self._table.read(path, {**query, "after": after})
+            page: dict[str, Any] = await self._table.read(path, {**query, "after": after}, scope)
+            is_incomplete |= bool(page.get("lacking"))
             for item in page[member]:
                 yield item
             if (after := page["next"]) is None:
-                return
+                break
+        if is_incomplete and not partial:
+            raise LedgerError(
+                "the answer is incomplete: the node still lacks private records; try later, or give partial"
+            )
 
 
-async def _revisions(frames: AsyncIterator[api.RecordEvents]) -> AsyncIterator[RevisionEvent]:
+async def _revisions(
+    frames: AsyncIterator[api.RecordEvents], on_omitted: _OmittedHandler | None
+) -> AsyncIterator[RevisionEvent]:
     async for frame in frames:
+        if omitted := frame.get("omitted"):
+            if on_omitted is None:
+                raise LedgerError(f"the node omitted private revisions of block {frame['height']}: give on_omitted")
+            on_omitted(omitted, frame["height"])
         for one in frame["revisions"]:
             yield RevisionEvent(frame["height"], one["name"], one["revision"], one["cancelled"], one["content"], one)

@@ -9,13 +9,13 @@ from typing import Any
 
 from ..errors import BadProof
 from ..files import replacement_of
-from ..parameters import field_names, millis
+from ..parameters import field_names, listed, millis
 from ..statements import Statement, StatementReader
 from ..values import text
 from .connection import route
 from .io import aside
 from .node import AsyncNode
-from .table import AsyncTable
+from .table import AsyncTable, Scope
 
 
 class _BadAnswer(BadProof):
@@ -45,39 +45,45 @@ async def fetch_period(
             and end in {None, str(said["until"])}
         )
 
-    query = {"organisation": whose, "since": begin, "until": end, "disclose": _listed(names)}
-    return await _fetch(table, route("record-types", table.record_type, "statement"), query, path, is_answer)
+    query = {"organisation": whose, "since": begin, "until": end, "disclose": listed(names) or None}
+    # No other node may learn the fields of private records.
+    scope = Scope(query, [table.ledger.user.identity.organisation] if names else None)
+    return await _fetch(table, route("record-types", table.record_type, "statement"), scope, path, is_answer)
 
 
 async def fetch_history(table: AsyncTable, url: str, name: str, path: Path, disclose: Iterable[str]) -> Statement:
     """Fetch the statement of a record."""
     names = field_names(disclose, "disclose")
-    if names and not table.holders:
-        raise ValueError("only private records have fields to disclose: give private_to")
+    # A reader is not among the holders.
+    own = table.ledger.user.identity.organisation
 
-    def is_answer(said: Mapping[str, Any]) -> bool:
-        if (said["subject"], said.get("holders")) != ("record", table.holders or []):
+    def is_answer(scope: Scope, said: Mapping[str, Any]) -> bool:
+        if said["subject"] != "record":
             return False
+        if not (holders := said["holders"]):
+            return not table.holders and name in {said["name"], said["name"].rsplit("@", 1)[0]}
         # The name of a private record is a hash, which only its holders' nodes can make. They add its key's fields.
-        if table.holders:
-            return set(names) <= set(said["disclosed"])
-        return name in {said["name"], said["name"].rsplit("@", 1)[0]}
+        fits = {own, *(table.holders or holders)} in ({own, *holders}, {own, *said.get("first_holders", holders)})
+        return fits and scope.only is not None and set(names) <= set(said["disclosed"])
 
-    query = {"holders": _listed(table.holders or ()), "disclose": _listed(names)}
-    return await _fetch(table, url, query, path, is_answer)
+    async def fetch(scope: Scope) -> Statement:
+        asked = scope._replace(query={**scope.query, "disclose": listed(names) or None})
+        return await _fetch(table, url, asked, path, lambda said: is_answer(scope, said))
+
+    return await table.find(fetch, True if names else None)
 
 
 async def _fetch(
     table: AsyncTable,
     url: str,
-    query: Mapping[str, str | None],
+    scope: Scope,
     path: Path,
     is_answer: Callable[[Mapping[str, Any]], bool],
 ) -> Statement:
-    user, params = table.ledger.user, {name: value for name, value in query.items() if value}
+    user = table.ledger.user
     path = await aside(_destination, path)
 
-    async def download(node: AsyncNode) -> Statement:
+    async def download(node: AsyncNode, params: Any) -> Statement:
         reader = await aside(StatementReader, user.genesis)
         with replacement_of(path, 0o600) as file:
 
@@ -94,16 +100,10 @@ async def _fetch(
                 raise _BadAnswer(f"{node.url}: its statement is not the one that was asked for")
         return Statement(path, user.genesis, said)
 
-    # No other node may learn the keys and fields of private records.
-    only = [user.identity.organisation] if params.keys() & {"holders", "disclose"} else None
-    return await table.ledger.connection.first(download, only=only)
+    return await table.ask(scope, {}, download)
 
 
 def _destination(path: Path) -> Path:
     if path.is_symlink() or (path.exists() and not path.is_file()):
         raise ValueError(f"{path} is not a regular file: name one")
     return path.absolute()
-
-
-def _listed(names: Iterable[str]) -> str:
-    return ",".join(name.replace(",", r"\,") for name in names)

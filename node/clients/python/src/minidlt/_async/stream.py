@@ -56,12 +56,14 @@ class AsyncStream(Generic[Frame]):
         self._socket: WebSocket | None = None
         self._ended = False
 
-    async def frames(self) -> AsyncIterator[Frame]:
-        """Yield all frames, for ever."""
+    async def frames(self, only: str | None = None) -> AsyncIterator[Frame]:
+        """Yield all frames, for ever. With `only`, nodes of other organisations are skipped."""
         well = time.monotonic()
         for node in cycle(self._connection.nodes):
             opened = time.monotonic()
             try:
+                if only and not await node.is_of([only]):
+                    raise Unreachable(f"only nodes of {only} can show its private records, and none answers")
                 async for frame in self._of(node):
                     yield frame
                     well = time.monotonic()

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any, Protocol
 
 from .. import api
-from ..encoding import Json, Signed, network_in
+from ..encoding import Json, Signed, body_of, network_in
 from ..errors import Expired, Failed, LedgerError, Refused, Rejected, Unanswered, Unreachable, Untrusted
 from ..proofs import Proof
 from ..refusals import ExpiredTransaction, NotFound, ReceiptNotReady, WrongNetwork
@@ -28,6 +28,8 @@ SendingHook = Callable[[Sequence["AsyncSubmission"]], object]
 _ONE = {"content-type": "application/cbor"}
 # A node waits so long for a commit before it answers.
 _WAIT = 20.0
+# A node gives the holders up to 25 s to check a batch.
+_BATCH_TIMEOUT = 30
 # How long to give a node that has not seen the last blocks yet.
 _BEHIND = 1.0
 # The clocks of the network's members differ by less.
@@ -199,6 +201,8 @@ class AsyncSubmission:
             wait = min(_WAIT, max(0.0, end - time.monotonic()))
             request["params"] = {"wait": "committed", "timeout": f"{int(wait * 1000)}ms"}
             request["timeout"] = wait + GRACE
+        elif self._holders and "batch" in body_of(self.signed.item)["operation"]:
+            request["timeout"] = _BATCH_TIMEOUT
         answer: Outcome = await node.json("POST", "/v1/transactions", **request)
         if answer.get("id") != self.id:
             raise Unanswered("it answers for another transaction")

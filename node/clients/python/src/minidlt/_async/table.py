@@ -1,42 +1,80 @@
-"""One record type: its public records, or the private ones of some holders."""
+"""The requests for one record type."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from typing import Any, cast
+from collections.abc import Awaitable, Callable, Mapping
+from typing import Any, NamedTuple, TypeVar, cast
 
 from .. import api
-from ..user import User
-from .node import Answer
-from .submission import AsyncCommitted
-from .tasks import AsyncSender, AsyncTask
+from ..errors import LedgerError
+from ..refusals import AmbiguousKey, NotFound, NotReady
+from .node import AsyncNode
+from .tasks import AsyncSender
+
+T = TypeVar("T")
+
+
+class Scope(NamedTuple):
+    """The parameters that select public or private records, and whose nodes may get the query."""
+
+    query: Mapping[str, Any]
+    only: list[str] | None = None
+    retries: bool = True
 
 
 class AsyncTable:
-    """One record type. `holders` are all those of private records, in order."""
+    """One record type. `holders` select private records, and are in order."""
 
     def __init__(self, ledger: AsyncSender, record_type: str, holders: list[str] | None) -> None:
         self.ledger = ledger
         self.record_type = record_type
         self.holders = holders
         self.sheet: dict[str, Any] = {"type": record_type, "holders": holders}
-        # No other node may learn the keys and contents.
-        self._only = holders and [ledger.user.identity.organisation]
 
-    async def read(self, path: str, query: Mapping[str, Any]) -> Answer:  # type: ignore[type-var, unused-ignore]
-        """Return an answer. Parameters that are `None` are left out."""
-        query = {**query, "holders": self.holders and ",".join(self.holders)}
-        params = {name: value for name, value in query.items() if value is not None}
-        return await self.ledger.connection.json(path, only=self._only, params=params)
+    async def is_private(self, wanted: bool | None) -> bool:
+        """Whether a query may involve private records. Only the organisation's nodes may then see it."""
+        if self.holders or wanted is not None:
+            return bool(self.holders or wanted)
+        return await self.ledger._privacy.has_any([self.record_type])
+
+    async def scope(self, wanted: bool | None) -> Scope:
+        """Return the scope of a query. `wanted` says whether to include private records."""
+        query: dict[str, Any] = {"holders": ",".join(self.holders)} if self.holders else {"private": wanted}
+        return Scope(query, [self.ledger.user.identity.organisation] if await self.is_private(wanted) else None)
+
+    async def find(self, ask: Callable[[Scope], Awaitable[T]], wanted: bool | None = None) -> T:
+        """Ask about one record, public or private. Nodes of release 0.3 refuse `private`, so it is not always sent."""
+        own = await self.scope(True)
+        if await self.is_private(wanted):
+            return await ask(own)
+        try:
+            return await ask(Scope({}))
+        except NotFound as missing:
+            # Users of a public type need no node of their own organisation.
+            try:
+                return await ask(own._replace(retries=False))
+            except NotReady:
+                return await ask(own)
+            except LedgerError as error:
+                raise (error if isinstance(error, AmbiguousKey) else missing) from None
+
+    async def ask(self, scope: Scope, query: Mapping[str, Any], ask: Callable[[AsyncNode, Any], Awaitable[T]]) -> T:
+        """Ask the nodes of a scope. `ask` gets the parameters, without those that are `None`."""
+        params = {name: value for name, value in {**query, **scope.query}.items() if value is not None}
+        first = self.ledger.connection.first
+        return await first(lambda node: ask(node, params), only=scope.only, is_enough=lambda: not scope.retries)
+
+    async def read(self, path: str, query: Mapping[str, Any], scope: Scope | None = None) -> Any:
+        """Return an answer. Without a scope, it is about one record."""
+
+        async def get(node: AsyncNode, params: Any) -> Any:
+            return await node.json("GET", path, params=params)
+
+        if scope is None:
+            return await self.find(lambda one: self.ask(one, query, get))
+        return await self.ask(scope, query, get)
 
     def mark(self, record: api.KeyedRecord) -> None:
-        """Give a private record its `holders`, so that it is never taken for a public one."""
+        """Give a private record its `holders`, which nodes of release 0.3 leave out."""
         if self.holders:
-            cast(dict[str, Any], record)["holders"] = self.holders
-
-    async def commit(self, edit: api.Edit, endorsers: Sequence[User]) -> AsyncCommitted:
-        """Commit the edit of a record that was read."""
-        task = AsyncTask(self.ledger, self.sheet, endorsers)
-        submission = await task.sign(await task.run({"edit": {"edit": edit}}, []))
-        await submission.submit()
-        return await submission.committed()
+            cast(dict[str, Any], record).setdefault("holders", self.holders)

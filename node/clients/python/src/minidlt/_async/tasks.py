@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import json
 import secrets
 import time
 from base64 import b64decode
 from collections import deque
-from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from math import inf
 from pathlib import Path
@@ -24,6 +25,7 @@ from ..user import User
 from ..values import Json
 from ..verifier import own_verifier
 from .io import aside, sleep, together
+from .privacy import TYPES_PATH, AsyncPrivacy
 from .proposals import check_reason
 from .submission import AsyncSession, AsyncSubmission
 
@@ -34,6 +36,7 @@ class AsyncSender(AsyncSession, Protocol):
     """What records need of a `Ledger`."""
 
     _lifetime: float
+    _privacy: AsyncPrivacy
 
     async def proposal_lifetime(self) -> float: ...
 
@@ -43,7 +46,9 @@ class AsyncSender(AsyncSession, Protocol):
 
     async def _network_id(self) -> bytes: ...
 
-    def _frames(self, parameters: dict[str, str], start: int | None) -> AsyncIterator[Any]: ...
+    def _frames(
+        self, parameters: dict[str, str], start: int | None, is_private: Callable[[], Awaitable[bool]] | None = None
+    ) -> AsyncIterator[Any]: ...
 
 
 @dataclass
@@ -68,6 +73,7 @@ class AsyncTask:
         self._sent: deque[Json] = deque()
         self._replies: deque[Json] = deque()
         self._obstacle: LedgerError | None = None
+        self._is_private = bool(self.sheet["holders"])
 
     async def run(self, task: Json, rows: list[Json], on_progress: Callable[[Json], object] = lambda _: None) -> Any:
         """Return the task's result, or raise its error."""
@@ -130,8 +136,13 @@ class AsyncTask:
             await sleep(request["pause"] / 1000)
             return ""
         if http := request.get("http"):
+            if http["path"] == TYPES_PATH and not http["only"]:
+                return json.dumps(await self.ledger._privacy.types())
             body = {"content": http["body"], "headers": {"content-type": "application/json"}} if http["body"] else {}
-            return (await self.ledger.connection.send(http["method"], http["path"], only=http["only"], **body)).text
+            answer = (await self.ledger.connection.send(http["method"], http["path"], only=http["only"], **body)).text
+            # Rows of a public type may match private records, too.
+            self._is_private |= bool(http["only"]) or '"private_id":' in answer
+            return answer
         lifetime = None if "submit" in request else self.lifetime or await self.ledger.proposal_lifetime()
         signed = await self.sign(request.get("submit") or request["propose"], lifetime)
         self.ids[request["id"]] = signed.id
@@ -147,9 +158,13 @@ class AsyncTask:
         if "request" in failure:
             cause = self._obstacle or self.errors[failure["request"]]
             cause.submissions = tuple(one for each in self.errors.values() for one in each.submissions)
+            cause.unsent = [
+                {"rows": one["rows"], "holders": one["holders"], "reason": str(self.errors[one["request"]])}
+                for one in failure.get("unsent", ())
+            ]
             return cause
         if rows := failure.get("rows"):
-            error = BadRows([RowFault(*map(one.get, RowFault._fields)) for one in rows], bool(self.sheet["holders"]))
+            error = BadRows([RowFault(*map(one.get, RowFault._fields)) for one in rows], self._is_private)
             error.errors = [each | {"index": one["row"]} for one in rows for each in one["values"].get("errors", ())]
             return error
         if refusal := failure.get("refused"):

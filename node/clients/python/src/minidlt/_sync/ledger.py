@@ -6,7 +6,7 @@ from __future__ import annotations
 import json
 import secrets
 import time
-from collections.abc import Iterator, Iterable, Mapping, Sequence
+from collections.abc import Iterator, Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime, timedelta
 from hashlib import sha256
@@ -22,7 +22,7 @@ from .. import api
 from ..documents import attachment_of, documents_of, with_documents
 from ..draft import Draft
 from ..encoding import Json, PrivateContent, Signed, content, sign, to_json
-from ..errors import Unanswered
+from ..errors import LedgerError, Unanswered
 from ..keys import Key
 from ..lists import check_records
 from ..model import Block, Event, Folder, Found, Parties, PrivateRecord, ProposalResult, RowsResult, Transaction
@@ -30,6 +30,7 @@ from ..operations import signed_form
 from ..parameters import condition, millis
 from ..proofs import Proof, disclose, network_of
 from ..refusals import NotFound, ReceiptNotReady
+from ..rows import private_ids_of, private_records_in
 from ..sheet import Per, read_records
 from ..statements import Statement
 from ..user import User
@@ -39,6 +40,7 @@ from .bulk import Bulk, Results, RefusalHandler
 from .connection import Connection, route
 from .io import Records, aside, begin
 from .node import Node
+from .privacy import Privacy
 from .proposals import Proposals, for_all
 from .reader import Reader, Outcome
 from .records import KeyedRecords
@@ -80,6 +82,7 @@ class Ledger:
         self.connection = Connection(user, patience)
         self._reader = Reader(self.connection, user.identity.organisation)
         self._proposals = Proposals(self.connection, user, self.send)
+        self._privacy = Privacy(self.connection, user)
         self._lifetime = lifetime
         self._network: bytes | None = None
 
@@ -150,7 +153,9 @@ class Ledger:
         if keep_for is not None:
             raise ValueError("only private records have a term: give private_to")
         files = [Path(path) for path in attachments]
-        return self._sign_public(_record(record, record_type), record, lifetime, files=files, endorsers=endorsers)
+        operation = _record(record, record_type)
+        self._privacy.check_public(record_type)
+        return self._sign_public(operation, record, lifetime, files=files, endorsers=endorsers)
 
     def _sign_public(
         self,
@@ -192,6 +197,7 @@ class Ledger:
             return sign(self.user, network[0], _record(record, record_type, place), self._lifetime)
 
         def start() -> int:
+            self._privacy.check_public(record_type)
             network.append(self._network_id())
             return self._next_height()
 
@@ -222,11 +228,26 @@ class Ledger:
         if isinstance(what, Draft):
             draft = aside(what.endorse, *endorsers)
             # Only they may see a private record, which comes with the draft.
-            holders = draft.operation.get("private", {}).get("holders")
-            submission = Submission(self, draft.signed, draft.operation, holders, draft._files)
+            submission = Submission(self, draft.signed, draft.operation, draft.holders, draft._files)
             return self._submitted(submission, before_sending)
-        signed = sign(self.user, self._network_id(), signed_form(what), self._lifetime, endorsers)
-        return self._submitted(Submission(self, signed, what), before_sending)
+        return self._submitted(self._sign_operation(what, (), endorsers), before_sending)
+
+    def _sign_operation(
+        self,
+        what: Mapping[str, Any],
+        attachments: Sequence[str | Path],
+        endorsers: Sequence[User],
+        lifetime: float | None = None,
+    ) -> Submission:
+        """Sign any operation. Edits that may be private go through the client core."""
+        files, given = [Path(path) for path in attachments], what.get("revise") or ()
+        types = [text(one["type"], "type") for one in given]
+        if not (any("holders" in one for one in given) or (types and self._privacy.has_any(types))):
+            return self._sign_public(signed_form(what), what, lifetime, files=files, endorsers=endorsers)
+        edits = [{"holders": one.pop("holders", []), "edit": one} for one in read_records(given, "revise")]
+        task = Task(self, {"type": types[0], "holders": edits[0]["holders"] or None}, endorsers, files)
+        how: Json = {"edit": {"edit": edits[0]["edit"]}} if len(edits) == 1 else {"apply": {"edits": edits}}
+        return task.sign(task.run(how, []), lifetime)
 
     # Proposals
 
@@ -266,6 +287,8 @@ class Ledger:
 
         `replaces` is the id of a proposal of the user, which ends in favour of this one. `reason` says why.
         """
+        if not isinstance(draft, Draft) and draft.keys() == {"revise"}:
+            draft, lifetime = self.draft_edits(draft["revise"], lifetime=lifetime), None
         return self._proposals.propose(draft, replaces, reason, lifetime)
 
     def proposal_lifetime(self) -> float:
@@ -344,9 +367,12 @@ class Ledger:
         """Return the node's details of a proposal, such as its notes and how it ended, and the same as `proposal`."""
         return self._proposals.get(transaction, ended)
 
-    def proposal_attachment(self, draft: Draft, name: str) -> bytes:
-        """Return one of the `attachments` of a proposal. Raise `BadDraft` if it is not the file that was signed."""
-        return self._proposals.attachment(draft, name)
+    def proposal_attachment(self, draft: Draft, name: str, private_id: str | None = None) -> bytes:
+        """Return one of the `attachments` of a proposal. Raise `BadDraft` if it is not the file that was signed.
+
+        `private_id` says which of its `contents`, if several have a file of this name.
+        """
+        return self._proposals.attachment(draft, name, private_id)
 
     def decline(self, transaction: str, reason: str) -> api.WholeProposal:
         """Say that the user will not sign a proposal, and why. It ends if its policy cannot be met without him."""
@@ -455,7 +481,8 @@ class Ledger:
     def records(self, record_type: str, *, private_to: Sequence[str] | None = None) -> KeyedRecords:
         """Return the records of a keyed type, to load, read and amend them.
 
-        With `private_to`, the private ones that exactly these organisations and the user's own hold.
+        With `private_to`, the private ones that exactly these organisations and the user's own hold. A private type
+        needs it only to choose between records with the same key.
         """
         return KeyedRecords(self._table(record_type, private_to))
 
@@ -469,11 +496,19 @@ class Ledger:
         """Commit what the functions of `minidlt.edits` return, also of several types: all of it, or none.
 
         A conflict, such as a record that has changed since it was read, raises a refusal such as `StaleRevision`, or
-        `Failed`. A single edit can have `attachments`, which all members get.
+        `Failed`. A single edit can have `attachments`; those of a public record go to all members. Public and private
+        records can be mixed, if the private ones have the same holders.
         """
-        what, files = {"revise": edits}, [Path(path) for path in attachments]
-        submission = self._sign_public(signed_form(what), what, files=files, endorsers=endorsers)
+        submission = self._sign_operation({"revise": edits}, attachments, endorsers)
         return (self._submitted(submission, None)).committed()
+
+    def draft_edits(
+        self, edits: Sequence[api.Edit], *, attachments: Sequence[str | Path] = (), lifetime: float | None = None
+    ) -> Draft:
+        """Sign edits as `revise` does, and send nothing of them. `propose` takes the result."""
+        lifetime = self._proposals.lifetime(lifetime)
+        signed = self._sign_operation({"revise": edits}, attachments, (), lifetime)
+        return aside(Draft._of_signed, signed.signed.item, self.user.genesis, signed._files)
 
     # Documents
 
@@ -498,7 +533,7 @@ class Ledger:
     # Private records
 
     def private(self, transaction: str) -> PrivateRecord:
-        """Return a private record that the user's organisation holds."""
+        """Return a private record that the user's organisation holds. In a batch, its `private_id` names it."""
         found = self._private(transaction)
         held = found["content"]
         return PrivateRecord(transaction, held["record"], found["holders"], held.get("attachments", []), found)
@@ -516,9 +551,8 @@ class Ledger:
         return (self.send({"custody": what})).committed()
 
     def purge(self, transaction: str, *, endorsers: Sequence[User] = ()) -> Committed:
-        """Have all holders destroy a private record. An admin of each of them must agree."""
-        private = self._committed_private(transaction)
-        what = {"purge": {"record": transaction, "holders": private["holders"]}}
+        """Have all holders destroy a private record. An admin of each current holder must agree."""
+        what = {"purge": {"record": transaction, "holders": self._current_holders(transaction)}}
         return (self.send({"custody": what}, endorsers=endorsers)).committed()
 
     def disclose(self, transaction: str, fields: Sequence[str]) -> Proof:
@@ -534,10 +568,24 @@ class Ledger:
     def _committed_private(self, transaction: str) -> api.PrivateRecord:
         # Without its content, which may be lost: then it can still be purged.
         found: Outcome = self.connection.json(route("transactions", transaction))
-        private = check(found)["transaction"]["operation"].get("private")
-        if private is None:
-            raise ValueError(f"transaction {transaction} holds no private record")
-        return private
+        shown = check(found)["transaction"]
+        ids = private_ids_of(shown["id"], shown["operation"])
+        if transaction.lower() not in ids:
+            why = "is a batch: give the private_id of a record" if ids else "holds no private record"
+            raise ValueError(f"transaction {transaction} {why}")
+        return private_records_in(shown["operation"])[ids.index(transaction.lower())]
+
+    def _current_holders(self, private_id: str) -> list[str]:
+        private = self._committed_private(private_id)
+        if (record_type := private.get("type")) and self._privacy.has_any([record_type]):
+            records = self.records(record_type, private_to=private.get("first_holders", private["holders"]))
+            # A lost record can be purged, too. The ledger refuses holders that are not the current ones.
+            with suppress(LedgerError):
+                if "key" in (held := self._private(private_id)):
+                    is_common = (self.entry("record-types", record_type))["value"]["keyed"].get("common")
+                    name = f"{held['key']}" if is_common else f"{held['key']}@{held['owner']}"
+                    return (records.get(name))["holders"]
+        return [one for one in private["holders"] if one not in private.get("leaving", ())]
 
     # Reading
 
@@ -717,13 +765,18 @@ class Ledger:
         parameters = {"contract": text(contract, "contract"), **({} if name is None else {"event": text(name, "name")})}
         return _events(self._frames(parameters, start))
 
-    def _frames(self, parameters: dict[str, str], start: int | None) -> Iterator[Any]:
+    def _frames(
+        self, parameters: dict[str, str], start: int | None, is_private: Callable[[], bool] | None = None
+    ) -> Iterator[Any]:
         """Yield the frames of a stream that does not have every block."""
-        return self._follow(parameters, begin(self._start(start)))
+        return self._follow(parameters, begin(self._start(start)), is_private)
 
-    def _follow(self, parameters: dict[str, str], start: int) -> Iterator[Any]:
+    def _follow(
+        self, parameters: dict[str, str], start: int, is_private: Callable[[], bool] | None
+    ) -> Iterator[Any]:
         network = (self._network_id()).hex()
-        for frame in Stream[Any](self.connection, start, parameters, network=network).frames():
+        only = self.user.identity.organisation if is_private and is_private() else None
+        for frame in Stream[Any](self.connection, start, parameters, network=network).frames(only):
             yield frame
 
     def _start(self, start: int | None) -> int:

@@ -17,6 +17,7 @@ from ..errors import BadDraft, LedgerError, Refused
 from ..model import ProposalResult
 from ..notes import sign_note
 from ..refusals import NotFound, PolicyNotMet, PrivateNotHeld
+from ..rows import private_records_in
 from ..user import User
 from .batch import Progress, each_of
 from .connection import Connection, route
@@ -93,12 +94,17 @@ class Proposals:
             raise LedgerError("the node answered with another proposal")
         return found, draft
 
-    def attachment(self, draft: Draft, name: str) -> bytes:
+    def attachment(self, draft: Draft, name: str, private_id: str | None) -> bytes:
         """Return a file, if it is the one that was signed."""
-        signed = next((one for one in draft.attachments if one["name"] == name), None)
-        if signed is None:
+        parts: list[dict[str, Any]] = draft.contents or [{"id": draft.id, "attachments": draft.attachments}]
+        parts = [part for part in parts if private_id in {None, part["id"]}]
+        files = {part["id"]: one for part in parts for one in reversed(part["attachments"]) if one["name"] == name}
+        if len(files) > 1:
+            raise ValueError(f"several records of proposal {draft.id} have this attachment: give a private_id")
+        if not files:
             raise ValueError(f"proposal {draft.id} has no attachment of this name: see its attachments")
-        path = route("proposals", draft.id, "attachments", name)
+        record, signed = files.popitem()
+        path = route("proposals", record, "attachments", name)
         file = (self._connection.send("GET", path, only=self._nodes_for(draft))).content
         if sha256(file).hexdigest() != signed["sha256"]:
             raise BadDraft(f"the node gave another file than the one in proposal {draft.id}; sign nothing")
@@ -119,9 +125,9 @@ class Proposals:
             raise ValueError("a draft has its lifetime: leave it out")
         if replaces is not None:
             self._replace(replaces, draft, reason)
-        terms = draft.operation.get("private")
+        is_keyed = any("keyed" in one for one in private_records_in(draft.operation))
         # The node that told the tag has the revision before it.
-        only = terms and (self._own if "keyed" in terms or draft._is_proposed else terms["holders"])
+        only = self._nodes_for(draft) if is_keyed or draft._is_proposed else draft.holders
         item = parts_of(draft.signed.item)[0] if draft._is_proposed else draft.signed.item
         upload = Upload(draft.id, draft._files, self._connection.patience)
 
@@ -161,7 +167,7 @@ class Proposals:
 
     def _nodes_for(self, draft: Draft) -> list[str] | None:
         """Return whose nodes may learn more of a proposal than its id, unless all may."""
-        return self._own if "private" in draft.operation else None
+        return self._own if draft.holders else None
 
     def _replace(self, transaction: str, draft: Draft, text: str) -> None:
         """End a proposal, unless its replacement would be refused."""

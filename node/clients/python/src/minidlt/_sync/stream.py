@@ -57,12 +57,14 @@ class Stream(Generic[Frame]):
         self._socket: WebSocket | None = None
         self._ended = False
 
-    def frames(self) -> Iterator[Frame]:
-        """Yield all frames, for ever."""
+    def frames(self, only: str | None = None) -> Iterator[Frame]:
+        """Yield all frames, for ever. With `only`, nodes of other organisations are skipped."""
         well = time.monotonic()
         for node in cycle(self._connection.nodes):
             opened = time.monotonic()
             try:
+                if only and not node.is_of([only]):
+                    raise Unreachable(f"only nodes of {only} can show its private records, and none answers")
                 for frame in self._of(node):
                     yield frame
                     well = time.monotonic()

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import json
 import secrets
 import time
 from base64 import b64decode
@@ -25,6 +26,7 @@ from ..user import User
 from ..values import Json
 from ..verifier import own_verifier
 from .io import aside, sleep, together
+from .privacy import TYPES_PATH, Privacy
 from .proposals import check_reason
 from .submission import Session, Submission
 
@@ -35,6 +37,7 @@ class Sender(Session, Protocol):
     """What records need of a `Ledger`."""
 
     _lifetime: float
+    _privacy: Privacy
 
     def proposal_lifetime(self) -> float: ...
 
@@ -44,7 +47,9 @@ class Sender(Session, Protocol):
 
     def _network_id(self) -> bytes: ...
 
-    def _frames(self, parameters: dict[str, str], start: int | None) -> Iterator[Any]: ...
+    def _frames(
+        self, parameters: dict[str, str], start: int | None, is_private: Callable[[], bool] | None = None
+    ) -> Iterator[Any]: ...
 
 
 @dataclass
@@ -69,6 +74,7 @@ class Task:
         self._sent: deque[Json] = deque()
         self._replies: deque[Json] = deque()
         self._obstacle: LedgerError | None = None
+        self._is_private = bool(self.sheet["holders"])
 
     def run(self, task: Json, rows: list[Json], on_progress: Callable[[Json], object] = lambda _: None) -> Any:
         """Return the task's result, or raise its error."""
@@ -131,8 +137,13 @@ class Task:
             sleep(request["pause"] / 1000)
             return ""
         if http := request.get("http"):
+            if http["path"] == TYPES_PATH and not http["only"]:
+                return json.dumps(self.ledger._privacy.types())
             body = {"content": http["body"], "headers": {"content-type": "application/json"}} if http["body"] else {}
-            return (self.ledger.connection.send(http["method"], http["path"], only=http["only"], **body)).text
+            answer = (self.ledger.connection.send(http["method"], http["path"], only=http["only"], **body)).text
+            # Rows of a public type may match private records, too.
+            self._is_private |= bool(http["only"]) or '"private_id":' in answer
+            return answer
         lifetime = None if "submit" in request else self.lifetime or self.ledger.proposal_lifetime()
         signed = self.sign(request.get("submit") or request["propose"], lifetime)
         self.ids[request["id"]] = signed.id
@@ -148,9 +159,13 @@ class Task:
         if "request" in failure:
             cause = self._obstacle or self.errors[failure["request"]]
             cause.submissions = tuple(one for each in self.errors.values() for one in each.submissions)
+            cause.unsent = [
+                {"rows": one["rows"], "holders": one["holders"], "reason": str(self.errors[one["request"]])}
+                for one in failure.get("unsent", ())
+            ]
             return cause
         if rows := failure.get("rows"):
-            error = BadRows([RowFault(*map(one.get, RowFault._fields)) for one in rows], bool(self.sheet["holders"]))
+            error = BadRows([RowFault(*map(one.get, RowFault._fields)) for one in rows], self._is_private)
             error.errors = [each | {"index": one["row"]} for one in rows for each in one["values"].get("errors", ())]
             return error
         if refusal := failure.get("refused"):

@@ -3,6 +3,7 @@
 
 pub mod attachments;
 pub mod blocks;
+mod contents;
 mod contracts;
 #[doc(hidden)]
 pub mod custody;

@@ -66,7 +66,11 @@ impl NodeClient {
 pub fn drop_contents<'a>(transactions: impl Iterator<Item = &'a mut Value>) -> bool {
     let mut has_dropped = false;
     for transaction in transactions.filter_map(Value::as_object_mut) {
-        has_dropped |= transaction.remove("content").is_some() | transaction.remove("attachments").is_some();
+        for name in ["content", "attachments", "key", "owner"] {
+            has_dropped |= transaction.remove(name).is_some();
+        }
+        let rows = transaction.get_mut("private").and_then(Value::as_array_mut);
+        has_dropped |= rows.is_some_and(|rows| drop_contents(rows.iter_mut()));
     }
     has_dropped
 }

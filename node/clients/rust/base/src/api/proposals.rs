@@ -121,7 +121,7 @@ impl NodeClient {
 
     /// Proposes a signed transaction, or adds its endorsements to the one that is there. A private content is sent, too.
     pub async fn propose(&self, draft: &Draft) -> Result<Proposal, ClientError> {
-        match draft.content {
+        match draft.contents().first() {
             Some(_) => self.post("/v1/proposals", CBOR, draft.to_bytes().as_slice().to_vec()).await,
             None => self.post("/v1/proposals", JSON, body_of(draft)).await,
         }

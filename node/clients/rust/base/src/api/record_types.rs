@@ -1,13 +1,17 @@
 //! Reads the current definition of a record type.
 
-use std::time::{Duration, Instant};
+use std::{
+    collections::BTreeSet,
+    time::{Duration, Instant},
+};
 
 use minidlt_import::Fields;
-use minidlt_protocol::{record_type::RecordType, registry::EntryKey, types::Name};
+use minidlt_protocol::{genesis::Genesis, record_type::RecordType, registry::EntryKey, types::Name};
 use serde::Deserialize as _;
 use serde_json::Value;
 use tokio::time::sleep;
 
+use super::state_proofs;
 use crate::{error::ClientError, transport::node::NodeClient};
 
 /// How long to wait for the next header. It certifies what the last block changed, and comes soon by itself.
@@ -41,6 +45,32 @@ pub async fn record_type(node: &NodeClient, name: &Name) -> Result<Option<(Recor
 pub async fn existing_type(node: &NodeClient, name: &Name) -> Result<RecordType, ClientError> {
     let missing = || ClientError::NoEntry { url: node.url().to_string(), key: EntryKey::RecordType(name.clone()) };
     Ok(record_type(node, name).await?.ok_or_else(missing)?.0)
+}
+
+/// Whether any of these types is private. Another organisation's node could deny that to get rows and keys, so its
+/// denial needs the genesis or a proof. Neither rules out that a public type has become private since.
+pub async fn is_any_private(node: &NodeClient, names: &[&Name], genesis: &Genesis) -> Result<bool, ClientError> {
+    let (list, foreign): (Value, _) = node.told("/v1/record-types").await?;
+    let founding = foreign.map(|_| genesis.registry());
+    for name in BTreeSet::from_iter(names.iter().copied()) {
+        let mut listed = list["record_types"].as_array().into_iter().flatten();
+        let is_private = match &founding {
+            _ if listed.any(|one| one["name"] == name.as_str() && one["keyed"]["private"].is_object()) => true,
+            None => false,
+            Some(registry) if registry.record_types.contains_key(name) => registry.privacy(name).is_some(),
+            Some(_) => {
+                // This waits until a new type can be proved.
+                existing_type(node, name).await?;
+                let key = EntryKey::RecordType(name.clone());
+                let proven = node.read(async |node| state_proofs::entry::<RecordType>(node, &key, genesis).await);
+                proven.await?.privacy().is_some()
+            }
+        };
+        if is_private {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// The fields of a type, for the columns of tables.

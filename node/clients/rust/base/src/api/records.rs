@@ -4,19 +4,21 @@ use std::time::Duration;
 
 use minidlt_client_core::{
     error::Error,
-    host::{Host, PAUSE_MILLIS, compare_all},
+    host::{Host, KeyedTypes, PAUSE_MILLIS, compare_all, keyed_types},
 };
 use minidlt_protocol::{keyed::Edit, types::Name};
 use minidlt_wire::{
-    ComparedRow, ComparedRows, LinksQuery, OneRecordQuery, Record, RecordHistory, RecordLinks, RecordPage, RecordQuery,
-    RecordsQuery, RevisionsQuery, Rows,
+    ComparedRow, ComparedRows, LinksQuery, OneRecordQuery, ProblemKind, Record, RecordHistory, RecordLinks, RecordPage,
+    RecordQuery, RecordsQuery, RevisionsQuery, Rows,
 };
+use serde::{Serialize, de::DeserializeOwned};
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
 use super::retry::patiently;
 use crate::{
     error::ClientError,
+    notices::counted,
     transport::{
         node::{JSON, NodeClient},
         url::{record_path, with_query},
@@ -26,12 +28,12 @@ use crate::{
 impl NodeClient {
     /// A page of the records of a type.
     pub async fn records(&self, record_type: &Name, query: &RecordsQuery) -> Result<RecordPage, ClientError> {
-        patiently(async || self.get(&with_query(&format!("/v1/records/{record_type}"), query)).await).await
+        patiently(async || self.get_records(&format!("/v1/records/{record_type}"), query).await).await
     }
 
     /// A page of the records that the links of one lead to. [`crate::keyed::walk`] gets all.
     pub async fn record_links(&self, of: &Name, name: &str, query: &LinksQuery) -> Result<RecordLinks, ClientError> {
-        patiently(async || self.get(&with_query(&format!("{}/links", record_path(of, name)), query)).await).await
+        patiently(async || self.get_records(&format!("{}/links", record_path(of, name)), query).await).await
     }
 
     /// A record as it is, or as it was. `name` is its key, or `KEY@OWNER`.
@@ -41,7 +43,7 @@ impl NodeClient {
 
     /// The same, where the query may name the holders of a private record.
     pub async fn held_record(&self, of: &Name, name: &str, query: &OneRecordQuery) -> Result<Record, ClientError> {
-        self.get(&with_query(&record_path(of, name), query)).await
+        self.get_records(&record_path(of, name), query).await
     }
 
     /// A page of a record's revisions.
@@ -51,7 +53,33 @@ impl NodeClient {
         name: &str,
         query: &RevisionsQuery,
     ) -> Result<RecordHistory, ClientError> {
-        self.get(&with_query(&format!("{}/history", record_path(record_type, name)), query)).await
+        self.get_records(&format!("{}/history", record_path(record_type, name)), query).await
+    }
+
+    /// Nodes of release 0.3 refuse the parameter `private`. They find private records only by their holders.
+    async fn get_records<T: DeserializeOwned>(&self, path: &str, query: &impl Serialize) -> Result<T, ClientError> {
+        let mut query = json!(query);
+        // Without `private=false`, holders would select private records.
+        let may_omit = query["private"].as_bool().is_some_and(|private| private || query["holders"].is_null());
+        match self.get(&with_query(path, &query)).await {
+            Err(error) if error.is(ProblemKind::BadRequest) && may_omit => {
+                query["private"] = Value::Null;
+                self.get(&with_query(path, &query)).await
+            }
+            answer => answer,
+        }
+    }
+
+    /// Warns if a page says that it lacks private revisions.
+    pub fn warn_of_lacking(&self, lacking: Option<usize>) {
+        if let Some(count @ 1..) = lacking {
+            let revisions = counted(count, "private revision");
+            self.notices.warn(format_args!("the node is still fetching {revisions}, so records may be missing"));
+        }
+    }
+
+    pub async fn keyed_types(&self) -> Result<KeyedTypes, ClientError> {
+        keyed_types(self).await.map_err(|error| self.error_of(error))
     }
 
     /// What would become of these rows. The answer may end before the last one.

@@ -1,7 +1,7 @@
 //! Transactions: submitted, explained, followed and found.
 
 use awc::http::header::CONTENT_TYPE;
-use minidlt_protocol::{draft::Draft, governance::Change, private::PrivateRecord, transaction::Operation, types::Hash};
+use minidlt_protocol::{draft::Draft, governance::Change, private::PrivateRecord, types::Hash};
 use minidlt_wire::{
     CBOR, CBOR_SEQUENCE, CommittedStatus, FoundTransactions, PendingStatus, PolicyReport, PrivateRecordContent,
     SecretQuery, SequenceStatus, SignedTransaction, SubmitQuery, TransactionStatus, TransactionsQuery,
@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// How long a node is asked to wait for a commit before it answers. It must be less than the limit for an answer.
-const COMMIT_WAIT: &str = "20s";
+const COMMIT_WAIT: &str = "25s";
 
 /// What became of a transaction, which itself is not read.
 pub type TransactionOutcome = TransactionStatus<IgnoredAny>;
@@ -80,13 +80,15 @@ impl NodeClient {
     /// What the ledger says about a private record.
     pub async fn private_record(&self, id: &Hash) -> Result<PrivateRecord, ClientError> {
         let status: TransactionStatus = self.get(&format!("/v1/transactions/{id}")).await?;
-        if let TransactionStatus::Committed(CommittedStatus { transaction: Some(transaction), .. })
-        | TransactionStatus::Pending(PendingStatus { transaction: Some(transaction), .. }) = status
-            && let Operation::Private(private) = transaction.body.operation
+        if let TransactionStatus::Committed(CommittedStatus { id: of, transaction: Some(transaction), .. })
+        | TransactionStatus::Pending(PendingStatus { id: of, transaction: Some(transaction), .. }) = status
+            && let Some((_, private)) = transaction.body.operation.private_ids(of).find(|(one, _)| one == id)
         {
-            return Ok(*private);
+            return Ok(private.clone());
         }
-        Err(ClientError::Usage(format!("transaction {id} is not a private record on the ledger")))
+        Err(ClientError::Usage(format!(
+            "transaction {id} is not a private record on the ledger; name one of a batch by its private id"
+        )))
     }
 
     /// The secret in a transaction, encrypted to the key with this fingerprint.

@@ -51,7 +51,7 @@ pub async fn write_new_draft(
         return Err(ClientError::Content { path: path.into(), what });
     }
     let text = text_of(draft, path)?;
-    if draft.content.is_some() { write_private(path, text, in_place) } else { write_atomic(path, text, in_place) }
+    if draft.contents().is_empty() { write_atomic(path, text, in_place) } else { write_private(path, text, in_place) }
 }
 
 fn text_of(draft: &Draft, path: &Path) -> Result<String, ClientError> {
@@ -185,7 +185,7 @@ mod tests {
         let signed = SignedTransaction::sign(&body, &SecretKey::from_bytes(&[9; 32]).unwrap());
         let transaction = TransactionBytes::from(&signed);
         let bytes = match content {
-            Some(content) => codec::encode(&WithContent { transaction, content }).into(),
+            Some(content) => codec::encode(&WithContent { transaction, content: content.into() }).into(),
             None => transaction,
         };
         Draft::of(bytes, &Hash::ZERO).unwrap()

@@ -8,7 +8,7 @@ use minidlt_protocol::{
         AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeUser, RemoveOrganisation, SetRecordType,
     },
     keyed::Edit,
-    private::{CustodyChange, PrivateEdit},
+    private::{CustodyChange, PrivateEdit, PrivateRecord},
     registry::{Agreement, MemberStatus},
     transaction::Operation,
 };
@@ -44,6 +44,11 @@ pub fn advice(operation: &Operation) -> Option<String> {
                 "beside the new CA, {organisation} keeps only the one that it has now: its nodes and users that still have a \
                  certificate of an earlier one are cut off"
             )),
+            Change::AcceptRecordType(accept) => {
+                let added = accept.holders.iter().cloned().chain(accept.readers.iter().map(ToString::to_string));
+                let (added, name) = (Vec::from_iter(added).join(", "), &accept.name);
+                Some(format!("this lets {added} see new revisions of type {name} that {} holds", accept.organisation))
+            }
             _ => None,
         },
         _ => None,
@@ -58,14 +63,12 @@ impl From<&Operation> for Summary {
                 let what = if matches!(**change, CustodyChange::Share(_)) { "shared" } else { "purged" };
                 Self { whom: format!("private record {}", change.record()), what }
             }
-            Operation::Private(private) => {
-                let what = match private.keyed {
-                    None | Some(PrivateEdit::Secret) => "kept",
-                    Some(PrivateEdit::Create { .. }) => "created",
-                    Some(PrivateEdit::Amend { .. }) => "amended",
-                    Some(PrivateEdit::Cancel { .. }) => "cancelled",
-                };
-                Self { whom: "the private record".into(), what }
+            Operation::Private(private) => private.as_ref().into(),
+            Operation::Batch(batch) => {
+                let edits = batch.edits.chunks(1).map(Self::from);
+                let mut kinds = edits.chain(batch.private.iter().map(Self::from)).map(|one| one.what);
+                let what = kinds.next().filter(|first| kinds.all(|kind| kind == *first)).unwrap_or("changed");
+                Self { whom: format!("the batch of {} records", batch.edits.len() + batch.private.len()), what }
             }
             Operation::Record { .. } => Self { whom: "the record".into(), what: "kept" },
             Operation::Revise(edits) => edits.as_slice().into(),
@@ -77,6 +80,18 @@ impl From<&Operation> for Summary {
                 what: "withdrawn",
             },
         }
+    }
+}
+
+impl From<&PrivateRecord> for Summary {
+    fn from(private: &PrivateRecord) -> Self {
+        let what = match private.keyed {
+            None | Some(PrivateEdit::Secret) => "kept",
+            Some(PrivateEdit::Create { .. }) => "created",
+            Some(PrivateEdit::Amend { .. }) => "amended",
+            Some(PrivateEdit::Cancel { .. }) => "cancelled",
+        };
+        Self { whom: "the private record".into(), what }
     }
 }
 
@@ -138,6 +153,7 @@ impl From<&Change> for Summary {
                 Some(agreed) => (format!("consent to version {} of the rules", agreed.version), "withdrawn"),
                 None => (format!("policy {}", set.name), "set"),
             },
+            Change::AcceptRecordType(accept) => (format!("record type {}", accept.name), "accepted"),
             Change::SetRecordType(SetRecordType { name, standing, .. }) => {
                 let what = match standing {
                     Some(MemberStatus::Suspended) => "suspended",

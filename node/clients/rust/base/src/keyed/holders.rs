@@ -1,17 +1,25 @@
 //! Makes private records of edits. A node of the user's own organisation tells their tags, and whose signatures they need.
 
-use minidlt_client_core::private::{agree_on_secret, check_edit, record_of};
+use minidlt_client_core::{
+    edits::{HeldEdit, prepare},
+    error::Error,
+    private::agree_on_secret,
+    sheet::Change,
+};
 use minidlt_protocol::{keyed::Edit, types::Name};
-use minidlt_wire::PrivateFields;
+use minidlt_wire::{ComparedRow, PrivateFields};
 
 use crate::{
     api::attachments::AttachmentFile,
     changes::decide,
     error::ClientError,
-    signer::{Envelope, Private, Signer},
-    time,
+    session::Session,
+    signer::{Envelope, Signer},
     transport::node::NodeClient,
 };
+
+/// How long the holders' secret may wait for its commit.
+pub(super) const SECRET_LIFETIME_MILLIS: u64 = 600_000;
 
 /// The organisations that hold private records with a key. Ask only nodes of the user's own organisation about them:
 /// see [`crate::Session::only_of`].
@@ -35,27 +43,49 @@ impl Holders<'_> {
         (node, nodes): (&NodeClient, &[NodeClient]),
         signer: impl FnOnce() -> Result<Signer, ClientError>,
     ) -> Result<(), ClientError> {
-        let commit = async |record, fields| {
-            let private = Private { holders: self.names.clone(), keep_for: None, attachments: vec![] };
-            let signed =
-                signer()?.sign_private_with(Some(record_type.clone()), (private, fields), record, time::now())?;
-            Ok(decide(nodes, &signed.id, &signed.bytes).await?)
-        };
+        let commit = async |part: &[Change]| commit_secret(nodes, signer(), part).await;
         agree_on_secret(node, (record_type, &self.names), commit).await.map_err(|error| node.error_of(error))
     }
 
     /// Has the node check an amendment or a cancellation. Returns its fields, and the people who must sign, in words.
     pub async fn judge(&self, node: &NodeClient, edit: &Edit) -> Result<(PrivateFields, String), ClientError> {
-        let change = check_edit(node, &self.names, edit.clone()).await.map_err(|error| node.error_of(error))?;
+        let held = HeldEdit { edit: edit.clone(), holders: self.names.clone() };
+        let change = held.check(node, &node.keyed_types().await?, true).await.map_err(|error| node.error_of(error))?;
         Ok((change.private, change.waits_for))
     }
 
     /// Signs the revision that an edit makes. `fields` come from a node, and must say the same as the edit.
-    pub fn sign(&self, signer: &mut Signer, edit: &Edit, fields: PrivateFields) -> Result<Envelope, ClientError> {
-        let other = || ClientError::Edit("the node reports another revision; try again".into());
-        let record = record_of(edit, &fields).ok_or_else(other)?;
-        let attachments = AttachmentFile::named(self.attached);
-        let private = Private { holders: self.names.clone(), keep_for: None, attachments };
-        signer.sign_private_with(Some(edit.record_type.clone()), (private, fields), record, time::now())
+    pub fn sign(&self, signer: &mut Signer, edit: &Edit, mut fields: PrivateFields) -> Result<Envelope, ClientError> {
+        if fields.holders.is_empty() {
+            fields.holders.clone_from(&self.names);
+        }
+        let edit = Edit { documents: AttachmentFile::named(self.attached), ..edit.clone() };
+        signer.sign_changes(&[Change::new(0, edit, ComparedRow { private: Some(fields), ..Default::default() })])
     }
+}
+
+pub(super) async fn commit_secret(
+    nodes: &[NodeClient],
+    signer: Result<Signer, ClientError>,
+    part: &[Change],
+) -> Result<(), Error<ClientError>> {
+    let signed = signer?.sign_changes(part)?;
+    decide(nodes, &signed.id, &signed.bytes).await?;
+    Ok(())
+}
+
+/// The changes of one transaction, and the node for it. If they may be private, the session keeps only the nodes of the
+/// user's organisation, and missing secrets are committed.
+pub async fn changes_of(
+    edits: &[HeldEdit],
+    (session, node): (&mut Session, NodeClient),
+    accept_keys: bool,
+) -> Result<(Vec<Change>, NodeClient), ClientError> {
+    let types = node.keyed_types().await?;
+    let node = if edits.iter().any(|one| one.may_be_private(&types)) { session.own_node().await? } else { node };
+    let commit = async |part: &[Change]| {
+        commit_secret(&session.nodes, Signer::new(&session.user, SECRET_LIFETIME_MILLIS), part).await
+    };
+    let changes = prepare((&node, &types), edits, accept_keys, commit).await.map_err(|error| node.error_of(error))?;
+    Ok((changes, node))
 }

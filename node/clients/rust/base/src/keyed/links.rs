@@ -53,7 +53,8 @@ async fn step_by_step<E: From<ClientError>>(
 ) -> Result<(), E> {
     let (mut seen, mut open) = (BTreeSet::from([start.clone()]), VecDeque::from([(start, 1)]));
     while let Some((from, depth)) = open.pop_front() {
-        let step = pages(node, &from, LinksQuery { depth: Some(1), ..query.clone() }, |link| {
+        let holders = query.holders.clone().filter(|_| depth == 1);
+        let step = pages(node, &from, LinksQuery { depth: Some(1), holders, ..query.clone() }, |link| {
             if !seen.insert(id(&link)) {
                 return Ok(());
             }
@@ -82,6 +83,7 @@ async fn pages<E>(
             Ok(page) => page,
             Err(error) => return Ok(Err(error)),
         };
+        node.warn_of_lacking(page.lacking);
         page.links.into_iter().try_for_each(&mut each)?;
         if page.next.is_none() {
             return Ok(Ok(()));

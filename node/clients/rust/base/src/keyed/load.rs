@@ -1,11 +1,12 @@
 //! Submits the rows of a sheet that are new or changed, and waits until they are committed.
 
-use std::{cell::RefCell, collections::BTreeMap};
+use std::{cell::RefCell, collections::BTreeMap, slice};
 
 use minidlt_client_core::{
+    audience,
     batches::{CONTENT_BYTES, bytes},
     error::{Error, FAILED},
-    load::{self, Sending},
+    load::{self, Sending, Unsent},
     sheet::{self, Change},
     survey::Counts,
 };
@@ -14,20 +15,25 @@ use minidlt_protocol::{detail::ErrorDetail, keyed::Edit, limits::MAX_RECORDS, st
 use thiserror::Error;
 
 use super::{
+    holders::{SECRET_LIFETIME_MILLIS, commit_secret},
     sheet::{RowEdit, Sheet},
     survey::Survey,
+    words::listed,
 };
 use crate::{
     api::transactions::TransactionOutcome,
     changes::{decide_with, result_of},
     error::ClientError,
-    notices::Progress,
+    notices::{Progress, counted},
+    session::Session,
     signer::Signer,
     transport::node::NodeClient,
 };
 
 /// Limit: most bytes of the records that one command proposes. They are in memory, to be sorted by their parties.
 const PROPOSED_BYTES: usize = 64 << 20;
+/// Most unsent rows that are named for one set of holders.
+const NAMED_ROWS: usize = 10;
 
 /// Why not all rows were loaded.
 #[derive(Debug, Error)]
@@ -91,8 +97,35 @@ impl<'a> Load<'a> {
         self.core.left()
     }
 
+    /// Commits the secrets that new private rows need before they can be signed.
+    pub async fn agree_on_secrets(&self, session: &Session) -> Result<(), ClientError> {
+        let commit = async |part: &[Change]| {
+            commit_secret(&nodes_for(part, &session.nodes), Signer::new(&session.user, SECRET_LIFETIME_MILLIS), part)
+                .await
+        };
+        self.core.agree_on_secrets(commit).await.map_err(|error| self.sheet.node.error_of(error))
+    }
+
+    /// Fails if rows were set aside because of their holders.
+    fn check_sent(&self) -> Result<(), LoadError> {
+        let unsent = self.core.unsent.take();
+        let Some(first) = unsent.iter().filter_map(|one| one.rows.first()).min() else { return Ok(()) };
+        let describe = |Unsent { holders, rows, cause }: &Unsent<ClientError>| {
+            let places = listed(rows.iter().map(|row| self.places[*row].to_string()), NAMED_ROWS).join(", ");
+            format!("{} for {} not sent ({places}): {cause}", counted(rows.len(), "record"), audience::listed(holders))
+        };
+        let reason = Vec::from_iter(unsent.iter().map(describe)).join("; ");
+        Err(LoadError::Conflict { place: self.places[*first], reason })
+    }
+
     /// The edits, for others to sign. `None` if they are more than one transaction holds.
     pub async fn edits(&self) -> Result<Option<Vec<RowEdit>>, LoadError> {
+        Ok(self.changes().await?.map(|all| self.row_edits(all)))
+    }
+
+    /// The same, for [`Signer::sign_changes`].
+    pub async fn changes(&self) -> Result<Option<Vec<Change>>, LoadError> {
+        self.check_sent()?;
         let mut all = Vec::new();
         for page in self.core.pages(usize::MAX) {
             all.extend(async { self.core.changes(page?).await }.await.map_err(|error| self.error_of(error))?);
@@ -100,7 +133,7 @@ impl<'a> Load<'a> {
                 return Ok(None);
             }
         }
-        Ok(Some(self.row_edits(all)))
+        Ok(Some(all))
     }
 
     /// Takes out the rows that people must sign, or `all` rows, so that they can be proposed.
@@ -147,9 +180,8 @@ impl<'a> Load<'a> {
         let (total, before, mut by_row) = (core.left(), core.counts().total(), BTreeMap::new());
         let (signer, conflict) = (RefCell::new(signer), RefCell::new(None));
         let commit = async |part: &[Change]| {
-            let signed = sheet.sign(&mut signer.borrow_mut(), part)?;
-            let files = sheet.holders.map_or(sheet.documents, |holders| holders.attached);
-            let decided = decide_with(nodes, &signed.id, &signed.bytes, files).await;
+            let signed = signer.borrow_mut().sign_changes(part)?;
+            let decided = decide_with(&nodes_for(part, nodes), &signed.id, &signed.bytes, sheet.files()).await;
             let Some((error, detail)) = failure(signed.id, decided) else { return Ok(signed.id) };
             if error.is_conflict() {
                 let place = places[detail.index.and_then(|at| part.get(at)).unwrap_or(&part[0]).row];
@@ -167,11 +199,14 @@ impl<'a> Load<'a> {
             by_row.insert(part[0].row, id);
             progress.update(counts.total() - before, total, "loaded");
         };
+        core.agree_on_secrets(&commit).await.map_err(|error| sheet.node.error_of(error))?;
         let ended = core.run(sending, commit, report).await;
         *counts = core.counts();
         // In the order of the file, whichever was committed first.
         ids.splice(ids.len() - by_row.len().., by_row.into_values());
-        ended.map_err(|error| conflict.take().filter(|_| error.is_conflict()).unwrap_or_else(|| self.error_of(error)))
+        ended
+            .map_err(|error| conflict.take().filter(|_| error.is_conflict()).unwrap_or_else(|| self.error_of(error)))?;
+        if sending.before_proposals { Ok(()) } else { self.check_sent() }
     }
 
     fn row_edits(&self, changes: Vec<Change>) -> Vec<RowEdit> {
@@ -191,6 +226,15 @@ impl<'a> Load<'a> {
         let Error::Row(error) = error else { return self.sheet.node.error_of(error).into() };
         LoadError::Overtaken { place: self.places[error.row], what: self.sheet.explained(&error, &self.places) }
     }
+}
+
+/// Private changes go only to nodes of the user's organisation.
+fn nodes_for(part: &[Change], nodes: &[NodeClient]) -> Vec<NodeClient> {
+    let may_see = |node: &&NodeClient| {
+        let user = node.asker.as_ref().filter(|_| part.iter().any(Change::is_private));
+        user.is_none_or(|user| node.accept_only(slice::from_ref(&user.organisation)) != Some(false))
+    };
+    nodes.iter().filter(may_see).cloned().collect()
 }
 
 /// Why a transaction took no effect, and which of its edits caused that. Nodes of release 0.3 give only a text.

@@ -8,10 +8,16 @@ mod sheet;
 mod survey;
 mod words;
 
-pub use minidlt_client_core::{load::Sending, sheet::Change, survey::Counts};
+pub use minidlt_client_core::{
+    audience::{Audience, Audiences},
+    edits::HeldEdit,
+    load::Sending,
+    sheet::Change,
+    survey::Counts,
+};
 
 pub use self::{
-    holders::Holders,
+    holders::{Holders, changes_of},
     links::walk,
     load::{Load, LoadError, WaitingRows},
     request::{Request, first_refused, held_privately},

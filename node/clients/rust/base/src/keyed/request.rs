@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use minidlt_client_core::sheet::replacement;
+use minidlt_client_core::{edits::HeldEdit, sheet::replacement};
 use minidlt_protocol::{
     keyed::{Edit, is_same},
     transaction::Content,
     types::Name,
 };
-use minidlt_wire::{ProblemKind, Record, RecordQuery, Rows, SheetRow};
+use minidlt_wire::{OneRecordQuery, ProblemKind, Record, Rows, SheetRow};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
@@ -45,9 +45,22 @@ impl Request {
 
     /// The edits, for the records as the node has them now. None if nothing would change.
     pub async fn edits(requests: &[Self], node: &NodeClient) -> Result<Vec<Edit>, ClientError> {
+        let all = Self::held_edits(requests, node, None).await?;
+        if all.iter().any(|one| !one.holders.is_empty()) {
+            return Err(ClientError::Usage("a record is private; change it with Client::revise".into()));
+        }
+        Ok(all.into_iter().map(|one| one.edit).collect())
+    }
+
+    /// The same with their holders, for [`super::changes_of`]. `private` is the parameter of the API.
+    pub async fn held_edits(
+        requests: &[Self],
+        node: &NodeClient,
+        private: Option<bool>,
+    ) -> Result<Vec<HeldEdit>, ClientError> {
         let (mut edits, mut done) = (Vec::new(), None);
         for request in requests {
-            match request.edit(node).await? {
+            match request.edit(node, private).await? {
                 Some(edit) => edits.push(edit),
                 None => done = request.key.as_ref().map(|key| format!("{} {key}", request.record_type)),
             }
@@ -61,15 +74,17 @@ impl Request {
         }
     }
 
-    async fn edit(&self, node: &NodeClient) -> Result<Option<Edit>, ClientError> {
+    async fn edit(&self, node: &NodeClient, private: Option<bool>) -> Result<Option<HeldEdit>, ClientError> {
         let amends = !self.set.is_empty() || !self.remove.is_empty();
         match (&self.create, &self.key) {
             (Some(content), None) if !amends && !self.cancel && self.revision.is_none() => {
-                Ok(Some(Edit::create(self.record_type.clone(), Content::from_json(content))))
+                let edit = Edit::create(self.record_type.clone(), Content::from_json(content));
+                Ok(Some(HeldEdit { edit, holders: vec![] }))
             }
             (None, Some(key)) if amends != self.cancel => {
-                let current = node.record(&self.record_type, key, &RecordQuery::default()).await?;
-                self.replace(&current)
+                let query = OneRecordQuery { private, ..OneRecordQuery::default() };
+                let current = node.held_record(&self.record_type, key, &query).await?;
+                Ok(self.replace(&current)?.map(|edit| HeldEdit { edit, holders: current.holders }))
             }
             _ => Err(ClientError::Usage(format!(
                 "an edit of a {} has `create`; or `key`, with either `set` and `remove`, or `cancel`",
@@ -113,8 +128,11 @@ pub async fn first_refused(
         let row = edit.content.clone().map(|content| SheetRow { content, revision: None, owner: edit.owner.clone() });
         types.entry(&edit.record_type).or_default().extend(row);
     }
+    let rules = if kind == ProblemKind::SuspiciousKey { node.keyed_types().await? } else { Default::default() };
     for (record_type, rows) in types {
-        for verdict in node.compare_all(record_type, Rows { rows, ..Rows::default() }).await? {
+        let private = rules.get(record_type).is_some_and(|rules| rules.private.is_some());
+        let asked = Rows { rows, private, skip_references: private, ..Rows::default() };
+        for verdict in node.compare_all(record_type, asked).await? {
             if let Some(why) = verdict.refusal.filter(|why| why.kind == kind.name()) {
                 return Ok(Some((format!("{record_type} {}", verdict.name.unwrap_or_default()), why.detail)));
             }

@@ -5,7 +5,7 @@ use std::iter;
 use minidlt_client_core::{
     error::{Reason, RowError},
     load::InputRows,
-    sheet::{Change, InputRow},
+    sheet::InputRow,
 };
 use minidlt_import::{Layout, Place, Record, RecordError};
 use minidlt_protocol::{
@@ -18,11 +18,7 @@ use minidlt_wire::{NeededSigner, PrivateFields};
 
 use super::{holders::Holders, words::differences};
 use crate::{
-    api::attachments::AttachmentFile,
-    error::ClientError,
-    signer::{Envelope, Signer},
-    submission::input::InputFile,
-    transport::node::NodeClient,
+    api::attachments::AttachmentFile, error::ClientError, submission::input::InputFile, transport::node::NodeClient,
 };
 
 /// A file with records of a type that has a key.
@@ -35,9 +31,9 @@ pub struct Sheet<'a> {
     pub amend: bool,
     /// Whether a row may bring an earlier revision back, have a suspicious key, or publish a private record.
     pub insist: bool,
-    /// `None` if its records are public.
+    /// `None` if the type and the existing records decide.
     pub holders: Option<&'a Holders<'a>>,
-    /// The files that belong to its only record, if that is public.
+    /// The files that belong to its only record, if there are no `holders`.
     pub documents: &'a [AttachmentFile],
 }
 
@@ -79,13 +75,8 @@ impl Sheet<'_> {
         RecordError::Invalid { file: self.file.name().into(), place, what }
     }
 
-    /// Signs the changes of one transaction.
-    pub fn sign(&self, signer: &mut Signer, changes: &[Change]) -> Result<Envelope, ClientError> {
-        match (self.holders, changes) {
-            (None, _) => signer.sign_edits(changes.iter().map(|change| change.edit.clone()).collect()),
-            (Some(holders), [change]) => holders.sign(signer, &change.edit, change.private.clone()),
-            _ => Err(ClientError::Edit("private records cannot refer to each other in a cycle".into())),
-        }
+    pub(super) fn files(&self) -> &[AttachmentFile] {
+        self.holders.map_or(self.documents, |holders| holders.attached)
     }
 
     /// Why a row cannot be loaded. `places` has the place of each row.

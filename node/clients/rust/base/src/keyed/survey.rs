@@ -46,7 +46,8 @@ pub struct Survey {
     pub first: Vec<Value>,
     /// The people who must sign the first row that needs any, in words.
     pub waits_for: Option<String>,
-    pub(super) plan: Plan,
+    /// Also tells who will see the private rows.
+    pub plan: Plan,
     pub(super) options: Options,
     pub(super) places: Vec<Place>,
 }
@@ -54,15 +55,26 @@ pub struct Survey {
 impl Sheet<'_> {
     /// Compares all rows with the ledger. Rows that cannot even be read are an error.
     pub async fn survey(&self, progress: &mut dyn Progress) -> Result<Survey, ClientError> {
-        self.survey_with(false, progress).await
+        self.survey_with((false, false), progress).await
     }
 
-    /// The same. With `accept_keys`, a row may have a suspicious key even without `insist`.
-    pub async fn survey_with(&self, accept_keys: bool, progress: &mut dyn Progress) -> Result<Survey, ClientError> {
+    /// The same. With `accept_keys`, a row may have a suspicious key even without `insist`. With `batch`, private rows
+    /// of any type share transactions.
+    pub async fn survey_with(
+        &self,
+        (accept_keys, batch): (bool, bool),
+        progress: &mut dyn Progress,
+    ) -> Result<Survey, ClientError> {
         let (columns, holders) = (self.layout.merged_columns(), self.holders.map(|holders| holders.names.clone()));
         let (fields, amend) = (fields(&columns), if self.amend { Amend::All } else { Amend::None });
-        let attachments = AttachmentFile::named(self.documents);
-        let options = Options { holders, fields, columns, force: self.insist, accept_keys, amend, attachments };
+        let attachments = AttachmentFile::named(self.files());
+        let rules = self.node.keyed_types().await?.remove(self.record_type).unwrap_or_default();
+        if rules.private.is_some() && !self.node.is_own().await? {
+            let what = format!("type {} is private; use a node of your organisation", self.record_type);
+            return Err(ClientError::Usage(what));
+        }
+        let options =
+            Options { holders, batch, rules, fields, columns, force: self.insist, accept_keys, amend, attachments };
         let sheet = sheet::Sheet { record_type: self.record_type.clone(), options };
         let (places, mut found, mut objections) = (self.places()?, Survey::default(), Objections::default());
         let each = |row: InputRow, verdict: ComparedRow, is_acceptable: bool| {
@@ -91,7 +103,16 @@ impl Sheet<'_> {
             }
         };
         let plan = survey((self.node, &sheet), self.rows(places.len()), each, refuse).await;
-        let plan = plan.map_err(|error| self.node.error_of(error))?;
+        let plan = plan.map_err(|error| {
+            let mut error = self.node.error_of(error);
+            if sheet.options.rules.private.is_some()
+                && error.is(ProblemKind::Forbidden)
+                && let (ClientError::Refused { problem, .. }, Some(first)) = (&mut error, places.first())
+            {
+                problem.detail = format!("{}: {first} and all later rows: {}", self.file.name(), problem.detail);
+            }
+            error
+        })?;
         Ok(Survey { counts: plan.counts, objections, plan, options: sheet.options, places, ..found })
     }
 

@@ -79,14 +79,16 @@ fn comes_later(error: &ClientError, known: Expectation) -> bool {
     is_late || error.is(ProblemKind::ReceiptNotReady) || error.is_transient()
 }
 
-/// Verifies a receipt as `verify-receipt` does, and checks that it is of the requested transaction.
+/// Verifies a receipt as `verify-receipt` does, and checks that it is of the requested transaction or private record.
 fn check(text: &str, id: &Hash, genesis: &Genesis) -> Result<(), ReceiptError> {
     let receipt = Receipt::from_text(text)?;
-    if receipt.id != *id {
+    let verified = receipt.verify(genesis);
+    let has_record = verified.as_ref().is_ok_and(|batch| batch.private_ids().any(|(record, _)| record == *id));
+    if receipt.id != *id && !has_record {
         let (found, expected) = (receipt.id.to_string(), id.to_string());
         return Err(HeaderError::Mismatch { what: "id", found, expected }.into());
     }
-    receipt.verify(genesis).map(drop)
+    verified.map(drop)
 }
 
 /// The result of fetching several receipts.

@@ -12,6 +12,8 @@ use futures_util::StreamExt as _;
 use minidlt_import::names::of_parameter;
 use minidlt_protocol::{
     genesis::Genesis,
+    keyed::key_of,
+    registry::KeyRules,
     statement::{Entry, MAGIC, StatementError, Subject, Summary, Verifier},
     types::Name,
 };
@@ -19,7 +21,10 @@ use minidlt_wire::{RecordStatementQuery, StatementQuery};
 use tempfile::NamedTempFile;
 
 use crate::{
-    api::attachments::CHUNK,
+    api::{
+        attachments::CHUNK,
+        record_types::{is_any_private, record_type},
+    },
     error::ClientError,
     notices::Progress,
     session::Session,
@@ -42,15 +47,22 @@ impl Question {
         }
     }
 
-    /// Whether only nodes of the user's organisation may be asked.
+    /// Whether it asks for private content, whatever the type.
     fn is_private(&self) -> bool {
         match self {
             Self::Period(query) => query.disclose.is_some(),
-            Self::Record(_, query) => query.holders.is_some(),
+            Self::Record(_, query) => query.holders.is_some() || query.private == Some(true),
         }
     }
 
-    fn is_answered(&self, by: &Summary, own: &Name) -> bool {
+    /// Whether an entry shows a private record with another key than the one that was asked for.
+    fn is_of_other_key(&self, entry: &Entry, rules: Option<&KeyRules>) -> bool {
+        let (Self::Record(asked, _), Some(rules), Some(_)) = (self, rules, &entry.private) else { return false };
+        let mut keys = entry.records.iter().filter_map(|record| key_of(rules, record.content.in_place().ok()?).ok());
+        keys.any(|key| key != *asked && asked.rsplit_once('@').is_none_or(|(asked, _)| asked != key))
+    }
+
+    fn is_answered(&self, by: &Summary, own: &Name, is_private: bool) -> bool {
         let names = |list: &Option<String>| BTreeSet::from_iter(of_parameter(list.as_deref()));
         match (self, &by.subject) {
             (Self::Period(asked), Subject::Period { organisation, since, until, tally_since, .. }) => {
@@ -60,12 +72,16 @@ impl Question {
                     && by.disclosed.iter().eq(&names(&asked.disclose))
             }
             // The name of a private record is a hash, which only its holders' nodes can make.
-            (Self::Record(_, query), Subject::Record { holders, .. }) if query.holders.is_some() => {
+            (Self::Record(_, query), Subject::Record { holders, first_holders, .. }) if !holders.is_empty() => {
                 let asked: BTreeSet<String> = names(&query.holders).into_iter().chain([own.to_string()]).collect();
-                holders.iter().map(Name::as_str).eq(&asked)
+                let fits = |these: &[Name]| {
+                    !these.is_empty()
+                        && asked == these.iter().chain([own]).map(Name::to_string).collect::<BTreeSet<_>>()
+                };
+                is_private && (query.holders.is_none() || fits(holders) || fits(first_holders))
             }
-            (Self::Record(asked, _), Subject::Record { name, holders, .. }) => {
-                holders.is_empty() && (name == asked || name.rsplit_once('@').is_some_and(|(key, _)| key == asked))
+            (Self::Record(asked, query), Subject::Record { name, .. }) => {
+                query.holders.is_none() && (name == asked || name.rsplit_once('@').is_some_and(|(key, _)| key == asked))
             }
             _ => false,
         }
@@ -81,10 +97,14 @@ pub async fn fetch(
     progress: &mut dyn Progress,
 ) -> Result<Summary, ClientError> {
     let own = &session.user.identity.organisation.clone();
-    if question.is_private() {
+    let has_key = matches!(question, Question::Record(..));
+    let is_private = question.is_private()
+        || (has_key && is_any_private(&session.first_alive().await?.0, &[of], &session.user.genesis).await?);
+    if is_private {
         session.only_of(slice::from_ref(own)).await?;
     }
     let ((node, _), genesis) = (session.first_alive().await?, &session.user.genesis);
+    let rules = if has_key { record_type(&node, of).await?.and_then(|it| it.0.keyed) } else { None };
     let failed = |reason| ClientError::File { path: path.into(), action: "be written", reason };
     let bad = |reason| ClientError::BadStatement { url: node.url().to_string(), reason: Box::new(reason) };
     if path.symlink_metadata().is_ok_and(|found| !found.is_file()) {
@@ -92,15 +112,19 @@ pub async fn fetch(
     }
     let mut part = NamedTempFile::new_in(path.with_file_name(".")).map_err(failed)?;
     let mut response = node.download(&question.path(of)).await?;
-    let (mut verifier, mut count) = (Verifier::new(genesis.clone()), 0);
+    let (mut verifier, mut count, mut is_other) = (Verifier::new(genesis.clone()), 0, false);
     while let Some(chunk) = response.next().await {
         let chunk = chunk.map_err(|error| node.unreachable(error))?;
-        verifier.read(&chunk, |entry| count += entry.records.len() as u64).map_err(bad)?;
+        let take = |entry: Entry| {
+            count += entry.records.len() as u64;
+            is_other |= question.is_of_other_key(&entry, rules.as_ref());
+        };
+        verifier.read(&chunk, take).map_err(bad)?;
         part.write_all(&chunk).map_err(failed)?;
         progress.update(count, count, "");
     }
     let summary = verifier.finish().map_err(bad)?;
-    if summary.record_type != *of || !question.is_answered(&summary, own) {
+    if is_other || summary.record_type != *of || !question.is_answered(&summary, own, is_private) {
         return Err(bad(StatementError::Part("it is about something else")));
     }
     part.as_file().sync_all().map_err(failed)?;

@@ -25,9 +25,9 @@ pub struct Batch<'a> {
     pub proposer: Proposer<'a>,
     pub record_type: &'a Name,
     pub is_keyed: bool,
-    /// Empty if the records are public.
+    /// Empty if the records are public, or each change has its holders.
     pub holders: &'a [Name],
-    /// Most rows of a proposal. A private one has a single row.
+    /// Most rows of a proposal. A private one has a single row, unless its changes are batched.
     pub most: usize,
     /// What opens the hidden fields of rows that were proposed before.
     pub openings: Openings,
@@ -73,7 +73,8 @@ impl Batch<'_> {
         let Proposer { session, node, attached, replaces } = self.proposer;
         let holders = Some(self.holders.to_vec()).filter(|holders| !holders.is_empty());
         let (attachments, force) = (AttachmentFile::named(attached), self.insist);
-        let options = Options { holders, attachments, force, ..Options::default() };
+        let batch = changes.iter().any(|change| change.is_batched);
+        let options = Options { holders, batch, attachments, force, ..Options::default() };
         let sheet = Sheet { record_type: self.record_type.clone(), options };
         if replaces.is_none() {
             let reveal =

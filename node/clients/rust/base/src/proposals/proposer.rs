@@ -3,7 +3,6 @@
 use minidlt_protocol::{
     draft::Draft,
     proposals::{NotKept, NoteKind},
-    transaction::Operation,
     types::Hash,
     withdrawal::{self, Withdrawal},
 };
@@ -52,7 +51,7 @@ impl Proposer<'_> {
     /// Ends a proposal only for one that can take its place. No node gets the new signature until the old one is void, so
     /// both are never committed.
     async fn replace(&self, former: &Hash, draft: &Draft) -> Result<(), ClientError> {
-        if !matches!(draft.body.operation, Operation::Private(_)) {
+        if draft.body.operation.private_records().is_empty() {
             check_public(former, self.session, self.node).await?;
         }
         let (binds, user) = (self.session.rules().await? >= withdrawal::SINCE, &*self.session.user);
@@ -81,8 +80,8 @@ impl Proposer<'_> {
 
 /// Refuses to correct a private proposal in public, before anything of the correction is sent.
 pub async fn check_public(former: &Hash, session: &Session, node: &NodeClient) -> Result<(), ClientError> {
-    match Review::fetch(node, former, &session.user.network).await?.draft.body.operation {
-        Operation::Private(_) => Err(ClientError::Usage(NotKept::Disclosure(*former).to_string())),
+    match Review::fetch(node, former, &session.user.network).await?.draft.body.operation.private_records() {
+        [_, ..] => Err(ClientError::Usage(NotKept::Disclosure(*former).to_string())),
         _ => Ok(()),
     }
 }

@@ -7,7 +7,6 @@ use minidlt_protocol::{
     crypto::SecretKey,
     draft::{Draft, DraftError},
     proposals::{Note, NoteKind},
-    transaction::Operation,
     types::{Hash, Identity},
 };
 use minidlt_wire::{ProblemKind, WholeProposal};
@@ -34,7 +33,8 @@ impl Review {
     pub async fn fetch(node: &NodeClient, id: &Hash, network: &Hash) -> Result<Self, ClientError> {
         let WholeProposal { mut proposal, transaction, .. } = node.proposal_or_ended(id).await?;
         let draft = Draft::from_json(json!(transaction), network);
-        let draft = draft.and_then(|draft| Ok::<_, DraftError>(draft.with_content(proposal.content.take())?));
+        let contents = proposal.contents.drain(..).chain(proposal.content.take()).collect();
+        let draft = draft.and_then(|draft| Ok::<_, DraftError>(draft.with_contents(contents)?));
         match draft.map_err(|error| node.unexpected(&format!("proposal {id}: {error}")))? {
             draft if draft.id == *id => Ok(Self { proposal, draft }),
             _ => Err(node.unexpected("another transaction")),
@@ -43,7 +43,7 @@ impl Review {
 
     /// Whether it is a private record whose content the node does not show, or has destroyed.
     pub fn lacks_content(&self) -> bool {
-        matches!(self.draft.body.operation, Operation::Private(_)) && self.draft.content.is_none()
+        self.draft.contents().len() < self.draft.body.operation.private_records().len()
     }
 
     /// Adds a user's signature, and returns the proposal as it is then.
@@ -52,7 +52,7 @@ impl Review {
             let what = format!("{} does not show you its content, so nothing is signed; ask your own node", node.url());
             return Err(ClientError::Usage(what));
         }
-        let mut draft = Draft { content: None, ..self.draft.clone() };
+        let mut draft = Draft { content: None, batch: vec![], ..self.draft.clone() };
         let signature = key.sign(&draft.statement());
         endorse(&mut draft, user, signature).map_err(|error| ClientError::Usage(error.to_string()))?;
         node.propose(&draft).await

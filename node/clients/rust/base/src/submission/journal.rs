@@ -315,15 +315,15 @@ fn has_only_zeros(file: &File, mut at: u64) -> io::Result<bool> {
 /// Reads what was sent for a transaction, the one of these networks that it was signed for, and its records.
 fn open_item(item: Vec<u8>, networks: &[Hash]) -> Result<(Transaction, Hash, Vec<Content>), Refusal> {
     let (bytes, private) = match WithContent::read(&item) {
-        Some(Ok(WithContent { transaction, content })) => (transaction, Some(content.record)),
+        Some(Ok(WithContent { transaction, content })) => (transaction, content.0),
         Some(Err(error)) => return Err(Refusal::Malformed(error.to_string())),
-        None => (item.into(), None),
+        None => (item.into(), vec![]),
     };
     let (_, body) = transaction::open(bytes.as_slice())?;
     let network = networks.iter().find(|one| **one == body.network).or(networks.last()).unwrap_or(&Hash::ZERO);
     let records = match body.operation {
         Operation::Record { contents, .. } => contents,
-        _ => private.into_iter().collect(),
+        _ => private.into_iter().map(|content| content.record).collect(),
     };
     Ok((Transaction::parse(bytes, network)?, *network, records))
 }

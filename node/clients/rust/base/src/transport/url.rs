@@ -63,12 +63,14 @@ pub fn escaped(text: &str) -> String {
 }
 
 /// A path with the parameters of a query. What is not set, or false, is left out: an older node may not know it.
+/// Only `private` can default to true, so it is kept.
 pub fn with_query(path: &str, query: &impl Serialize) -> String {
     let mut pairs = Vec::new();
     for (name, value) in json!(query).as_object().into_iter().flatten() {
         for value in value.as_array().map_or(slice::from_ref(value), Vec::as_slice) {
             match value {
-                Value::Null | Value::Bool(false) => {}
+                Value::Null => {}
+                Value::Bool(false) if name != "private" => {}
                 Value::String(text) => pairs.push(format!("{name}={}", escaped(text))),
                 other => pairs.push(format!("{name}={other}")),
             }
@@ -96,6 +98,7 @@ mod tests {
         let query = TransactionsQuery { conditions, ..Default::default() };
         assert_eq!(with_query("/t", &query), "/t?where=a%3Aeq%3A1%20%26%202&where=b%3Alt%3A3");
         assert_eq!(with_query("/e", &EntryQuery { proof: false }), "/e");
+        assert_eq!(with_query("/r", &json!({"private": false})), "/r?private=false");
     }
 
     #[test]

@@ -65,6 +65,12 @@ impl Verdict {
         self.is_of(organisations)
     }
 
+    /// Whether a node has answered that [`Self::accept_only`] refuses.
+    pub fn is_excluded(&self) -> bool {
+        let only = self.lock().only.clone();
+        only.is_some_and(|only| self.is_of(&only) == Some(false))
+    }
+
     /// Whether all nodes that have answered are of these organisations, or `None` if none has.
     pub fn is_of(&self, organisations: &[Name]) -> Option<bool> {
         let judged = self.lock();

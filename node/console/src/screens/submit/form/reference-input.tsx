@@ -89,7 +89,7 @@ export function ReferenceInput({ to, attributes, value, set }: ReferenceInputPro
         <ul id={id} class="bare" role="listbox" aria-label={type?.title ?? to.type} hidden={offered.length === 0}>
           {offered.map((record, at) => (
             <li
-              key={record.name}
+              key={record.private_id ?? record.name}
               id={`${id}-${at}`}
               role="option"
               aria-selected={at === active}

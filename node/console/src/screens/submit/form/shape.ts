@@ -52,7 +52,7 @@ type Definition = Pick<api.RecordType, "schema" | "keyed" | "policy">;
 
 export function shapeOf(type: Definition, { organisations, owner, amended }: Setting): Shape {
   const { key = [], fixed = [], states } = type.keyed ?? {};
-  const parties = partiesOf(type);
+  const parties = [...partiesOf(type), ...holderFieldsOf(type)];
   const ofOne = (field: RecordField, keywords: Readonly<Record<string, unknown>>): Shape => {
     const { path, kind, choices, reference, fields, isKey } = field;
     const { format } = keywords;
@@ -108,6 +108,11 @@ export function partiesOf({ policy, keyed }: Omit<Definition, "schema">): readon
   const steps = keyed?.states?.steps.map((step) => step.policy) ?? [];
   const leaves = [policy, keyed?.amend, keyed?.cancel, ...steps].flatMap(leavesOf);
   return [...new Set(leaves.flatMap(({ organisation_in }) => pathOf(organisation_in) ?? []))];
+}
+
+/** The same for the fields that name the holders of a private record. */
+export function holderFieldsOf({ keyed }: Pick<Definition, "keyed">): readonly string[] {
+  return keyed?.private?.holders.flatMap((entry) => (entry.startsWith("/") ? stepsOf(entry).join(".") : [])) ?? [];
 }
 
 function statesAfter({ first, steps }: api.States, state: unknown): readonly unknown[] {

@@ -1,0 +1,129 @@
+//! The private records of a whole transaction, for those who follow the chain.
+
+use actix_web::{HttpResponse, web};
+use minidlt_protocol::{
+    keyed::{Edit, Moment, keyed_type},
+    private::{PrivateEdit, PrivateRecord},
+    tagged::{Scope, TagEntry, TagTable},
+    transaction::{Content, open},
+    types::{Hash, Name},
+    view::TransactionView,
+};
+use minidlt_services::private_records::Access;
+use minidlt_storage::{ledger::reader::ReadError, vault::Visibility};
+use minidlt_wire::{ContentsQuery, HeldContent, HeldContents, limits::PAGE_BYTES};
+
+use super::wait;
+use crate::{
+    State,
+    server::{
+        auth::By,
+        json::encode,
+        parameters::{Query, part},
+        problem::Problem,
+        turns::in_turn,
+    },
+};
+
+pub async fn get(
+    state: web::Data<State>,
+    By(caller): By,
+    path: web::Path<String>,
+    Query(query): Query<ContentsQuery>,
+) -> Result<HttpResponse, Problem> {
+    let id: Hash = part("id", &path)?;
+    let (node, access) = (state.clone(), state.private.access(&caller.identity)?);
+    wait::known(&state, id).await?;
+    in_turn(&state.pages, &caller.identity, move || encode(&page(&node, &access, id, &query)?)).await
+}
+
+fn page(state: &State, access: &Access, id: Hash, query: &ContentsQuery) -> Result<HeldContents, Problem> {
+    let (_, bytes) = state.api.ledger.transaction(&id)?.ok_or_else(|| Problem::not_committed(&id))?;
+    let (_, body) = open(bytes.as_slice()).map_err(|error| ReadError(error.to_string()))?;
+    let (mut page, mut bytes) = (HeldContents::default(), 0);
+    for (at, record) in body.operation.private_ids(id).enumerate().skip(query.from.unwrap_or_default()) {
+        if bytes >= PAGE_BYTES {
+            page.next = Some(at);
+            break;
+        }
+        if let Some(held) = read(state, access, record, query.before == Some(true), &mut page.lacking)? {
+            access.log(&held.private_id);
+            bytes += size(&held);
+            page.records.push(held);
+        }
+    }
+    Ok(page)
+}
+
+pub fn size(held: &HeldContent) -> usize {
+    held.content.size() + held.before.as_ref().map_or(0, |before| before.as_bytes().len())
+}
+
+/// `None` if the caller does not get it, or not yet: then it counts in `lacking`.
+pub fn read(
+    state: &State,
+    access: &Access,
+    (private_id, private): (Hash, &PrivateRecord),
+    with_before: bool,
+    lacking: &mut usize,
+) -> Result<Option<HeldContent>, Problem> {
+    let content = match access.view().content(&private_id, private)? {
+        Visibility::Content(content) => *content,
+        other => {
+            *lacking += usize::from(matches!(other, Visibility::NotHere));
+            return Ok(None);
+        }
+    };
+    let (own, mut before) = (&state.api.me.organisation, None);
+    if with_before
+        && let Some(PrivateEdit::Amend { replaces, .. }) = private.keyed
+        && let Some((scope, replaced)) = entry(state, private, replaces)?
+        && (replaced.holders_in(&scope).contains(own) || replaced.readers.contains(own))
+    {
+        before = state.api.vault.get(&replaced.content())?.map(|earlier| earlier.record);
+        // A reader that joins does not wait for what the holders may have withheld from it.
+        if before.is_none() && !private.joining.contains(own) {
+            *lacking += 1;
+            return Ok(None);
+        }
+    }
+    let (key, owner) = key_and_owner(state, private, &content.record, &content.author.organisation)?.unzip();
+    Ok(Some(HeldContent { private_id, content, key, owner, before }))
+}
+
+/// A revision of the same record. `None` if it has no key.
+fn entry(state: &State, private: &PrivateRecord, revision: u64) -> Result<Option<(Scope, TagEntry)>, ReadError> {
+    let Some((scope, keyed)) = Scope::of(private).zip(private.keyed) else { return Ok(None) };
+    let found = TagTable::at(&state.api.ledger.state(), Moment::LATEST).get(&scope, keyed.tag(), revision)?;
+    Ok(found.map(|entry| (scope, entry)))
+}
+
+/// Adds key and owner to the private contents that a view shows.
+pub fn add_names(state: &State, view: &mut TransactionView) -> Result<(), ReadError> {
+    for (at, private) in view.body.operation.private_records().iter().enumerate() {
+        let (content, key, owner) = match view.private.get_mut(at) {
+            Some(row) => (&row.content, &mut row.key, &mut row.owner),
+            None => (&view.content, &mut view.key, &mut view.owner),
+        };
+        if let Some(Some(content)) = content {
+            (*key, *owner) = key_and_owner(state, private, content, &view.body.author.organisation)?.unzip();
+        }
+    }
+    Ok(())
+}
+
+/// `None` if the record has no key.
+pub fn key_and_owner(
+    state: &State,
+    private: &PrivateRecord,
+    content: &Content,
+    author: &Name,
+) -> Result<Option<(String, Name)>, ReadError> {
+    let owner = entry(state, private, 1)?.map_or_else(|| author.clone(), |(_, first)| first.owner);
+    let registry = state.api.members.registry();
+    let id = private.keyed.and(private.record_type.as_ref()).and_then(|name| {
+        let (_, rules) = keyed_type(name, &registry).ok()?;
+        Edit::create(name.clone(), content.clone()).id(rules, &owner).ok()
+    });
+    Ok(id.map(|id| (id.key, owner)))
+}

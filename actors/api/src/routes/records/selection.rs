@@ -1,0 +1,99 @@
+//! Which records a request means: the public ones, those of some holders, or all that the caller may read here.
+
+use std::collections::BTreeSet;
+
+use minidlt_protocol::{
+    contract::SharedReader,
+    keyed::Moment,
+    limits::MAX_HOLDERS,
+    registry::KeyRules,
+    tagged::{Holdings, RecordView, ViewedRecord},
+    types::{Identity, Name},
+};
+use minidlt_services::private_records::Access;
+use minidlt_storage::vault::IndexedContents;
+use minidlt_wire::Record;
+
+use crate::{
+    State,
+    server::{parameters::part, problem::Problem},
+};
+
+pub type View<'a> = RecordView<'a, SharedReader>;
+
+#[derive(Default)]
+pub struct Selection {
+    /// `None`: only public records.
+    pub access: Option<Access>,
+    /// In order, with the caller's organisation. Empty if the request names none.
+    pub holders: Vec<Name>,
+}
+
+/// The names in the parameter `holders`.
+pub fn named(holders: Option<&str>) -> Result<Vec<Name>, Problem> {
+    holders.into_iter().flat_map(|text| text.split(',')).map(|name| part("holders", name)).collect()
+}
+
+/// Adds the caller's organisation, unless nobody is named.
+pub fn with_own(caller: &Identity, named: Vec<Name>) -> Result<Vec<Name>, Problem> {
+    let own = named.first().map(|_| caller.organisation.clone());
+    let holders: BTreeSet<Name> = named.into_iter().chain(own).collect();
+    if holders.len() > MAX_HOLDERS {
+        return Err(Problem::bad_request(format!("{} holders; a record has at most {MAX_HOLDERS}", holders.len())));
+    }
+    Ok(Vec::from_iter(holders))
+}
+
+impl Selection {
+    /// A caller who may not read private records here gets the public ones, and is refused if there can be none.
+    pub fn new(
+        state: &State,
+        caller: &Identity,
+        record_type: &Name,
+        named: Vec<Name>,
+        private: Option<bool>,
+    ) -> Result<Self, Problem> {
+        let registry = state.api.members.registry();
+        let rules = registry.record_types.get(record_type).and_then(|found| found.keyed.as_ref());
+        let access = match private {
+            Some(false) if named.is_empty() => None,
+            Some(false) => return Err(Problem::bad_request("holders with private=false: give one of them")),
+            _ if !named.is_empty() || rules.is_some_and(KeyRules::is_all_private) => {
+                Some(state.private.access(caller)?)
+            }
+            Some(true) => state.private.access(caller).ok(),
+            None => None,
+        };
+        Ok(Self { access, holders: with_own(caller, named)? })
+    }
+
+    /// Reads these records as they were at a moment. `read` gets the vault's contents if private records count.
+    pub fn read<T>(
+        &self,
+        state: &State,
+        moment: Moment,
+        read: impl FnOnce(&View<'_>, Option<&IndexedContents<'_>>) -> Result<T, Problem>,
+    ) -> Result<T, Problem> {
+        let (reader, registry, own) =
+            (&state.api.ledger.state(), &*state.api.members.registry(), &state.private.me.organisation);
+        let contents = self.access.as_ref().map(|access| access.view().vault.contents(reader));
+        let holdings = contents.as_ref().map(|contents| Holdings::new(reader, contents, own, registry));
+        read(&View { reader, registry, moment, private: holdings.as_ref(), holders: &self.holders }, contents.as_ref())
+    }
+
+    /// Logs that the caller reads a private revision, if the operator wants that.
+    pub fn log(&self, found: &ViewedRecord) {
+        if let Some((access, private)) = self.access.as_ref().zip(found.private.as_ref()) {
+            access.log(&private.entry.content().record);
+        }
+    }
+
+    pub fn show(&self, found: ViewedRecord) -> Record {
+        self.log(&found);
+        found.into()
+    }
+}
+
+pub fn listed(holders: &[Name]) -> String {
+    holders.iter().map(Name::as_str).collect::<Vec<_>>().join(", ")
+}

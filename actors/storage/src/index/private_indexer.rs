@@ -1,0 +1,459 @@
+//! Writes the [index of private records](crate::vault::index) on a thread of its own.
+//!
+//! It reads the blocks in order. A revision whose content is not here gets an entry that awaits it. The marker moves past
+//! a block together with its entries, which also note its purges, and every step can be repeated. So a crash loses
+//! nothing.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    io, mem,
+    sync::Arc,
+    thread::{self, JoinHandle},
+    time::{Duration, Instant},
+};
+
+use minidlt_protocol::{
+    codec,
+    contract::SharedReader,
+    keyed::{Edit, Moment, references},
+    private::{ContentId, CustodyChange, PrivateRecord},
+    registry::{RecordType, Registry},
+    state::StateError,
+    tagged::{Location, Scope, Standing, TagTable},
+    transaction::{Kind, id_of, open},
+    types::{Hash, Height, Name},
+};
+use thiserror::Error;
+
+use super::{
+    entries::{BATCH_BYTES, keys},
+    subject::fields_of,
+};
+use crate::{
+    ledger::reader::{ReadError, Reader},
+    vault::{
+        Vault, VaultError,
+        index::{
+            AWAITED_AS_HOLDER, AWAITED_AS_READER, COMPLETE, KEYS, LINKS, PRESENT, PURGED, Status, Trace, VALUES, entry,
+            location, prefix, subject, target,
+        },
+        sorted_set::{MAX_ENTRY_BYTES, SetError},
+    },
+};
+
+/// An index of another format is rebuilt.
+const FORMAT: u8 = 1;
+/// Most blocks between two markers, and most records of one step.
+const AT_ONCE: usize = 1_024;
+/// Most entries that a purge reads in one step, and most records of one sweep.
+const SWEPT_AT_ONCE: usize = 16_384;
+/// The pause after a failure, and between two reports of progress.
+const PAUSE: Duration = Duration::from_secs(5);
+/// The longest wait for a call.
+const IDLE: Duration = Duration::from_secs(3_600);
+
+#[derive(Debug, Error)]
+enum Failure {
+    #[error(transparent)]
+    Set(#[from] SetError),
+    #[error(transparent)]
+    Vault(#[from] VaultError),
+    #[error(transparent)]
+    Ledger(#[from] ReadError),
+    #[error(transparent)]
+    State(#[from] StateError),
+}
+
+/// The running thread. Dropping this ends it, and waits for that.
+pub struct PrivateIndexer {
+    vault: Arc<Vault>,
+    thread: Option<JoinHandle<()>>,
+}
+
+impl PrivateIndexer {
+    pub fn start(vault: Arc<Vault>, ledger: Reader) -> io::Result<Self> {
+        vault.index.status().is_running = Some(true);
+        vault.index.wake();
+        let shared = vault.clone();
+        let thread = thread::Builder::new().name("private-indexer".into()).spawn(move || run(&shared, &ledger))?;
+        Ok(Self { vault, thread: Some(thread) })
+    }
+}
+
+impl Drop for PrivateIndexer {
+    fn drop(&mut self) {
+        self.vault.index.update(|status| status.is_running = Some(false));
+        // A panic would have ended the process.
+        let _ended = self.thread.take().map(JoinHandle::join);
+    }
+}
+
+fn is_stopped(status: &Status) -> bool {
+    status.is_running == Some(false)
+}
+
+fn run(vault: &Vault, ledger: &Reader) {
+    while !is_stopped(&vault.index.status()) {
+        if let Err(error) = Writer::resume(vault, ledger).and_then(Writer::follow) {
+            log::error!(error:%; "private records cannot be indexed: {error}; trying again in {} s", PAUSE.as_secs());
+            vault.index.status().is_damaged |= matches!(&error, Failure::Set(cause) if cause.is_damage());
+            vault.index.wait(PAUSE, is_stopped);
+        }
+    }
+}
+
+/// Names a block of this chain, so that a restored ledger with other blocks is noticed.
+fn marker(ledger: &Reader, height: Height) -> Result<Vec<u8>, ReadError> {
+    let network = ledger.lineage().network_at(height);
+    let block = if height == Height::GENESIS { None } else { ledger.outline(height)? };
+    Ok(codec::encode(&(FORMAT, height, block.map_or(network, |block| block.header.hash(&network)))))
+}
+
+fn trace(scope: &Scope, tag: &Hash) -> Trace {
+    let record = scope.record(tag);
+    std::array::from_fn(|at| record.as_bytes()[at])
+}
+
+fn belongs_to(entry: &[u8], traces: &BTreeSet<Trace>) -> bool {
+    entry.last_chunk().is_some_and(|trace: &Trace| traces.contains(trace))
+}
+
+/// The entries which say that all indexes of a type are complete.
+fn completions(name: &Name, record_type: &RecordType) -> BTreeSet<Vec<u8>> {
+    let links = record_type.keyed.iter().flat_map(|rules| rules.references.keys()).map(|field| subject(LINKS, field));
+    let all = fields_of(record_type).map(|field| subject(VALUES, field)).chain(links);
+    all.map(|subject| prefix(name, &[COMPLETE, &subject])).collect()
+}
+
+struct Writer<'a> {
+    vault: &'a Vault,
+    ledger: &'a Reader,
+    state: SharedReader,
+    registry: Arc<Registry>,
+    /// The last block that was read completely.
+    height: Height,
+    /// The types that have entries, each with its indexed fields.
+    types: BTreeMap<Name, Vec<String>>,
+    /// The types with a new index, each with the entry of the next record to add to it.
+    backlog: BTreeMap<Name, Vec<u8>>,
+    /// The types that may have entries of purged records: those being removed, and the next entry to check.
+    sweeps: BTreeMap<Name, (BTreeSet<Trace>, Vec<u8>)>,
+    /// What is not written yet.
+    entries: Vec<Vec<u8>>,
+    bytes: usize,
+    purged: BTreeMap<Name, BTreeSet<Trace>>,
+}
+
+impl<'a> Writer<'a> {
+    fn resume(vault: &'a Vault, ledger: &'a Reader) -> Result<Self, Failure> {
+        let (index, mut height) = (&vault.index, Height::GENESIS);
+        let is_damaged = index.status().is_damaged;
+        let found = if is_damaged { vec![] } else { index.set.marker()? };
+        match codec::decode::<(u8, Height, Hash)>(&found, MAX_ENTRY_BYTES) {
+            Ok((_, last, _)) if last <= ledger.head().height && found == marker(ledger, last)? => height = last,
+            _ if found.is_empty() && !is_damaged => {}
+            _ => {
+                log::warn!("the index of private records is damaged or does not match the ledger, and is rebuilt");
+                // Only those who were served can have read it.
+                index.update(|status| status.generation += u64::from(status.served > 0));
+                index.set.clear()?;
+                index.status().is_damaged = false;
+            }
+        }
+        index.status().arrivals = None;
+        let (state, registry) = (ledger.state(), ledger.registry());
+        let (types, backlog, sweeps, entries, bytes, purged) = Default::default();
+        let mut writer =
+            Self { vault, ledger, state, registry, height, types, backlog, sweeps, entries, bytes, purged };
+        writer.adopt(ledger.registry())?;
+        Ok(writer)
+    }
+
+    /// Returns when the thread is to end, or the index is damaged.
+    fn follow(mut self) -> Result<(), Failure> {
+        let index = &self.vault.index;
+        while !self.is_interrupted() {
+            let (call, arrivals) = index.update(|status| (status.requested, status.arrivals.replace(vec![])));
+            let (head, registry) = (self.ledger.head().height, self.ledger.registry());
+            self.state = self.ledger.state();
+            if !Arc::ptr_eq(&registry, &self.registry) {
+                self.adopt(registry)?;
+            }
+            self.add_arrivals(arrivals.as_deref())?;
+            self.add_blocks(head)?;
+            self.add_backlog()?;
+            self.sweep()?;
+            if self.is_interrupted() {
+                break;
+            }
+            index.update(|status| (status.served, status.building_to) = (call, None));
+            let has_work = !(self.backlog.is_empty() && self.sweeps.is_empty());
+            index.wait(IDLE, |status| has_work || status.requested > call || is_stopped(status));
+        }
+        Ok(())
+    }
+
+    fn is_interrupted(&self) -> bool {
+        let status = self.vault.index.status();
+        status.is_damaged || is_stopped(&status)
+    }
+
+    fn has(&self, prefix: &[u8]) -> Result<bool, SetError> {
+        Ok(self.vault.index.set.scan(prefix, &[]).next().transpose()?.is_some())
+    }
+
+    /// Starts new indexes, and retires those that were dropped. Their entries stay, since a request may be reading them.
+    fn adopt(&mut self, registry: Arc<Registry>) -> Result<(), Failure> {
+        let set = &self.vault.index.set;
+        for (name, record_type) in &registry.record_types {
+            let is_known = self.types.contains_key(name) && self.registry.record_types.get(name) == Some(record_type);
+            if is_known || !(self.types.contains_key(name) || self.has(&prefix(name, &[]))?) {
+                continue;
+            }
+            let (wanted, all) = (completions(name, record_type), prefix(name, &[COMPLETE]));
+            set.remove_where(&all, |entry| !wanted.contains(entry))?;
+            if set.scan(&all, &[]).collect::<Result<BTreeSet<_>, _>>()? != wanted {
+                log::info!("adding the private records of the type {name} to its new indexes");
+                self.backlog.insert(name.clone(), vec![]);
+            }
+            self.sweeps.entry(name.clone()).or_default();
+            self.types.insert(name.clone(), fields_of(record_type).cloned().collect());
+        }
+        self.registry = registry;
+        Ok(())
+    }
+
+    fn add_blocks(&mut self, head: Height) -> Result<(), Failure> {
+        if self.registry.rules < PrivateRecord::SINCE {
+            self.height = head;
+        }
+        self.vault.index.status().building_to = (head.get() > self.height.get() + AT_ONCE as u64).then_some(head);
+        let mut reported = Instant::now();
+        while self.height < head && !self.is_interrupted() {
+            let height = self.height.next();
+            self.add_block(height)?;
+            self.height = height;
+            if height.get().is_multiple_of(AT_ONCE as u64) {
+                self.write()?;
+            }
+            if reported.elapsed() >= PAUSE {
+                log::info!(height = height.get(); "private records are indexed up to block {height} of {head}");
+                reported = Instant::now();
+            }
+        }
+        if self.entries.is_empty() && self.purged.is_empty() { Ok(()) } else { self.write() }
+    }
+
+    fn add_block(&mut self, height: Height) -> Result<(), Failure> {
+        if let Some(block) = self.ledger.recent(height) {
+            let mut all = block.transactions.iter();
+            return all.try_for_each(|one| self.add_transaction(&one.id, one.effect.kind(), one.private_ids()));
+        }
+        let block = self.ledger.block(height)?.ok_or_else(|| ReadError(format!("block {height} is missing")))?;
+        for bytes in &block.transactions {
+            let (signed, body) =
+                open(bytes.as_slice()).map_err(|error| ReadError(format!("block {height}: {error}")))?;
+            let id = id_of(&body.network, &signed.body);
+            self.add_transaction(&id, body.operation.kind(), body.operation.private_ids(id))?;
+        }
+        Ok(())
+    }
+
+    fn add_transaction<'t>(
+        &mut self,
+        id: &Hash,
+        kind: Kind<'_>,
+        records: impl Iterator<Item = (Hash, &'t PrivateRecord)>,
+    ) -> Result<(), Failure> {
+        let own = &self.vault.own;
+        for (id, private) in records.filter(|(_, private)| private.recipients().any(|name| name == own)) {
+            self.add_committed(&id, private)?;
+        }
+        let Kind::Custody(change) = kind else { return Ok(()) };
+        if self.ledger.locate(id)?.is_none_or(|found| !found.outcome.is_ok()) {
+            return Ok(());
+        }
+        let Some(private) = self.ledger.private_record(change.record())?.map(|found| found.record) else {
+            return Ok(());
+        };
+        match (change, Scope::of(&private), private.keyed.as_ref().and_then(|keyed| keyed.tag())) {
+            (CustodyChange::Share(share), ..) if share.with == *own => self.add_committed(&share.record, &private)?,
+            (CustodyChange::Purge(_), Some(scope), Some(tag)) => {
+                self.purged.entry(scope.record_type.clone()).or_default().insert(trace(&scope, tag));
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn add_committed(&mut self, id: &Hash, private: &PrivateRecord) -> Result<(), Failure> {
+        let Some((scope, keyed)) = Scope::of(private).zip(private.keyed) else { return Ok(()) };
+        let (Some(tag), table) = (keyed.tag(), TagTable::at(&self.state, Moment::LATEST)) else { return Ok(()) };
+        // The loser of a race has the tag of the winner.
+        let made = table.get(&scope, Some(tag), keyed.revision())?.filter(|made| made.content().record == *id);
+        let Some(made) = made else { return Ok(()) };
+        let location = Location { owner: made.owner.clone(), first_holders: scope.holders, tag: *tag };
+        self.add(&scope.record_type, &location, &made.content(), self.awaited_as(&made.readers)).map(drop)
+    }
+
+    fn awaited_as(&self, readers: &[Name]) -> &'static [u8] {
+        if readers.contains(&self.vault.own) { AWAITED_AS_READER } else { AWAITED_AS_HOLDER }
+    }
+
+    /// Adds the entries of a revision. Returns `false` if its content is awaited.
+    fn add(&mut self, name: &Name, location: &Location, id: &ContentId, awaited: &[u8]) -> Result<bool, Failure> {
+        let registry = self.registry.clone();
+        let Some(record_type @ RecordType { keyed: Some(rules), .. }) = registry.record_types.get(name) else {
+            return Ok(true);
+        };
+        let scope = Scope { record_type: name.clone(), holders: location.first_holders.clone() };
+        // The vault may not have seen the purge yet, and a sweep would miss new entries.
+        let last = TagTable::at(&self.state, Moment::LATEST).last(&scope, Some(&location.tag))?;
+        if last.is_some_and(|last| last.standing == Standing::Purged) {
+            return Ok(true);
+        }
+        let content = self.vault.get(id)?.map(|content| content.record);
+        if content.is_none() && self.vault.is_purged(&id.record)? {
+            return Ok(true);
+        }
+        let trace = trace(&scope, &location.tag);
+        let mut new = vec![prefix(name, &[PRESENT, &trace])];
+        let fields = self.types.entry(name.clone()).or_insert_with(|| {
+            new.extend(completions(name, record_type));
+            fields_of(record_type).cloned().collect()
+        });
+        if content.is_none() {
+            new.push(entry(&prefix(name, &[awaited, &id.to_bytes()]), &[0], Some(location), &trace));
+        }
+        // Dishonest holders can give a reader anything. A content without a key cannot be found.
+        if let Some(content) = &content
+            && let Ok(record) = Edit::create(name.clone(), content.clone()).id(rules, &location.owner)
+            && let Ok(json) = content.in_place()
+        {
+            let record = format!("{}\0{}", record.key, record.owner.as_ref().map_or("", Name::as_str)).into_bytes();
+            let under = |subject: &[u8], value: &[u8]| entry(&prefix(name, &[subject, value]), &record, None, &trace);
+            new.push(entry(&prefix(name, &[KEYS]), &record, Some(location), &trace));
+            for field in &*fields {
+                new.extend(keys(json, field).iter().map(|value| under(&subject(VALUES, field), value)));
+            }
+            for (field, _, named) in references(rules, content).unwrap_or_default() {
+                new.push(under(&subject(LINKS, field), &target(&named)));
+            }
+        }
+        new.retain(|entry| entry.len() <= MAX_ENTRY_BYTES);
+        self.bytes += new.iter().map(Vec::len).sum::<usize>();
+        self.entries.append(&mut new);
+        if self.bytes > BATCH_BYTES {
+            self.write()?;
+        }
+        Ok(content.is_some())
+    }
+
+    /// Indexes those of these contents that are awaited. `None` stands for all.
+    fn add_arrivals(&mut self, arrivals: Option<&[ContentId]>) -> Result<(), Failure> {
+        let (vault, mut done) = (self.vault, Vec::new());
+        let lists =
+            self.types.keys().flat_map(|name| [AWAITED_AS_HOLDER, AWAITED_AS_READER].map(|it| (name.clone(), it)));
+        for (name, awaited) in Vec::from_iter(lists) {
+            let all = prefix(&name, &[awaited]);
+            let prefixes: BTreeSet<Vec<u8>> = match arrivals {
+                _ if !self.has(&all)? => continue,
+                Some(ids) => ids.iter().map(|id| prefix(&name, &[awaited, &id.to_bytes()])).collect(),
+                None => [all.clone()].into(),
+            };
+            for entry in prefixes.iter().flat_map(|prefix| vault.index.set.scan(prefix, &[])) {
+                let entry = entry?;
+                let id = entry.get(all.len()..all.len() + size_of::<ContentId>()).and_then(ContentId::from_bytes);
+                if let Some((id, location)) = id.zip(location(&entry))
+                    && vault.holds(&id)?
+                    && self.add(&name, &location, &id, awaited)?
+                {
+                    done.push(entry);
+                }
+                if done.len() >= AT_ONCE {
+                    self.replace(mem::take(&mut done))?;
+                }
+                if self.is_interrupted() {
+                    break;
+                }
+            }
+        }
+        if done.is_empty() { Ok(()) } else { self.replace(done) }
+    }
+
+    fn replace(&mut self, awaited: Vec<Vec<u8>>) -> Result<(), Failure> {
+        self.write()?;
+        Ok(self.vault.index.set.remove(awaited)?)
+    }
+
+    /// Adds some records to the new indexes of their type. Its other indexes stay in use meanwhile.
+    fn add_backlog(&mut self) -> Result<(), Failure> {
+        let Some((name, from)) = self.backlog.pop_first() else { return Ok(()) };
+        let (vault, state) = (self.vault, self.state.clone());
+        let table = TagTable::at(&state, Moment::LATEST);
+        let mut records = vault.index.set.scan(&prefix(&name, &[KEYS]), &from);
+        for entry in records.by_ref().take(AT_ONCE) {
+            let Some(location) = location(&entry?) else { continue };
+            let scope = Scope { record_type: name.clone(), holders: location.first_holders.clone() };
+            for made in (1..=u64::MAX).map_while(|number| table.get(&scope, Some(&location.tag), number).transpose()) {
+                let made = made?;
+                let id = made.content();
+                if vault.is_lacking(&id)? || vault.holds(&id)? {
+                    self.add(&name, &location, &id, self.awaited_as(&made.readers))?;
+                }
+            }
+        }
+        if let Some(next) = records.next().transpose()? {
+            self.backlog.insert(name, next);
+        } else if let Some(record_type) = self.registry.record_types.get(&name) {
+            log::info!("the indexes of the type {name} have all its private records");
+            self.entries.extend(completions(&name, record_type));
+        }
+        self.write()
+    }
+
+    /// Removes some entries of purged records. That takes a pass over their type, so requests are served between steps.
+    fn sweep(&mut self) -> Result<(), Failure> {
+        let set = &self.vault.index.set;
+        for (name, (mut traces, from)) in mem::take(&mut self.sweeps) {
+            let notes = prefix(&name, &[PURGED]);
+            if traces.is_empty() {
+                for note in set.scan(&notes, &[]).take(SWEPT_AT_ONCE) {
+                    let trace: Option<Trace> = note?.last_chunk().copied();
+                    traces.extend(trace);
+                }
+            }
+            if traces.is_empty() {
+                continue;
+            }
+            let mut entries = set.scan(&prefix(&name, &[]), &from);
+            let mut found = entries.by_ref().take(SWEPT_AT_ONCE).collect::<Result<Vec<_>, _>>()?;
+            found.retain(|entry| belongs_to(entry, &traces) && !entry.starts_with(&notes));
+            let next = entries.next().transpose()?;
+            if !found.is_empty() {
+                set.remove(found)?;
+            }
+            // The notes go last, so that the sweep is repeated after a crash.
+            if next.is_none() {
+                set.remove_where(&notes, |note| belongs_to(note, &traces))?;
+            }
+            self.sweeps.insert(name, next.map(|next| (traces, next)).unwrap_or_default());
+        }
+        Ok(())
+    }
+
+    fn write(&mut self) -> Result<(), Failure> {
+        let set = &self.vault.index.set;
+        for (name, traces) in mem::take(&mut self.purged) {
+            self.entries.retain(|entry| !belongs_to(entry, &traces));
+            for trace in &traces {
+                if self.has(&prefix(&name, &[PRESENT, trace]))? {
+                    self.entries.push(prefix(&name, &[PURGED, trace]));
+                    self.sweeps.entry(name.clone()).or_default();
+                }
+            }
+        }
+        self.bytes = 0;
+        Ok(set.insert(mem::take(&mut self.entries), &marker(self.ledger, self.height)?)?)
+    }
+}

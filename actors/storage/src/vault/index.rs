@@ -1,0 +1,263 @@
+//! The index of private records with a key: its entries, and how requests read it. [`crate::index::PrivateIndexer`]
+//! writes it.
+//!
+//! | after the type and a zero byte | then | means |
+//! |---|---|---|
+//! | `k` | name, [`Location`] | a revision of this record is here |
+//! | `v`, field, value | name | some revision has this value |
+//! | `l`, field, key | name | some revision names this key |
+//! | `wh` or `wr`, [`ContentId`] | [`Location`] | this revision is still to come, for a holder or a reader |
+//! | `r` | | the record has entries |
+//! | `p` | | the record was purged, and its entries are being removed |
+//! | `c`, `v` or `l`, field | | this field's entries are complete |
+//!
+//! All but `c` end with the record's [`Trace`], so a purge needs no content. Readers check each candidate against the
+//! ledger.
+
+use std::{
+    cell::{OnceCell, RefCell},
+    collections::BTreeMap,
+    iter,
+    path::Path,
+    sync::{Condvar, Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
+
+use minidlt_protocol::{
+    codec,
+    contract::SharedReader,
+    private::{ContentId, PrivateContent, PrivateRefused},
+    state::StateError,
+    tagged::{Contents, HoldingsError, Location, Scope},
+    types::{Height, Name},
+};
+
+use super::{
+    Vault,
+    rows::{HELD, LACKING},
+    sorted_set::{MAX_ENTRY_BYTES, SetError, SortedSet},
+};
+
+pub const KEYS: &[u8] = b"k";
+pub const VALUES: &[u8] = b"v";
+pub const LINKS: &[u8] = b"l";
+const AWAITED: &[u8] = b"w";
+pub const AWAITED_AS_HOLDER: &[u8] = b"wh";
+pub const AWAITED_AS_READER: &[u8] = b"wr";
+pub const PRESENT: &[u8] = b"r";
+pub const PURGED: &[u8] = b"p";
+pub const COMPLETE: &[u8] = b"c";
+
+/// Limit: how long a request waits for the index of private records. Beyond it: 503.
+const PRIVATE_INDEX_WAIT: Duration = Duration::from_secs(2);
+/// Up to this number, the missing revisions of a type are counted.
+const MAX_COUNTED: usize = 10_000;
+/// Most new contents that are remembered for the indexer.
+const MAX_ARRIVALS: usize = 1 << 16;
+
+/// The beginning of a record's id in the state, which all members know.
+pub type Trace = [u8; 16];
+
+pub fn prefix(record_type: &Name, parts: &[&[u8]]) -> Vec<u8> {
+    [record_type.as_str().as_bytes(), &[0], &parts.concat()].concat()
+}
+
+/// `kind` is [`VALUES`] or [`LINKS`].
+pub fn subject(kind: &[u8], field: &str) -> Vec<u8> {
+    [kind, field.as_bytes(), &[0]].concat()
+}
+
+/// What a reference has in common with the key of its target, whether or not it names an owner.
+pub fn target(name: &str) -> Vec<u8> {
+    name.bytes().take_while(|byte| *byte != b'@').chain([0]).collect()
+}
+
+/// A `name` is a key and its owner, with a zero byte between them. Its offset is stored, since values differ in length.
+pub fn entry(prefix: &[u8], name: &[u8], location: Option<&Location>, trace: &Trace) -> Vec<u8> {
+    let location = location.map(|it| codec::encode(&(&it.owner, &it.first_holders, &it.tag))).unwrap_or_default();
+    [prefix, name, &[0], &location, &(prefix.len() as u16).to_be_bytes(), trace].concat()
+}
+
+/// The name and the encoded location in an entry.
+pub fn parts(entry: &[u8]) -> Option<(&[u8], &[u8])> {
+    let (rest, _): (_, &Trace) = entry.split_last_chunk()?;
+    let (rest, offset) = rest.split_last_chunk()?;
+    let rest = rest.get(usize::from(u16::from_be_bytes(*offset))..)?;
+    let end = memchr::memchr_iter(0, rest).nth(1)?;
+    Some((&rest[..end], &rest[end + 1..]))
+}
+
+pub fn location(entry: &[u8]) -> Option<Location> {
+    let (owner, first_holders, tag) = codec::decode(parts(entry)?.1, MAX_ENTRY_BYTES).ok()?;
+    Some(Location { owner, first_holders, tag })
+}
+
+/// What the indexer shares with the vault and with requests.
+pub struct PrivateIndex {
+    pub set: SortedSet,
+    status: Mutex<Status>,
+    changed: Condvar,
+}
+
+#[derive(Default)]
+pub struct Status {
+    /// `None` before an indexer is started, and `false` when it is to end.
+    pub is_running: Option<bool>,
+    /// Counts the calls for an update.
+    pub requested: u64,
+    /// The index has all that was committed or stored before this call.
+    pub served: u64,
+    /// New contents. `None` if they are not all known.
+    pub arrivals: Option<Vec<ContentId>>,
+    /// The end of a long update that is under way.
+    pub building_to: Option<Height>,
+    pub is_damaged: bool,
+    /// How often it was cleared.
+    pub generation: u64,
+}
+
+impl PrivateIndex {
+    pub(super) fn open(data_dir: &Path) -> Result<Self, SetError> {
+        let set = match SortedSet::open(data_dir) {
+            Err(error) if error.is_damage() => {
+                log::warn!(error:%; "the index of private records is damaged, and is rebuilt: {error}");
+                SortedSet::erase(data_dir).and_then(|()| SortedSet::open(data_dir))
+            }
+            opened => opened,
+        };
+        Ok(Self { set: set?, status: Mutex::default(), changed: Condvar::new() })
+    }
+
+    pub fn status(&self) -> MutexGuard<'_, Status> {
+        self.status.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub fn update<T>(&self, change: impl FnOnce(&mut Status) -> T) -> T {
+        let result = change(&mut self.status());
+        self.changed.notify_all();
+        result
+    }
+
+    /// Returns whether the condition was met in time.
+    pub fn wait(&self, timeout: Duration, is_met: impl Fn(&Status) -> bool) -> bool {
+        let waited = self.changed.wait_timeout_while(self.status(), timeout, |status| !is_met(status));
+        !waited.unwrap_or_else(PoisonError::into_inner).1.timed_out()
+    }
+
+    /// Calls for an update, and returns the number of the call.
+    pub fn wake(&self) -> u64 {
+        self.update(|status| {
+            status.requested += 1;
+            status.requested
+        })
+    }
+
+    pub(super) fn arrived(&self, ids: impl Iterator<Item = ContentId>) {
+        self.update(|status| {
+            status.arrivals.take_if(|all| all.len() >= MAX_ARRIVALS);
+            if let Some(all) = &mut status.arrivals {
+                all.extend(ids);
+            }
+            status.requested += 1;
+        });
+    }
+}
+
+/// The vault as one request reads it. It waits for the index at most once, so later blocks do not delay it.
+pub struct IndexedContents<'a> {
+    vault: &'a Vault,
+    state: &'a SharedReader,
+    generation: u64,
+    is_current: OnceCell<bool>,
+    /// The types that were read, with the number of their missing revisions. `None` for one without private records.
+    types: RefCell<BTreeMap<Name, Option<usize>>>,
+}
+
+impl Vault {
+    pub fn contents<'a>(&'a self, state: &'a SharedReader) -> IndexedContents<'a> {
+        let generation = self.index.status().generation;
+        IndexedContents { vault: self, state, generation, is_current: OnceCell::new(), types: RefCell::default() }
+    }
+
+    /// Whether the blocks up to this one have nothing for this organisation.
+    fn is_empty_at(&self, height: Height) -> bool {
+        let searched = *self.searched.borrow();
+        searched >= height && [LACKING, HELD].into_iter().all(|kind| self.rows(kind).next().is_none())
+    }
+}
+
+impl IndexedContents<'_> {
+    /// How many revisions this node is still getting, of the types that were read.
+    pub fn lacking(&self) -> usize {
+        self.types.borrow().values().flatten().sum()
+    }
+
+    /// Whether this organisation holds one of those. What it only reads, others can withhold for ever.
+    pub fn lacks_held(&self, record_type: &Name) -> Result<bool, HoldingsError> {
+        let mut awaited = self.scan(&prefix(record_type, &[AWAITED_AS_HOLDER]), &[]);
+        Ok(self.lacking() > 0 && awaited.next().transpose()?.is_some())
+    }
+
+    /// Whether a type has entries. Call this before [`Self::scan`]: it waits until they are up to date.
+    pub(crate) fn has(&self, record_type: &Name) -> Result<bool, HoldingsError> {
+        if let Some(known) = self.types.borrow().get(record_type) {
+            return Ok(known.is_some());
+        }
+        let (index, mut lacking) = (&self.vault.index, None);
+        let Status { is_running, building_to, .. } = *index.status();
+        let is_empty = is_running.is_none() || building_to.is_some_and(|height| self.vault.is_empty_at(height));
+        if !is_empty && Scope::exists_for(self.state, record_type)? {
+            let is_current = self.is_current.get_or_init(|| {
+                let call = index.wake();
+                index.wait(PRIVATE_INDEX_WAIT, |status| status.served >= call)
+            });
+            if !is_current {
+                return Err(PrivateRefused::NotHere.into());
+            }
+            // Counted first: what arrives during the request may be missed.
+            let mut awaited = self.scan(&prefix(record_type, &[AWAITED]), &[]).take(MAX_COUNTED);
+            let count = awaited.try_fold(0, |count, entry| entry.map(|_| count + 1))?;
+            lacking = self.scan(&prefix(record_type, &[]), &[]).next().transpose()?.map(|_| count);
+        }
+        self.types.borrow_mut().insert(record_type.clone(), lacking);
+        Ok(lacking.is_some())
+    }
+
+    /// As [`SortedSet::scan`]. Damage starts a rebuild, and a rebuild ends the scan with an error.
+    pub(crate) fn scan<'s>(
+        &'s self,
+        prefix: &[u8],
+        from: &[u8],
+    ) -> impl Iterator<Item = Result<Vec<u8>, HoldingsError>> + use<'s> {
+        let (index, generation): (&'s PrivateIndex, _) = (&self.vault.index, self.generation);
+        let mut entries = index.set.scan(prefix, from);
+        iter::from_fn(move || {
+            let next = entries.next();
+            if index.status().generation != generation {
+                return Some(Err(PrivateRefused::NotHere.into()));
+            }
+            Some(next?.map_err(|error| {
+                if !error.is_damage() {
+                    return HoldingsError::State(StateError(error.to_string()));
+                }
+                index.status().is_damaged = true;
+                index.wake();
+                PrivateRefused::NotHere.into()
+            }))
+        })
+    }
+}
+
+impl Contents for IndexedContents<'_> {
+    fn content(&self, id: &ContentId) -> Result<Option<PrivateContent>, StateError> {
+        self.vault.get(id).map_err(|error| StateError(error.to_string()))
+    }
+
+    fn locate(&self, record_type: &Name, key: &str) -> Result<Vec<Location>, HoldingsError> {
+        if !self.has(record_type)? {
+            return Ok(vec![]);
+        }
+        let entries = self.scan(&prefix(record_type, &[KEYS, key.as_bytes(), &[0]]), &[]);
+        entries.filter_map(|entry| entry.map(|entry| location(&entry)).transpose()).collect()
+    }
+}

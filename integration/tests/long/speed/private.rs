@@ -1,0 +1,91 @@
+//! How fast the records of a private type are loaded and found.
+
+use std::{
+    fs,
+    ops::Range,
+    time::{Duration, Instant},
+};
+
+use minidlt_integration::{Client, Cluster, Mode, PATIENCE, Random, commands::expect, figures, until};
+use serde_json::{Value, json};
+
+/// The number of distinct values in the indexed field.
+const ACCOUNTS: usize = 100;
+
+/// By what factor a figure may miss its target.
+fn tolerance() -> u32 {
+    if figures::knob("TEST_SPEED_TARGETS", 0) == 1 { 1 } else { 4 }
+}
+
+fn start(nodes: usize, holders: &[&str]) -> Cluster {
+    let mut cluster = Cluster::init(nodes, Mode::Bft);
+    let fields = ["number", "seller", "buyer", "account", "amount"].map(|field| (field, json!({"type": "string"})));
+    let schema = json!({"properties": Value::from_iter(fields)});
+    let mut types = json!({"invoice": {"schema": schema, "keyed": {"key": ["number"]}, "indexes": ["account"]}});
+    if !holders.is_empty() {
+        types["invoice"]["keyed"]["private"] = json!({"holders": holders});
+    }
+    cluster.change_genesis(|genesis| genesis.record_types = serde_json::from_value(types).expect("types"));
+    cluster.start_all();
+    let connected = || expect(&cluster, "admin", "status", 0, &[]).matches(": connected").count();
+    until("the gateway is connected with all", || connected() == nodes - 1);
+    cluster
+}
+
+/// The time of the whole command. The rows alternate between three buyers.
+fn load(cluster: &Cluster, numbers: Range<usize>) -> Duration {
+    let row = |at: usize| format!("INV-{at},Org01,Org0{},A-{},{at}.50\n", 2 + at % 3, at % ACCOUNTS);
+    let sheet = format!("number,seller,buyer,account,amount\n{}", String::from_iter(numbers.clone().map(row)));
+    fs::write(cluster.directory.path().join("invoices.csv"), sheet).expect("written");
+    let began = Instant::now();
+    expect(cluster, "trader", "submit invoices.csv --type invoice", 0, &[&format!("{} new", numbers.len())]);
+    began.elapsed()
+}
+
+#[test]
+fn private_rows_load_at_two_fifths_of_the_public_rate() {
+    let public = load(&start(4, &[]), 0..50_000);
+    figures::time("load_public", public);
+    let private = load(&start(4, &["/seller", "/buyer"]), 0..50_000);
+    figures::time("load_private", private);
+    let ratio = public.div_duration_f64(private);
+    figures::count("private_rate_percent", (100.0 * ratio).round());
+    assert!(ratio * f64::from(tolerance()) >= 0.4, "{private:?} against {public:?}");
+}
+
+#[test]
+fn many_private_records_are_found_quickly_in_bounded_memory() {
+    const SHEET: usize = 100_000;
+    let records = figures::knob("TEST_PRIVATE_RECORDS", if tolerance() == 1 { 1_000_000 } else { 20_000 }) as usize;
+    let cluster = start(1, &["/seller"]);
+    for first in (0..records).step_by(SHEET) {
+        figures::time("private_sheet", load(&cluster, first..records.min(first + SHEET)));
+        println!("peak so far: {} MiB", cluster.peak_memory(0));
+    }
+    until("all are indexed", || cluster.request(0, "trader", "/v1/records/invoice?limit=1", &[]).0 == 200);
+
+    let (mut client, mut random) = (Client::new(&cluster, 0, "trader").patient(), Random::seeded());
+    // Returns the 95th percentile. Each path ends with a random number, and its answer has at least `least` records.
+    let mut measure = |name: &str, path: &str, bound: usize, least: usize| {
+        let mut times = [(); 200].map(|()| {
+            let head = format!("GET /v1/records/invoice{path}{} HTTP/1.1\r\n", random.below(bound));
+            let began = Instant::now();
+            let (status, body) = client.request(&head, &[], PATIENCE).expect("an answer");
+            let took = began.elapsed();
+            assert!(status == 200 && body.matches("\"private_id\"").count() >= least, "{head}: {body}");
+            took
+        });
+        times.sort();
+        for (figure, at) in [("median", 99), ("p95", 189), ("max", 199)] {
+            figures::count(&format!("private_{name}_{figure}_us"), times[at].as_micros());
+        }
+        times[189]
+    };
+    let lookup = measure("lookup", "/INV-", records, 1);
+    let page = measure("page", "?limit=100&where=account:eq:A-", ACCOUNTS, (records / ACCOUNTS).min(100));
+    let memory = cluster.peak_memory(0);
+    figures::count("private_records", records);
+    figures::count("private_peak_mib", memory);
+    let limit = |millis| Duration::from_millis(millis) * tolerance();
+    assert!(lookup < limit(10) && page < limit(100) && memory <= 500, "{lookup:?}, {page:?}, {memory} MiB");
+}

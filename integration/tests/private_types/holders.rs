@@ -1,0 +1,109 @@
+//! Who gets a record, and what they can do with it.
+
+use std::fs;
+
+use minidlt_integration::{Memory, checker, until};
+use serde_json::json;
+
+use super::{BANK, BUYER, LOAD, Market, READER, SELLER};
+
+#[test]
+fn rows_go_to_their_own_parties() {
+    let mut market = Market::start();
+    let audiences = ["2 records private to Org01, Org02; read by Org04", "1 record private to Org01;", "5 new"];
+    let said = market.load("A,Org02,open B,Org03,open C,Org02,paid D,Org03,paid E,,draft", &audiences);
+    assert_eq!(said.matches("transaction ").count(), 3, "one for each set of holders: {said}");
+    let all = "A:open B:open C:paid D:paid E:draft";
+    for (who, expected) in [(SELLER, all), (BUYER, "A:open C:paid"), (BANK, "B:open D:paid"), (READER, all)] {
+        market.lists(who, expected);
+    }
+    market.fails(BANK, "record show invoice A", 1, &["there is no"]);
+    market.run(BUYER, "record proof invoice C --disclose note --out proof.json", &[]);
+    market.verifies("proof.json", &["revision 1 of invoice C@Org01 is the current one", "paid"]);
+    market.run(BUYER, &format!("receipt {} --disclose note --out receipt.json", market.private_id("C")), &[]);
+    assert!(!market.verifies("receipt.json", &["\"paid\""]).contains("\"open\""));
+    checker::check(&mut market.0, &Memory::default());
+}
+
+#[test]
+fn bank_joins_gets_the_attachments_acts_and_leaves() {
+    let market = Market::start();
+    market.sheet("A,Org02,haggling");
+    market.write("terms.txt", "net 30");
+    market.commit(SELLER, &format!("{LOAD} --attach terms.txt"), &["1 new"]);
+    market.commit(BUYER, "record set invoice A note=agreed", &[]);
+    let finance = "record set invoice A financier=Org03";
+    market.fails(SELLER, finance, 1, &["submitter of Org03", "--propose"]);
+    assert!(!market.has_stored(BANK));
+    assert!(market.join(BANK, finance).contains("Org03 joins"));
+    market.run(BANK, "private show invoice A --save saved", &["agreed"]);
+    assert_eq!(fs::read_to_string(market.0.directory.path().join("saved/terms.txt")).unwrap(), "net 30");
+
+    market.commit(BANK, "record set invoice A note=financed", &[]);
+    market.lists(BUYER, "A:financed");
+    market.commit(SELLER, "record set invoice A financier= note=repaid", &["Org03 leaves"]);
+    market.commit(SELLER, "record set invoice A note=archived", &[]);
+    market.lists(BUYER, "A:archived");
+    market.run(BANK, "record show invoice A", &["repaid", "superseded by revision 6"]);
+    let history = market.run(BANK, "record history invoice A", &["agreed", "financed", "repaid"]);
+    assert!(!history.contains("haggling") && !history.contains("archived"), "{history}");
+    market.fails(BANK, "record set invoice A note=again", 1, &["hold"]);
+}
+
+#[test]
+fn purge_needs_the_current_holders_and_destroys_one_record_everywhere() {
+    let market = Market::start();
+    market.load("A,Org02,open B,Org02,open", &["2 new"]);
+    let first = market.private_id("A");
+    market.join(BANK, "record set invoice A buyer=Org03");
+    let second = market.private_id("A");
+    market.lists(READER, "A:open B:open");
+    market.lists(BUYER, "A:open B:open");
+
+    let purge = format!("private purge {first}");
+    market.fails(SELLER, &purge, 1, &["admin of Org03"]);
+    market.fails(BUYER, &purge, 1, &["only organisations that the record names"]);
+    market.agree(&purge, &[BANK]);
+    for (who, left) in [(SELLER, "B:open"), (BUYER, "B:open"), (BANK, ""), (READER, "B:open")] {
+        market.lists(who, left);
+        for path in [&first, &second].map(|id| format!("/v1/transactions/{id}/private")) {
+            until("it is destroyed", || [403, 404].contains(&market.get(who, &path).0));
+        }
+    }
+    market.fails(SELLER, LOAD, 2, &["line 2", "its key stays taken"]);
+}
+
+#[test]
+fn public_and_private_edits_apply_together_or_not_at_all() {
+    let market = Market::start();
+    market.write("lot.json", json!({"number": "L", "note": "stored"}));
+    market.commit(SELLER, "submit lot.json --type lot", &["1 new"]);
+    let write = |number: &str, note: &str| {
+        let invoice = json!({"number": number, "seller": "Org01", "buyer": "Org02", "note": "open", "lot": "L"});
+        let lot = json!({"type": "lot", "key": "L", "set": {"note": note}});
+        market.write("edits.json", json!([lot, {"type": "invoice", "create": invoice}]));
+    };
+    write("B", "promised");
+    market.commit(SELLER, "record apply edits.json --out late.json", &[]);
+    write("A", "sold");
+    market.commit(SELLER, "record apply edits.json", &["1 record private to Org01, Org02"]);
+    market.fails(SELLER, "send late.json", 1, &["it has revision 2"]);
+
+    let (invoices, (_, lot)) = (market.lists(BUYER, "A:open"), market.get(BANK, "/v1/records/lot/L"));
+    assert_eq!((&lot["content"]["note"], &lot["transaction"]), (&json!("sold"), &invoices[0]["transaction"]));
+    market.run(BUYER, "record links invoice A", &["lot L@Org01"]);
+    market.run(BUYER, "record links lot L", &["invoice A@Org01"]);
+    assert!(!market.run(BANK, "record links lot L", &[]).contains("A@Org01") && !market.has_stored(BANK));
+}
+
+#[test]
+fn deleted_index_is_rebuilt() {
+    let mut market = Market::start();
+    market.load("A,Org02,open B,Org02,open", &["2 new"]);
+    market.commit(BUYER, "record set invoice B note=paid", &[]);
+    market.0.kill_node(BUYER);
+    fs::remove_dir_all(market.0.node(BUYER).join("data/private.index")).unwrap();
+    market.start_node(BUYER);
+    market.lists(BUYER, "A:open B:paid");
+    assert!(!market.run(BUYER, "record list invoice --where note:eq:open", &["A@Org01"]).contains("B@Org01"));
+}

@@ -1,0 +1,96 @@
+//! Single edits that take effect together, public or private.
+
+use minidlt_core::types::Name;
+use minidlt_rules::{
+    keyed::Edit,
+    rows::{ComparedRow, RowStatus, Rows, SheetRow},
+};
+use serde::Deserialize;
+
+use crate::{
+    error::{Error, Result},
+    host::{Host, KeyedTypes, compare_all},
+    private::{agree_on_secret, check_holders, content_of},
+    sheet::{Change, fields_of, replaced},
+};
+
+#[derive(Debug, Clone, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct HeldEdit {
+    pub edit: Edit,
+    /// Those of its record, in order. Empty if that is public, or if its type decides.
+    #[serde(default)]
+    pub holders: Vec<Name>,
+}
+
+impl HeldEdit {
+    fn has_private_type(&self, types: &KeyedTypes) -> bool {
+        types.get(&self.edit.record_type).is_some_and(|rules| rules.private.is_some())
+    }
+
+    /// Whether only nodes of the user's organisation may see it.
+    pub fn may_be_private(&self, types: &KeyedTypes) -> bool {
+        !self.holders.is_empty() || self.has_private_type(types)
+    }
+
+    /// Has the node check it.
+    pub async fn check<H: Host>(&self, host: &H, types: &KeyedTypes, accept_keys: bool) -> Result<Change, H::Error> {
+        let (Self { edit, holders }, private) = (self.clone(), self.has_private_type(types));
+        let content = content_of(&edit).ok_or_else(|| Error::refused("bad-request", "it has no content"))?;
+        let rows = vec![SheetRow { content, revision: edit.replaces, owner: edit.owner.clone() }];
+        let (insist, cancel) = (accept_keys || edit.replaces.is_some(), edit.content.is_none());
+        let asked = Rows { rows, insist, cancel, holders: holders.clone(), private, ..Rows::default() };
+        let mut verdict = compare_all(host, &edit.record_type, asked.clone()).await?.remove(0);
+        if private && verdict.refusal.as_ref().is_some_and(|refusal| refusal.kind == "bad-reference") {
+            verdict = compare_all(host, &edit.record_type, Rows { skip_references: true, ..asked }).await?.remove(0);
+        } else if verdict.status == RowStatus::Unchanged && edit.replaces.is_some() && !edit.documents.is_empty() {
+            match compare_all(host, &edit.record_type, Rows { attach: true, ..asked }).await {
+                // Nodes of release 0.3 need a change of the content.
+                Err(error) if error.is("bad-request") => {}
+                again => verdict = again?.remove(0),
+            }
+        }
+        if replaced(&verdict) == Some(edit.replaces.unwrap_or(0)) {
+            let private = fields_of::<H::Error>(&verdict, &holders, private)?;
+            return Ok(Change { private, ..Change::new(0, edit, verdict) });
+        }
+        Err(verdict.refusal.map(Error::Refused).unwrap_or_else(|| match verdict.status {
+            RowStatus::Cancelled => Error::refused("record-cancelled", "it was cancelled"),
+            _ if private && edit.replaces.is_none() => Error::refused("record-exists", "it exists already"),
+            RowStatus::Unchanged => Error::refused("no-change", "it already has this content"),
+            _ => Error::refused("stale-revision", "it has changed meanwhile; read it again"),
+        }))
+    }
+}
+
+/// The changes of one transaction. The node checks the private ones, and `commit` gets the secrets that these lack.
+pub async fn prepare<H: Host, T>(
+    (host, types): (&H, &KeyedTypes),
+    edits: &[HeldEdit],
+    accept_keys: bool,
+    commit: impl AsyncFn(&[Change]) -> Result<T, H::Error>,
+) -> Result<Vec<Change>, H::Error> {
+    let mut changes = Vec::new();
+    for (row, one) in edits.iter().enumerate() {
+        // Documents for a public record need no comparison.
+        let only_attaches = one.holders.is_empty()
+            && one.edit.before == one.edit.content
+            && !one.edit.documents.is_empty()
+            && types.get(&one.edit.record_type).is_none_or(|rules| !rules.is_all_private());
+        let mut checked = match one.may_be_private(types) && !only_attaches {
+            true => one.check(host, types, accept_keys).await,
+            false => Ok(Change::new(row, one.edit.clone(), ComparedRow::default())),
+        };
+        if let (Err(Error::Refused(refusal)), 2..) = (&mut checked, edits.len()) {
+            refusal.detail = format!("record {row}: {}", refusal.detail);
+            refusal.errors.iter_mut().for_each(|error| error.index = Some(row));
+        }
+        changes.push(Change { row, ..checked? });
+    }
+    check_holders::<H::Error>(&changes)?;
+    for change in changes.iter_mut().filter(|change| change.is_private() && change.private.keyed.is_none()) {
+        agree_on_secret(host, (&change.edit.record_type, &change.private.holders), &commit).await?;
+        change.private = edits[change.row].check(host, types, accept_keys).await?.private;
+    }
+    Ok(changes)
+}

@@ -1,0 +1,71 @@
+"""Which record types are private. Another organisation's node could deny it, to be sent their records."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Collection
+from contextlib import suppress
+from typing import Any
+
+from ..errors import LedgerError
+from ..user import User
+from ..verifier import ask
+from .connection import AsyncConnection
+from .io import aside
+from .node import AsyncNode
+
+TYPES_PATH = "/v1/record-types"
+# Nodes that failed are skipped for this multiple of the time that they cost.
+_BACKOFF = 10
+
+
+class AsyncPrivacy:
+    """What one user knows about private types."""
+
+    def __init__(self, connection: AsyncConnection, user: User) -> None:
+        self._connection = connection
+        self._user = user
+        self._is_private: dict[str, bool] = {}
+        self._initial: list[str] | None = None
+        self._retry_at = 0.0
+
+    async def types(self, *, retries: bool = True) -> Any:
+        """Return the list of types, from a node of the user's organisation if one answers."""
+
+        async def get(node: AsyncNode) -> Any:
+            return await node.json("GET", TYPES_PATH)
+
+        listed, first = None, self._connection.first
+        if len(self._connection.nodes) > 1 and (began := time.monotonic()) >= self._retry_at:
+            try:
+                listed = await first(get, only=[self._user.identity.organisation], is_enough=lambda: True)
+            except LedgerError:
+                self._retry_at = began + _BACKOFF * (time.monotonic() - began)
+        listed = listed or await first(get, is_enough=lambda: not retries)
+        found = {one["name"]: bool((one.get("keyed") or {}).get("private")) for one in listed["record_types"]}
+        for name in await self._in_genesis():
+            if not found.get(name):
+                raise LedgerError(f"type {name} is private in the genesis file, but not at the node: use another node")
+        self._is_private = found
+        return listed
+
+    async def has_any(self, types: Collection[str]) -> bool:
+        """Whether any of these types is private. It is not cached, because a type can become private."""
+        await self.types()
+        return any(map(self._is_private.get, types))
+
+    async def check_public(self, name: str | None) -> None:
+        """Refuse a type that is known to be private. Only an unknown type costs a request."""
+        if name and name not in self._is_private:
+            # Signing works without a node.
+            with suppress(LedgerError):
+                await self.types(retries=False)
+        if name and (self._is_private.get(name) or name in await self._in_genesis()):
+            raise ValueError(f"type {name} is private: use records(type).load")
+
+    async def _in_genesis(self) -> list[str]:
+        if self._initial is None:
+            genesis = self._user.genesis
+            found = await aside(ask, {"private_types": {"genesis": genesis}}) if "private" in genesis else {"names": []}
+            self._initial = list(found["names"])
+        return self._initial

@@ -1,0 +1,35 @@
+//! Finds records by key, whether they are public or private.
+
+use minidlt_client::{ClientError, NodeClient, Session};
+use minidlt_client_core::private::holders;
+use minidlt_protocol::types::Name;
+use minidlt_wire::OneRecordQuery;
+
+#[derive(Debug, Default, clap::Args)]
+pub struct Privacy {
+    /// Select only private records held by exactly these organisations and yours
+    #[arg(long, value_name = "ORGANISATION,…", value_delimiter = ',')]
+    private_to: Vec<Name>,
+}
+
+impl Privacy {
+    /// Empty if none are given.
+    pub fn holders(&self, session: &Session) -> Vec<Name> {
+        if self.private_to.is_empty() { vec![] } else { holders(&session.user.identity.organisation, &self.private_to) }
+    }
+
+    pub fn query(&self, session: &Session) -> OneRecordQuery {
+        let holders = Some(self.holders(session)).filter(|all| !all.is_empty());
+        let holders = holders.map(|all| Vec::from_iter(all.iter().map(Name::as_str)).join(","));
+        OneRecordQuery { private: holders.is_none().then_some(true), holders, ..OneRecordQuery::default() }
+    }
+
+    /// The node to ask. If the records are known to be private, only the user's organisation may learn their keys.
+    pub async fn node(&self, session: &mut Session, types: &[&Name]) -> Result<NodeClient, ClientError> {
+        if !self.private_to.is_empty() {
+            return session.own_node().await;
+        }
+        let any = session.clone().into_node().await?;
+        session.node_for(any, types).await
+    }
+}

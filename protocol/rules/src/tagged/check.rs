@@ -1,0 +1,179 @@
+//! What a holder checks of a content before it endorses. That is no rule of blocks, because only holders can do it.
+
+use std::collections::BTreeSet;
+
+use super::{
+    holdings::{HeldRecord, Holdings, HoldingsError},
+    needs::needs,
+    parties::holders_after,
+    table::{Scope, TagEntry},
+    targets::Referrer,
+};
+use crate::{
+    keyed::{Edit, EditRefusal, Moment, RecordId, are_same, check_size, demands, json, keyed_type, references},
+    private::{PrivateEdit, PrivateRecord, PrivateRefused},
+    registry::{KeyRules, Policy, RecordType},
+};
+use minidlt_core::{
+    private::PrivateContent,
+    types::{Hash, Name, RulesVersion},
+};
+use minidlt_state::StateReader;
+
+const OTHER_KEY: PrivateRefused = PrivateRefused::Claim("its tag is not that of its key");
+
+type Row<'a> = (&'a PrivateRecord, &'a PrivateContent);
+
+impl<R: StateReader + ?Sized> Holdings<'_, R> {
+    /// Checks what the private records of a transaction say of their contents: tags, holders, and the signatures that
+    /// they need. `edits` are its public ones, and `author` is an organisation.
+    pub fn check(&self, edits: &[Edit], rows: &[Row<'_>], author: &Name) -> Result<(), HoldingsError> {
+        let in_row = |at: usize, error| match error {
+            HoldingsError::Refused(refused) => {
+                refused.in_row((edits.len() + rows.len() > 1).then_some(edits.len() + at)).into()
+            }
+            other => other,
+        };
+        let (mut batch, mut referring) = (BTreeSet::new(), Vec::new());
+        for (at, row) in rows.iter().enumerate() {
+            let Some((id, edit)) = self.check_row(*row, author).map_err(|error| in_row(at, error))? else { continue };
+            if !batch.insert(id) {
+                return Err(in_row(at, PrivateRefused::Duplicate.into()));
+            }
+            // A joining holder cannot tell which references are new.
+            referring.extend((!row.0.joining.contains(self.own)).then_some((at, edit)));
+        }
+        let rules_of = |edit: &Edit| keyed_type(&edit.record_type, self.registry).ok().map(|(_, rules)| rules);
+        let public = edits.iter().filter(|edit| edit.content.is_some());
+        batch.extend(public.filter_map(|edit| edit.id(rules_of(edit)?, author).ok()));
+        // References come last, so the order of the rows does not matter.
+        referring.iter().try_for_each(|(at, edit)| {
+            let ((private, content), Some(rules)) = (rows[*at], rules_of(edit)) else { return Ok(()) };
+            let from = Referrer { edit, author, holders: &private.holders, batch: &batch, moment: Moment::LATEST };
+            let check = || Ok(self.check_targets(&Vec::from_iter(references(rules, &content.record)?), &from)??);
+            check().map_err(|error| in_row(*at, error))
+        })
+    }
+
+    /// Checks all but the references. Returns the record and the edit, if that is a creation or an amendment.
+    fn check_row(
+        &self,
+        row @ (private, content): Row<'_>,
+        author: &Name,
+    ) -> Result<Option<(RecordId, Edit)>, HoldingsError> {
+        let types = &self.registry.record_types;
+        let Some((name, record_type)) = private.record_type.as_ref().and_then(|it| types.get_key_value(it)) else {
+            return Ok(None);
+        };
+        let tag = private.keyed.as_ref().and_then(PrivateEdit::tag);
+        match (Scope::of(private).zip(tag), &record_type.keyed) {
+            (Some((scope, tag)), Some(rules)) => {
+                let checked = self.check_revision(row, (scope, *tag), (record_type, rules), author)?;
+                return Ok(Some(checked).filter(|(_, edit)| edit.content.is_some()));
+            }
+            _ if !private.is_secret() => {
+                check_needs(row, name, record_type.policy_for_private(&content.record), author)?
+            }
+            _ if content.attachments.is_empty() => check_needs(row, name, None, author)?,
+            _ => return Err(PrivateRefused::Claim("a secret has no attachments").into()),
+        }
+        Ok(None)
+    }
+
+    fn check_revision(
+        &self,
+        row @ (private, content): Row<'_>,
+        (scope, tag): (Scope, Hash),
+        (record_type, rules): (&RecordType, &KeyRules),
+        author: &Name,
+    ) -> Result<(RecordId, Edit), HoldingsError> {
+        let (registry, before, replaced) = (self.registry, private.holders_before(), self.replaced(private, &scope)?);
+        let owner = replaced.as_ref().map(|entry| entry.owner.clone());
+        let mut edit = Edit { owner, ..Edit::create(scope.record_type.clone(), content.record.clone()) };
+        let id = edit.id(rules, author)?;
+        check_size(&content.record)?;
+        if private.joining.contains(self.own) {
+            // It has neither the secret nor the old content, and relies on the other holders for the rest.
+            let named = rules.private.as_ref().map(|privacy| privacy.named(&json(&content.record), &before, registry));
+            if named.is_none_or(|named| !named.contains(self.own)) {
+                return Err(PrivateRefused::OtherHolders.into());
+            }
+            return self.check_unique(&id, &scope, Some(&tag), author).map(|()| (id, edit));
+        }
+        if registry.rules >= RulesVersion::FOURTH {
+            edit.documents.clone_from(&content.attachments);
+        }
+        match replaced {
+            Some(last) => self.add_replaced(&mut edit, row, &HeldRecord { id: id.clone(), scope, tag, last })?,
+            None if self.tag(&scope, &id)?.ok_or(PrivateRefused::NotHere)? != tag => return Err(OTHER_KEY.into()),
+            None if rules.private.is_some() => self.check_unique(&id, &scope, Some(&tag), author)?,
+            None => {}
+        }
+        // This is now the key of the replaced content.
+        if edit.id(rules, author)? != id {
+            return Err(OTHER_KEY.into());
+        }
+        if let Some(privacy) = &rules.private {
+            let (old, new) = (edit.before.as_ref().map(json), json(&content.record));
+            let before = old.as_ref().map(|old| (&before[..], old));
+            if holders_after(privacy, before, &new, author, registry)? != private.holders_after() {
+                return Err(PrivateRefused::OtherHolders.into());
+            }
+        }
+        let demands = demands(&edit, record_type, rules, author, registry.rules)?;
+        check_needs(row, &id.record_type, demands.into_iter().map(|demand| demand.policy), author)?;
+        Ok((id, edit))
+    }
+
+    /// The entry that a revision replaces. Its holders are checked before any content is read, or others could test
+    /// guesses against that.
+    fn replaced(&self, private: &PrivateRecord, scope: &Scope) -> Result<Option<TagEntry>, HoldingsError> {
+        let Some((keyed, revision)) = private.keyed.and_then(|it| Some((it, it.replaces()?))) else { return Ok(None) };
+        let entry = self.table().get(scope, keyed.tag(), revision)?.ok_or(PrivateRefused::NotHere)?;
+        if entry.holders_in(scope) != private.holders_before() {
+            return Err(EditRefusal::OtherHolders.into());
+        }
+        Ok(Some(entry))
+    }
+
+    /// Turns a creation into the edit that replaces the last revision of `held`.
+    fn add_replaced(
+        &self,
+        edit: &mut Edit,
+        (private, content): Row<'_>,
+        held: &HeldRecord,
+    ) -> Result<(), HoldingsError> {
+        let (entry, before) = self.revision(held, held.last.revision)?.ok_or(PrivateRefused::NotHere)?;
+        if matches!(private.keyed, Some(PrivateEdit::Cancel { .. })) {
+            if !are_same(&before.record, &content.record) {
+                return Err(PrivateRefused::Claim("a cancellation repeats the content that it replaces").into());
+            }
+            edit.content = None;
+        }
+        if !private.joining.is_empty() {
+            let repeated = self.attachments(held, &json(&content.record))?;
+            if !repeated.iter().all(|file| content.attachments.iter().any(|given| given.name == file.name)) {
+                return Err(PrivateRefused::Claim("a revision with a joining holder repeats the attachments").into());
+            }
+            edit.documents.retain(|file| !repeated.contains(file));
+        }
+        (edit.replaces, edit.before) = (Some(entry.revision), Some(before.record));
+        Ok(())
+    }
+}
+
+fn check_needs(
+    (private, content): Row<'_>,
+    record_type: &Name,
+    policies: impl IntoIterator<Item = Policy>,
+    author: &Name,
+) -> Result<(), PrivateRefused> {
+    if needs(record_type, policies, &private.holders, author)? == private.needs {
+        return Ok(());
+    }
+    Err(PrivateRefused::Claim(if content.attachments.is_empty() {
+        "its `needs` are not the signatures that its type asks for"
+    } else {
+        "its `needs` are not the signatures that its type asks for; attach files to a step only if that has `documents: true`"
+    }))
+}

@@ -1,0 +1,165 @@
+//! What a compared row needs to become a private record.
+
+use std::collections::BTreeSet;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::{
+    holdings::{HeldRecord, Holdings, HoldingsError},
+    needs::needs,
+    parties::holders_after,
+    table::{Scope, Standing},
+    view::RecordView,
+};
+use crate::{
+    keyed::{Comparison, EditRefusal, RecordId, RowToCompare, Sheet, Verdict, json, merged},
+    private::{PrivateEdit, PrivateRecord, PrivateRefused, without},
+    registry::Policy,
+};
+use minidlt_core::{
+    limits::MAX_HOLDERS,
+    private::Attachment,
+    types::{Hash, Identity, Name},
+};
+use minidlt_state::StateReader;
+
+/// The fields of the operation `private` that only a holder's node can tell.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct PrivateFields {
+    /// Left out while the holders have no secret for the type. Submit one, and compare again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub keyed: Option<PrivateEdit>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub needs: Option<Policy>,
+    /// This and the rest come only if the request has `private`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub holders: Vec<Name>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub readers: Vec<Name>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub first_holders: Vec<Name>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub joining: Vec<Name>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub leaving: Vec<Name>,
+    /// The files that the content must repeat for a joining holder. The node has them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub attachments: Vec<Attachment>,
+}
+
+impl PrivateFields {
+    /// The record whose content has this root.
+    pub fn record(&self, record_type: &Name, root: Hash) -> PrivateRecord {
+        let Self { keyed, needs, holders, readers, first_holders, joining, leaving, attachments: _ } = self.clone();
+        let record_type = Some(record_type.clone());
+        PrivateRecord {
+            root,
+            holders,
+            record_type,
+            until: None,
+            keyed,
+            needs,
+            readers,
+            first_holders,
+            joining,
+            leaving,
+        }
+    }
+}
+
+impl<R: StateReader + ?Sized> Sheet<'_, RecordView<'_, R>> {
+    /// The fields for a row that was compared. `None` if it is public, or neither new nor changed.
+    pub fn private_fields(
+        &self,
+        row: &RowToCompare,
+        compared: &Comparison,
+        author: &Identity,
+    ) -> Result<Option<PrivateFields>, HoldingsError> {
+        let (Some(holdings), Some(id), Verdict::New(demands) | Verdict::Changed(demands)) =
+            (self.table.private, &compared.id, &compared.verdict)
+        else {
+            return Ok(None);
+        };
+        let (name, _, rules) = self.record_type;
+        let mut fields = match &compared.current {
+            None if rules.private.is_none() && self.table.holders.is_empty() => return Ok(None),
+            None => self.of_creation(holdings, id, row)?,
+            Some(current) => match self.table.held(id)? {
+                None => return Ok(None),
+                Some(held) if !held.holders().contains(self.author) => {
+                    return Err(PrivateRefused::Author(author.clone()).into());
+                }
+                Some(held) => self.of_revision(holdings, &held, &json(&current.content), row)?,
+            },
+        };
+        if !fields.holders.contains(self.author) {
+            return Err(PrivateRefused::Author(author.clone()).into());
+        }
+        if fields.holders == fields.leaving || fields.holders.len() > MAX_HOLDERS {
+            return Err(PrivateRefused::Claim("it would have no holder, or too many").into());
+        }
+        fields.readers = rules.private.iter().flat_map(|it| it.readers_for(&fields.holders, self.registry)).collect();
+        fields.needs = needs(name, demands.iter().map(|demand| demand.policy.clone()), &fields.holders, self.author)?;
+        fields.record(name, Hash::ZERO).permit(author, self.registry)?;
+        Ok(Some(fields))
+    }
+
+    fn of_creation(
+        &self,
+        holdings: &Holdings<'_, R>,
+        id: &RecordId,
+        row: &RowToCompare,
+    ) -> Result<PrivateFields, HoldingsError> {
+        let (given, privacy) = (self.table.holders, self.record_type.2.private.as_ref());
+        let named = privacy.map(|it| holders_after(it, None, &json(&row.content), self.author, self.registry));
+        let holders = named.transpose()?.unwrap_or_else(|| given.to_vec());
+        if !given.is_empty() && given != holders {
+            return Err(PrivateRefused::OtherHolders.into());
+        }
+        let scope = Scope { record_type: id.record_type.clone(), holders };
+        let tag = holdings.tag(&scope, id)?;
+        // Without given holders, the comparison has looked everywhere.
+        if privacy.is_some() && !given.is_empty() {
+            holdings.check_unique(id, &scope, tag.as_ref(), self.author)?;
+        }
+        // The index lacks what was purged, and what this node is still getting.
+        match tag.map(|tag| holdings.table().last(&scope, Some(&tag))).transpose()?.flatten() {
+            Some(last) if last.standing == Standing::Purged => Err(EditRefusal::Purged.into()),
+            Some(last) if last.moment() <= self.table.moment => Err(PrivateRefused::NotHere.into()),
+            _ => Ok(PrivateFields {
+                keyed: tag.map(|tag| PrivateEdit::Create { tag }),
+                holders: scope.holders,
+                ..PrivateFields::default()
+            }),
+        }
+    }
+
+    fn of_revision(
+        &self,
+        holdings: &Holdings<'_, R>,
+        held: &HeldRecord,
+        old: &Value,
+        row: &RowToCompare,
+    ) -> Result<PrivateFields, HoldingsError> {
+        let (before, tag, replaces) = (held.holders(), held.tag, held.last.revision);
+        let new = merged(self.fields.as_ref(), old, &json(&row.content));
+        let after = match self.record_type.2.private.as_ref().filter(|_| !self.cancel) {
+            Some(privacy) => holders_after(privacy, Some((before, old)), &new, self.author, self.registry)?,
+            None => before.to_vec(),
+        };
+        let holders = Vec::from_iter(before.iter().chain(&after).cloned().collect::<BTreeSet<_>>());
+        let keyed =
+            if self.cancel { PrivateEdit::Cancel { tag, replaces } } else { PrivateEdit::Amend { tag, replaces } };
+        Ok(PrivateFields {
+            keyed: Some(keyed),
+            first_holders: if holders == held.scope.holders { vec![] } else { held.scope.holders.clone() },
+            attachments: if holders == before { vec![] } else { holdings.attachments(held, &new)? },
+            joining: without(&after, before),
+            leaving: without(before, &after),
+            holders,
+            ..PrivateFields::default()
+        })
+    }
+}

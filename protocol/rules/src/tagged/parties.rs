@@ -1,0 +1,87 @@
+//! Who holds a revision, and what a new holder gets. The author's node derives this, and each holder again.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use super::{
+    holdings::{HeldRecord, Holdings, HoldingsError, back_from},
+    table::Scope,
+};
+use crate::{
+    keyed::{EditRefusal, Moment, RecordId, RecordTable},
+    private::{PrivateRefused, without},
+    registry::{Privacy, Registry},
+};
+use minidlt_core::{
+    codec::clip,
+    limits::MAX_ATTACHMENTS,
+    private::Attachment,
+    types::{Hash, Name},
+};
+use minidlt_state::StateReader;
+
+/// The holders after a revision, in order. `before` has the holders and the content that it replaces. Only what changes
+/// in the content moves a record, and never a change of its type.
+pub(super) fn holders_after(
+    privacy: &Privacy,
+    before: Option<(&[Name], &Value)>,
+    content: &Value,
+    author: &Name,
+    registry: &Registry,
+) -> Result<Vec<Name>, EditRefusal> {
+    if let Some((pointer, value)) = privacy.stranger(before.map_or(&Value::Null, |(_, old)| old), content, registry) {
+        let name = value.as_str().map_or_else(|| clip(&value.to_string()), clip);
+        return Err(EditRefusal::Stranger { pointer: pointer.into(), name });
+    }
+    let Some((holders, old)) = before else {
+        return Ok(Vec::from_iter(privacy.named(content, std::slice::from_ref(author), registry)));
+    };
+    // Otherwise a majority could keep a holder from leaving, with another entry that names it.
+    let [agreed_old, agreed_new] = [old, content].map(|content| privacy.agreed(content, holders, registry));
+    let [old, new] = [old, content].map(|content| privacy.named(content, holders, registry));
+    let leaving: BTreeSet<&Name> = old.difference(&new).chain(agreed_old.difference(&agreed_new)).collect();
+    let staying = holders.iter().filter(|holder| !leaving.contains(*holder));
+    Ok(Vec::from_iter(staying.chain(new.difference(&old)).cloned().collect::<BTreeSet<_>>()))
+}
+
+impl<R: StateReader + ?Sized> Holdings<'_, R> {
+    /// Refuses a record whose name another one has.
+    pub(super) fn check_unique(
+        &self,
+        id: &RecordId,
+        scope: &Scope,
+        tag: Option<&Hash>,
+        author: &Name,
+    ) -> Result<(), HoldingsError> {
+        let is_other = |held: &HeldRecord| held.id == *id && (held.scope != *scope || Some(&held.tag) != tag);
+        // Otherwise an author could ask which keys this organisation shares with others.
+        let is_known = |held: &&HeldRecord| {
+            self.own == author || held.scope.holders.contains(author) || held.holders().contains(author)
+        };
+        let is_taken = RecordTable::at(self.reader, Moment::LATEST).standing(id)?.is_some()
+            || self.namesakes((&id.record_type, &id.key), &[], Moment::LATEST)?.iter().filter(is_known).any(is_other);
+        if is_taken { Err(PrivateRefused::Duplicate.into()) } else { Ok(()) }
+    }
+
+    /// What the next revision, with this content, repeats for a joining holder: the latest file of each name.
+    pub(super) fn attachments(&self, held: &HeldRecord, content: &Value) -> Result<Vec<Attachment>, HoldingsError> {
+        let (mut all, mut later) = (Vec::<Attachment>::new(), Vec::new());
+        for revision in back_from(held.last.revision) {
+            let entry = self.table().get(&held.scope, Some(&held.tag), revision)?.ok_or(PrivateRefused::NotHere)?;
+            // The last join repeated all before it. So each holder has all that is read here.
+            if !without(&later, entry.holders_in(&held.scope)).is_empty() {
+                break;
+            }
+            later = entry.holders_in(&held.scope).to_vec();
+            let (_, found) = self.revision(held, revision)?.ok_or(PrivateRefused::NotHere)?;
+            for file in found.attachments.into_iter().rev().filter(|file| content.get(&file.name).is_none()) {
+                if all.len() < MAX_ATTACHMENTS && all.iter().all(|known| known.name != file.name) {
+                    all.push(file);
+                }
+            }
+        }
+        all.reverse();
+        Ok(all)
+    }
+}

@@ -2,7 +2,7 @@
 
 use minidlt_protocol::{
     codec, genesis,
-    governance::{AcceptRecordType, Change, RemoveOrganisation},
+    governance::{AcceptRecordType, Change, RemoveOrganisation, SetRecordType},
     private::{Attachment, PrivateEdit, PrivateRecord},
     registry::KeyRules,
     transaction::{Operation, Weight},
@@ -13,7 +13,7 @@ use serde_json::json;
 use super::{
     FARM,
     consortium::{Consortium, PEERS, attached, forged, operation, order, org, orgs, rewritten, signers},
-    lot, verdict, with_orders,
+    lot, party, verdict, with_orders,
 };
 use crate::common::{
     ADMINS,
@@ -162,6 +162,32 @@ fn reader_that_joins_needs_no_earlier_revision() {
     all.stores.get_mut(&org(4)).unwrap().contents.clear();
     all.agree(&[1, 2, 4], all.row("1", json!({"bank": "Org04"})));
     assert_eq!(all.read(4, "1").unwrap().documents.len(), 1);
+}
+
+#[test]
+fn optional_party_signs_amendments_while_it_is_named_and_always_its_steps() {
+    let mut all = Consortium::new(&[]);
+    let mut set = SetRecordType::of(name("order"), all.food.ledger.registry.record_types[&name("order")].clone());
+    let step = json!({"from": "open", "to": "paid", "policy": party("/bank"), "fields": ["bank"]});
+    let rules = set.keyed.as_mut().unwrap();
+    rules.amend = serde_json::from_value(party("/bank")).unwrap();
+    rules.states = serde_json::from_value(json!({"field": "status", "first": ["open"], "steps": [step]})).unwrap();
+    assert_eq!(all.execute(&[2, 3, 4], Operation::Change(Change::SetRecordType(set).into())), "ok");
+    let fields = |status: &str, bank: &str| json!({"status": status, "bank": bank});
+    all.agree(&[1, 2], all.row("1", fields("open", "")));
+
+    // The owner stands in for an amendment, but not for a step.
+    all.agree(&[1, 2], all.row("1", json!({"status": "open", "bank": "", "kg": 1})));
+    assert!(all.compare("1", fields("paid", "")).is_err());
+    assert!(all.compare("1", fields("paid", "Org03")).is_ok());
+    all.agree(&[1, 2, 3], all.row("1", fields("open", "Org03")));
+    assert!(all.compare("1", fields("paid", "")).is_ok());
+
+    let leave = all.row("1", json!({"status": "open", "bank": "", "kg": 2}));
+    let without_bank = [signers(&[1, 2]), vec![PEERS[2]]].concat();
+    assert_ne!(all.judged(&without_bank, operation(&[], std::slice::from_ref(&leave))), "ok");
+    all.agree(&[1, 2, 3], leave);
+    assert_eq!(all.read(1, "1").unwrap().holders, orgs(&[1, 2]));
 }
 
 #[test]

@@ -228,7 +228,7 @@ mod tests {
             ("policy: {organisation_in: /to, role: peer}", "no field \"to\""),
             ("private: {holders: [Org01]}", "it is missing"),
             ("key: [number], private: {holders: [/buyer]}", "no field \"buyer\""),
-            ("key: [number], private: {holders: [Org01], converted: true}", "the ledger sets"),
+            ("key: [number], private: {holders: [Org01], converted: true}", "private needs a list"),
             ("keys: [number]", "unknown field `keys`"),
             ("fixed: [number]", "it is missing"),
             ("key: [number], states: {field: status, first: [packt], steps: []}", "cannot be \"packt\""),

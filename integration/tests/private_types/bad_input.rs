@@ -13,6 +13,19 @@ fn party_that_is_no_member_and_public_record_are_refused() {
     market.sheet("A,Org02,open");
     market.fails(BANK, LOAD, 2, &["line 2: invoice A", "its own organisation would not hold"]);
     market.fails(SELLER, &format!("{LOAD} --node {}", market.0.api(BANK)), 2, &["of Org01"]);
+    for line in ["submit invoices.csv", "submit invoices.csv --check"] {
+        market.fails(SELLER, line, 2, &["private type invoice", "--force"]);
+    }
+    market.run(SELLER, "submit invoices.csv --check --force", &["1 record can be submitted"]);
+
+    let set = "record-type set offer --from offer.yaml --out offer.json";
+    let offer = "schema: {properties: {number: {type: string}, banks: {type: array}}}\nkey: [number]\nprivate:";
+    for private in ["", " true"] {
+        market.write("offer.yaml", format!("{offer}{private}\n"));
+        market.fails(SELLER, set, 2, &["private needs a list `holders`"]);
+    }
+    market.write("offer.yaml", format!("{offer} {{holders: [/banks]}}\n"));
+    market.run(SELLER, set, &["/banks is a list or object"]);
 
     let author = Author::of(&market.0, USERS[SELLER]);
     let body = author.body_of(0, &json!({"revise": [{"type": "invoice", "content": {"number": "A"}}]}));

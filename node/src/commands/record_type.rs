@@ -9,6 +9,7 @@ use minidlt_client::{
     block_on,
 };
 use minidlt_config::{SchemaFile, TypeFile};
+use minidlt_import::{Fields, Type};
 use minidlt_protocol::{
     governance::{AcceptRecordType, Change, SetRecordType},
     record_type::Schema,
@@ -157,6 +158,7 @@ impl Set {
             }
             note_added_parties(&set, listed.as_ref());
             warn_of_removable_holders(&set);
+            warn_of_compound_holders(&set);
             warn_of_new_references(&set, listed);
             if let Some(path) = from {
                 let content = |error: ClientError| match error {
@@ -242,6 +244,24 @@ fn note_added_parties(set: &SetRecordType, now: Option<&ListedRecordType>) {
             "{entry} applies to a record only once its other holders have run: minidlt record-type accept {}{by}",
             set.name
         ));
+    }
+}
+
+fn warn_of_compound_holders(set: &SetRecordType) {
+    let Some(privacy) = privacy(&set.keyed) else { return };
+    let fields = Fields::of(&set.schema.to_json().unwrap_or_default());
+    for pointer in privacy.pointers() {
+        let mut path =
+            Vec::from_iter(pointer.split('/').skip(1).map(|step| step.replace("~1", "/").replace("~0", "~")));
+        let name = path.pop().unwrap_or_default();
+        let Some(field) = fields.within(&path).into_iter().find(|field| field.name == name) else { continue };
+        let allows = |kind: Type| field.shape.types.contains(&kind);
+        if !allows(Type::Text) && (allows(Type::List) || allows(Type::Object)) {
+            say::warn(format_args!(
+                "the holder field {pointer} is a list or object, which cannot name an organisation; use one string \
+                 field for each holder"
+            ));
+        }
     }
 }
 

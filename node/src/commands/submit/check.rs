@@ -81,9 +81,11 @@ impl Submit {
                 format!("--attach: {} holds {} records; attachments belong to a single one", opened.name(), seen.count);
             return Err(ClientError::Usage(what).into());
         }
+        let records = opened.records(&looked).map_err(ClientError::from)?;
         if !self.check {
-            return Ok(Some((opened.records(&looked).map_err(ClientError::from)?, (!opened.is_copy).then_some(seen))));
+            return Ok(Some((records, (!opened.is_copy).then_some(seen))));
         }
+        drop(self.check_untyped(records, false, session.nodes.first()).await?);
         if !self.private_to.is_empty() {
             match session.first_alive().await {
                 Ok((node, _)) => check_holders(&node, &self.holders(&session.user.identity)).await?,

@@ -55,8 +55,8 @@ pub struct Submit {
     /// Accept rows that restore an earlier revision, have a suspicious key or publish a private record, and propose
     /// declined or committed rows again
     ///
-    /// With --amend, private records stay private.
-    #[arg(long = "force", alias = "insist", requires = "record_type", help_heading = "Keyed records")]
+    /// With --amend, private records stay private. Without --type, publishes rows that resemble a private type.
+    #[arg(long = "force", alias = "insist", help_heading = "Keyed records")]
     pub insist: bool,
     /// Accept new keys that look corrupted or resemble other keys
     #[arg(long, requires = "record_type", help_heading = "Keyed records")]

@@ -6,6 +6,7 @@ pub mod flags;
 mod keyed;
 pub mod outcome;
 mod propose;
+mod untyped;
 
 use std::{
     collections::BTreeSet,
@@ -87,6 +88,7 @@ impl Submit {
         }
         let schema = found.as_ref().map(|found| found.schema.clone());
         let proposes_whole = self.proposes_whole(&session).await?;
+        let is_stream = matches!(input, input::Input::Stream(_));
         let looked = self.look(input, schema, &session, &attached, proposes_whole || self.out.is_some()).await?;
         let Some((mut records, mut seen)) = looked else { return Ok(()) };
         if self.propose && !proposes_whole {
@@ -99,6 +101,7 @@ impl Submit {
         let signer = self.signer(&session, proposes_whole).await?.with_type(found);
         let (network, author) = (session.user.network, session.user.identity.clone());
         if let Some(out) = &self.out {
+            let records = self.check_untyped(records, is_stream, session.nodes.first()).await?;
             let source = self.source(records, signer, &author, &mut Checkpoint::default(), &[])?;
             return write_out(source, &network, out, &session.nodes).await;
         }
@@ -133,6 +136,10 @@ impl Submit {
             checked = check_holders(&alive, &holders) => checked?,
             signal = interrupts.next() => return nothing(signal),
         }
+        let records = tokio::select! {
+            checked = self.check_untyped(records, is_stream, Some(&alive)) => checked?,
+            signal = interrupts.next() => return nothing(signal),
+        };
         let mut nodes = session.nodes.clone();
         nodes.sort_by_key(|node| node.url() != alive.url());
         let genesis = session.user.genesis.clone();

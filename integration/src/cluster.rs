@@ -366,7 +366,7 @@ impl Cluster {
     }
 
     /// Asks a node's health port. Returns the status and the body, or none if the node does not answer.
-    pub(crate) fn ask_health(&self, i: usize, path: &str) -> Option<(u16, String)> {
+    pub fn ask_health(&self, i: usize, path: &str) -> Option<(u16, String)> {
         if self.net.is_some() {
             let answer = exchange(self.command_at(i, "curl").arg(self.health(i) + path), &[]);
             return (answer.status > 0).then_some((answer.status, answer.body));

@@ -9,7 +9,8 @@ export function recordTypesIn(operation: RecordOperation & Pick<api.SignedOperat
 }
 
 /** What the node shows of a private record to this user. */
-interface View extends Pick<api.Transaction, "attachments" | "key" | "owner"> {
+interface View extends Pick<api.Transaction, "key" | "owner"> {
+  readonly attachments?: Draft["attachments"];
   readonly content?: unknown;
   /** Only in a batch. */
   readonly private_id?: string;

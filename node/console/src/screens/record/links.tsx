@@ -43,7 +43,7 @@ export function Links({ record }: { readonly record: AddressedRecord }) {
       records.map((one) => withParties(one, typeOf(one.type), names));
     const [out, within] = walks.state === "ready" ? walks.value : [];
     return {
-      record: linked([record as api.KeyedRecord])[0]!,
+      record: linked([record as Omit<typeof record, "holders">])[0]!,
       origins: linked(out?.records),
       destinations: linked(within?.records),
     };

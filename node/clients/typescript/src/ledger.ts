@@ -475,7 +475,7 @@ export class Ledger {
    * A conflict, such as a record that has changed since it was read, throws a refusal such as `StaleRevision`, or `Failed`.
    */
   async revise(
-    edits: readonly Edit[],
+    edits: readonly (api.Edit | Edit)[],
     options: EndorseOptions & Pick<SubmitOptions, "attachments"> = {},
   ): Promise<Committed> {
     known(options, { ...ENDORSE_OPTIONS, attachments: true });

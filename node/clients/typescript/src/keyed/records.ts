@@ -207,7 +207,7 @@ export class KeyedRecords<Content extends object = Fields> {
   }
 
   /** Yields the revisions of a record, the oldest first, with who signed each and what it changed. */
-  async *history(name: string): AsyncGenerator<api.HistoricRecord & KeyedRecord<Content>, void> {
+  async *history(name: string): AsyncGenerator<Omit<api.HistoricRecord, "holders"> & KeyedRecord<Content>, void> {
     const [table, path] = [this.#table, `${this.#path(name)}/history`];
     const read = (from: Query) =>
       table.find((scope) => table.read<api.RecordHistory>(scope, path, from, (one) => one.revisions, table.holders));
@@ -261,10 +261,11 @@ export class KeyedRecords<Content extends object = Fields> {
    *
    * To keep a copy, `list` the records at a height, and follow from the next one.
    */
-  follow(options: RevisionsOptions = {}): AsyncGenerator<RevisionEvent<Content>, void> {
+  follow(options: FollowOptions | RevisionsOptions = {}): AsyncGenerator<RevisionEvent<Content>, void> {
     const table = this.#table;
     if (table.holders) throw new TypeError("a stream cannot select by holders: omit privateTo, and give private: true");
-    const { private: wanted, onOmitted } = known(options, { ...FOLLOW_OPTIONS, private: true, onOmitted: true });
+    const given: RevisionsOptions = options;
+    const { private: wanted, onOmitted } = known(given, { ...FOLLOW_OPTIONS, private: true, onOmitted: true });
     const query = { revisions: this.type, private: wanted?.toString() };
     const frames = table.session.frames<api.RecordEvents>(query, options, () => table.isPrivate(wanted));
     return (async function* () {

@@ -90,10 +90,12 @@ fn says_the_same(cluster: &Cluster) {
         let file = cluster.directory.path().join(what);
         done(cluster, "admin", &["export", what, "--to", &exported, "--out", &file.display().to_string()]);
         let (now, then) = (fs::read_to_string(file).expect("exported"), expected(cluster, &format!("{what}.jsonl")));
-        for (now, then) in now.lines().zip(then.lines()) {
-            assert_eq!(now, then);
+        for (now, then) in now.lines().zip(then.lines()).filter(|(now, then)| now != then) {
+            let mut now = serde_json::from_str(now).expect("JSON");
+            remove_private_names(&mut now);
+            assert_eq!(now.to_string(), then);
         }
-        assert_eq!(now.len(), then.len(), "as many {what}");
+        assert_eq!(now.lines().count(), then.lines().count(), "as many {what}");
     }
     let of_share = format!("ISIN:eq:{ISIN}");
     let found = done(cluster, "admin", &["transactions", "--where", &of_share, "--to", &exported, "--limit", "1000"]);
@@ -304,4 +306,15 @@ fn released_network_is_opened_and_continues() {
         let verdict = checker::check(&mut cluster, &memory);
         assert!(verdict.transactions > 570 + new_records(), "{verdict:?}");
     });
+}
+
+/// Since 0.4.0, a private transaction that shows its content also shows the record's key and owner.
+fn remove_private_names(exported: &mut serde_json::Value) {
+    if exported["operation"]["private"].is_object() && exported["content"].is_object() {
+        exported.as_object_mut().expect("a transaction").retain(|field, _| field != "key" && field != "owner");
+    } else if let Some(transaction) = exported.get_mut("transaction") {
+        remove_private_names(transaction);
+    } else if let Some(transactions) = exported.get_mut("content").and_then(|content| content.as_array_mut()) {
+        transactions.iter_mut().for_each(remove_private_names);
+    }
 }

@@ -109,6 +109,10 @@ fn keep(
     let not_here = || Reason::new("private-not-held", "the content of the private record is not here");
     let (mut new, mut checked) = (Vec::new(), Vec::new());
     for (ids, transaction, content) in holding {
+        if content.is_none() && vault.checks.has(&transaction.id, registry) {
+            checked.push((ids, transaction, Ok(())));
+            continue;
+        }
         // What is here is checked, too: it may have come with a share, which says nothing about its type.
         let found = content.map_or_else(|| vault.get_all(&ids), |content| Ok(Some(content)))?;
         let Some(contents) = found else {

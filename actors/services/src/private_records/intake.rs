@@ -83,6 +83,8 @@ impl PrivateRecords {
                 *admission = Err(refusal);
             }
         }
+        let kept = admissions.iter().flatten().filter_map(Admission::unendorsed);
+        kept.filter(|one| one.is_batch()).for_each(|batch| self.vault.checks.add(batch.id, &registry));
         Ok(admissions)
     }
 

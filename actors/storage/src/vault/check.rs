@@ -1,5 +1,11 @@
 //! What a node checks of a content before it keeps it, and so before it endorses its record.
 
+use std::{
+    collections::VecDeque,
+    sync::{Arc, Mutex, PoisonError, Weak},
+    time::{Duration, Instant},
+};
+
 use minidlt_protocol::{
     contract::SharedReader,
     limits::MAX_PROPOSED_BYTES,
@@ -7,9 +13,33 @@ use minidlt_protocol::{
     registry::Registry,
     tagged::Holdings,
     transaction::{Refusal, Transaction},
+    types::Hash,
 };
 
 use super::{Vault, VaultError};
+
+/// Older entries are dropped, and their batches are checked again.
+const REMEMBERED: usize = 64;
+const VALID_FOR: Duration = Duration::from_secs(5);
+
+/// The batches that this node has just checked and stored as their gateway. It endorses them without doing so again.
+#[derive(Default)]
+pub struct RecentChecks(Mutex<VecDeque<(Hash, Weak<Registry>, Instant)>>);
+
+impl RecentChecks {
+    pub fn add(&self, transaction: Hash, registry: &Arc<Registry>) {
+        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        all.push_front((transaction, Arc::downgrade(registry), Instant::now()));
+        all.truncate(REMEMBERED);
+    }
+
+    /// Whether it passed under this very registry. That vouches only for the contents in the vault.
+    pub fn has(&self, transaction: &Hash, registry: &Arc<Registry>) -> bool {
+        let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        all.iter()
+            .any(|(id, by, at)| id == transaction && by.as_ptr() == Arc::as_ptr(registry) && at.elapsed() < VALID_FOR)
+    }
+}
 
 impl Vault {
     /// Checks contents against their transaction, their types, the revisions that they replace, and this node's limits.

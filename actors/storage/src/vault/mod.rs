@@ -130,6 +130,7 @@ pub struct Vault {
     /// The organisation whose vault it is.
     pub(crate) own: Name,
     pub(crate) index: index::PrivateIndex,
+    pub checks: check::RecentChecks,
     db: DB,
     keys: Keys,
     network: Hash,
@@ -180,7 +181,9 @@ impl Vault {
         let room = Mutex::new(DiskSpace::new(limits));
         let (min_free_bytes, searched) = (MIN_FREE_BYTES, watch::Sender::default());
         let index = index::PrivateIndex::open(data_dir).map_err(|error| failed(format!("its index: {error}")))?;
-        let vault = Self { own, index, db, keys, network, limits, room, min_free_bytes, path, attachments, searched };
+        let checks = check::RecentChecks::default();
+        let vault =
+            Self { own, index, checks, db, keys, network, limits, room, min_free_bytes, path, attachments, searched };
         vault.forget_other_networks()?;
         vault.take_stock()?;
         Ok(vault)

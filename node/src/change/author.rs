@@ -156,7 +156,8 @@ impl Delivery {
             }
             None => {
                 // The node's refusal does not say how to collect signatures.
-                if matches!(draft.body.operation, Operation::Custody(_))
+                if let Operation::Custody(change) = &draft.body.operation
+                    && matches!(&**change, CustodyChange::Purge(purge) if purge.holders.contains(&draft.body.author.organisation))
                     && let Ok(PolicyReport { refusal: Some(refusal), waits_for, .. }) = node.explain(draft).await
                     && is_lack_of_signatures(&refusal.kind)
                     && !waits_for.is_empty()

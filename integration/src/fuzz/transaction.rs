@@ -52,8 +52,8 @@ fn signed(body: &[u8]) {
     match transaction.verify(&NETWORK.registry) {
         Ok(verified) => assert_eq!(verified.author, author),
         Err(Refusal::UnknownAuthor(unknown)) => assert_eq!(unknown, author),
-        // The network does not have this record type, or the deployed module is invalid.
-        Err(Refusal::Record(_) | Refusal::Contract(_)) => {}
+        // The network does not have this record type or keyed records, or the deployed module is invalid.
+        Err(Refusal::Record(_) | Refusal::Edit(_) | Refusal::Contract(_)) => {}
         Err(other) => panic!("what its author signed was refused: {other}"),
     }
 }

@@ -262,7 +262,12 @@ async fn whatever_comes_is_answered_as_documented_and_the_next_caller_is_served(
     let mut random = seed::random();
     let mut nonce = 0;
     let mut seen = std::collections::BTreeMap::<u16, u32>::new();
-    for number in 0..sequences(SEQUENCES) {
+    let least = sequences(SEQUENCES);
+    for number in 0..least + 500 {
+        // A short run may not have drawn each kind of request yet.
+        if number >= least && [200, 202, 400].iter().all(|status| seen.contains_key(status)) {
+            break;
+        }
         let sequence = sequence(&node, &mut random, &mut nonce);
         let connector = node.connector(Some(&node.network.paper(TRADER, "Org01"))).build();
         let address = node.running.address;

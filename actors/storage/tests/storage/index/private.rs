@@ -108,7 +108,8 @@ fn check(world: &World, vault: &Vault, model: &Model, lacking: Option<usize>) ->
 #[test]
 fn private_index_follows_commits_arrivals_types_and_purges_and_is_rebuilt() {
     let record_types = serde_json::from_value(json!({"deal": {"schema": true, "keyed": rules()}})).unwrap();
-    let genesis = Genesis { rules: RulesVersion::FOURTH, record_types, ..support::genesis("test") };
+    let mut genesis = Genesis { rules: RulesVersion::FOURTH, record_types, ..support::genesis("test") };
+    genesis.users.iter_mut().for_each(|user| user.roles.extend([minidlt_protocol::registry::Role::PolicyInvoker]));
     let (mut world, directory) = (World::of(Network::of(Arc::new(genesis))), tempdir().unwrap());
     let (vault, indexer) = start(&world, directory.path());
     let tag = |number| Hash::from_bytes([number; 32]);
@@ -135,7 +136,10 @@ fn private_index_follows_commits_arrivals_types_and_purges_and_is_rebuilt() {
     let set = json!({"name": "deal", "revision": 0, "schema": true, "keyed": rules(), "indexes": ["price"]});
     let change = serde_json::from_value(json!({"set_record_type": set})).unwrap();
     let change = world.network.change(&world.reader.head(), change);
+    let id = change.id;
     world.commit(vec![change]);
+    let result = world.reader.locate(&id).unwrap().unwrap().outcome;
+    assert!(result.is_ok(), "{result:?}");
     assert_eq!(check(&world, &vault, &model, None), 11);
 
     // The purge comes while the node is down.

@@ -155,17 +155,19 @@ impl Delivery {
                 propose(&Proposer { session, node, attached: &self.files, replaces: self.replaces }, draft).await
             }
             None => {
+                let sent = submit(&session.nodes, draft, &self.files).await;
                 // The node's refusal does not say how to collect signatures.
-                if let Operation::Custody(change) = &draft.body.operation
+                if let Err(failure) = &sent
+                    && let Operation::Custody(change) = &draft.body.operation
                     && matches!(&**change, CustodyChange::Purge(purge) if purge.holders.contains(&draft.body.author.organisation))
                     && let Ok(PolicyReport { refusal: Some(refusal), waits_for, .. }) = node.explain(draft).await
                     && is_lack_of_signatures(&refusal.kind)
                     && !waits_for.is_empty()
                 {
-                    let what = format!("{}; use --propose to collect signatures", refusal.detail);
+                    let what = format!("{failure}; use --propose to collect signatures");
                     return Err(Failure::failed(ClientError::Usage(what)));
                 }
-                submit(&session.nodes, draft, &self.files).await
+                sent
             }
         }
     }

@@ -106,7 +106,7 @@ const LIMITS: &[(&str, Trial)] = &[
     ("frame_time", Slow(|site| slow_readers(site, 1))),
     ("RECENT", Inner),
     ("REPLAYS", Slow(|site| slow_readers(site, 40))),
-    ("EVENT_FRAME_BYTES", Inner),
+    ("EVENT_FRAME_BYTES FRAME_CONTENT_BYTES CONTENTS_WAIT", Inner),
     ("PING_EVERY", Inner),
     ("SCANNED_CALLS", Inner),
     ("EVENT_MESSAGE_BYTES", Quick(large_frame)),

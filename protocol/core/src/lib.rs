@@ -13,6 +13,7 @@ pub mod hiding;
 pub mod limits;
 pub mod merkle;
 pub mod private;
+pub mod sha256;
 pub mod types;
 pub mod verified;
 pub mod vote;

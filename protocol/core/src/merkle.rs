@@ -3,24 +3,18 @@
 //! Leaves are hashed after a zero byte and inner nodes after a one, so a leaf cannot pass as an inner node. The root of
 //! an empty tree is the hash of the empty string.
 
-use sha2::{Digest as _, Sha256};
-
-use crate::types::Hash;
+use crate::{sha256::sha256, types::Hash};
 
 /// Limit: most hashes in an inclusion proof. Trees have at most 2^32 leaves.
 pub const MAX_PATH: usize = 32;
 
 /// The hash of a leaf with this content.
 pub fn leaf_hash(bytes: &[u8]) -> Hash {
-    finish(Sha256::new().chain_update([0]).chain_update(bytes))
+    sha256(&[&[0], bytes])
 }
 
 pub(crate) fn inner_hash(left: &Hash, right: &Hash) -> Hash {
-    finish(Sha256::new().chain_update([1]).chain_update(left.as_bytes()).chain_update(right.as_bytes()))
-}
-
-fn finish(hasher: Sha256) -> Hash {
-    Hash::from_bytes(hasher.finalize().into())
+    sha256(&[&[1], left.as_bytes(), right.as_bytes()])
 }
 
 /// The root of a tree over leaves that were hashed with [`leaf_hash`].
@@ -29,7 +23,7 @@ fn finish(hasher: Sha256) -> Hash {
 /// largest power of two in the RFC.
 pub fn root(leaves: &[Hash]) -> Hash {
     if leaves.is_empty() {
-        return finish(Sha256::new());
+        return sha256(&[]);
     }
     let mut level = leaves.to_vec();
     while level.len() > 1 {
@@ -86,7 +80,7 @@ mod tests {
     /// The recursive definition of the RFC.
     fn root_by_definition(leaves: &[Hash]) -> Hash {
         match leaves {
-            [] => finish(Sha256::new()),
+            [] => sha256(&[]),
             [leaf] => *leaf,
             _ => {
                 let split = leaves.len().next_power_of_two() / 2;

@@ -17,7 +17,6 @@ use std::fmt;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use sha2::{Digest as _, Sha256};
 use thiserror::Error;
 
 pub use self::contents::PrivateContents;
@@ -26,6 +25,7 @@ use crate::{
     content::Content,
     limits::{MAX_ATTACHMENT_NAME_BYTES, MAX_ATTACHMENTS},
     merkle,
+    sha256::sha256,
     types::{Hash, Identity},
 };
 
@@ -154,15 +154,13 @@ impl PrivateContent {
     }
 
     fn salt(&self, at: u64) -> Hash {
-        let hasher = Sha256::new().chain_update(self.seed.as_bytes()).chain_update(at.to_be_bytes());
-        Hash::from_bytes(hasher.finalize().into())
+        sha256(&[self.seed.as_bytes(), &at.to_be_bytes()])
     }
 }
 
 /// What the ledger holds of a record by this author. `tree` is the root of the tree of its fields.
 pub fn root_by(author: &Identity, tree: &Hash) -> Hash {
-    let hasher = Sha256::new().chain_update(b"minidlt/private/v1\0").chain_update(tree.as_bytes());
-    Hash::from_bytes(hasher.chain_update(author.to_string()).finalize().into())
+    sha256(&[b"minidlt/private/v1\0", tree.as_bytes(), author.to_string().as_bytes()])
 }
 
 /// The fields of a record, ordered by name, if it can be private with these attachments.

@@ -13,9 +13,7 @@
 //! [`NOTHING`] stands for an empty subtree, and a leaf for a subtree that contains nothing else. The hashes of the
 //! quarters are stored, so a changed child takes 6 hashes and not 15.
 
-use sha2::{Digest as _, Sha256};
-
-use minidlt_core::types::Hash;
+use minidlt_core::{sha256::sha256, types::Hash};
 
 pub const CHILDREN: usize = 16;
 const QUARTER: usize = CHILDREN / 4;
@@ -32,21 +30,16 @@ const VERSION_BYTES: usize = 8;
 const MOST_BYTES: usize = 4 + CHILDREN * (2 * HASH_BYTES + VERSION_BYTES) + 4 * HASH_BYTES + 4;
 
 pub fn hash(bytes: &[u8]) -> Hash {
-    Hash::from_bytes(Sha256::digest(bytes).into())
+    sha256(&[bytes])
 }
 
 /// The hash of a leaf, from the hashes of its key and value.
 pub fn leaf_hash(key: &Hash, value: &Hash) -> Hash {
-    hash_of([LEAF, key.as_bytes(), value.as_bytes()])
+    sha256(&[LEAF, key.as_bytes(), value.as_bytes()])
 }
 
 pub fn inner_hash(left: &Hash, right: &Hash) -> Hash {
-    hash_of([INNER, left.as_bytes(), right.as_bytes()])
-}
-
-fn hash_of(parts: [&[u8]; 3]) -> Hash {
-    let hasher = parts.into_iter().fold(Sha256::new(), |hasher, part| hasher.chain_update(part));
-    Hash::from_bytes(hasher.finalize().into())
+    sha256(&[INNER, left.as_bytes(), right.as_bytes()])
 }
 
 /// The tree that a page belongs to.

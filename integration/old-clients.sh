@@ -47,6 +47,16 @@ build_clients() {
     done
 }
 
+# drop FILE TEXT…: removes the line with each text from the copy in new/.
+drop() {
+    local text
+    for text in "${@:2}"; do
+        [ "$(grep --count --fixed-strings "$text" "new/$1")" -eq 1 ] || die "$1 must have one line with $text"
+        grep --invert-match --fixed-strings "$text" "new/$1" >kept
+        mv kept "new/$1"
+    done
+}
+
 # in_python old|new PROGRAM ARGUMENT…
 in_python() { PYTHONPATH="$work/$1/node/clients/python/src" timeout 300 "$TEST_PYTHON" "$1/integration/clients/$2" "${@:3}"; }
 
@@ -151,6 +161,12 @@ say "== old programs with today's clients, rules 4"
 rm -r network
 "$program" init --dir network --base-port 21001 >/dev/null
 start
+# These refusals were lifted on purpose: a private record is now found and edited without naming its holders, and
+# its edits stay private.
+drop integration/clients/keyed.py '"the record is private", edits.cancel, first' \
+    '"other holders", self.shipments.cancel, first' 'NotFound, self.shipments.get, "Q-1"'
+drop "$typescript/test/keyed.test.mjs" 'edits.cancel(first), /the record is private/' \
+    'shipments.cancel(first), /other holders/' 'shipments.get("P-1"), refusals.NotFound'
 # Two tests assume that a load is split at 256 KiB, which was never documented.
 mapfile -t tests < <(grep -o 'def test_\w*' old/integration/clients/keyed.py |
     sed -e '/loser_of_a_race\|later_transaction/d' -e 's/def /Keyed./')

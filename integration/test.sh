@@ -259,6 +259,15 @@ quick() {
 # What could not be looked up does not stop the other parts. The script has said NOT RUN then.
 long_advisories() { integration/advisories.sh || [ "$?" -eq 3 ]; }
 
+long_cel() {
+    TEST_CALCULATIONS=50000 tests --test cel arithmetic
+    if [ -n "${TEST_CEL_SPEC:-}" ]; then
+        TEST_CEL_SPEC="$(realpath "$TEST_CEL_SPEC")" tests --test cel_spec -- --nocapture
+    else
+        say "NOT RUN: set TEST_CEL_SPEC, as integration/README.md says"
+    fi
+}
+
 # Adds large data, deadlines, the manual's pictures, and accessibility scans of every state of every screen.
 long_console() {
     TEST_LONG=1 client_for_typescript
@@ -330,6 +339,14 @@ long_old_clients() {
 }
 
 long_package() { integration/package.sh; }
+
+long_peppol() {
+    if [ -n "${TEST_PEPPOL:-}" ]; then
+        "$TEST_PYTHON" integration/tests/long/peppol.py "$CARGO_TARGET_DIR/release/minidlt" "$TEST_PEPPOL"
+    else
+        say "NOT RUN: set TEST_PEPPOL, as integration/README.md says"
+    fi
+}
 
 long_private() { TEST_PRIVATE_ROUNDS=40 tests --test everyday private_types::leaks:: -- --nocapture; }
 

@@ -138,7 +138,7 @@ impl Verifier {
                 check_ca(&transaction, &registry)?;
                 // Only here: other nodes may be a block ahead or behind, and must take what the gateway took.
                 if gateway == Some(&self.me) {
-                    self.check_conflicts(&transaction, &registry)?;
+                    self.check_conflicts(&transaction, &registry, now)?;
                 }
             }
             Ok(transaction)
@@ -191,8 +191,8 @@ impl Verifier {
     }
 
     /// Refuses edits that would fail now.
-    fn check_conflicts(&self, transaction: &Transaction, registry: &Registry) -> Result<(), Refusal> {
-        let conflict = transaction.conflict(&*self.state, registry).unwrap_or_else(|error| fatal::stop(error));
+    fn check_conflicts(&self, transaction: &Transaction, registry: &Registry, now: Timestamp) -> Result<(), Refusal> {
+        let conflict = transaction.conflict(&*self.state, registry, now).unwrap_or_else(|error| fatal::stop(error));
         let Some(conflict) = conflict else { return Ok(()) };
         // It may be in conflict with itself, if it was committed a moment ago.
         let committed = (self.are_committed)(&[transaction.id]).unwrap_or_else(|error| fatal::stop(error));

@@ -9,10 +9,11 @@ use minidlt_parse::{
 use minidlt_protocol::{
     genesis::TypeDefinition,
     record_type::Schema,
-    registry::{KeyRules, Policy, Privacy, States},
+    registry::{Check, KeyRules, Policy, Privacy, States},
     transaction::Content,
     types::{Name, RulesVersion},
 };
+use schemars::{JsonSchema, generate::SchemaSettings};
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -26,10 +27,12 @@ const MAX_SCHEMA_TEXT_BYTES: usize = 512 << 10;
 
 /// A whole record type, for `minidlt record-type set --from FILE` and the network file. A field is named as in queries:
 /// `number`, or `lines.lot`.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, JsonSchema)]
+#[schemars(title = "minidlt type file")]
 #[serde(deny_unknown_fields)]
 struct RawType {
     /// The path of a JSON Schema, relative to this file; or the schema itself.
+    #[schemars(with = "String", extend("type" = ["string", "object"]))]
     schema: yaml_serde::Value,
     /// A list of the fields that make a record's key. Only a new type can get one, and it never changes.
     key: Option<Vec<String>>,
@@ -63,6 +66,10 @@ struct RawType {
     /// lists organisations that get each revision after its commit. It needs `key`, and cannot be removed.
     #[serde(default, deserialize_with = "privacy")]
     private: Option<Privacy>,
+    /// A list of conditions that records must meet. Each has a `rule`, such as `self.due >= self.issued`, and may have
+    /// a `message` and the `field` to correct. Steps can have `checks`, too.
+    #[serde(default)]
+    checks: Vec<Check>,
 }
 
 /// An empty `private:` must not pass for a public type.
@@ -74,6 +81,19 @@ fn privacy<'de, D: serde::Deserializer<'de>>(source: D) -> Result<Option<Privacy
     let privacy = Some(&written).filter(is_known).and_then(|fields| Privacy::deserialize(fields).ok());
     let expected = "private needs a list `holders`, and may have a list `readers`, as in {holders: [/seller, /buyer]}";
     privacy.map(Some).ok_or_else(|| serde::de::Error::custom(expected))
+}
+
+/// Refuses a number that the YAML parser rounds. The same digits are fine in a text or a comment, where replacing them
+/// removes no number.
+fn check_numbers(yaml: &str) -> Result<(), exact::ExactError> {
+    let count = |yaml: &str| {
+        let json: Value = yaml_serde::from_str(yaml).ok()?;
+        Some(exact::number_spans(json.to_string().as_bytes()).count())
+    };
+    let is_number = |word: &str| count(&yaml.replace(word, &format!("x{word}"))) != count(yaml);
+    yaml.split(|next: char| !next.is_ascii_alphanumeric() && !"+-.".contains(next))
+        .find_map(|word| exact::check_number(word.trim_start_matches('+')).err().filter(|_| is_number(word)))
+        .map_or(Ok(()), Err)
 }
 
 /// A schema as its author wrote it, and with the order of its fields noted in it.
@@ -88,6 +108,7 @@ impl SchemaFile {
         let text = read_text(path, MAX_SCHEMA_TEXT_BYTES)?;
         let invalid = |error: exact::ExactError| ConfigError::file(path, Problem::Wrong(one_line(&error.to_string())));
         let json = exact::parse(text.as_bytes()).map_err(invalid)?;
+        Fields::of(&json).check_units().map_err(|what| ConfigError::file(path, Problem::Wrong(one_line(&what))))?;
         Self::of(json, &mut serde_json::Deserializer::from_str(&text)).map_err(|error| invalid(error.into()))
     }
 
@@ -109,6 +130,7 @@ pub struct TypeFile {
     pub keyed: Option<KeyRules>,
     pub indexes: Vec<String>,
     pub tally: bool,
+    pub checks: Vec<Check>,
 }
 
 impl TypeFile {
@@ -116,8 +138,23 @@ impl TypeFile {
         let wrong = |key: &str, what: String| {
             ConfigError::key(key, Origin::File(path.to_owned()), Problem::Wrong(one_line(&what)))
         };
-        let RawType { schema, key, common, policy, amend, cancel, fixed, references, indexes, tally, states, private } =
-            parse_yaml(path, &read_text(path, MAX_FILE_BYTES)?)?;
+        let text = read_text(path, MAX_FILE_BYTES)?;
+        let RawType {
+            schema,
+            key,
+            common,
+            policy,
+            amend,
+            cancel,
+            fixed,
+            references,
+            indexes,
+            tally,
+            states,
+            private,
+            checks,
+        } = parse_yaml(path, &text)?;
+        check_numbers(&text).map_err(|error| wrong("schema", error.to_string()))?;
         let schema = match schema {
             yaml_serde::Value::String(file) => SchemaFile::load(&path.with_file_name(file))?,
             inline if inline.is_mapping() => Value::deserialize(&inline)
@@ -135,18 +172,29 @@ impl TypeFile {
                 return Err(wrong("key", what.into()));
             }
         };
-        let file = Self { schema, policy, keyed, indexes, tally };
+        let file = Self { schema, policy, keyed, indexes, tally, checks };
         let fields = Fields::of(&file.schema.plain.to_json().unwrap_or_default());
         for (list, field) in file.named_fields() {
             fields.check_path(&field).map_err(|what| wrong(list, what))?;
         }
+        fields.check_units().map_err(|what| wrong("schema", what))?;
         file.check_states(&fields).map_err(|what| wrong("states", what))?;
         Ok(file)
     }
 
     pub fn under(&self, rules: RulesVersion) -> TypeDefinition {
-        let Self { schema, policy, keyed, indexes, tally } = self.clone();
-        TypeDefinition { schema: schema.under(rules), policy, keyed, indexes, tally }
+        let Self { schema, policy, keyed, indexes, tally, checks } = self.clone();
+        TypeDefinition { schema: schema.under(rules), policy, keyed, indexes, tally, checks }
+    }
+
+    /// The JSON Schema of type files, in the draft that most editors know.
+    pub fn json_schema() -> String {
+        let mut schema = SchemaSettings::draft07().into_generator().into_root_schema_for::<RawType>().to_value();
+        if let Some(Value::Object(privacy)) = schema.pointer_mut("/definitions/Privacy/properties") {
+            // The ledger sets the rest.
+            privacy.retain(|part, _| part == "holders" || part == "readers");
+        }
+        format!("{schema:#}\n")
     }
 
     /// Each field that it names, with the key of the file that does.
@@ -161,6 +209,9 @@ impl TypeFile {
                 named.extend(of_steps.chain([field]).map(|field| ("states", field.clone())));
             }
         }
+        let steps = self.keyed.iter().flat_map(|rules| &rules.states).flat_map(|states| &states.steps);
+        let checks = self.checks.iter().chain(steps.flat_map(|step| &step.checks));
+        named.extend(checks.filter_map(|check| Some(("checks", check.field.clone()?))));
         let policies = self.policy.iter().chain(self.keyed.iter().flat_map(KeyRules::policies));
         let holders = self.keyed.iter().flat_map(|rules| &rules.private).flat_map(Privacy::pointers);
         let pointers = policies.flat_map(Policy::pointers).map(|pointer| ("organisation_in", pointer));
@@ -204,6 +255,45 @@ mod tests {
         fs::write(&path, "{").unwrap();
         let said = SchemaFile::load(&path).unwrap_err().to_string();
         assert!(said.contains("trade.json: not JSON: "), "{said}");
+    }
+
+    #[test]
+    fn unit_pointer_names_a_field_of_the_item_or_the_record() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let load = |unit: &str| {
+            let line = json!({"properties": {"unit": {}, "price": {"x-unit": unit}, "part": {"$ref": "#/$defs/line"}}});
+            let fields =
+                json!({"terms": {"properties": {"currency": {}}}, "lines": {"items": {"$ref": "#/$defs/line"}}});
+            fs::write(&file, json!({"schema": {"properties": fields, "$defs": {"line": line}}}).to_string()).unwrap();
+            TypeFile::load(file.path()).err().map(|error| error.to_string())
+        };
+        assert_eq!(["km/h", "/unit", "/terms/currency"].map(load), [None, None, None]);
+        let said = load("/terms/curency").unwrap();
+        assert!(
+            said.contains("x-unit of \"price\": the schema has no field \"/terms/curency\"; \"terms\" has"),
+            "{said}"
+        );
+    }
+
+    #[test]
+    fn inline_schema_refuses_numbers_that_would_be_rounded() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let load = |schema: &str| {
+            fs::write(&file, format!("schema: {}", schema.replace("LONG", "9999999999999999.99"))).unwrap();
+            TypeFile::load(file.path()).map(drop).map_err(|error| error.to_string())
+        };
+        assert_eq!(load("{maximum: 1e16, minimum: +.50, const: 'LONG', title: up to LONG} # LONG"), Ok(()));
+        for schema in ["{maximum: LONG}", "{enum: [1,-LONG]}"] {
+            let said = load(schema).unwrap_err();
+            assert!(said.contains("9999999999999999.99 has more digits"), "{said}");
+        }
+    }
+
+    #[test]
+    fn schema_of_type_files_has_only_what_authors_write() {
+        let schema: Value = serde_json::from_str(&TypeFile::json_schema()).unwrap();
+        assert_eq!((&schema["required"], &schema["additionalProperties"]), (&json!(["schema"]), &json!(false)));
+        assert_eq!(schema["definitions"]["Privacy"]["properties"].as_object().unwrap().len(), 2);
     }
 
     #[test]

@@ -10,7 +10,8 @@ import sys
 import time
 import unittest
 from dataclasses import replace
-from datetime import datetime, timedelta, timezone
+from datetime import date, datetime, timedelta, timezone
+from decimal import Decimal
 from itertools import islice
 from pathlib import Path
 
@@ -47,7 +48,7 @@ class Keyed(unittest.TestCase):
         policy = {"organisation_in": "/to", "role": "admin"}
         admin.records(MEMO).define({"schema": {}, "policy": policy}, endorsers=endorsers)
         admin.records(DEAL).define({"schema": {}, "keyed": {"key": ["number"]}, "tally": True}, endorsers=endorsers)
-        fee = {"properties": {"fee": {"format": "decimal"}}}
+        fee = {"properties": {"fee": {"format": "decimal"}, "kg": {"type": "number"}, "due": {"format": "date"}}}
         admin.records(FEE).define({"schema": fee, "keyed": {"key": ["number"]}}, endorsers=endorsers)
         admin.records(VECTOR).define(VECTORS["type"], endorsers=endorsers)
         keyed = {"key": ["number"], "private": {"holders": ["Org01", "/to"]}}
@@ -220,6 +221,19 @@ class Keyed(unittest.TestCase):
             self.assertEqual(records.get(number)["content"], {"number": number, "fee": "9.50", "kg": 2})
             records.set(number, {"fee": "9.500"})
             self.assertEqual(records.get(number)["content"]["fee"], "9.500")
+
+    def test_decimals_and_dates_come_back_exactly(self) -> None:
+        for at, holders in enumerate([None, ["Org03"]]):
+            fees, fee = self.ledger.records(FEE, private_to=holders, typed=True), Decimal(f"1.00000000000000000{at}1")
+            row = {"number": f"exact-{at}", "fee": fee, "kg": Decimal("0.1"), "due": date(2026, 3, 1)}
+            fees.load([row])
+            [found] = fees.list(("fee", "gt", Decimal(1)), ("fee", "eq", fee), ("due", "le", row["due"]))
+            coming = None if holders else fees.follow()
+            fees.set(found, {"kg": found["content"]["kg"] + Decimal("0.2")})
+            amended = row | {"kg": Decimal("0.3")}
+            self.assertEqual([one["content"] for one in fees.history(row["number"])], [row, amended])
+            if coming:
+                self.assertEqual(next(coming).content, amended)
 
     def test_private_record_without_a_key_is_signed_by_whom_it_names(self) -> None:
         how = {"record_type": MEMO, "private_to": ["Org03"]}

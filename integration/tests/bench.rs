@@ -14,7 +14,9 @@ fn bench_settles_trades() {
 #[test]
 fn bench_fills_a_ledger_and_reads_records_by_their_keys() {
     alone(|| {
-        let figures = bench(&["--nodes", "1", "--duration", "1s", "--keyed", "--fill", "2500", "--random-keys"]);
+        let figures =
+            bench(&["--nodes", "1", "--duration", "1s", "--keyed", "--checks", "--fill", "2500", "--random-keys"]);
+        assert_eq!(figures["checks"], true);
         assert!(figures["record_keys"] == "random" && figures["filled_records"] == 2500, "{figures}");
         for what in ["read", "links"] {
             let (count, p99) = (&figures[format!("{what}_count")], &figures[format!("{what}_p99_ms")]);

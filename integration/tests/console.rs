@@ -70,6 +70,11 @@ fn console_is_the_place_of_work_from_the_link_that_the_demo_prints() {
 }
 
 #[test]
+fn console_handles_invoices_with_lines_currencies_and_checks() {
+    run(&mut with_own_nodes("invoices", 4));
+}
+
+#[test]
 fn console_lets_people_in_by_invitations_passkeys_and_links() {
     run(&mut with_own_nodes("sign-in", 1));
 }

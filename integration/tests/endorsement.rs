@@ -33,6 +33,7 @@ fn set_type(cluster: &Cluster) {
         standing: None,
         keyed: None,
         indexes: vec![],
+        checks: vec![],
         tally: false,
     };
     let author = Author::of(cluster, "admin");

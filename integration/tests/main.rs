@@ -5,6 +5,7 @@ mod addresses;
 mod archive;
 mod bench;
 mod byzantine;
+mod checks;
 mod client_files;
 mod clients;
 mod console;

@@ -51,6 +51,8 @@ const RESTORE: &str = "<!-- run by integration/tests/manual.rs: restore -->";
 const FOOD: &str = "<!-- run by integration/tests/manual.rs: food -->";
 /// Marks the blocks that query it in SQL.
 const SQL: &str = "<!-- run by integration/tests/manual.rs: sql -->";
+/// Marks the blocks about amounts and checks.
+const INVOICES: &str = "<!-- run by integration/tests/manual.rs: invoices -->";
 /// Marks the block that says who must agree to an order.
 const ORDER_TYPE: &str = "<!-- run by integration/tests/manual.rs: order type -->";
 /// Marks the blocks in which they do.
@@ -307,6 +309,43 @@ fn manual_food_chain_is_summed_and_recalled_in_sql_psql_and_pandas() {
     assert_eq!(words.matches(&format!("2026-08 rye {}", rye.sum::<u64>())).count(), 3, "{printed}");
     assert_eq!(words.matches("shipment S-5 Bakery").count(), 3, "{printed}");
     assert!(!words.contains("lot B-2") && words.contains("are what the ledger says"), "{printed}");
+}
+
+#[test]
+fn manual_invoices_are_checked_and_the_demo_can_be_repeated() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let _nodes = [0, 1, 2, 3].map(|node| PidFile(directory.path().join(format!("trade/node{node}/node.pid"))));
+    let (page, detach) = ("node/docs/use/checks.md", format!("--detach --base-port {}", free_base_port(4)));
+    let text = fs::read_to_string(root().join(page)).expect("the page");
+    let checks: String = text.split("```").filter_map(|block| block.strip_prefix("yaml\n")).collect();
+    fs::write(directory.path().join("checks.yaml"), checks).expect("written");
+    let afterwards = r#"
+        sed '/^checks:/,$d' invoice.yaml | cat - ../../checks.yaml > page.yaml
+        minidlt record-type check page.yaml
+        minidlt record-type check en16931.yaml
+        minidlt demo stop --dir ..
+        minidlt demo --example invoices --dir .. --detach | tee again.txt
+        eval "$(sed -n 's/^a payment that fails a check: //p' again.txt)" || true
+    "#;
+    let script = marked(page, INVOICES, &[]).replace("--detach", &detach);
+    let printed = type_at(directory.path(), &format!("exec 2>&1\n{script}{afterwards}"));
+    let expected = [
+        "seller@Supplier loads invoices.csv: 5 new",
+        "buyer@Buyer loads payments.csv: 0 new, 1 amended",
+        "wrong-total.csv: line 2: ",
+        "The total must be the sum of the lines: total is 99,999; the sum is 1,250",
+        "\nrefused\n",
+        "1 new, 0 unchanged",
+        "0 new, 6 unchanged",
+        "record type invoice: 5 of 5 open records that you can see would no longer fit",
+        "seller@Supplier loads invoices.csv: skipped",
+        "buyer@Buyer loads payments.csv: 0 new, 1 unchanged",
+        "An invoice must be paid in full: paid is 1,000; total is 158,163",
+    ];
+    let mut rest = printed.as_str();
+    for part in expected {
+        rest = rest.split_once(part).unwrap_or_else(|| panic!("{part} comes next: {printed}")).1;
+    }
 }
 
 #[test]

@@ -113,7 +113,7 @@ fn policy_lines(set: &[NamedEntry<PolicyEntry>]) -> Vec<String> {
 }
 
 fn type_line(listed: &ListedRecordType) -> String {
-    let ListedRecordType { name, policy, keyed, indexes, tally_since, standing, revision } = listed;
+    let ListedRecordType { name, policy, keyed, indexes, checks, tally_since, standing, revision } = listed;
     let policy = policy.as_ref().map_or("no policy".into(), |policy| json!(policy).to_string());
     let mut more = String::new();
     if let Some(KeyRules { key, common, references, states, private, .. }) = keyed {
@@ -124,6 +124,7 @@ fn type_line(listed: &ListedRecordType) -> String {
         more.extend(private.iter().flat_map(|it| &it.readers).map(|reader| format!("  read by {reader}")));
     }
     more.extend((!indexes.is_empty()).then(|| format!("  indexes {}", names(indexes))));
+    more.extend((!checks.is_empty()).then(|| format!("  checks {}", checks.len())));
     more.extend(tally_since.map(|_| "  tally"));
     format!("{name}  {standing}  {policy}  revision {revision}{more}")
 }
@@ -243,6 +244,7 @@ mod tests {
             revision: 3,
             keyed: None,
             indexes: vec![],
+            checks: vec![],
             tally_since: None,
         };
         assert_eq!(type_line(&trade), "trade  suspended  no policy  revision 3");

@@ -5,6 +5,7 @@
 // Everything is printed through `say`.
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
 
+mod aligned_table;
 mod change;
 mod check;
 mod commands;

@@ -55,7 +55,8 @@ impl Own {
     /// The transactions that a block created at `created` may contain, oldest first, and since when the author waits for
     /// each.
     fn line(&self, created: Timestamp) -> impl Iterator<Item = (u64, &SharedTransaction)> {
-        let valid = self.by_arrival.iter().filter(move |(_, one)| one.check_time(created).is_ok());
+        let valid =
+            self.by_arrival.iter().filter(move |(_, one)| one.check_time(created).is_ok() && created <= one.deadline());
         valid.map(|(arrival, one)| (self.served.max(*arrival), one))
     }
 }
@@ -149,7 +150,7 @@ impl Mempool {
         organisation.transactions += 1;
         organisation.bytes += size;
         self.by_leaf.insert(transaction.leaf, transaction.clone());
-        self.by_expiry.insert((transaction.expires, arrival), id);
+        self.by_expiry.insert((transaction.deadline(), arrival), id);
         self.entries.insert(id, Entry { transaction, arrival });
         Ok(())
     }
@@ -170,7 +171,7 @@ impl Mempool {
         let size = transaction.waiting_size();
         self.bytes -= size;
         self.by_leaf.remove(&transaction.leaf);
-        self.by_expiry.remove(&(transaction.expires, arrival));
+        self.by_expiry.remove(&(transaction.deadline(), arrival));
         if let Some(own) = self.by_author.get_mut(&transaction.author) {
             own.bytes -= size;
             own.by_arrival.remove(&arrival);

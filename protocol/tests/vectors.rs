@@ -146,6 +146,7 @@ fn transactions(vectors: &mut Vectors) {
         standing: None,
         keyed: None,
         indexes: vec![],
+        checks: vec![],
         tally: false,
     };
     vectors.encoded("change, set_record_type", &Change::SetRecordType(set));
@@ -157,6 +158,8 @@ fn transactions(vectors: &mut Vectors) {
         revision: 1,
         keyed: None,
         indexes: vec![],
+        checks: vec![],
+        compiled: Default::default(),
         tally_since: None,
     };
     vectors.encoded("state, record-type/trade", &trade);

@@ -49,6 +49,8 @@ fn add_trade(world: &World, keyed: Value) {
             revision: 0,
             keyed: serde_json::from_value(keyed).unwrap(),
             indexes: vec![],
+            checks: vec![],
+            compiled: Default::default(),
             tally_since: None,
         };
         Arc::make_mut(registry).put(Entry::RecordType("trade".parse().unwrap(), trade));

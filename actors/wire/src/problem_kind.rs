@@ -165,7 +165,8 @@ kinds! {
     UnknownRecordType("unknown-record-type", 422, REFUSED) => "See `minidlt record-type list`.",
     /// The record type is suspended.
     RecordTypeSuspended("record-type-suspended", 409, REFUSED) => "See `minidlt record-type show NAME`.",
-    /// A record does not match the schema of its type. The detail names the record, the place and the reason.
+    /// A record does not match the schema of its type, or fails a check. The detail names the record, the place and
+    /// the reason.
     RecordDoesNotFit("record-does-not-fit", 422, REFUSED)
         => "Correct the record, or compare the program with the current type.",
     /// The operation `revise` is required for keyed records, and not allowed for others.

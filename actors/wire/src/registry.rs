@@ -7,7 +7,7 @@ use minidlt_protocol::{
     contract::Contract,
     membership::MembershipProof,
     record_type::RecordType,
-    registry::{KeyRules, MemberStatus, Node, Organisation, Policy, PolicyEntry, User},
+    registry::{Check, KeyRules, MemberStatus, Node, Organisation, Policy, PolicyEntry, User},
     state_proof::StateProof,
     types::{Height, Name, Timestamp},
 };
@@ -121,6 +121,8 @@ pub struct ListedRecordType {
     pub keyed: Option<KeyRules>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub indexes: Vec<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub checks: Vec<Check>,
     /// Since when it has a tally; 0 if it always had. Left out if it has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tally_since: Option<Timestamp>,

@@ -99,7 +99,7 @@ fn is_of_number(byte: u8) -> bool {
 }
 
 /// Checks that an integer fits 64 bits, and that any other number equals the float that it is stored as.
-fn check_number(number: &str) -> Result<(), ExactError> {
+pub fn check_number(number: &str) -> Result<(), ExactError> {
     let shown = || number.chars().take(SHOWN_DIGITS).collect::<String>();
     if !number.contains(['.', 'e', 'E']) {
         let fits = number.parse::<i64>().is_ok() || number.parse::<u64>().is_ok();

@@ -19,11 +19,13 @@
 //! | `settings` | a network file, a node's or a user's configuration file | an error is reported in one line |
 //! | `json` | the body of a request to prepare a transaction | an accepted text is JSON for any parser, and is the same after writing and reading |
 //! | `table` | a file of records: a table, JSON, or JSON lines | reading it twice gives the same records |
+//! | `cel` | the rule of a check, a schema and a record | the result is the same with just the fuel used, and throughout its stable time; a failure is short |
 //! | `core` | events at one height: votes, proposals, timeouts, crashes | the node never equivocates; a decision has a quorum and survives a crash |
 //!
 //! [`memory::bounded`] limits the memory for decoding to a multiple of the input's size.
 
 mod block;
+mod cel;
 mod codec;
 mod core;
 mod fixture;
@@ -51,7 +53,7 @@ pub struct Target {
     pub seeds: fn() -> Vec<Vec<u8>>,
 }
 
-pub const TARGETS: [Target; 11] = [
+pub const TARGETS: [Target; 12] = [
     Target { name: "codec", run: codec::run, seeds: seeds::codec },
     Target { name: "message", run: message::run, seeds: seeds::message },
     Target { name: "transaction", run: transaction::run, seeds: seeds::transaction },
@@ -62,6 +64,7 @@ pub const TARGETS: [Target; 11] = [
     Target { name: "settings", run: settings::run, seeds: seeds::settings },
     Target { name: "json", run: json::run, seeds: seeds::json },
     Target { name: "table", run: table::run, seeds: seeds::table },
+    Target { name: "cel", run: cel::run, seeds: cel::seeds },
     Target { name: "core", run: core::run, seeds: seeds::core },
 ];
 

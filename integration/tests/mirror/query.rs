@@ -59,7 +59,7 @@ fn query_sums_exactly_writes_each_format_and_changes_nothing() {
 #[test]
 fn query_compares_times_as_instants_and_amounts_as_numbers() {
     let text = |format| json!({"type": "string", "format": format});
-    let fields = json!({"sold": text("date-time"), "amount": text("decimal"), "kg": {"type": "number"}, "code": {"type": "string"}});
+    let fields = json!({"sold": text("date-time"), "amount": text("decimal"), "kg": {"type": "number"}, "code": {"type": "string"}, "lines": {}});
     let site = Site::start(json!({"sale": {"schema": {"properties": fields}}}));
     site.record(
         "sale",
@@ -87,5 +87,18 @@ fn query_compares_times_as_instants_and_amounts_as_numbers() {
         let select =
             format!("select min({time} = strftime('%Y-%m-%dT%H:%M:%f+01:00', {time}, '+1 hour')) as n from {table}");
         site.expect(&["sql", &select, "--offline"], 0, "n\n1\n");
+    }
+
+    let lines = json!([{"count": 3, "price": "1.1"}, {"count": 1, "price": 1.005}]);
+    site.record("sale", json!([{"code": "long", "amount": "25.10000000000000000001", "lines": lines}]));
+    let line = "decimal_round(decimal_mul(l.value ->> 'count', l.value ->> 'price'), 2)";
+    site.expect(&["sql", &format!("select sum({line}) from sale, json_each(lines) l")], 0, " 4.31\n");
+    for (select, part) in [
+        ("select decimal_sum(amount) from sale", "\n150.70000000000000000001\n"),
+        ("select sum(amount) from sale", "was rounded"),
+        ("select code from sale where amount > '25.1' order by amount", "code\nlong\n7\n"),
+        ("select * from sale", "\n25.10000000000000000001,"),
+    ] {
+        assert!(site.expect(&["sql", select, "--offline", "--format", "csv"], 0, part).contains("kept as text"));
     }
 }

@@ -96,7 +96,7 @@ fn decimal_texts_are_numbers(site: &Site) {
         site,
         "bill",
         None,
-        json!({"amount": {"type": "string", "format": "decimal"}, "code": {"type": "string"}}),
+        json!({"amount": {"type": "string", "format": "decimal", "x-unit": "EUR"}, "code": {"type": "string"}}),
     );
     let long = "1.00000000000000000001";
     let amounts = ["9.55", "100.00", "25.25", "-3", long, "007", "1e3", "1.", "1-2", ""];
@@ -108,6 +108,7 @@ fn decimal_texts_are_numbers(site: &Site) {
     site.both_give("select count(*) from bill where amount is null and _flaws = 'amount'", "5");
     let rounded = "select code from bill where amount is not null and _flaws = 'amount'";
     assert_eq!([POSTGRES, SQLITE].map(|database| site.query(database, rounded)), ["", long]);
+    site.both_give("select name, unit, format from ledger_columns where unit is not null", "amount|EUR|decimal");
 
     // Release 0.3.0 gave such a field a column of text, on which others' views may rest.
     for database in [POSTGRES, SQLITE] {

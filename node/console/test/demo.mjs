@@ -1,4 +1,4 @@
-// The food chain, as `minidlt demo --example food` runs it. It takes forty ports.
+// An example, as `minidlt demo --example` runs it. It takes forty ports.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -13,13 +13,13 @@ let demo;
 export const userOf = (name) => join(chain, "users", name);
 
 /** Returns the link that the demo prints. */
-export function startDemo() {
-  demo = spawn(program, ["demo", "--example", "food", "--dir", chain, "--base-port", port(0)]);
+export function startDemo(example = "food") {
+  demo = spawn(program, ["demo", "--example", example, "--dir", chain, "--base-port", port(0)]);
   let printed = "";
   return new Promise((resolve, reject) => {
     demo.stderr.on("data", (more) => (printed += more));
     demo.stdout.on("data", (more) => {
-      const link = /^open the console as farmer@Farm: +(\S+)\n/m.exec((printed += more));
+      const link = /^open the console as \S+: +(\S+)\n/m.exec((printed += more));
       if (link) resolve(link[1]);
     });
     demo.on("exit", () => reject(new Error(`the demo has ended:\n${printed}`)));

@@ -45,6 +45,8 @@ export class Company {
 
   async start() {
     this.rotate();
+    // Making a key can block for seconds. An idle timeout would then close a connection just as it is reused.
+    this.#server.keepAliveTimeout = 0;
     await once(this.#server.listen(port(5), "127.0.0.1"), "listening");
   }
 

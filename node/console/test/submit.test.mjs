@@ -184,13 +184,20 @@ describe("the screen Submit", { skip }, () => {
     await page.getByLabel("marks 2", { exact: true }).fill("cold");
     await page.getByRole("button", { name: "Remove marks 1" }).click();
     await page.getByRole("button", { name: "Add to parts" }).click();
-    await page.getByRole("group", { name: "parts 1" }).getByLabel("weight").fill("2.5");
+    const focusedWeight = (nth) => page.getByLabel(`weight, parts ${nth}`).and(page.locator(":focus"));
+    await focusedWeight(1).fill("9");
+    await page.keyboard.press("Enter");
+    await focusedWeight(2).fill("101.125");
+    await page.keyboard.press("Shift+Enter");
+    await focusedWeight(1).waitFor();
+    await page.getByRole("button", { name: "Remove parts 1" }).click();
+    await focusedWeight(1).waitFor();
     assert.deepEqual(await violations(page), []);
     await page.getByRole("button", { name: "Check and sign" }).click();
     await page.getByRole("dialog").getByRole("button", { name: "Sign and submit" }).click();
     await page.getByText("All of them are on the ledger.").waitFor();
     const [record] = await recordsOf(ledger, { recordType: type, where: [["price", "eq", 5]], from });
-    const expected = { price: 5, qty: 60, delivery: { place: "Oslo", gate: "3" }, marks: ["cold"], parts: [{ weight: 2.5 }] }; // prettier-ignore
+    const expected = { price: 5, qty: 60, delivery: { place: "Oslo", gate: "3" }, marks: ["cold"], parts: [{ weight: 101.125 }] }; // prettier-ignore
     assert.deepEqual(record, expected);
   });
 

@@ -153,6 +153,20 @@ describe("the table of a record type", { skip }, () => {
     await totalsAre(page, odds.length, "18,446,744,073,709,551,619.0999999");
   });
 
+  test("sorts the whole selection, also what was not shown yet", async () => {
+    const page = await show(CRATE);
+    await totalsAre(page, "120", "132.0");
+    const heading = part(page, "Records").getByRole("columnheader", { name: "Grade" });
+    await heading.getByRole("button").click();
+    await page.getByText("Sorted by Grade, ascending.", { exact: true }).waitFor();
+    await page.keyboard.press("Enter");
+    await rowsOf(page).first().getByText("C-200").waitFor();
+    assert.equal(await heading.getAttribute("aria-sort"), "descending");
+    assert.match(page.url(), /sort\/grade\/order\/descending$/);
+    await page.getByRole("button", { name: "Show more" }).click();
+    await rowsOf(page).nth(99).waitFor();
+  });
+
   test("has a filter that fits each field, and keeps them in the address", async () => {
     const page = await show(CRATE);
     await filter(page, "Fruit", (form) => form.getByLabel("Text").fill("APPLE"));

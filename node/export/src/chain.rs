@@ -11,7 +11,7 @@ use minidlt_client_base::{
     api::{
         blocks::{BlockPage, RawBlock},
         ownership::ForeignNode,
-        record_types::fields,
+        record_types::fields_with_lines,
     },
 };
 use minidlt_import::workbook;
@@ -80,19 +80,31 @@ impl Export<'_> {
             to,
             until: self.until,
             record_type,
+            lines: None,
         })
     }
 
     /// Writes the file, or continues with it. Also returns the fields that no record has. The future may be dropped at
     /// any time, and the export run again.
     pub async fn run(&self, progress: &mut dyn Progress) -> Result<(State, Vec<String>), ExportError> {
-        let mut part = match Part::open(self.out, |begun| self.asked(begun))? {
+        self.run_with_lines(None, progress).await
+    }
+
+    /// The same. If the type gives the columns, each item of the list `lines` gets a row.
+    pub async fn run_with_lines(
+        &self,
+        lines: Option<&str>,
+        progress: &mut dyn Progress,
+    ) -> Result<(State, Vec<String>), ExportError> {
+        let table = self.table(lines)?;
+        let asked = |begun| self.asked(begun).map(|asked| Selection { lines: lines.map(Into::into), ..asked });
+        let mut part = match Part::open(self.out, asked)? {
             Start::Part(part) => part,
             Start::Whole(state) => return Ok((state, Vec::new())),
         };
         let (from, to) = (part.state.asked.from, part.state.asked.to);
         let total = to.get() - from.get() + 1;
-        let (table, mut waited, mut ahead) = (self.table(), false, None);
+        let (mut waited, mut ahead) = (false, None);
         while part.state.next <= to {
             let page = match ahead {
                 Some(page) => page?,
@@ -114,9 +126,9 @@ impl Export<'_> {
         part.finish(&table.sheet_columns())
     }
 
-    fn table(&self) -> Table {
-        let schema = self.record_type.as_ref().map(|(_, found)| fields(found));
-        Table::new(self.what, self.format, self.fields.clone(), schema.as_ref())
+    fn table(&self, lines: Option<&str>) -> Result<Table, ClientError> {
+        let schema = self.record_type.as_ref().map(|(_, found)| fields_with_lines(found, lines)).transpose()?;
+        Ok(Table::new(self.what, self.format, self.fields.clone(), schema.as_ref()))
     }
 
     fn check_range(&self, to: Height) -> Result<(), ExportError> {
@@ -254,7 +266,8 @@ impl Export<'_> {
             |record: &Record<'_>| self.record_type.as_ref().is_none_or(|(name, _)| *record.r#type == name.as_str());
         let records: Vec<_> = all.filter(is_wanted).collect();
         put_rows(text, table, &records)?;
-        Ok((records.len(), records.iter().filter(|record| record.holders.is_some()).count()))
+        let private = records.iter().filter(|record| record.holders.is_some());
+        Ok((records.iter().map(|one| table.count(one)).sum(), private.map(|one| table.count(one)).sum()))
     }
 
     /// The same for a block or its transactions. `raw` has all that the node says, and `block` the private records.

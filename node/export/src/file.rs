@@ -72,6 +72,9 @@ pub struct Selection {
     /// The only type of records that is exported, with the revision that gives the columns.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub record_type: Option<(Name, u64)>,
+    /// The list that has a row for each item.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lines: Option<String>,
 }
 
 impl State {
@@ -301,6 +304,7 @@ mod tests {
             what: What::Records,
             format: Format::Jsonl,
             fields: vec![],
+            lines: None,
             from: Height::new(1),
             to: Height::new(to),
             until: None,

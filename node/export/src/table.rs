@@ -2,7 +2,7 @@
 
 use minidlt_client_base::time::parse_time;
 use minidlt_import::{
-    CONTENT, CellWriter, Fields,
+    CONTENT, CellWriter, Fields, RowWriter,
     formulas::defuse,
     workbook::{self, Column, Style, TooLarge},
 };
@@ -29,30 +29,24 @@ pub struct Table {
     /// The columns up to these fields.
     columns: Vec<String>,
     /// The fields that follow. They are written so that they can be loaded again.
-    typed: Vec<TypedColumn>,
-}
-
-struct TypedColumn {
-    name: String,
-    writer: CellWriter,
-    choices: Vec<Value>,
+    typed: RowWriter,
 }
 
 impl Table {
     /// Blocks, transactions or records. If `fields` names none, records have those of their `schema`.
     pub fn new(what: What, format: Format, fields: Vec<String>, schema: Option<&Fields>) -> Self {
-        let typed = schema.filter(|_| fields.is_empty()).map(|schema| typed(schema, schema.names()));
+        let typed = schema.filter(|_| fields.is_empty()).map(|schema| RowWriter::new(schema, &schema.names()));
         Self { what: Some(what), format, columns: columns(what, &fields), fields, typed: typed.unwrap_or_default() }
     }
 
     /// Objects, with a column for each of these members.
     pub fn of_members(format: Format, schema: &Fields, names: Vec<String>) -> Self {
-        Self { what: None, format, fields: Vec::new(), columns: Vec::new(), typed: typed(schema, names) }
+        Self { what: None, format, fields: Vec::new(), columns: Vec::new(), typed: RowWriter::new(schema, &names) }
     }
 
     /// Any rows under these headings.
     pub fn of_columns(format: Format, columns: Vec<String>) -> Self {
-        Self { what: None, format, fields: Vec::new(), columns, typed: Vec::new() }
+        Self { what: None, format, fields: Vec::new(), columns, typed: RowWriter::default() }
     }
 
     /// How a workbook shows the columns.
@@ -63,56 +57,71 @@ impl Table {
             choices: Vec::new(),
             find_time: self.what.is_none().then_some(sql_time),
         });
-        let typed = self.typed.iter().map(|TypedColumn { writer, choices, .. }| Column::of(writer, choices));
-        own.chain(typed).collect()
+        own.chain(self.typed.columns.iter().map(Column::of)).collect()
     }
 
     fn heading(&self) -> Vec<Value> {
-        let typed = self.typed.iter().map(|TypedColumn { name, .. }| match self.what {
+        let typed = self.typed.columns.iter().map(CellWriter::heading).map(|name| match self.what {
             Some(_) if name == CONTENT => format!("{CONTENT}.{name}"),
             Some(what) => named(what, name),
-            None => name.clone(),
+            None => name.into(),
         });
         self.columns.iter().cloned().chain(typed).map(Value::from).collect()
     }
 
-    fn typed_cells(&self, record: &Value) -> impl Iterator<Item = Value> {
-        let is_safe = move |text: &str| self.format != Format::Spreadsheet || defuse(text) == text;
-        self.typed.iter().map(move |column| column.writer.cell(record.get(&column.name), is_safe))
+    /// How many rows it takes: one, or one for each line.
+    pub fn count(&self, row: &impl ExportRow) -> usize {
+        if self.format == Format::Jsonl { 1 } else { self.typed.items(row.content()).len() }
+    }
+
+    fn rows(&self, row: &impl ExportRow) -> Vec<Vec<Value>> {
+        let is_safe = |text: &str| self.format != Format::Spreadsheet || defuse(text) == text;
+        let (mut rows, own) = (self.typed.rows(row.content(), self.format == Format::Xlsx, is_safe), row.cells(self));
+        for later in &mut rows[1..] {
+            // The last of these cells has the whole record, which is not repeated.
+            let place = own.split_last().map(|(_, place)| [place, &[Value::Null][..]].concat());
+            later.splice(..0, place.unwrap_or_default());
+        }
+        rows[0].splice(..0, own);
+        rows
     }
 }
 
 /// What is written as a line of JSON, or as cells.
 pub trait ExportRow: Serialize {
+    /// The cells before those of a type's fields.
     fn cells(&self, table: &Table) -> Vec<Value>;
+
+    /// The record that has these fields.
+    fn content(&self) -> &Value {
+        &Value::Null
+    }
 }
 
 impl ExportRow for Record<'_> {
     fn cells(&self, table: &Table) -> Vec<Value> {
-        let mut cells = record_values(self, &table.fields);
-        cells.extend(table.typed_cells(self.content));
-        cells
+        record_values(self, &table.fields)
+    }
+
+    fn content(&self) -> &Value {
+        self.content
     }
 }
 
 /// A block, a transaction, or a record without its place.
 impl ExportRow for Value {
     fn cells(&self, table: &Table) -> Vec<Value> {
-        table.what.map_or_else(|| table.typed_cells(self).collect(), |what| values(what, self))
+        table.what.map(|what| values(what, self)).unwrap_or_default()
+    }
+
+    fn content(&self) -> &Value {
+        self
     }
 }
 
 /// A time as SQL writes it, in milliseconds since 1970.
 fn sql_time(text: &str) -> Option<u64> {
     Some(parse_time(&format!("{text}Z")).ok()?.millis())
-}
-
-fn typed(schema: &Fields, names: Vec<String>) -> Vec<TypedColumn> {
-    let column = |name: String| {
-        let field = schema.get(&name);
-        TypedColumn { name, choices: field.shape.choices.clone(), writer: CellWriter::new(field) }
-    };
-    names.into_iter().map(column).collect()
 }
 
 /// Adds the first row, except to JSON lines, which have none.
@@ -134,7 +143,7 @@ pub fn put_rows(text: &mut Vec<u8>, table: &Table, rows: &[impl ExportRow]) -> R
         }
         return Ok(());
     }
-    put(text, table.format, rows.iter().map(|row| row.cells(table)))
+    put(text, table.format, rows.iter().flat_map(|row| table.rows(row)))
 }
 
 /// Adds rows of cells. Writing to memory cannot fail, but a workbook does not take every text.

@@ -60,7 +60,7 @@ impl TableFile {
 
     pub(super) fn add_all(&mut self, rows: &[impl ExportRow]) -> Result<(), ExportError> {
         let mut text = Vec::new();
-        self.count += rows.len() as u64;
+        self.count += rows.iter().map(|row| self.table.count(row) as u64).sum::<u64>();
         if self.table.format == Format::Xlsx {
             workbook::check_rows(self.count)?;
         }
@@ -68,7 +68,7 @@ impl TableFile {
         self.write(&text)
     }
 
-    /// Never replaces a file that came there meanwhile.
+    /// Returns the number of rows. Never replaces a file that came there meanwhile.
     pub fn finish(mut self) -> Result<u64, ExportError> {
         if self.table.format == Format::Xlsx {
             let workbook = part(&self.out)?;

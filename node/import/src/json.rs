@@ -295,7 +295,10 @@ fn value(file: &str, place: Place, text: &[u8]) -> Result<Record, RecordError> {
     if text.len() > MAX_VALUE_BYTES {
         return Err(too_long(file, place));
     }
-    let invalid = |error: ExactError| RecordError::Invalid { file: file.into(), place, what: error.to_string() };
+    let invalid = |error: ExactError| {
+        let remedy = if matches!(error, ExactError::Syntax(_)) { "" } else { ", in a field with `format: decimal`" };
+        RecordError::Invalid { file: file.into(), place, what: format!("{error}{remedy}") }
+    };
     exact::parse(text).map(|value| Record { place, value }).map_err(invalid)
 }
 

@@ -29,7 +29,7 @@ pub use self::{
     schema::{Field, Fields, Moment, Type, with_order},
     table::{
         Book, CONTENT, CellWriter, DateOrder, Day, Decimal, FLOAT_FORMAT, Kind, OWNER, Offset, Options, PLACE,
-        REVISION, ReadColumn,
+        REVISION, ReadColumn, RowWriter,
     },
 };
 
@@ -145,6 +145,15 @@ pub enum Note {
     Unknown {
         columns: Vec<String>,
     },
+    /// Each row is an item of this list.
+    Lines {
+        list: String,
+    },
+    /// A column is read as a field of the record, although lines have such a field.
+    PossibleLines {
+        column: String,
+        field: String,
+    },
     /// The table is an export of the chain.
     Export,
     /// The JSON is an export of records.
@@ -220,8 +229,13 @@ impl fmt::Display for Note {
                     headings.join(", ")
                 )
             }
+            Self::Lines { list } => write!(f, "rows with the same key are one record, with a line of {list:?} in each"),
+            Self::PossibleLines { column, field } => {
+                let flag = typed(&[format!("{column}={field}")]);
+                write!(f, "no key repeats, so each row is a record without lines; to read lines, use --map {flag}")
+            }
             Self::Export => write!(f, "it is an export, so the columns from {} to {CONTENT} are left out", PLACE[0]),
-Self::Envelope => write!(f, "it is an export, so the records are taken from {CONTENT:?}"),
+            Self::Envelope => write!(f, "it is an export, so the records are taken from {CONTENT:?}"),
             Self::WholeExport => f.write_str(
                 "it is an export, but each row is read whole, with its place on the ledger; to load the records themselves, \
                  use a file from: minidlt export records --format jsonl",
@@ -310,16 +324,22 @@ pub type Records = Box<dyn Iterator<Item = Result<Record, RecordError>> + Send>;
 /// A cell of a table that does not fit its column.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RefusedCell {
+    /// Its field, with the position of the item if it is in a line: `lines.0.price`.
     pub column: String,
     pub text: String,
+    pub line: u64,
+    /// Whether it contradicts another row or its unit.
+    pub is_conflict: bool,
     pub reason: String,
 }
 
-/// A record, and the cells of its row that are refused. The record lacks them.
+/// A record, and the cells of its row that are refused. The record may lack them.
 #[derive(Debug, Clone, PartialEq)]
 pub struct PartialRecord {
     pub record: Record,
     pub refused: Vec<RefusedCell>,
+    /// If rows are items of a list, the line of each item.
+    pub item_lines: Vec<u64>,
 }
 
 impl PartialRecord {
@@ -327,8 +347,8 @@ impl PartialRecord {
         if self.refused.is_empty() {
             return Ok(self.record);
         }
-        let what = self.refused.swap_remove(0).reason;
-        Err(RecordError::Invalid { file: file.into(), place: self.record.place, what })
+        let RefusedCell { line, reason, .. } = self.refused.swap_remove(0);
+        Err(RecordError::at_line(file, line, reason))
     }
 }
 
@@ -366,6 +386,15 @@ pub fn look(
             (Plan::Json { format, encoding: found.encoding }, found.note().into_iter().chain(export).collect())
         }
     };
+    if let Plan::Table(table) = &plan
+        && let Some(doubt) = table.doubt()
+    {
+        drop(plan);
+        source.rewind().map_err(|reason| RecordError::io(file, reason))?;
+        let schema = options.schema.clone().map(|fields| fields.with_key(Vec::new()));
+        let (layout, notes) = look(source, file, format, &Options { schema, ..options.clone() })?;
+        return Ok((layout, [notes, vec![doubt]].concat()));
+    }
     Ok((Layout { file: file.into(), plan, allows_private: options.allows_private }, notes))
 }
 
@@ -387,7 +416,8 @@ impl Layout {
     pub fn sifted(&self, source: impl Read + Send + 'static) -> SiftedRecords {
         match &self.plan {
             Plan::Json { .. } => {
-                Box::new(self.records(source).map(|record| Ok(PartialRecord { record: record?, refused: Vec::new() })))
+                let whole = |record| PartialRecord { record, refused: Vec::new(), item_lines: Vec::new() };
+                Box::new(self.records(source).map(move |record| record.map(whole)))
             }
             Plan::Table(plan) if self.allows_private => plan.sifted(source, &self.file),
             Plan::Table(plan) => {
@@ -397,6 +427,14 @@ impl Layout {
                 )
             }
         }
+    }
+
+    /// The place of an error at this JSON pointer of a record: the line of its item, or else the record's own place.
+    pub fn place_of(&self, record: Place, pointer: Option<&str>) -> Place {
+        let (Plan::Table(plan), Place::Line(first), Some(pointer)) = (&self.plan, record, pointer) else {
+            return record;
+        };
+        plan.item_line(first, pointer).map_or(record, Place::Line)
     }
 
     /// The columns of a table that are read, in their order.

@@ -8,11 +8,42 @@ use serde_json::Value;
 
 /// The fields of a record type. Adds [`Self::assign`], which needs the reader of cells, to [`schema::Fields`].
 #[derive(Debug, Clone, Default)]
-pub struct Fields(schema::Fields);
+pub struct Fields {
+    fields: schema::Fields,
+    pub(crate) key: Vec<String>,
+    lines: Option<String>,
+}
 
 impl Fields {
     pub fn of(schema: &Value) -> Self {
-        Self(schema::Fields::of(schema))
+        Self { fields: schema::Fields::of(schema), ..Self::default() }
+    }
+
+    /// With the type's key, a table that is read may have a row for each line of a record.
+    pub fn with_key(self, key: Vec<String>) -> Self {
+        Self { key, ..self }
+    }
+
+    /// Tables are written with a row for each item of this list. The empty name means the only list of objects.
+    pub fn with_lines(self, list: &str) -> Result<Self, String> {
+        let all = Vec::from_iter(self.lists().map(|(field, _)| field.name));
+        match Vec::from_iter(all.iter().filter(|name| list.is_empty() || *name == list))[..] {
+            [only] => Ok(Self { lines: Some(only.clone()), ..self }),
+            _ if all.is_empty() => Err("--lines: the type has no list of objects; omit the flag".into()),
+            _ => Err(format!("--lines: name one of the type's lists of objects: {}", all.join(", "))),
+        }
+    }
+
+    pub fn lines(&self) -> Option<&str> {
+        self.lines.as_deref()
+    }
+
+    /// The top-level lists of objects, each with the fields of its items.
+    pub(crate) fn lists(&self) -> impl Iterator<Item = (Field, schema::Fields)> {
+        self.within(&[]).into_iter().filter(|field| field.shape.types.contains(&Type::List)).filter_map(|field| {
+            let items = self.items(&field.name);
+            (!items.names().is_empty()).then_some((field, items))
+        })
     }
 }
 
@@ -20,12 +51,12 @@ impl Deref for Fields {
     type Target = schema::Fields;
 
     fn deref(&self) -> &Self::Target {
-        &self.0
+        &self.fields
     }
 }
 
 impl DerefMut for Fields {
     fn deref_mut(&mut self) -> &mut Self::Target {
-        &mut self.0
+        &mut self.fields
     }
 }

@@ -10,14 +10,16 @@ use serde_json::Value;
 use thiserror::Error;
 use zip::{ZIP64_BYTES_THR, ZipWriter, write::SimpleFileOptions};
 
-use crate::{CellWriter, Day, FLOAT_FORMAT, Kind, exact, formulas::defuse};
+use crate::{
+    CellWriter, Day, FLOAT_FORMAT, Kind, Moment, exact, formulas::defuse, schema::Shape, table::fits_spreadsheet,
+};
 
 /// Most rows of a sheet, the heading included.
 const MAX_ROWS: u64 = 1 << 20;
 /// The longest text of a cell, in units of UTF-16.
 const MAX_TEXT: usize = 32_767;
-/// Integers with more digits would be rounded, so they become text. They are often identifiers.
-const MAX_DIGITS: usize = 15;
+/// Amounts with more decimals become text.
+const MAX_PLACES: usize = 15;
 /// The longest list of a drop-down, in units of UTF-16.
 const MAX_CHOICES_TEXT: usize = 255;
 /// The columns of a sheet.
@@ -42,7 +44,7 @@ pub enum TooLarge {
     Text,
 }
 
-/// The number format of a cell, by its place in `styles`.
+/// The number format of a cell.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Style {
     General,
@@ -55,6 +57,20 @@ pub enum Style {
     /// For numbers such as `27.0`.
     Float,
     Heading,
+    /// For texts such as `2.50`, which become numbers with these decimals. What people type gets at least so many.
+    Amount(usize),
+}
+
+impl Style {
+    const PLAIN: [Self; 6] = [Self::General, Self::Time, Self::Text, Self::Date, Self::Float, Self::Heading];
+
+    /// Its position in `styles`. A column without decimals is general, so that it hides no fraction that people type.
+    fn index(self) -> usize {
+        match self {
+            Self::Amount(places @ 1..) => Self::PLAIN.len() + places.min(MAX_PLACES),
+            style => Self::PLAIN.iter().position(|plain| *plain == style).unwrap_or_default(),
+        }
+    }
 }
 
 pub struct Column {
@@ -67,11 +83,14 @@ pub struct Column {
 
 impl Column {
     /// For a field of a schema.
-    pub fn of(writer: &CellWriter, choices: &[Value]) -> Self {
+    pub fn of(writer: &CellWriter) -> Self {
+        let Shape { choices, moment, .. } = &writer.field.shape;
         let style = match writer.kind() {
-            Kind::Text if writer.has_dates() => Style::Date,
+            Kind::Text if *moment == Some(Moment::Date) => Style::Date,
             Kind::Text | Kind::Json => Style::Text,
-            Kind::Number | Kind::Boolean => Style::General,
+            Kind::Number | Kind::Boolean => {
+                writer.places(&Value::Null, &Value::Null).map_or(Style::General, Style::Amount)
+            }
         };
         let text = |one: &Value| one.as_str().map_or_else(|| one.to_string(), String::from);
         Self { style, choices: choices.iter().filter(|one| !one.is_null()).map(text).collect(), find_time: None }
@@ -97,15 +116,13 @@ pub fn put_row(text: &mut Vec<u8>, row: Vec<Value>) -> Result<(), TooLarge> {
 /// The value as a cell can hold it.
 fn plain(value: Value) -> Value {
     match value {
-        // A spreadsheet keeps other numbers as the ledger does, and only shows fewer digits.
-        Value::Number(number) if !number.is_f64() && !is_exact(&number.to_string()) => number.to_string().into(),
+        // Long integers are often identifiers. A spreadsheet keeps floats as the ledger does, but shows fewer digits.
+        Value::Number(number) if !number.is_f64() && !fits_spreadsheet(&number.to_string()) => {
+            number.to_string().into()
+        }
         Value::Array(_) | Value::Object(_) => value.to_string().into(),
         value => value,
     }
-}
-
-fn is_exact(number: &str) -> bool {
-    number.trim_start_matches('-').trim_end_matches('0').len() <= MAX_DIGITS
 }
 
 /// Writes the workbook. The first row is the heading.
@@ -152,7 +169,7 @@ fn write_sheet(rows: impl BufRead, mut sheet: impl Write, columns: &[Column]) ->
         r#"{HEAD}<worksheet xmlns="{MAIN}"><sheetViews><sheetView workbookViewId="0"><pane ySplit="1" topLeftCell="A2" activePane="bottomLeft" state="frozen"/></sheetView></sheetViews><cols>"#
     )?;
     for (number, column) in (1..=MAX_COLUMNS).zip(columns) {
-        let style = column.style as u8;
+        let style = column.style.index();
         write!(sheet, r#"<col min="{number}" max="{number}" width="19" customWidth="1" style="{style}"/>"#)?;
     }
     sheet.write_all(b"</cols><sheetData>")?;
@@ -201,7 +218,14 @@ fn column_name(at: usize) -> String {
 
 fn write_cell(sheet: &mut impl Write, value: &Value, style: Style) -> io::Result<()> {
     let is_whole_float = value.is_f64() && value.as_f64().and_then(exact::whole).is_some();
-    let s = if is_whole_float { Style::Float } else { style } as u8;
+    let s = if is_whole_float { Style::Float } else { style }.index();
+    if let (Style::Amount(_), Value::String(text)) = (style, value) {
+        let places = text.split_once('.').map_or(0, |(_, fraction)| fraction.len());
+        if places > MAX_PLACES || !fits_spreadsheet(text) || text.contains('e') || exact::number(text).is_none() {
+            return write_cell(sheet, value, Style::Text);
+        }
+        return write!(sheet, r#"<c s="{}"><v>{text}</v></c>"#, Style::PLAIN.len() + places);
+    }
     if let Some(days) = value.as_str().filter(|_| style == Style::Date).and_then(Day::serial) {
         return write!(sheet, r#"<c s="{s}"><v>{days}</v></c>"#);
     }
@@ -270,8 +294,16 @@ fn workbook() -> String {
 
 /// One for each [`Style`].
 fn styles() -> String {
+    let (mut formats, mut cells) = (String::new(), String::new());
+    for (id, places) in (167..).zip(0..=MAX_PLACES) {
+        let fraction = if places == 0 { String::new() } else { format!(".{:#<MAX_PLACES$}", "0".repeat(places)) };
+        formats += &format!(r###"<numFmt numFmtId="{id}" formatCode="#,##0{fraction}"/>"###);
+        cells += &format!(r#"<xf numFmtId="{id}" applyNumberFormat="1" xfId="0"/>"#);
+    }
     format!(
-        r#"<styleSheet xmlns="{MAIN}"><numFmts count="3"><numFmt numFmtId="164" formatCode="yyyy\-mm\-dd\ hh:mm:ss"/><numFmt numFmtId="165" formatCode="yyyy\-mm\-dd"/><numFmt numFmtId="166" formatCode="{FLOAT_FORMAT}"/></numFmts><fonts count="2"><font><sz val="11"/><name val="Calibri"/></font><font><b/><sz val="11"/><name val="Calibri"/></font></fonts><fills count="2"><fill><patternFill patternType="none"/></fill><fill><patternFill patternType="gray125"/></fill></fills><borders count="1"><border/></borders><cellStyleXfs count="1"><xf/></cellStyleXfs><cellXfs count="6"><xf xfId="0"/><xf numFmtId="164" applyNumberFormat="1" xfId="0"/><xf numFmtId="49" applyNumberFormat="1" xfId="0"/><xf numFmtId="165" applyNumberFormat="1" xfId="0"/><xf numFmtId="166" applyNumberFormat="1" xfId="0"/><xf fontId="1" applyFont="1" xfId="0"/></cellXfs><cellStyles count="1"><cellStyle name="Normal" xfId="0" builtinId="0"/></cellStyles></styleSheet>"#
+        r#"<styleSheet xmlns="{MAIN}"><numFmts count="{}"><numFmt numFmtId="164" formatCode="yyyy\-mm\-dd\ hh:mm:ss"/><numFmt numFmtId="165" formatCode="yyyy\-mm\-dd"/><numFmt numFmtId="166" formatCode="{FLOAT_FORMAT}"/>{formats}</numFmts><fonts count="2"><font><sz val="11"/><name val="Calibri"/></font><font><b/><sz val="11"/><name val="Calibri"/></font></fonts><fills count="2"><fill><patternFill patternType="none"/></fill><fill><patternFill patternType="gray125"/></fill></fills><borders count="1"><border/></borders><cellStyleXfs count="1"><xf/></cellStyleXfs><cellXfs count="{}"><xf xfId="0"/><xf numFmtId="164" applyNumberFormat="1" xfId="0"/><xf numFmtId="49" applyNumberFormat="1" xfId="0"/><xf numFmtId="165" applyNumberFormat="1" xfId="0"/><xf numFmtId="166" applyNumberFormat="1" xfId="0"/><xf fontId="1" applyFont="1" xfId="0"/>{cells}</cellXfs><cellStyles count="1"><cellStyle name="Normal" xfId="0" builtinId="0"/></cellStyles></styleSheet>"#,
+        4 + MAX_PLACES,
+        7 + MAX_PLACES
     )
 }
 
@@ -296,6 +328,20 @@ mod tests {
         ] {
             assert_eq!(plain(number.clone()).is_string(), is_text, "{number}");
         }
+    }
+
+    #[test]
+    fn amounts_show_their_decimals_and_long_ones_stay_text() {
+        let cell = |text: &str| {
+            let mut xml = Vec::new();
+            write_cell(&mut xml, &text.into(), Style::Amount(0)).unwrap();
+            String::from_utf8(xml).unwrap()
+        };
+        assert_eq!(cell("2.50"), r#"<c s="8"><v>2.50</v></c>"#);
+        assert!(cell("12345678901234.56").contains("inlineStr"));
+        let styles = styles();
+        let xf = styles.split_once("<cellXfs").unwrap().1.split("<xf ").nth(9).unwrap();
+        assert!(xf.contains("169") && styles.contains("169\" formatCode=\"#,##0.00#"));
     }
 
     #[test]

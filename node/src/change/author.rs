@@ -30,6 +30,7 @@ use minidlt_wire::PolicyReport;
 
 use super::{
     commit::{propose, submit, summary, warn_if_hopeless},
+    impact,
     lifetime::lifetime_millis,
 };
 use crate::{
@@ -131,6 +132,7 @@ impl Delivery {
             say::note(advice);
         }
         warn_if_cut_off(&operation, node).await;
+        impact::show(&operation, || Ok(session.clone())).await;
         let draft = self.sign(&session, operation).await?;
         self.deliver(&session, node, &draft).await
     }

@@ -14,12 +14,12 @@ use minidlt_protocol::{
     types::Name,
 };
 use openssl::{hash::MessageDigest, x509::X509};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::say::{self, one_line};
 
 /// What an operation can set of an entry.
-const PARTS: [&str; 22] = [
+const PARTS: [&str; 23] = [
     "standing",
     "policy",
     "key",
@@ -29,6 +29,7 @@ const PARTS: [&str; 22] = [
     "fixed",
     "references",
     "states",
+    "checks",
     "private",
     "indexes",
     "tally",
@@ -78,7 +79,7 @@ async fn compare(node: &NodeClient, operation: &Operation) -> Result<Vec<String>
     Ok(lines)
 }
 
-/// A record type with its rules for keys at the top, as a type file has them.
+/// A record type with its rules for keys at the top, as a type file has them, and all checks in one list.
 fn flat(mut record_type: Value) -> Value {
     if let Some(parts) = record_type.as_object_mut()
         && let Some(Value::Object(rules)) = parts.remove("keyed")
@@ -89,10 +90,20 @@ fn flat(mut record_type: Value) -> Value {
         // The ledger sets the rest.
         privacy.retain(|part, _| part == "holders" || part == "readers");
     }
+    let mut checks = items(&record_type["checks"]).to_vec();
+    for step in record_type.pointer_mut("/states/steps").and_then(Value::as_array_mut).into_iter().flatten() {
+        let own = step.as_object_mut().and_then(|step| step.remove("checks")).unwrap_or_default();
+        checks.extend(items(&own).iter().map(|check| json!({ "check": check, "step": [step["from"], step["to"]] })));
+    }
+    record_type["checks"] = checks.into();
     if record_type.get("tally_since").is_some() {
         record_type["tally"] = true.into();
     }
     record_type
+}
+
+fn items(list: &Value) -> &[Value] {
+    list.as_array().map(Vec::as_slice).unwrap_or_default()
 }
 
 /// The entry that an operation changes and that may be there before.
@@ -167,6 +178,13 @@ fn differences(now: &Value, then: &Value) -> Vec<String> {
             lines.extend((more > 0).then(|| format!("  schema: {more} more changes")));
             continue;
         }
+        if part == "checks" {
+            for (verb, these, others) in [("removed", now, then), ("added", then, now)] {
+                let changed = items(these).iter().filter(|check| !items(others).contains(check));
+                lines.extend(changed.map(|check| format!("  check {verb}: {}", words(part, check))));
+            }
+            continue;
+        }
         let (now, then) = (words(part, now), words(part, then));
         if now != then {
             lines.push(format!("  {part}: now {now}; afterwards {then}"));
@@ -227,7 +245,6 @@ mod tests {
         governance::{ChangeOrganisation, SetRecordType},
         transaction::Content,
     };
-    use serde_json::json;
 
     use super::*;
 
@@ -248,6 +265,7 @@ mod tests {
                 standing: None,
                 keyed: None,
                 indexes: vec![],
+                checks: vec![],
                 tally: false,
             });
             let operation = Operation::Change(set.into());
@@ -274,6 +292,19 @@ mod tests {
         let set = json!({"name": "lot", "schema": {}, "keyed": {"key": ["id"]}, "indexes": ["kg"]});
         let operation = serde_json::from_value(json!({"change": {"set_record_type": set}})).unwrap();
         let expected = ["  fixed: now [\"from\"]; afterwards none", "  indexes: now none; afterwards [\"kg\"]"];
+        assert_eq!(differences(&now, &set_by(&operation, &now)), expected);
+    }
+
+    #[test]
+    fn checks_that_a_change_drops_or_brings_are_named() {
+        let keyed = |step: Value| json!({"key": ["id"], "states": {"field": "s", "first": ["a"], "steps": [step]}});
+        let now =
+            flat(json!({"schema": {}, "keyed": keyed(json!({"from": "a", "to": "b"})), "checks": [{"rule": "x"}]}));
+        let step = json!({"from": "a", "to": "b", "checks": [{"rule": "y"}]});
+        let set = json!({"name": "lot", "schema": {}, "keyed": keyed(step)});
+        let operation = serde_json::from_value(json!({"change": {"set_record_type": set}})).unwrap();
+        let expected =
+            [r#"  check removed: {"rule":"x"}"#, r#"  check added: {"check":{"rule":"y"},"step":["a","b"]}"#];
         assert_eq!(differences(&now, &set_by(&operation, &now)), expected);
     }
 

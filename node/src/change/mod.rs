@@ -4,5 +4,6 @@ pub mod amendments;
 pub mod author;
 pub mod commit;
 pub mod comparison;
+pub mod impact;
 pub mod lifetime;
 pub mod member;

@@ -62,6 +62,9 @@ pub struct Bench {
     /// Enable the tally for the record type
     #[arg(long, requires = "keyed", conflicts_with = "network", help_heading = "Workload")]
     tally: bool,
+    /// Give the record type five ordinary checks
+    #[arg(long, requires = "keyed", help_heading = "Workload")]
+    checks: bool,
     /// Call this contract instead of submitting records; requires NAME.wasm and NAME.bench.json
     #[arg(long, value_name = "NAME", conflicts_with = "records_per_transaction", help_heading = "Workload")]
     contract: Option<Name>,
@@ -151,6 +154,7 @@ impl Bench {
                 fill: self.fill as usize,
                 random_keys: self.random_keys,
                 tally: self.tally,
+                checks: self.checks,
             }),
         };
         let report = block_on(bench::run(plan, &say::notices()))?;

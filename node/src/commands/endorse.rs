@@ -22,7 +22,7 @@ use minidlt_protocol::{
 use thiserror::Error;
 
 use crate::{
-    change::amendments,
+    change::{amendments, impact},
     failure::Failure,
     flags::{
         keys::{public_key, signature, signing_key},
@@ -35,7 +35,7 @@ use crate::{
 /// Add your signature to a transaction file
 ///
 /// Shows and signs a transaction that was written with --out. Works offline. To show what a private amendment changes,
-/// it tries to reach a node of your organisation.
+/// or which records a type change would break, it tries to reach a node of your organisation.
 ///
 /// If your key is in a hardware token, use --message to export the bytes to sign, then --signature to add the result.
 /// This also works for your own transactions that --out wrote unsigned. The signature is verified first, with --key or
@@ -96,9 +96,9 @@ impl Endorse {
 
     fn present(&self, draft: &Draft, user: &UserSettings) -> io::Result<()> {
         show(draft, &Keys::of_genesis(&user.genesis))?;
-        let connect = async || -> Result<_, ClientError> {
-            Session::open(&self.user.directory()?, None, &[], say::notices())?.own_node().await
-        };
+        let open = || -> Result<_, ClientError> { Session::open(&self.user.directory()?, None, &[], say::notices()) };
+        let connect = async || -> Result<_, ClientError> { open()?.own_node().await };
+        block_on(impact::show(&draft.body.operation, open));
         block_on(amendments::describe(draft, connect)).iter().try_for_each(|line| writeln!(say::out(), "{line}"))
     }
 

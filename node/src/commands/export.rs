@@ -59,6 +59,9 @@ pub struct ExportCommand {
     /// with --type, also the type's fields]
     #[arg(long, value_name = "FIELD,…", value_parser = trimmed)]
     columns: Vec<Names>,
+    /// Write a row for each item of this list [default FIELD: the only list of objects]
+    #[arg(long, value_name = "FIELD", num_args = 0..=1, default_missing_value = "", requires = "record_type")]
+    lines: Option<String>,
     /// Skip and report private records that the node cannot provide; they may be permanently lost
     #[arg(long = "skip-missing", alias = "without-lost")]
     without_lost: bool,
@@ -68,6 +71,8 @@ pub struct ExportCommand {
 enum NotExported {
     #[error("--columns applies only to records in a table; use export records --format csv")]
     Columns,
+    #[error("--lines applies only to a table with all fields; use --format csv, without --columns")]
+    Lines,
     #[error("--type: only records have a type; use export records")]
     Type,
     #[error("interrupted by {0}; run the same command to resume")]
@@ -81,6 +86,9 @@ impl ExportCommand {
         }
         if self.record_type.is_some() && self.what != What::Records {
             return Err(Failure::usage(NotExported::Type));
+        }
+        if self.lines.is_some() && (self.format == Format::Jsonl || !self.columns.is_empty()) {
+            return Err(Failure::usage(NotExported::Lines));
         }
         self.format.misfit(&self.out).iter().for_each(say::warn);
         block_on(self.export())
@@ -116,7 +124,7 @@ impl ExportCommand {
                 without_lost: self.without_lost,
                 out: &self.out,
             };
-            export.run(&mut progress).await
+            export.run_with_lines(self.lines.as_deref(), &mut progress).await
         };
         let (State { asked, rows, private, .. }, empty) = tokio::select! {
             exported = exporting => exported?,
@@ -126,7 +134,8 @@ impl ExportCommand {
         };
         progress.finish();
         let (from, to, out) = (asked.from, asked.to, self.out.display());
-        writeln!(say::out(), "{rows} {} of blocks {from} to {to} in {out}", self.what)?;
+        let what = if self.lines.is_some() { "rows".into() } else { self.what.to_string() };
+        writeln!(say::out(), "{rows} {what} of blocks {from} to {to} in {out}")?;
         if private > 0 {
             let (count, are) = if private == 1 { ("one".to_owned(), "is") } else { (private.to_string(), "are") };
             say::note(format_args!("{count} of them {are} private: only the holders may have the file"));

@@ -40,6 +40,7 @@ mod status;
 mod submit;
 mod template;
 mod transactions;
+mod type_check;
 mod user;
 mod verify;
 mod verify_receipt;

@@ -1,7 +1,7 @@
 //! `minidlt record-type`: types of records. A type says what its records must contain, and whose
 //! signatures they need.
 
-use std::{io::Write as _, path::PathBuf};
+use std::{collections::BTreeSet, io::Write as _, path::PathBuf};
 
 use minidlt_client::{
     ClientError, NodeClient,
@@ -13,13 +13,13 @@ use minidlt_import::{Fields, Type};
 use minidlt_protocol::{
     governance::{AcceptRecordType, Change, SetRecordType},
     record_type::Schema,
-    registry::{KeyRules, MemberStatus, Policy, Privacy, SignerRole},
+    registry::{Check, KeyRules, MemberStatus, Policy, Privacy, SignerRole, States},
     types::Name,
 };
 use minidlt_wire::ListedRecordType;
 use serde_json::json;
 
-use super::template::Template;
+use super::{template::Template, type_check::TypeCheck};
 use crate::{
     change::author::{Act as _, Author},
     entries::{EntryAction, Kind},
@@ -45,6 +45,9 @@ enum Action {
     /// Resume a suspended type
     Resume(OfOne),
     Template(Template),
+    Check(TypeCheck),
+    /// Print the JSON Schema of type files, for editors
+    Schema,
     #[command(flatten)]
     Entry(EntryAction),
 }
@@ -52,6 +55,7 @@ enum Action {
 /// Create or replace a record type
 ///
 /// When a type is replaced, omitted settings are removed, including its policy, unless you use --keep.
+/// The command reports the open records that would no longer fit. To see that before anything changes, use --out.
 #[derive(Debug, clap::Args)]
 struct Set {
     #[command(flatten)]
@@ -59,8 +63,8 @@ struct Set {
     /// The record type's name
     #[arg(value_name = "NAME")]
     name: Name,
-    /// Read the schema, key, policies, references, indexes and states from this YAML file; see settings.md in the
-    /// manual
+    /// Read the schema, key, policies, references, indexes, states and checks from this YAML file; see settings.md in
+    /// the manual
     #[arg(long, value_name = "FILE", conflicts_with_all = ["schema", "policy"])]
     from: Option<PathBuf>,
     /// The JSON Schema file (2020-12 or draft-07) that records must match
@@ -76,7 +80,8 @@ struct Set {
     /// Keep a tally of future records, which lets `minidlt statement` prove completeness; cannot be turned off
     #[arg(long)]
     tally: bool,
-    /// Keep the existing type's omitted settings: schema, policies, key, references, indexes, states and suspension
+    /// Keep the existing type's omitted settings: schema, policies, key, references, indexes, states, checks and
+    /// suspension
     #[arg(long)]
     keep: bool,
 }
@@ -110,6 +115,8 @@ impl RecordTypeCommand {
             Action::Suspend(of) => of.stand(MemberStatus::Suspended),
             Action::Resume(of) => of.stand(MemberStatus::Active),
             Action::Template(template) => template.run(),
+            Action::Check(check) => check.run(),
+            Action::Schema => Ok(say::document(TypeFile::json_schema().as_bytes())?),
             Action::Entry(action) => action.run(Kind::RecordType),
         }
     }
@@ -118,15 +125,15 @@ impl RecordTypeCommand {
 impl Set {
     fn run(self) -> Result<(), Failure> {
         let Self { author, name, from, schema: path, policy, tally, keep } = self;
-        let (schema, policy, keyed, indexes, tally) = match from.as_deref().map(TypeFile::load).transpose()? {
-            Some(file) => (Some(file.schema), file.policy, file.keyed, file.indexes, file.tally || tally),
+        let (schema, policy, keyed, indexes, checks, tally) = match from.as_deref().map(TypeFile::load).transpose()? {
+            Some(file) => (Some(file.schema), file.policy, file.keyed, file.indexes, file.checks, file.tally || tally),
             None => {
                 let schema = path.as_deref().map(SchemaFile::load).transpose()?;
-                (schema, policy.as_deref().map(policy::parse).transpose()?, None, Vec::new(), tally)
+                (schema, policy.as_deref().map(policy::parse).transpose()?, None, Vec::new(), Vec::new(), tally)
             }
         };
         // If it is no valid schema, the node refuses it.
-        let inexact = from.clone().or(path).zip(schema.as_ref()).and_then(|(path, schema)| {
+        let inexact = from.clone().or(path.clone()).zip(schema.as_ref()).and_then(|(path, schema)| {
             let error = Schema::compile(&schema.plain).ok()?.check_bounds().err()?;
             Some(ClientError::Content { path, what: error.to_string() })
         });
@@ -134,8 +141,14 @@ impl Set {
             let (rules, listed) = (node.status().await?.rules.version, node.listed_type(&name).await?);
             let set = match schema.map(|schema| schema.under(rules)) {
                 Some(schema) if !keep => {
-                    let set =
-                        SetRecordType { policy, keyed, indexes, tally, ..SetRecordType::new(name.clone(), schema) };
+                    let set = SetRecordType {
+                        policy,
+                        keyed,
+                        indexes,
+                        checks,
+                        tally,
+                        ..SetRecordType::new(name.clone(), schema)
+                    };
                     replacing(set, listed.as_ref())?
                 }
                 schema => {
@@ -145,6 +158,7 @@ impl Set {
                         policy: policy.or(now.policy),
                         keyed: kept(keyed, now.keyed),
                         indexes: if indexes.is_empty() { now.indexes } else { indexes },
+                        checks: if checks.is_empty() { now.checks } else { checks },
                         tally: tally || now.tally,
                         ..now
                     }
@@ -157,10 +171,12 @@ impl Set {
                 return Err(error);
             }
             note_added_parties(&set, listed.as_ref());
+            warn_of_removed_checks(&set, listed.as_ref());
             warn_of_removable_holders(&set);
             warn_of_compound_holders(&set);
             warn_of_new_references(&set, listed);
-            if let Some(path) = from {
+            // A new schema can break the checks that are kept.
+            if let Some(path) = from.or(path.filter(|_| set.compile().is_ok_and(|of| of.has_checks()))) {
                 let content = |error: ClientError| match error {
                     ClientError::Refused { problem, .. } if problem.status == UNPROCESSABLE => {
                         ClientError::Content { path, what: problem.detail }
@@ -187,10 +203,30 @@ fn kept(given: Option<KeyRules>, now: Option<KeyRules>) -> Option<KeyRules> {
             cancel: given.cancel.or(now.cancel),
             fixed: if given.fixed.is_empty() { now.fixed } else { given.fixed },
             references: if given.references.is_empty() { now.references } else { given.references },
-            states: given.states.or(now.states),
+            states: kept_states(given.states, now.states),
             private: given.private.or(now.private),
         }),
         (given, now) => given.or(now),
+    }
+}
+
+/// A step that is given without checks keeps those that it has.
+fn kept_states(mut given: Option<States>, now: Option<States>) -> Option<States> {
+    for step in given.iter_mut().flat_map(|states| &mut states.steps).filter(|step| step.checks.is_empty()) {
+        let same = now.iter().flat_map(|states| &states.steps).find(|other| other.name() == step.name());
+        step.checks = same.map(|same| same.checks.clone()).unwrap_or_default();
+    }
+    given.or(now)
+}
+
+fn warn_of_removed_checks(set: &SetRecordType, now: Option<&ListedRecordType>) {
+    let rules = |own: &[Check], keyed: &Option<KeyRules>| -> BTreeSet<String> {
+        let steps = keyed.iter().flat_map(|rules| &rules.states).flat_map(|states| &states.steps);
+        own.iter().chain(steps.flat_map(|step| &step.checks)).map(|check| check.rule.clone()).collect()
+    };
+    let Some(now) = now else { return };
+    for rule in rules(&now.checks, &now.keyed).difference(&rules(&set.checks, &set.keyed)) {
+        say::warn(format_args!("this removes the check `{rule}` of record type {}", set.name));
     }
 }
 
@@ -350,5 +386,27 @@ impl OfOne {
         author.make(async |node| {
             Ok(Change::SetRecordType(SetRecordType { standing: Some(standing), ..whole(node, &name).await? }))
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::Value;
+
+    use super::*;
+
+    #[test]
+    fn generated_schema_of_type_files_is_up_to_date() {
+        expect_test::expect_file!["../../docs/reference/type-file.schema.json"].assert_eq(&TypeFile::json_schema());
+    }
+
+    #[test]
+    fn checks_of_steps_are_kept_unless_others_are_given() {
+        let states = |step: Value| -> Option<States> {
+            serde_json::from_value(json!({"field": "status", "first": ["a"], "steps": [step]})).unwrap()
+        };
+        let [old, new] = ["x", "y"].map(|rule| states(json!({"from": "a", "to": "b", "checks": [{"rule": rule}]})));
+        assert_eq!(kept_states(states(json!({"from": "a", "to": "b"})), old.clone()), old);
+        assert_eq!(kept_states(new.clone(), old), new);
     }
 }

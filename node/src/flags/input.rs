@@ -8,11 +8,11 @@ use minidlt_client::{
     submission::{
         Requirements, Survey,
         input::{self, Input, InputFile},
-        look_through,
+        look_through_with,
     },
 };
 use minidlt_import::{DateOrder, Decimal, Fields, Format, Kind, Layout, Offset, Options, RecordError, Records, text};
-use minidlt_protocol::limits::MAX_TRANSACTION_BYTES;
+use minidlt_protocol::{limits::MAX_TRANSACTION_BYTES, record_type::RecordType};
 use serde_json::Value;
 
 use super::names::{Names, trimmed};
@@ -97,8 +97,13 @@ pub fn look(file: &InputFile, options: &Options) -> Result<Layout, ClientError> 
 }
 
 /// Checks all records of a file.
-pub fn check(file: &InputFile, looked: &Layout, wanted: &Requirements) -> Result<Survey, ClientError> {
-    let seen = look_through(file.records(looked)?, file.name(), wanted).map_err(list_faults)?;
+pub fn check(
+    file: &InputFile,
+    looked: &Layout,
+    wanted: &Requirements,
+    of: Option<&RecordType>,
+) -> Result<Survey, ClientError> {
+    let seen = look_through_with(file.records(looked)?, file.name(), wanted, of).map_err(list_faults)?;
     if seen.count == 0 {
         say::warn(format_args!("{}: the file contains no records", file.name()));
     }
@@ -112,7 +117,7 @@ pub fn checked(path: &Path) -> Result<Records, ClientError> {
         Input::Stream(pipe) => return Ok(pipe.records(false)),
     };
     let looked = look(&file, &Options::default())?;
-    check(&file, &looked, &Requirements { bytes: MAX_TRANSACTION_BYTES, ..Requirements::default() })?;
+    check(&file, &looked, &Requirements { bytes: MAX_TRANSACTION_BYTES, ..Requirements::default() }, None)?;
     Ok(file.records(&looked)?)
 }
 

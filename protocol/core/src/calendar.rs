@@ -49,7 +49,7 @@ pub fn numbers(text: &str, form: &str) -> Option<Vec<u64>> {
 
 /// The Gregorian date that is this number of days after 1970-01-01. Years are counted in eras of 400 that begin in
 /// March, so that leap days come last.
-fn civil(days: u64) -> (u64, u64, u64) {
+pub fn civil(days: u64) -> (u64, u64, u64) {
     let days = days + 719_468;
     let (era, day_of_era) = (days / 146_097, days % 146_097);
     let year_of_era = (day_of_era - day_of_era / 1460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;

@@ -4,6 +4,7 @@
 //! place. All input passes [`scan`] first. It refuses values that are too large or too deep, indefinite lengths, tags,
 //! numbers that are not in their shortest form, and repeated keys (RFC 8949, sections 4.2.1 and 5.6).
 
+mod cursor;
 mod json;
 mod reader;
 
@@ -12,7 +13,7 @@ use std::{collections::BTreeSet, fmt};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use thiserror::Error;
 
-pub use self::json::Json;
+pub use self::{cursor::Cursor, json::Json, reader::Item};
 
 /// Limit: deepest nesting of values in CBOR. The innermost level holds no array or map, so these nest 31 deep.
 pub const MAX_DEPTH: usize = 32;

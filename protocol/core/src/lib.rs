@@ -8,6 +8,7 @@ pub mod canonical_text;
 pub mod codec;
 pub mod content;
 pub mod crypto;
+pub mod decimal;
 pub mod frontier;
 pub mod hiding;
 pub mod limits;

@@ -232,7 +232,8 @@ impl Header {
             if !seen.insert(transaction.id) {
                 return Err(BlockError::Repeated { position, id: transaction.id });
             }
-            let allowed = transaction.check_time(self.created).and_then(|()| transaction.check_rules(registry));
+            let allowed =
+                transaction.check_time(self.created).and_then(|()| transaction.check_rules_at(registry, self.created));
             let allowed = allowed.and_then(|()| withdrawals.admit(transaction, registry));
             allowed.map_err(|reason| BlockError::Transaction { position, reason })?;
         }

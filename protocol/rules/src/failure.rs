@@ -5,6 +5,8 @@
 
 use std::collections::BTreeMap;
 
+use minidlt_cel::FailureKind;
+
 use crate::{
     contract::{ContractRefused, Stop},
     detail::{ErrorDetail, TERMS, coded, term},
@@ -12,7 +14,7 @@ use crate::{
     governance::{ChangeRefused, ca::CaRefused},
     keyed::EditRefusal,
     private::PrivateRefused,
-    registry::{DefinitionError, PolicyError},
+    registry::{DefinitionError, PolicyError, check_message},
     result::ExecutionResult,
 };
 use minidlt_core::types::{Height, RulesVersion};
@@ -114,6 +116,8 @@ fn flat(ErrorDetail { code, index, record, values, .. }: &ErrorDetail) -> Values
 
 /// The message of a code, and the text around it.
 fn templates(code: &str, values: &Values) -> Option<(&'static str, &'static str)> {
+    // A failed check has the same text around it as any other error of an edit.
+    let code = if FailureKind::from_code(code).is_some() { "unfit-record" } else { code };
     let mut groups = GROUPS.iter().filter(|(.., mark)| mark.is_none_or(|name| values.contains_key(name)));
     groups.find_map(|(templates, frame, _)| Some((lookup(templates, code)?, *frame)))
 }
@@ -172,7 +176,10 @@ fn decode(reason: &str) -> Option<ErrorDetail> {
     let code = values.remove("code")?;
     let causes = PROSE.map(|(name, _)| Some((name.to_owned(), decode_causes(name, &values)?)));
     values.extend(causes.into_iter().flatten());
-    let message = templates(&code, &values).map_or_else(|| reason.into(), |(message, _)| fill(message, &values));
+    let message = match FailureKind::from_code(&code) {
+        Some(kind) => check_message(kind, &values),
+        None => templates(&code, &values).map_or_else(|| reason.into(), |(message, _)| fill(message, &values)),
+    };
     Some(values.iter().fold(ErrorDetail::new(&code, &message), |error, (name, value)| error.with(name, value)))
 }
 

@@ -13,3 +13,8 @@ pub fn filled<'de, D: Deserializer<'de>, T: Deserialize<'de>>(deserializer: D) -
     let list = Vec::deserialize(deserializer)?;
     if list.is_empty() { Err(D::Error::custom("an empty list must be left out")) } else { Ok(list) }
 }
+
+/// The same in what is signed. JSON and YAML may have an empty list.
+pub fn filled_if_signed<'de, D: Deserializer<'de>, T: Deserialize<'de>>(deserializer: D) -> Result<Vec<T>, D::Error> {
+    if deserializer.is_human_readable() { Vec::deserialize(deserializer) } else { filled(deserializer) }
+}

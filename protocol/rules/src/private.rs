@@ -13,7 +13,7 @@ pub use self::refusal::PrivateRefused;
 use crate::{
     keyed,
     record_type::{self, TypeRefused},
-    registry::{NodeRole, Policy, Privacy, Registry, Role, SignerRole, policies},
+    registry::{Check, NodeRole, Policy, Privacy, RecordType, Registry, Role, SignerRole, policies},
 };
 use minidlt_core::{
     limits::MAX_HOLDERS,
@@ -57,6 +57,10 @@ pub struct PrivateRecord {
     /// Those of `holders` that get no later revision.
     #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::optional::filled")]
     pub leaving: Vec<Name>,
+    /// Its transaction expires at this time at the latest, because a check of its type holds only until then.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
+    #[schemars(with = "Timestamp")]
+    pub deadline: Option<Timestamp>,
 }
 
 /// What a private record of a type with a key does. `tag` stands for the key, and `replaces` is the current revision. A
@@ -174,6 +178,7 @@ impl PrivateRecord {
             first_holders,
             joining,
             leaving,
+            deadline: None,
         }
     }
 
@@ -309,15 +314,22 @@ impl PrivateRecord {
         if content.author == *author { Ok(()) } else { Err(PrivateRefused::ContentAuthor(content.author.clone())) }
     }
 
-    /// Checks that the content fits the type. That of a cancellation may be of an earlier schema.
+    /// Whether it may be the step of an old record, so that its schema can be checked only with the replaced content.
+    pub(crate) fn may_be_step(&self, of: &RecordType, rules: RulesVersion) -> bool {
+        rules >= Check::SINCE && matches!(self.keyed, Some(PrivateEdit::Amend { .. })) && of.states().is_some()
+    }
+
+    /// Checks that the content fits the schema. That of a cancellation or a step may be of an earlier one.
     pub fn check_type(&self, content: &PrivateContent, registry: &Registry) -> Result<(), TypeRefused> {
         let Some(name) = &self.record_type else { return Ok(()) };
-        let schema = &record_type::active(name, registry)?.schema;
-        if matches!(self.keyed, Some(PrivateEdit::Secret | PrivateEdit::Cancel { .. })) {
+        let of = record_type::active(name, registry)?;
+        if matches!(self.keyed, Some(PrivateEdit::Secret | PrivateEdit::Cancel { .. }))
+            || self.may_be_step(of, registry.rules)
+        {
             return Ok(());
         }
         let misfit = |(record, reason)| TypeRefused::SchemaMismatch { name: name.clone(), record, reason };
-        schema.check_exactly(std::slice::from_ref(&content.record)).map_err(misfit)
+        of.schema.check_exactly(std::slice::from_ref(&content.record)).map_err(misfit)
     }
 }
 

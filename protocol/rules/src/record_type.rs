@@ -16,10 +16,11 @@ pub use crate::{
     },
 };
 use minidlt_core::{
+    calendar::rfc3339,
     codec::{self, CodecError, Profile},
     content::Content,
     private::{Attachment, PrivateError, fields_of},
-    types::Name,
+    types::{Name, Timestamp},
 };
 
 /// Why a record with a type was refused.
@@ -29,12 +30,14 @@ pub enum TypeRefused {
     Unknown(Name),
     #[error("record type '{name}' is {standing}: no record of it is taken")]
     Inactive { name: Name, standing: MemberStatus },
-    #[error("record {record} does not fit the schema of record type '{name}': {reason}")]
+    #[error("record {record} does not fit the {} of record type '{name}': {reason}", reason.part())]
     SchemaMismatch { name: Name, record: usize, reason: SchemaMismatch },
     #[error(
         "the policy of record type '{name}' is not met; missing: {missing}. Have it endorsed and submit it with the endorsements"
     )]
     Policy { name: Name, missing: String },
+    #[error("a check of its record type holds only until {}; check the records and sign them again", rfc3339(*deadline))]
+    Deadline { deadline: Timestamp },
 }
 
 impl TypeRefused {
@@ -43,7 +46,7 @@ impl TypeRefused {
         match self {
             Self::Unknown(_) => "unknown-record-type",
             Self::Inactive { .. } => "record-type-suspended",
-            Self::SchemaMismatch { .. } => "record-does-not-fit",
+            Self::SchemaMismatch { .. } | Self::Deadline { .. } => "record-does-not-fit",
             Self::Policy { .. } => "policy-not-met",
         }
     }

@@ -17,13 +17,18 @@ mod mismatch;
 mod pattern;
 mod syntax;
 
-use std::{fmt, sync::Arc};
+use std::{
+    fmt,
+    sync::{Arc, OnceLock},
+};
 
+use minidlt_cel::Shape;
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 use serde_json::Value;
 use thiserror::Error;
 
+pub(crate) use self::extended::with_patterns;
 pub use self::{
     automaton::MAX_AUTOMATON_BYTES,
     basic::{InexactBound, MAX_BASIC_PATTERN_BYTES, MAX_BASIC_SUBSCHEMAS},
@@ -96,6 +101,9 @@ struct CompiledSchema {
     content: Content,
     engine: Engine,
     compile_cost: u64,
+    shape: OnceLock<Shape>,
+    /// A basic schema in our own engine, which alone can check single fields.
+    as_extended: OnceLock<Option<ExtendedSchema>>,
 }
 
 enum Engine {
@@ -171,7 +179,14 @@ impl Schema {
                 .map(|extended| Engine::Extended(extended, reason)),
         };
         let engine = if patterns.budget.is_exceeded() { Err(SchemaError::TooCostly) } else { engine }?;
-        Ok(Self(Arc::new(CompiledSchema { content: content.clone(), engine, compile_cost: patterns.budget.spent })))
+        let (content, compile_cost, (shape, as_extended)) =
+            (content.clone(), patterns.budget.spent, Default::default());
+        Ok(Self(Arc::new(CompiledSchema { content, engine, compile_cost, shape, as_extended })))
+    }
+
+    /// The types of its fields, for checks.
+    pub(crate) fn shape(&self) -> &Shape {
+        self.0.shape.get_or_init(|| Shape::of(&self.0.content.to_json().unwrap_or_default()))
     }
 
     /// The looks that were charged for compiling it, by version 4 of the rules or a later one.
@@ -225,18 +240,37 @@ impl Schema {
         self.check_with(true, records)
     }
 
+    /// Checks only some fields at the top level of a content. `None` if all of it must be checked: `before` fits, or one
+    /// of them is too large.
+    pub(crate) fn check_outdated(
+        &self,
+        before: Option<&Content>,
+        content: &Content,
+        fields: &[&str],
+    ) -> Option<Result<(), SchemaMismatch>> {
+        let compile =
+            || ExtendedSchema::compile(&self.0.content.to_json().ok()?, &mut PatternCompiler::new(Mode::Accepted)).ok();
+        let extended = match &self.0.engine {
+            Engine::Extended(extended, _) => extended,
+            Engine::Basic(_) => self.0.as_extended.get_or_init(compile).as_ref()?,
+        };
+        let ValidationCost { checks, patterns } = self.load();
+        let decoded = |record: &Content| {
+            let reads = patterns.saturating_mul(record.as_bytes().len() as u64);
+            let value = record.to_json().ok().filter(|_| reads <= MAX_PATTERN_READS);
+            value.filter(|value| checks.saturating_mul(cost::values(value)) <= MAX_CHECKS)
+        };
+        let fits = before.is_some_and(|before| decoded(before).is_none_or(|before| extended.fits(before)));
+        if fits { None } else { Some(extended.check(decoded(content)?, Some(fields))) }
+    }
+
     fn check_with(&self, exactly: bool, records: &[Content]) -> Result<(), (usize, SchemaMismatch)> {
         let ValidationCost { checks, patterns } = self.load();
         // `boon` keeps all misfits of a record in memory.
         let per_record = if matches!(self.0.engine, Engine::Basic(_)) { MAX_CHECKS_PER_RECORD } else { MAX_CHECKS };
         let (mut validation_cost, mut reads) = (0u64, 0u64);
         for (at, record) in records.iter().enumerate() {
-            let unreadable = |error: codec::CodecError| SchemaMismatch::Value {
-                at: "/".into(),
-                reason: error.to_string(),
-                details: Box::default(),
-            };
-            let value = record.to_json().map_err(|error| (at, unreadable(error)))?;
+            let value = record.to_json().map_err(|error| (at, SchemaMismatch::unreadable(error)))?;
             let takes = checks.saturating_mul(cost::values(&value));
             validation_cost = validation_cost.saturating_add(takes);
             reads = reads.saturating_add(patterns.saturating_mul(record.as_bytes().len() as u64));
@@ -250,7 +284,7 @@ impl Schema {
             }
             let fits = match &self.0.engine {
                 Engine::Basic(basic) => basic.check(record, value, &self.0.content, exactly),
-                Engine::Extended(extended, _) => extended.check(value),
+                Engine::Extended(extended, _) => extended.check(value, None),
             };
             fits.map_err(|misfit| (at, misfit))?;
         }

@@ -24,6 +24,7 @@
 //! | [`cost`] | how much of a block's and the mempool's limits it uses |
 //! | [`private`] | the content of its private record, which comes with it |
 //! | [`documents`] | the files that belong to its public records |
+//! | [`records`] | its public records without a key |
 //! | [`revise`] | its edits of records with a key |
 //! | [`roles`] | the roles and policies that it brings |
 //! | [`schema`] | the schema that it sets |
@@ -39,6 +40,7 @@ mod endorsements;
 mod kind;
 mod private;
 mod readable;
+mod records;
 mod refusal;
 mod revise;
 mod roles;
@@ -67,8 +69,8 @@ use crate::{
     contract::{self, ContractRefused},
     governance::{self, Change, ChangeRefused},
     keyed::{self, Consent, EditRefused},
-    record_type::{self, Schema, TypeRefused},
-    registry::{EntryKey, Privacy, RecordType, Registry, User},
+    record_type,
+    registry::{Check, EntryKey, Privacy, RecordType, Registry, User},
 };
 use minidlt_core::{
     crypto::{self, Claim, Domain, PublicKey, Signature, Statement},
@@ -88,6 +90,7 @@ pub struct Transaction {
     network: Hash,
     pub author: Identity,
     pub created: Timestamp,
+    /// That of its body, or the earlier `deadline` of a private record.
     pub expires: Timestamp,
     pub effect: Effect,
     documents: Box<[Attachment]>,
@@ -98,13 +101,15 @@ pub struct Transaction {
     keys: Vec<PublicKey>,
     /// For evidence: the key of the accused with which it was verified. `None` before that.
     accused: Option<PublicKey>,
-    /// The schema that the records were found to fit. `None` before [`Self::verify`], and if there is no schema.
-    fits: Option<Schema>,
+    /// What the records were found to fit. `None` before [`Self::verify`], and if there is no schema.
+    fits: Option<records::KnownFit>,
     /// The rules by which the records were found to fit.
     fits_by: RulesVersion,
     /// The rules that were found to take the new schema that it sets. That is not kept compiled: it would take thousands
     /// of times its size.
     schema_taken_by: Option<RulesVersion>,
+    /// Whether the checks that it sets are known to compile.
+    checks_compile: bool,
     /// What is known about the module that it contains, and the first rules that allow it. `None` before
     /// [`Self::verify`], and if it contains none.
     module: Option<(contract::Module, RulesVersion)>,
@@ -132,6 +137,8 @@ impl Transaction {
                 "the private record would be destroyed before its transaction expires".into(),
             ));
         }
+        let deadlines = body.operation.private_records().iter().filter_map(|private| private.deadline);
+        let expires = deadlines.fold(body.expires, Timestamp::min);
         Ok(Self {
             id: id_of(network, &signed.body),
             network: *network,
@@ -140,7 +147,7 @@ impl Transaction {
             effect: Effect::of(body.operation, bytes.as_slice().len(), network)?,
             author: body.author,
             created: body.created,
-            expires: body.expires,
+            expires,
             signature: signed.signature,
             endorsements: signed.endorsements,
             bytes,
@@ -149,6 +156,7 @@ impl Transaction {
             fits: None,
             fits_by: RulesVersion::FIRST,
             schema_taken_by: None,
+            checks_compile: false,
             module: None,
             consent: None,
         })
@@ -186,6 +194,10 @@ impl Transaction {
         }
         if self.has_documents() && registry.rules < DOCUMENTS_SINCE {
             return Err(Refusal::DocumentsTooEarly(registry.rules));
+        }
+        let has_deadline = || self.private_records().iter().any(|private| private.deadline.is_some());
+        if registry.rules < Check::SINCE && (self.with_type_checks().is_some() || has_deadline()) {
+            return Err(EditRefused::Checks(registry.rules).into());
         }
         match &self.effect {
             Effect::Evidence(accusation) => drop(accusation.voter_key(registry)?),
@@ -333,6 +345,7 @@ impl Transaction {
         self.accused = self.accused_key(registry)?;
         self.fits = self.check_records(registry)?;
         self.schema_taken_by = self.check_schema(registry)?;
+        self.checks_compile = true;
         self.fits_by = registry.rules;
         self.module = self.check_module(registry.rules)?;
         self.consent = self.consent(registry)?;
@@ -381,7 +394,8 @@ impl Transaction {
             return self;
         }
         let (fits, module, consent) = (earlier.fits.clone(), earlier.module.clone(), earlier.consent.clone());
-        Self { fits, module, consent, fits_by: earlier.fits_by, schema_taken_by: earlier.schema_taken_by, ..self }
+        let Self { fits_by, schema_taken_by, checks_compile, .. } = *earlier;
+        Self { fits, module, consent, fits_by, schema_taken_by, checks_compile, ..self }
     }
 
     /// Verifies all signatures, and returns the keys. Does not repeat [`Self::check_rules`].
@@ -426,12 +440,18 @@ impl Transaction {
         [&self.author].into_iter().chain(self.endorsements.iter().map(|one| &one.endorser))
     }
 
-    /// Makes all checks of a rule of blocks that need the registry, which is the one after the previous block.
+    /// Makes all checks of a rule of blocks that need the registry, which is the one after the previous block. They hold
+    /// for any block up to its [deadline](Self::deadline).
     pub fn check_rules(&self, registry: &Registry) -> Result<(), Refusal> {
+        self.check_rules_at(registry, self.deadline())
+    }
+
+    /// The same for a block with this time.
+    pub fn check_rules_at(&self, registry: &Registry, now: Timestamp) -> Result<(), Refusal> {
         self.authorise(registry, None)?;
         self.check_keys(registry)?;
         self.check_endorsements(registry)?;
-        self.check_records(registry)?;
+        self.check_records_at(registry, now)?;
         self.check_schema(registry)?;
         self.check_module(registry.rules)?;
         Ok(())
@@ -459,22 +479,6 @@ impl Transaction {
             }
         };
         if since > in_force { Err(ContractRefused::Rules { since, in_force }) } else { Ok(Some((module, since))) }
-    }
-
-    /// Checks that the records fit their type in this registry, and returns its schema. Skips the check if they are
-    /// known to fit this very schema by the rules in force.
-    fn check_records(&self, registry: &Registry) -> Result<Option<Schema>, Refusal> {
-        let Effect::Records { record_type: Some(name), .. } = &self.effect else { return Ok(None) };
-        let schema = &without_key(name, registry)?.schema;
-        let rules = registry.rules;
-        let is_judged_alike = self.fits_by == rules || schema.check_bounds().is_ok();
-        if self.fits.as_ref() != Some(schema) || !is_judged_alike {
-            let misfit = |(record, reason)| TypeRefused::SchemaMismatch { name: name.clone(), record, reason };
-            let contents = self.contents()?;
-            let fit = if rules.is_first() { schema.check(&contents) } else { schema.check_exactly(&contents) };
-            fit.map_err(misfit)?;
-        }
-        Ok(Some(schema.clone()))
     }
 
     /// The records. Empty for other operations.
@@ -533,7 +537,7 @@ impl Transaction {
 
     fn try_on(&self, registry: &Registry, now: Timestamp) -> Result<(), Refusal> {
         match &self.effect {
-            Effect::Records { .. } => self.check_records(registry).map(|_| ()),
+            Effect::Records { .. } => self.check_records_at(registry, now),
             Effect::Revise { .. } | Effect::Custody(_) | Effect::Evidence(_) => Ok(()),
             Effect::Change(change) => {
                 self.check_schema(registry)?;

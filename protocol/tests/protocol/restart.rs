@@ -142,6 +142,7 @@ fn record_types_do_not_prevent_a_recovery_genesis() {
             standing: None,
             keyed: None,
             indexes: vec![],
+            checks: vec![],
             tally: false,
         };
         let operation = Operation::Change(Change::SetRecordType(set).into());
@@ -185,6 +186,7 @@ fn recovery_genesis_carries_entries_of_every_kind() {
         standing: None,
         keyed: None,
         indexes: vec![],
+        checks: vec![],
         tally: false,
     };
     let rotate = Change::ChangeNode(ChangeNode {

@@ -59,7 +59,7 @@ pub fn refusal(
 ) -> Result<Option<Objection>, Problem> {
     let now = prepare::now()?;
     let possible = transaction.check_time(now).and_then(|()| transaction.authorise(registry, None));
-    let conflict = transaction.conflict(&*state.api.ledger.state(), registry).map_err(ReadError::from)?;
+    let conflict = transaction.conflict(&*state.api.ledger.state(), registry, now).map_err(ReadError::from)?;
     let withdrawn = transaction.withdrawn(&*state.api.ledger.state(), registry).map_err(ReadError::from)?;
     // What endorsements cannot mend comes first, so that nobody is asked for them in vain.
     let possible = possible

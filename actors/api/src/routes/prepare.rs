@@ -128,7 +128,7 @@ fn prepare(state: &State, author: &Identity, asked: &[u8]) -> Result<String, Pro
         parsed.verify_effect(registry)?;
         parsed.check_change(registry, created)?;
         check_ca(&parsed, registry)?;
-        let conflict = parsed.conflict(&*state.api.ledger.state(), registry).map_err(ReadError::from)?;
+        let conflict = parsed.conflict(&*state.api.ledger.state(), registry, created).map_err(ReadError::from)?;
         conflict.map_or(Ok(parsed), |conflict| Err(Problem::refused(&conflict)))
     })?;
     let id = checked.id;

@@ -51,7 +51,7 @@ async fn start() -> (Ledger, Hash) {
     let mut network = Network::new();
     let keyed = json!({"key": ["number"], "private": {"holders": ["/seller", "/bank"]}});
     let (schema, keyed) = (Content::from_json(&json!({})), serde_json::from_value(keyed).unwrap());
-    let invoice = TypeDefinition { schema, policy: None, keyed, indexes: vec![], tally: false };
+    let invoice = TypeDefinition { schema, policy: None, keyed, indexes: vec![], checks: vec![], tally: false };
     network.genesis.rules = RulesVersion::FOURTH;
     network.genesis.record_types = [("invoice".parse().unwrap(), invoice)].into();
     let (mut ledger, (operation, contents)) = (Ledger::of(network), invoices(None));

@@ -62,6 +62,8 @@ async fn private_record_must_fit_its_type_although_its_content_is_here() {
             revision: 0,
             keyed: None,
             indexes: vec![],
+            checks: vec![],
+            compiled: Default::default(),
             tally_since: None,
         };
         let registry = Arc::make_mut(registry);

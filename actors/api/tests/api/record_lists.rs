@@ -46,7 +46,10 @@ async fn records_are_listed_recalled_searched_and_followed() {
     let mut network = Network::new();
     let define = |name: &str, keyed: Value| {
         let (schema, keyed) = (Content::from_json(&json!({})), serde_json::from_value(keyed).unwrap());
-        (name.parse().unwrap(), TypeDefinition { schema, policy: None, keyed, indexes: vec![], tally: false })
+        (
+            name.parse().unwrap(),
+            TypeDefinition { schema, policy: None, keyed, indexes: vec![], checks: vec![], tally: false },
+        )
     };
     let boxes = json!({"key": ["id"], "references": {"lots": "lot", "boxes": "box"}});
     network.genesis.rules = RulesVersion::THIRD;

@@ -24,8 +24,17 @@ fn publish(node: &Node, standing: MemberStatus) {
     let schema = Schema::compile(&Content::from_json(&schema)).unwrap();
     let policy = Some(Policy::Named { organisation_in: "/seller".into(), role: Role::Admin.into() });
     node.registries.send_modify(|registry| {
-        let trade =
-            RecordType { schema, policy, standing, revision: 4, keyed: None, indexes: vec![], tally_since: None };
+        let trade = RecordType {
+            schema,
+            policy,
+            standing,
+            revision: 4,
+            keyed: None,
+            indexes: vec![],
+            checks: vec![],
+            compiled: Default::default(),
+            tally_since: None,
+        };
         Arc::make_mut(registry).put(Entry::RecordType("trade".parse().unwrap(), trade));
     });
 }

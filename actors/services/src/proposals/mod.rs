@@ -42,7 +42,7 @@ impl Inbox {
 
     /// Why the state of the ledger rules a waiting proposal out for good. Once it is committed, it is in conflict with itself.
     fn conflict(&self, proposal: &Proposal) -> Option<Refusal> {
-        let conflict = sure(proposal.waiting()?.conflict(&*self.ledger.state(), &self.members.registry()))?;
+        let conflict = sure(proposal.waiting()?.conflict(&*self.ledger.state(), &self.members.registry(), self.now()))?;
         (is_final(&conflict) && sure(self.ledger.locate(&proposal.id())).is_none()).then_some(conflict)
     }
 

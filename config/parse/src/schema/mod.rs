@@ -20,7 +20,7 @@ pub use self::{
 };
 use self::{
     order::{ORDER, sorted},
-    parts::{Document, required},
+    parts::{Document, items, property, required},
     shape::Shapes,
 };
 
@@ -39,17 +39,34 @@ pub struct Field {
 #[derive(Debug, Clone, Default)]
 pub struct Fields {
     schema: Arc<Value>,
+    /// The list whose items have these fields. `None` for those of the record.
+    items_of: Option<String>,
     list: Vec<Field>,
 }
 
 impl Fields {
     pub fn of(schema: &Value) -> Self {
-        let document = Document::new(schema);
-        let mut list = members(&document, &document.described([schema]));
-        let order = schema[ORDER].as_array().map(Vec::as_slice).unwrap_or_default();
+        Self::new(Arc::new(schema.clone()), None)
+    }
+
+    /// The fields of the items of a top-level list. There are none unless these are objects.
+    pub fn items(&self, list: &str) -> Self {
+        Self::new(self.schema.clone(), Some(list))
+    }
+
+    fn new(schema: Arc<Value>, items_of: Option<&str>) -> Self {
+        let document = Document::new(&schema);
+        let object = document.object(items_of);
+        let mut list = members(&document, &object);
+        let order = object.iter().rev().find_map(|part| part[ORDER].as_array()).map(Vec::as_slice).unwrap_or_default();
         let order: BTreeMap<_, _> = order.iter().enumerate().rev().map(|(at, name)| (name.as_str(), at)).collect();
         list.sort_by_cached_key(|field| order.get(&Some(field.name.as_str())).copied().unwrap_or(usize::MAX));
-        Self { schema: Arc::new(schema.clone()), list }
+        Self { schema: schema.clone(), items_of: items_of.map(Into::into), list }
+    }
+
+    /// Whether a record may have only these fields.
+    pub fn is_closed(&self) -> bool {
+        self.schema["additionalProperties"] == false || self.schema["unevaluatedProperties"] == false
     }
 
     /// The columns of the type.
@@ -76,9 +93,9 @@ impl Fields {
             return self.list.clone();
         }
         let document = Document::new(&self.schema);
-        let object = path
-            .iter()
-            .fold(document.described([document.root]), |object, name| document.described(property(&object, name)));
+        let object = path.iter().fold(document.object(self.items_of.as_deref()), |object, name| {
+            document.described(property(&object, name))
+        });
         members(&document, &object)
     }
 }
@@ -90,9 +107,6 @@ fn members<'a>(document: &Document<'a>, object: &[&'a Value]) -> Vec<Field> {
     let mut member = |name: &str| {
         let own: Vec<&Value> = property(object, name).collect();
         let described = document.described(own.iter().copied());
-        // After `prefixItems`, `items` is only for the rest.
-        let is_tuple = described.iter().any(|part| part.get("prefixItems").is_some());
-        let items = described.iter().filter(|_| !is_tuple).filter_map(|part| part.get("items"));
         let title = document.parts(own.iter().copied()).into_iter().rev().find_map(|part| part.get("title"));
         let title = title.filter(|title| document.may_copy(slice::from_ref(title)));
         Field {
@@ -100,14 +114,10 @@ fn members<'a>(document: &Document<'a>, object: &[&'a Value]) -> Vec<Field> {
             title: title.and_then(Value::as_str).map(Into::into),
             is_required: required.contains(&name),
             shape: shapes.of(&own),
-            item: shapes.of(&items.collect::<Vec<_>>()),
+            item: shapes.of(&items(&described)),
         }
     };
     order::names(object, sorted).iter().filter(|name| !name.trim().is_empty()).map(|name| member(name)).collect()
-}
-
-fn property<'a>(object: &[&'a Value], name: &str) -> impl Iterator<Item = &'a Value> {
-    object.iter().filter_map(move |part| part["properties"].get(name))
 }
 
 #[cfg(test)]

@@ -8,26 +8,32 @@ use serde_json::Value;
 
 use super::parts::{Document, required};
 
-/// The annotation at the root of a schema: a list of the names of its fields.
+/// The annotation at the root of a schema, and in the `items` of its lists: the names of the fields.
 pub const ORDER: &str = "x-order";
 
 /// Adds the order of its fields to a schema, unless it has one or needs none. `source` is the same schema as its author
 /// wrote it. Rules before version 3 refuse the annotation.
-pub fn with_order<'de, D: Deserializer<'de>>(mut schema: Value, source: D) -> Result<Value, D::Error> {
+pub fn with_order<'de, D: Deserializer<'de>>(schema: Value, source: D) -> Result<Value, D::Error> {
     let mut objects = Vec::new();
     Walk { value: &schema, objects: &mut objects }.deserialize(source)?;
     let as_written = |properties: &Value| {
         let found = objects.iter().find(|(object, _)| ptr::eq(*object, properties));
         found.map(|(_, names)| names.clone()).unwrap_or_default()
     };
-    let object = Document::new(&schema).described([&schema]);
-    let written = names(&object, as_written);
-    if written != names(&object, sorted)
-        && let Some(members) = schema.as_object_mut()
-    {
-        members.entry(ORDER).or_insert(written.into());
+    let (document, fields, mut ordered) = (Document::new(&schema), sorted(&schema["properties"]), schema.clone());
+    for list in fields.iter().map(|name| Some(name.as_str())).chain([None]) {
+        let object = document.object(list);
+        let written = names(&object, as_written);
+        let target = match list {
+            Some(_) if object.iter().any(|part| part.get(ORDER).is_some()) => None,
+            Some(list) => ordered["properties"][list].get_mut("items"),
+            None => Some(&mut ordered),
+        };
+        if let Some(members) = target.and_then(Value::as_object_mut).filter(|_| written != names(&object, sorted)) {
+            members.entry(ORDER).or_insert(written.into());
+        }
     }
-    Ok(schema)
+    Ok(ordered)
 }
 
 /// The names of the members of an object, each once. `of` gives those of one `properties`.

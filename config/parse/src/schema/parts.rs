@@ -43,6 +43,13 @@ impl<'a> Document<'a> {
         self.parts(sole.chain(own.iter().copied()))
     }
 
+    /// The parts that describe the record, or the items of one of its lists.
+    pub fn object(&self, items_of: Option<&str>) -> Vec<&'a Value> {
+        let record = self.described([self.root]);
+        let Some(list) = items_of else { return record };
+        self.described(items(&self.described(property(&record, list))))
+    }
+
     /// The schemas that one includes directly.
     pub fn included(&self, schema: &'a Value) -> impl Iterator<Item = &'a Value> + use<'a> {
         let referred = schema["$ref"].as_str().and_then(|reference| {
@@ -71,6 +78,16 @@ impl<'a> Document<'a> {
 /// The lists of `anyOf` and `oneOf`.
 pub fn alternatives(schema: &Value) -> impl Iterator<Item = &Vec<Value>> {
     ["anyOf", "oneOf"].into_iter().filter_map(|keyword| schema[keyword].as_array())
+}
+
+pub fn property<'a>(object: &[&'a Value], name: &str) -> impl Iterator<Item = &'a Value> {
+    object.iter().filter_map(move |part| part["properties"].get(name))
+}
+
+/// The schemas for all items of a list. After `prefixItems`, `items` is only for the rest.
+pub fn items<'a>(list: &[&'a Value]) -> Vec<&'a Value> {
+    let is_tuple = list.iter().any(|part| part.get("prefixItems").is_some());
+    list.iter().filter(|_| !is_tuple).filter_map(|part| part.get("items")).collect()
 }
 
 pub fn required<'a>(object: &[&'a Value]) -> impl Iterator<Item = &'a str> {

@@ -16,25 +16,54 @@ impl Fields {
     /// Refuses a field, named as in queries, that the schema does not know. Where it names no fields, any may be.
     pub fn check_path(&self, field: &str) -> Result<(), String> {
         let document = Document::new(&self.schema);
-        let mut object = possible(&document, vec![document.root]);
+        let object = possible(&document, vec![document.root]);
         if members(&object).contains(field) {
             return Ok(());
         }
-        let mut whose = "it".to_owned();
-        for name in field.split('.') {
-            let known = members(&object);
-            if known.is_empty() || object.iter().any(|part| part.get("patternProperties").is_some()) {
-                return Ok(());
+        check_steps(&document, object, field.split('.'), field)
+    }
+
+    /// Refuses a pointer in `x-unit` that names no field of an enclosing object.
+    pub fn check_units(&self) -> Result<(), String> {
+        let (document, mut seen) = (Document::new(&self.schema), BTreeSet::new());
+        let mut open = vec![("", document.root, Vec::<&Value>::new())];
+        while let Some((name, schema, mut enclosing)) = open.pop() {
+            let parts = possible(&document, vec![schema]);
+            for unit in parts.iter().filter_map(|part| part["x-unit"].as_str()).filter(|unit| unit.starts_with('/')) {
+                let steps =
+                    Vec::from_iter(unit.split('/').skip(1).map(|step| step.replace("~1", "/").replace("~0", "~")));
+                check_steps(&document, possible(&document, enclosing.clone()), steps.iter().map(String::as_str), unit)
+                    .map_err(|what| format!("x-unit of {name:?}: {what}"))?;
             }
-            if !known.contains(name) {
-                let offered = known.into_iter().take(OFFERED).collect::<Vec<_>>().join(", ");
-                return Err(format!("the schema has no field {field:?}; {whose} has {offered}"));
-            }
-            object = possible(&document, object.iter().filter_map(|part| part["properties"].get(name)).collect());
-            whose = format!("{name:?}");
+            enclosing.push(schema);
+            let inner = parts.into_iter().filter_map(|part| part["properties"].as_object()).flatten();
+            let unseen = inner.filter(|(_, schema)| seen.insert(ptr::from_ref::<Value>(schema)));
+            open.extend(unseen.map(|(name, schema)| (name.as_str(), schema, enclosing.clone())));
         }
         Ok(())
     }
+}
+
+fn check_steps<'a, 's>(
+    document: &Document<'a>,
+    mut object: Vec<&'a Value>,
+    steps: impl Iterator<Item = &'s str>,
+    field: &str,
+) -> Result<(), String> {
+    let mut whose = "it".to_owned();
+    for name in steps {
+        let known = members(&object);
+        if known.is_empty() || object.iter().any(|part| part.get("patternProperties").is_some()) {
+            return Ok(());
+        }
+        if !known.contains(name) {
+            let offered = known.into_iter().take(OFFERED).collect::<Vec<_>>().join(", ");
+            return Err(format!("the schema has no field {field:?}; {whose} has {offered}"));
+        }
+        object = possible(document, object.iter().filter_map(|part| part["properties"].get(name)).collect());
+        whose = format!("{name:?}");
+    }
+    Ok(())
 }
 
 fn members<'a>(object: &[&'a Value]) -> BTreeSet<&'a str> {

@@ -75,6 +75,10 @@ pub struct Shape {
     pub moment: Option<Moment>,
     /// Whether its texts are decimal numbers.
     pub is_decimal: bool,
+    /// Its `x-unit`: a unit, a currency, or a pointer to the field that has one.
+    pub unit: Option<String>,
+    /// The decimals of its `multipleOf`.
+    pub places: Option<usize>,
     /// All its values, if the schema lists them.
     pub choices: Vec<Value>,
 }
@@ -136,7 +140,12 @@ impl<'a, 'b> Shapes<'a, 'b> {
             "time" => Some(Moment::Time),
             _ => None,
         });
+        let keyword = |name: &str| described.iter().rev().find_map(|part| part.get(name));
+        let unit = keyword("x-unit").filter(|unit| self.document.may_copy(std::slice::from_ref(*unit)));
+        let step = keyword("multipleOf").and_then(Value::as_f64).map(|step| step.to_string());
         Shape {
+            unit: unit.and_then(Value::as_str).map(Into::into),
+            places: step.map(|step| step.split_once('.').map_or(0, |(_, fraction)| fraction.len())),
             types: Type::ALL.into_iter().filter(|one| *one != Type::Null && takes(one)).collect(),
             takes_null: takes(&Type::Null),
             takes_empty_text: allowed & EMPTY_TEXT != 0,

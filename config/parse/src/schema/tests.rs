@@ -20,6 +20,18 @@ fn fields_keep_their_authors_order() {
 }
 
 #[test]
+fn lines_have_their_order_units_and_decimals() {
+    let schema = ordered(
+        r##"{"properties": {"lines": {"items": {"$ref": "#/$defs/line"}}},
+            "$defs": {"line": {"properties": {"sku": {}, "price": {"multipleOf": 1e-7, "x-unit": "EUR"}}}}}"##,
+    );
+    let fields = Fields::of(&schema).items("lines");
+    assert_eq!(fields.names(), ["sku", "price"]);
+    let price = fields.get("price").shape;
+    assert_eq!((price.unit.as_deref(), price.places), (Some("EUR"), Some(7)));
+}
+
+#[test]
 fn shapes_follow_references_and_alternatives() {
     let day = json!({"$anchor": "day", "$id": "https://example.org/day.json", "type": "string", "format": "date"});
     let shape = |field: Value| Fields::of(&json!({"properties": {"f": field}, "$defs": {"day": day}})).get("f").shape;

@@ -55,6 +55,17 @@ fn bench_meets_its_performance_targets() {
     start_up();
 }
 
+#[test]
+fn five_checks_cost_at_most_a_tenth_of_the_keyed_rate() {
+    let least = if std::env::var_os("TEST_SPEED_TARGETS").is_some() { 0.9 } else { 0.5 };
+    let flags = ["--keys", "ed25519", "--keyed", "--checks"];
+    one_of_three("five checks", || {
+        let [plain, checked] = [bench("keyed records", "10s", &flags[..3]), bench("with checks", "10s", &flags)];
+        assert_eq!(figure(&checked, "failed"), 0.0, "{checked}");
+        figure(&checked, "committed_per_s") >= least * figure(&plain, "committed_per_s")
+    });
+}
+
 /// No call of the contract fails, and executing one takes little CPU time besides its signatures.
 fn settlements() {
     let modules = built().to_str().expect("a path of text");

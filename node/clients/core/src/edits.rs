@@ -2,6 +2,7 @@
 
 use minidlt_core::types::Name;
 use minidlt_rules::{
+    detail::ErrorDetail,
     keyed::Edit,
     rows::{ComparedRow, RowStatus, Rows, SheetRow},
 };
@@ -35,13 +36,28 @@ impl HeldEdit {
 
     /// Has the node check it.
     pub async fn check<H: Host>(&self, host: &H, types: &KeyedTypes, accept_keys: bool) -> Result<Change, H::Error> {
+        self.compare(host, types, accept_keys, &[]).await
+    }
+
+    /// Checks with `refs` are left to the gateway if one of `all` edits of its transaction may change what they read.
+    async fn compare<H: Host>(
+        &self,
+        host: &H,
+        types: &KeyedTypes,
+        accept_keys: bool,
+        all: &[Self],
+    ) -> Result<Change, H::Error> {
         let (Self { edit, holders }, private) = (self.clone(), self.has_private_type(types));
         let content = content_of(&edit).ok_or_else(|| Error::refused("bad-request", "it has no content"))?;
         let rows = vec![SheetRow { content, revision: edit.replaces, owner: edit.owner.clone() }];
         let (insist, cancel) = (accept_keys || edit.replaces.is_some(), edit.content.is_none());
         let asked = Rows { rows, insist, cancel, holders: holders.clone(), private, ..Rows::default() };
         let mut verdict = compare_all(host, &edit.record_type, asked.clone()).await?.remove(0);
-        if private && verdict.refusal.as_ref().is_some_and(|refusal| refusal.kind == "bad-reference") {
+        let reads_refs = |error: &ErrorDetail| error.values.get("rule").is_some_and(|rule| rule.contains("refs"));
+        if let Some(refusal) = &verdict.refusal
+            && ((private && refusal.kind == "bad-reference")
+                || (all.len() > 1 && refusal.errors.iter().any(reads_refs)))
+        {
             verdict = compare_all(host, &edit.record_type, Rows { skip_references: true, ..asked }).await?.remove(0);
         } else if verdict.status == RowStatus::Unchanged && edit.replaces.is_some() && !edit.documents.is_empty() {
             match compare_all(host, &edit.record_type, Rows { attach: true, ..asked }).await {
@@ -78,7 +94,7 @@ pub async fn prepare<H: Host, T>(
             && !one.edit.documents.is_empty()
             && types.get(&one.edit.record_type).is_none_or(|rules| !rules.is_all_private());
         let mut checked = match one.may_be_private(types) && !only_attaches {
-            true => one.check(host, types, accept_keys).await,
+            true => one.compare(host, types, accept_keys, edits).await,
             false => Ok(Change::new(row, one.edit.clone(), ComparedRow::default())),
         };
         if let (Err(Error::Refused(refusal)), 2..) = (&mut checked, edits.len()) {
@@ -90,7 +106,7 @@ pub async fn prepare<H: Host, T>(
     check_holders::<H::Error>(&changes)?;
     for change in changes.iter_mut().filter(|change| change.is_private() && change.private.keyed.is_none()) {
         agree_on_secret(host, (&change.edit.record_type, &change.private.holders), &commit).await?;
-        change.private = edits[change.row].check(host, types, accept_keys).await?.private;
+        change.private = edits[change.row].compare(host, types, accept_keys, edits).await?.private;
     }
     Ok(changes)
 }

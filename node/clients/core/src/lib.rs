@@ -8,6 +8,7 @@ pub mod differences;
 pub mod edits;
 pub mod error;
 pub mod host;
+pub mod impact;
 pub mod load;
 pub mod merge;
 pub mod order;

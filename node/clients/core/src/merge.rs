@@ -1,9 +1,9 @@
 //! Merges a row of a table into its record. A node replaces whole fields, but a table may have only a part of one, such
-//! as `address.city`, and cannot tell an empty text from a missing one.
+//! as `address.city` or `lines.price`, and cannot tell an empty text from a missing one.
 
 use std::collections::BTreeSet;
 
-use minidlt_rules::keyed::merged;
+use minidlt_rules::keyed::{is_same, merged};
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -36,7 +36,10 @@ pub fn merge(record: &Value, mut row: Value, columns: &[Column], fields: Option<
 /// Removes those differences from a row that only its table causes.
 pub(crate) fn complete(row: &mut Value, record: &Value, columns: &[Column]) {
     if let Some(cells) = row.as_object_mut().filter(|_| !columns.is_empty()) {
-        cells.retain(|name, value| value != "" || record.get(name).is_some());
+        let has_parts = |name: &String| columns.iter().any(|column| column.path.len() > 1 && column.path[0] == *name);
+        cells.retain(|name, value| {
+            record.get(name).is_some() || !(value == "" || (is_empty_list(value) && has_parts(name)))
+        });
         fill(row, record, &Vec::from_iter(columns), 0);
     }
 }
@@ -46,14 +49,51 @@ fn fill(row: &mut Value, record: &Value, columns: &[&Column], depth: usize) {
         let within: Vec<_> = columns.iter().copied().filter(|column| column.path.get(depth) == Some(name)).collect();
         let own = within.iter().find(|column| column.path.len() == depth + 1);
         let is_empty = row.get(name).is_none_or(|cell| cell.is_null() && own.is_some_and(|own| own.has_empty_nulls));
-        if is_empty && (within.is_empty() || value == "") {
+        let has_parts = own.is_none() && !within.is_empty();
+        // Empty cells are all that a table can show of a value without members.
+        let has_members = |value: &Value| value.as_object().is_some_and(|members| !members.is_empty());
+        let is_hidden = has_parts && !value.as_array().map_or(value.is_object(), |items| items.iter().any(has_members));
+        if (is_empty && (within.is_empty() || value == "")) || (is_hidden && (is_empty || is_empty_list(&row[name]))) {
             row[name] = value.clone();
-        } else if own.is_none() && !within.is_empty() && (is_empty || row[name].is_object()) {
+        } else if has_parts && let (Some(Value::Array(lines)), Value::Array(old)) = (row.get_mut(name), value) {
+            fill_lines(lines, old, &within, depth + 1);
+        } else if has_parts && (is_empty || row[name].is_object()) {
             let mut object = row[name].clone();
             fill(&mut object, value, &within, depth + 1);
             if !object.is_null() {
                 row[name] = object;
             }
+        }
+    }
+}
+
+fn is_empty_list(value: &Value) -> bool {
+    value.as_array().is_some_and(Vec::is_empty)
+}
+
+/// Completes each line from the old one that it stands for: an equal one, or else the only one with the same first
+/// column and the same first text. Positions would give a line the values of its deleted neighbour.
+fn fill_lines(lines: &mut [Value], old: &[Value], columns: &[&Column], depth: usize) {
+    fn cell<'a>(line: &'a Value, path: &[String]) -> &'a Value {
+        Some(path.iter().fold(line, |object, name| &object[name])).filter(|value| *value != "").unwrap_or(&Value::Null)
+    }
+    let paths = Vec::from_iter(columns.iter().map(|column| &column.path[depth..]));
+    let (mut unused, mut changed) = (Vec::from_iter(old), Vec::new());
+    for line in lines.iter_mut().filter(|line| line.is_object()) {
+        match unused.iter().position(|old| paths.iter().all(|path| is_same(cell(line, path), cell(old, path)))) {
+            Some(at) => fill(line, unused.remove(at), columns, depth),
+            None => changed.push(line),
+        }
+    }
+    let is_text = |text: &str| !text.contains('.') || text.parse::<f64>().is_err();
+    for line in changed {
+        let is_origin = |at: &usize| {
+            let text = paths.iter().find(|path| cell(unused[*at], path).as_str().is_some_and(is_text));
+            paths.iter().take(1).chain(text).all(|path| is_same(cell(line, path), cell(unused[*at], path)))
+        };
+        let origins = Vec::from_iter((0..unused.len()).filter(is_origin));
+        if let [at] = origins[..] {
+            fill(line, unused.remove(at), columns, depth);
         }
     }
 }

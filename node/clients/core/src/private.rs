@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use minidlt_core::{
     content::Content,
     private::{Attachment, PrivateContent},
-    types::{Hash, Identity, Name},
+    types::{Hash, Identity, Name, Timestamp},
 };
 use minidlt_rules::{
     keyed::Edit,
-    private::PrivateEdit,
+    private::{PrivateEdit, PrivateRecord},
     rows::{ComparedRow, PrivateFields, Rows},
     transaction::Operation,
 };
@@ -76,11 +76,19 @@ pub fn build<E>(changes: &[Change], author: &Identity, seed: &Hash) -> Result<(O
         let record = record_of(edit, private).ok_or(Error::Node("another revision"))?;
         let content = PrivateContent::new(author.clone(), *derived(seed, at).as_bytes(), record);
         let content = content.with_attachments(attachments(private, &edit.documents));
-        records.push(private.record(&edit.record_type, content.root().map_err(Error::unfit)?));
+        let record = private.record(&edit.record_type, content.root().map_err(Error::unfit)?);
+        records.push(PrivateRecord { deadline: deadline(private, changes), ..record });
         contents.push(content);
     }
     let edits = changes.iter().filter(|change| !change.is_private()).map(|change| change.edit.clone());
     Ok((Operation::revising(edits.collect(), records), contents))
+}
+
+/// All members see a deadline, so a far one is signed only if the transaction may wait for people. That is not known of
+/// public edits.
+pub(crate) fn deadline(fields: &PrivateFields, changes: &[Change]) -> Option<Timestamp> {
+    let may_wait = |change: &Change| !change.waits_for.is_empty() || !change.is_private();
+    fields.proposal_deadline.filter(|_| changes.iter().any(may_wait)).or(fields.deadline)
 }
 
 /// A seed that reveals neither its origin nor the others.

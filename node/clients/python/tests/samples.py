@@ -2,7 +2,7 @@
 
 from collections import Counter, OrderedDict, defaultdict, deque, namedtuple
 from dataclasses import make_dataclass
-from datetime import date, datetime, time, timedelta
+from datetime import date, datetime, time, timedelta, timezone
 from decimal import Decimal
 from enum import Enum, Flag, IntEnum, IntFlag
 from fractions import Fraction
@@ -70,14 +70,22 @@ KEPT = [
     (defaultdict(list, a=[]), {"a": []}),
     (Counter("aa"), {"a": 2}),
     (MappingProxyType({"a": 1}), {"a": 1}),
+    (Decimal("0.1") + Decimal("0.2"), 0.3),
+    (Decimal("1.2E+3"), 1200),
+    (Decimal((1 << 64) - 1), (1 << 64) - 1),
+    (date(2026, 12, 21), "2026-12-21"),
+    (datetime(2026, 12, 21, 8, tzinfo=timezone(timedelta(hours=1))), "2026-12-21T08:00:00+01:00"),
+    (datetime(2026, 12, 21, 9, tzinfo=timezone(timedelta(seconds=1))), "2026-12-21T08:59:59Z"),
 ]
 
 # Each with a part of its error.
 REFUSED = [
-    (Decimal("27.18"), "str(value)"),
+    *((Decimal(value), "NaN or infinity") for value in ("NaN", "sNaN", "-Infinity")),
+    *((Decimal(value), "96 characters") for value in ("1E+999999999", "0E-999999999")),
     (UUID(int=1), "str(value)"),
     (Path("a"), "str(value)"),
-    *((value, "value.isoformat()") for value in (date(2026, 12, 21), datetime(2026, 12, 21), time(10))),
+    (datetime(2026, 12, 21), "tzinfo"),
+    (time(10), "value.isoformat()"),
     *((kind("Side", "BUY").BUY, "value.value") for kind in (Enum, Flag)),
     *((value, "value.tolist()") for value in (numpy.int64(1), numpy.float32(1), numpy.bool_(1), numpy.array([1]))),
     (numpy.datetime64("2026-12-21T00:00:00.000000000"), "astype(str)"),

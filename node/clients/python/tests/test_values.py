@@ -4,7 +4,7 @@ import json
 import pickle
 import unittest
 from collections import deque
-from datetime import date, datetime, timezone
+from datetime import datetime, timezone
 from decimal import Decimal
 from urllib.parse import parse_qsl, urlsplit
 
@@ -81,6 +81,7 @@ class Values(unittest.TestCase):
         ways += [lambda given: hide(given, ["trades"], self.fail), lambda given: verify_opening("", given)]
         # In an operation, bytes are at home.
         cases = [(give, b"abc", "value.hex()") for give in ways]
+        cases += [(give, Decimal(long), "format: decimal") for give in ways for long in ("0.10000000000000001", "1E20")]
         ways += [lambda given: self.ledger.send({"change": given})]
         for give, value, what in cases + [(give, *one) for give in ways for one in REFUSED]:
             with self.subTest(what, kind=type(value)):
@@ -117,17 +118,6 @@ class Values(unittest.TestCase):
             self.assertRaisesRegex(TypeError, "several records", self.ledger.submit_all, records)
             self.assertRaisesRegex(TypeError, "several records", self.ledger.send, {"record": {"contents": records}})
         self.assertEqual(list(in_lists(deque("abc"), 2)), [["a", "b"], ["c"]])
-
-    def test_questions_are_refused_as_records_are(self):
-        with Ledger(user(1)) as ledger:
-            for ask, instead in (
-                # A text would find no numbers.
-                (lambda: next(ledger.transactions(("price", "ge", Decimal("1.1")))), r"float\(value\) to find numbers"),
-                (lambda: next(ledger.transactions(("date", "ge", date(2026, 12, 21)))), r"a text, such as value\.iso"),
-                (lambda: ledger.query("prices", "above", {"price": Decimal("1.1")}), r"a text, such as str\(value\)"),
-            ):
-                with self.assertRaisesRegex(TypeError, rf"(price|date): the ledger has no values .* write {instead}"):
-                    ask()
 
     def test_errors_can_be_pickled(self):
         unreachable = Unreachable("no node answered")

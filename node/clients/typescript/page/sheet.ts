@@ -8,6 +8,7 @@ const MAX_ROWS = 200;
 /** Limit: most fields with a column and a total. Further ones stand together in the column `other`. */
 export const MAX_FIELDS = 100;
 
+const CURRENCIES = new Set<unknown>(Intl.supportedValuesOf("currency"));
 const BEFORE = ["time", "action", "name", "revision"];
 const AFTER = ["other", "documents", "holders", "destroyed", "author", "block", "transaction"];
 
@@ -28,7 +29,10 @@ export class Sheet {
         if (this.#fields.size < MAX_FIELDS) this.#fields.add(field);
         else this.hasMoreFields ||= !this.#fields.has(field);
       }
-      const numbers = fields.filter(([field, value]) => this.#fields.has(field) && isNumber(value)) as Numbers;
+      // A statement has no schema to tell which numbers are money, so all are totalled by currency.
+      const unit = fields.find(([field, value]) => /currency|ccy/i.test(field) && CURRENCIES.has(value));
+      const counted = fields.filter(([field, value]) => this.#fields.has(field) && isNumber(value)) as Numbers;
+      const numbers = counted.map(([field, n]) => [unit ? `${field} (${String(unit[1])} records)` : field, n] as const);
       this.totals.add(record.name, record.action === "cancel" || record.action === "purge" ? undefined : numbers);
     }
   }

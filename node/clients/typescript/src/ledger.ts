@@ -391,14 +391,17 @@ export class Ledger {
     const copy = copyOf(record);
     const { attachments, files } = await readAttachments(options.attachments);
     const holders = this.#holders(privateTo);
-    const needs = recordType === undefined ? undefined : await this.#needs(recordType, holders, copy);
+    const fields = recordType === undefined ? undefined : await this.#privateFields(recordType, holders, copy);
+    const [needs, deadline] = [fields?.needs, Number(fields?.proposal_deadline ?? Infinity)];
+    const lifetimeMs = Math.min(await longestMs, (keepForMs ?? Infinity) / 2);
     const terms = {
       holders,
       ...(needs && { needs }),
+      // All members see a deadline, so it is signed only if the lifetime is too long.
+      ...(deadline < Date.now() + lifetimeMs + 60_000 && { deadline }),
       ...(recordType !== undefined && { type: recordType }),
       ...(keepForMs !== undefined && { until: Date.now() + Math.trunc(keepForMs) }),
     };
-    const lifetimeMs = Math.min(await longestMs, (keepForMs ?? Infinity) / 2);
     const seed = crypto.getRandomValues(new Uint8Array(32));
     const held = { author: this.user.identity, seed, record: copy, attachments };
     const content = contentToSend(held);
@@ -407,15 +410,15 @@ export class Ledger {
     return new Submission({ ...signed, item }, this.#connection, this.#receipts, record, { holders, files });
   }
 
-  /** Asks a holder whose signatures a private record needs, if its type looks for them in the content. */
-  async #needs(type: string, holders: string[], content: object): Promise<api.PrivateFields["needs"]> {
+  /** Asks a holder whose signatures a private record needs and by when, if that depends on the content. */
+  async #privateFields(type: string, holders: string[], content: object): Promise<api.ComparedRow["private"]> {
     const listed = await this.#connection.json<api.RecordTypes>("/v1/record-types");
     const found = listed.record_types.find(({ name, keyed }) => name === type && !keyed);
-    if (!JSON.stringify(found?.policy ?? null).includes('"organisation_in"')) return undefined;
+    if (!found?.checks && !JSON.stringify(found?.policy ?? null).includes('"organisation_in"')) return undefined;
     const request = { type: "application/json", body: writeJson({ holders, rows: [{ content }] }), only: holders };
     try {
       const answer = await this.#connection.send("POST", route`/v1/record-types/${type}/compare`, request);
-      return (parseJson(textOf(answer)) as api.ComparedRows).rows[0]?.private?.needs;
+      return (parseJson(textOf(answer)) as api.ComparedRows).rows[0]?.private;
     } catch (error) {
       // An earlier node lacks this route. It refuses the record, and says why.
       if (error instanceof NotFound) return undefined;
@@ -482,7 +485,7 @@ export class Ledger {
     return (await (await this.#signOperation({ revise: edits }, options)).start(options)).committed();
   }
 
-  /** Signs edits as `revise` does, and sends nothing of them. `propose` takes the result. */
+  /** Signs edits as `revise` does, and submits nothing. `propose` takes the result. */
   async draftEdits(
     edits: readonly Edit[],
     options: Pick<RecordDraftOptions, "attachments" | "lifetimeMs"> = {},
@@ -510,6 +513,7 @@ export class Ledger {
       const prepared = await table.prepare(parseWithFloats(text) as Edit[], attachments);
       return table.session.sign(prepared, { endorsers, files, lifetimeMs: await lifetime });
     }
+    await this.#privacy.runChecks(types, text);
     const encoded = new Encoded(encode(withDocuments(published, attachments)));
     const signed = await signAny(this.#theSigner(), encoded, lifetime, endorsers);
     const custody = files.size > 0 ? { holders: [], files } : undefined;

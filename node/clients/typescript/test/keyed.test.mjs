@@ -39,7 +39,7 @@ describe("records with a key", () => {
     [ledger, admin, second, third] = await Promise.all(names.map((name) => Ledger.open(join(directory, "..", name))));
     [lots, shipments] = [ledger.records(LOT), ledger.records(SHIPMENT)];
     const endorsers = [second.user, third.user];
-    await admin.records(LOT).define({ schema: {}, keyed: { key: ["number"] }, indexes: [] }, { endorsers });
+    await admin.records(LOT).define({ schema: {}, keyed: { key: ["number"] }, indexes: [], checks: [] }, { endorsers });
     await admin.records(LOT).define({ schema, keyed: { key: ["number"], fixed: ["farm"] } }, { endorsers });
     // `user` is also a member of other operations.
     const keyed = {
@@ -70,6 +70,16 @@ describe("records with a key", () => {
     await lots.load([{ number: "A-1", note: "wet" }], { amend: true, fields: ["number", "kg", "note"] });
     assert.deepEqual((await lots.get("A-1")).content, { number: "A-1", farm: "Hill", note: "wet" });
     assert.equal((await all(lots.list({ where: [["farm", "eq", "Hill"]] }))).length, 1100);
+  });
+
+  test("are not signed if a check fails", async () => {
+    const [type, checks] = [`checked-${MEMO}`, [{ rule: "self.kg < 10", message: "Too heavy." }]];
+    await admin
+      .records(type)
+      .define({ schema: {}, keyed: { key: ["number"] }, checks }, { endorsers: [second.user, third.user] });
+    const content = { number: "1", kg: 12 };
+    await assert.rejects(ledger.draftEdits([{ type, content }]), /Too heavy: kg is 12/);
+    assert.match((await refusalOf(ledger.records(type).load([content]))).text, /Too heavy: kg is 12/);
   });
 
   test("are loaded as the shared vectors say", async () => {

@@ -2,8 +2,12 @@
 
 import type { api } from "minidlt/browser";
 
+import { amountOf } from "./decimal.js";
 import { isObject } from "./json.js";
 import { type Schema, inlined } from "./schema-references.js";
+
+/** Limit: objects with more fields than this, all together, are no table. */
+const MAX_COLUMNS = 40;
 
 type Keywords = Readonly<Record<string, unknown>>;
 
@@ -17,6 +21,10 @@ export interface RecordField {
   readonly kind: "text" | "number" | "date" | "time" | "choice" | "boolean" | "group" | "any";
   /** Its amounts may be written as text. */
   readonly isDecimal: boolean;
+  /** The decimals of its `multipleOf`. */
+  readonly places?: number | undefined;
+  /** Its `x-unit`: the unit itself, or a pointer to the field that holds it. */
+  readonly unit?: string | undefined;
   readonly isList: boolean;
   readonly isKey: boolean;
   /** Of a `choice`. */
@@ -28,6 +36,33 @@ export interface RecordField {
   readonly isRequired: boolean;
   /** What the schema says of it. */
   readonly keywords: Keywords;
+}
+
+/** A value, with what is needed to show it. */
+export interface FieldContent {
+  /** Left out for a field that the schema does not name. */
+  readonly field?: RecordField | undefined;
+  readonly value: unknown;
+  /** Where its unit is looked up: the list items that enclose it, innermost first, then the record. */
+  readonly within?: readonly unknown[] | undefined;
+  /** The least number of decimals, so that the numbers of a column align. */
+  readonly places?: number | undefined;
+}
+
+/** The `within` of this value's members. */
+export function scopeOf({ field, value, within = [] }: FieldContent): readonly unknown[] {
+  return field?.isList === false ? within : [value, ...within];
+}
+
+export function isLines(field: RecordField | undefined): boolean {
+  return field?.kind === "group" && field.isList;
+}
+
+/** The fields of all these objects, if a table can hold them. */
+export function namesIn(objects: readonly unknown[], first: readonly string[] = []): readonly string[] | undefined {
+  if (!objects.every(isObject)) return undefined;
+  const names = new Set([...first, ...objects.flatMap((object) => Object.keys(object))]);
+  return names.size > 0 && names.size <= MAX_COLUMNS ? [...names] : undefined;
 }
 
 /** The key comes first. The ledger sorts `properties`, so the others follow `x-order`, or else `required`. */
@@ -51,12 +86,14 @@ export function recordFields({ schema, keyed }: Pick<api.RecordType, "schema" | 
         title: titles.get(name) ?? name,
         kind: kindOf(each),
         isDecimal: isDecimal(each),
+        places: amountOf(each.multipleOf)?.places,
+        unit: [each["x-unit"], whole["x-unit"]].find((unit) => typeof unit === "string"),
         isList,
         isKey: key.includes(path),
         choices: listOf(each.enum).filter((choice) => choice !== null),
         isRequired: key.includes(path) || required.has(name),
         keywords: whole,
-        fields: within(each, [], `${path}.`),
+        fields: within(each, listOf(each["x-order"]), `${path}.`),
         ...(reference !== undefined && { reference }),
       };
     });

@@ -2,7 +2,7 @@
 
 import { writeJson } from "minidlt/browser";
 
-import { isObject } from "./json.js";
+import { childOf, isObject, omitted } from "./json.js";
 import { stepsOf } from "./pointer.js";
 
 type Keywords = Readonly<Record<string, unknown>>;
@@ -94,11 +94,7 @@ function targetsIn(root: Keywords): (reference: string) => Schema | undefined {
       const named = anchored.filter(({ $anchor, $id }) => $anchor === fragment || $id === `#${fragment}`);
       return named.length === 1 ? named[0] : undefined;
     }
-    let found: unknown = root;
-    for (const name of stepsOf(decoded(fragment))) {
-      const isThere = typeof found === "object" && found !== null && Object.hasOwn(found, name);
-      found = isThere ? (found as Keywords)[name] : undefined;
-    }
+    const found = stepsOf(decoded(fragment)).reduce<unknown>(childOf, root);
     return isObject(found) || typeof found === "boolean" ? found : undefined;
   };
 }
@@ -157,8 +153,4 @@ function canJoin(one: Keywords, other: Keywords): boolean {
 
 function picked(schema: Keywords, names: readonly string[]): Keywords {
   return Object.fromEntries(Object.entries(schema).filter(([name]) => names.includes(name)));
-}
-
-function omitted(schema: Keywords, names: readonly string[]): Keywords {
-  return Object.fromEntries(Object.entries(schema).filter(([name]) => !names.includes(name)));
 }

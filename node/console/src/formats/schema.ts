@@ -1,6 +1,6 @@
 /** What a JSON Schema asks for, in words. It follows no references: `inlined` does that before. */
 
-import { writeJson } from "minidlt/browser";
+import { visible, writeJson } from "minidlt/browser";
 
 import type { Schema } from "./schema-references.js";
 import { counted, enumerate } from "./words.js";
@@ -52,9 +52,10 @@ const LIMITS: Readonly<Record<string, (value: number | bigint) => string>> = {
 /** The `format` of a text that names an organisation. Forms offer a choice for it; nodes do not check it. */
 export const ORGANISATION = "organisation";
 
-/** That, and the formats that nodes check. */
+/** The formats that nodes check, and two that they do not. */
 const FORMATS = new Map<unknown, string>([
   [ORGANISATION, "meant for the name of an organisation"],
+  ["decimal", "meant for a decimal number, as 1234.50"],
   ["date", "a date, as 2024-01-31"],
   ["date-time", "a date and time, as 2024-01-31T08:30:00Z"],
   ["time", "a time, as 08:30:00Z"],
@@ -87,13 +88,14 @@ export function kindOf(schema: Schema): string {
 
 export function limitsOf(schema: Schema): string[] {
   if (typeof schema === "boolean") return [];
-  const { pattern } = schema;
+  const { pattern, "x-unit": unit } = schema;
   const limits = Object.entries(LIMITS).flatMap(([name, write]) => {
     const value = schema[name];
     return typeof value === "number" || typeof value === "bigint" ? [write(value)] : [];
   });
   const format = FORMATS.get(schema.format);
   if (format !== undefined) limits.push(format);
+  if (typeof unit === "string") limits.push(`unit ${unit.startsWith("/") ? "from " : ""}${visible(writeJson(unit))}`);
   if (schema.uniqueItems === true) limits.push("no item twice");
   if (typeof pattern === "string") limits.push(`fits ${pattern}`);
   if (schema.additionalProperties === false) limits.push("no other fields");
@@ -146,7 +148,8 @@ export function othersOf(schema: Schema): Readonly<Record<string, unknown>> | un
   if (typeof schema === "boolean") return undefined;
   const others = Object.entries(schema).filter(([name, value]) => {
     const isLimit = name in LIMITS || (name === "format" && FORMATS.has(value)) || name === "uniqueItems";
-    return !TOLD.has(name) && !isLimit && !(name === "additionalProperties" && value === false);
+    const isUnit = name === "x-unit" && typeof value === "string";
+    return !TOLD.has(name) && !isLimit && !isUnit && !(name === "additionalProperties" && value === false);
   });
   return others.length === 0 ? undefined : Object.fromEntries(others);
 }

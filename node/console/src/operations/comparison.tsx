@@ -12,6 +12,7 @@ import { approvalNote, contractRows } from "./contracts.js";
 import { Edits } from "./edits.js";
 import { ExactValue } from "./exact-value.js";
 import { FieldChanges } from "./fields.js";
+import { TypeImpact } from "./impact.js";
 import { addedRows, memberRows, removedRows, replacedCaRows } from "./members.js";
 import { Records } from "./records.js";
 import { type FieldComparison, RowTable } from "./rows.js";
@@ -39,7 +40,7 @@ interface ComparisonProps {
 export function Comparison(given: ComparisonProps) {
   const { record, revise } = given.operation;
   // Records need not wait for the registry.
-  if (record) return <Records of={record.contents} />;
+  if (record) return <Records of={record.contents} type={record.type} />;
   if (revise) return <Edits of={revise} />;
   return (
     <WithRegistry>
@@ -50,6 +51,7 @@ export function Comparison(given: ComparisonProps) {
 
 function Rows({ operation, isComplete = false }: ComparisonProps) {
   const { note, rows, more, revisions: [said, now] = [] } = compare(operation, useRegistry());
+  const type = operation.change?.set_record_type;
   return (
     <>
       {note !== undefined && <p>{note}</p>}
@@ -60,6 +62,7 @@ function Rows({ operation, isComplete = false }: ComparisonProps) {
       )}
       <RowTable rows={rows} />
       {more}
+      {type?.keyed && now !== undefined && said === now && !isComplete && <TypeImpact of={type} />}
     </>
   );
 }
@@ -92,7 +95,7 @@ function compare(operation: DraftOperation, registry: Registry): Difference {
 
 function callRows({ arguments: given = null, needs }: api.Invocation): readonly FieldComparison[] {
   return [
-    { what: "Arguments", then: given === null ? "none" : <ExactValue of={given} /> },
+    { what: "Arguments", then: given === null ? "none" : <ExactValue value={given} /> },
     ...(needs ? [policyRow(needs, null, "Additional signers")] : []),
   ];
 }

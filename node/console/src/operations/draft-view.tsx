@@ -13,6 +13,7 @@ import { Time } from "../ui/time.js";
 import { audienceOf } from "./audience.js";
 import { Comparison } from "./comparison.js";
 import { Edits } from "./edits.js";
+import { PrivateChanges } from "./private-changes.js";
 import { Records } from "./records.js";
 import { titleOf } from "./titles.js";
 
@@ -30,7 +31,7 @@ export function DraftView({ draft, isSettled = false }: DraftViewProps) {
       {(operation.record ?? editsIn(operation)[0]) && <p class="quiet">{audienceOf()}</p>}
       {operation.batch?.edits && <Edits of={operation.batch.edits} />}
       {privateRecordsIn(operation).length > 0 ? (
-        <PrivateRecords of={draft} />
+        <PrivateRecords draft={draft} isSettled={isSettled} />
       ) : (
         <Comparison operation={operation} isComplete={isSettled} />
       )}
@@ -46,7 +47,7 @@ export function DraftView({ draft, isSettled = false }: DraftViewProps) {
 }
 
 /** In groups, so that no cancellation or new holder is hidden among other rows. */
-function PrivateRecords({ of: draft }: { readonly of: Draft }) {
+function PrivateRecords({ draft, isSettled }: DraftViewProps) {
   const kindOf = ({ terms }: PrivateRow) => `${terms.type} ${privateEditOf(terms)?.is} ${audienceOf(terms)}`;
   const groups = listsOf(privateRowsOf(withContents(draft, draft.record)).map((row) => [kindOf(row), row] as const));
   return (
@@ -57,8 +58,9 @@ function PrivateRecords({ of: draft }: { readonly of: Draft }) {
             <h3>{titleOf({ batch: { private: rows.map(({ terms }) => terms) } })}</h3>
           )}
           <Holders of={rows[0]!.terms} />
+          {Boolean(draft.record) && !isSettled && <PrivateChanges of={rows} />}
           {draft.record ? (
-            <Records of={rows.map(({ content }) => content)} />
+            <Records of={rows.map(({ content }) => content)} type={rows[0]!.terms.type} />
           ) : (
             <Notice>The proposal’s content is no longer available.</Notice>
           )}

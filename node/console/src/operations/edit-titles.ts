@@ -51,7 +51,13 @@ export function editName(edit: api.Edit, keys: Keys): string {
 function changesText(whole: readonly api.FieldChange[]): string {
   const changes = whole.flatMap(innermost);
   const shown = (value: unknown) => (value === undefined ? "none" : visible(clipped(writeJson(value), LONGEST)));
-  const named = changes.slice(0, NAMED).map(({ field, from, to }) => `${plain(field)} ${shown(from)} → ${shown(to)}`);
+  const named = changes
+    .slice(0, NAMED)
+    .map(({ field, from, to }) =>
+      Array.isArray(to) && to.some(isObject)
+        ? `${plain(field)} changed`
+        : `${plain(field)} ${shown(from)} → ${shown(to)}`,
+    );
   const more = changes.length - named.length;
   return [...named, ...(more > 0 ? [`and ${counted(more, "other field")}`] : [])].join(", ");
 }

@@ -3,10 +3,14 @@
 import { type api, visible } from "minidlt/browser";
 import { useMemo } from "preact/hooks";
 
+import { type FieldDifference, differencesOf } from "../formats/differences.js";
 import { isObject } from "../formats/json.js";
 import { changesOf } from "../formats/keys.js";
+import type { FieldContent } from "../formats/record-fields.js";
 import { counted } from "../formats/words.js";
 import { useKeys } from "../registry/keys.js";
+import { useTypeFields } from "../registry/record-types.js";
+import { LineTable, fitsLineTable } from "../ui/line-table.js";
 import { More } from "../ui/more.js";
 import { usePage } from "../ui/pager.js";
 import { Table } from "../ui/table.js";
@@ -22,12 +26,16 @@ export function Edits({ of: edits }: { readonly of: readonly api.Edit[] }) {
   const [shown, pager, first] = usePage(edits, PAGE);
   const types = useMemo(() => typesOf(edits), [edits]);
   const keys = useKeys();
+  const fieldsOf = useTypeFields();
   const created = useMemo(() => {
     const isTable = edits.length > 1 && types.length === 1 && edits.every((edit) => verbOf(edit) === "Create");
     return isTable ? edits.map(({ content }) => content) : undefined;
   }, [edits]);
   const key = keys.get(types[0] ?? "") ?? [];
-  if (created) return <Records key={key.join()} of={created} columns={key.filter((field) => !field.includes("."))} />;
+  if (created)
+    return (
+      <Records key={key.join()} of={created} type={types[0]} columns={key.filter((field) => !field.includes("."))} />
+    );
   return (
     <div class="stack">
       {/* Each page begins at its top. */}
@@ -45,7 +53,11 @@ export function Edits({ of: edits }: { readonly of: readonly api.Edit[] }) {
                   {verbOf(edit) === "Cancel" && ". This is permanent, and the key cannot be reused."}
                 </span>
               </p>
-              {verbOf(edit) === "Amend" ? <Amendment of={edit} /> : <ExactValue of={edit.content ?? edit.before} />}
+              {verbOf(edit) === "Amend" ? (
+                <Amendment of={edit} />
+              ) : (
+                <ExactValue value={edit.content ?? edit.before} fields={fieldsOf(edit.type)} />
+              )}
             </li>
           ))}
         </ol>
@@ -55,16 +67,17 @@ export function Edits({ of: edits }: { readonly of: readonly api.Edit[] }) {
   );
 }
 
-function Amendment({ of: { before, content } }: { readonly of: api.Edit }) {
+function Amendment({ of: { type, before, content } }: { readonly of: api.Edit }) {
+  const fields = useTypeFields()(type);
   const changes = changesOf(before, content);
   const changed = new Set(changes.map(({ field }) => field));
   const same = Object.entries(isObject(content) ? content : {}).filter(([field]) => !changed.has(field));
   return (
     <>
-      <Changes of={changes} />
+      <Changes of={differencesOf(changes, fields, content)} />
       {same.length > 0 && (
         <More title={`${counted(same.length, "field")} without a change`}>
-          {() => <ExactValue of={Object.fromEntries(same)} />}
+          {() => <ExactValue value={Object.fromEntries(same)} fields={fields} within={[content]} />}
         </More>
       )}
     </>
@@ -72,16 +85,21 @@ function Amendment({ of: { before, content } }: { readonly of: api.Edit }) {
 }
 
 /** Fields, each with its old and its new value. */
-export function Changes({ of: changes }: { readonly of: readonly api.FieldChange[] }) {
-  const shown = (value: unknown) =>
-    value === undefined ? <em class="quiet">no such field</em> : <ExactValue of={value} />;
+export function Changes({ of: changes }: { readonly of: readonly FieldDifference[] }) {
+  const shown = (side: FieldContent) =>
+    side.value === undefined ? <em class="quiet">no such field</em> : <ExactValue {...side} />;
+  const rows = changes
+    .filter((change) => !fitsLineTable(change))
+    .map(({ title, before, after }) => ({
+      key: title,
+      cells: [<bdi>{visible(title)}</bdi>, shown(before), shown(after)],
+    }));
   return (
-    <Table
-      columns={["Field", "Before", "Afterwards"]}
-      rows={changes.map(({ field, from, to }) => ({
-        key: field,
-        cells: [<bdi>{visible(field)}</bdi>, shown(from), shown(to)],
-      }))}
-    />
+    <>
+      {rows.length > 0 && <Table columns={["Field", "Before", "Afterwards"]} rows={rows} />}
+      {changes
+        .filter(fitsLineTable)
+        .map(({ title, ...sides }) => [<bdi>{visible(title)}</bdi>, <LineTable {...sides} Value={ExactValue} />])}
+    </>
   );
 }

@@ -1,17 +1,24 @@
 import { visible, writeJson } from "minidlt/browser";
+import type { ComponentChildren } from "preact";
 
+import { amountText, isAmount } from "../formats/amounts.js";
 import { isJson, isObject } from "../formats/json.js";
-import { type RecordField, membersIn } from "../formats/record-fields.js";
+import { type FieldContent, type RecordField, membersIn, scopeOf } from "../formats/record-fields.js";
+import { LineTable, fitsLineTable } from "../ui/line-table.js";
 
-interface ExactValueProps {
-  readonly of: unknown;
-  /** They give its members their titles and their order. */
+interface ExactValueProps extends FieldContent {
+  /** Of a whole record. They give its members their titles and their order. */
   readonly fields?: readonly RecordField[] | undefined;
 }
 
-/** A value that a person is about to sign, whole. No two values look the same. */
-export function ExactValue({ of, fields = [] }: ExactValueProps) {
-  if (typeof of === "string") return <bdi class="lines">{written(of)}</bdi>;
+/** A value that a person is about to sign, whole. No two values look the same, unless they are equal amounts. */
+export function ExactValue(given: ExactValueProps): ComponentChildren {
+  const { value: of, field, fields = field?.fields ?? [] } = given;
+  const amount = amountText(given);
+  if (amount) return <bdi class="amount">{visible(amount)}</bdi>;
+  // A text in the place of an amount gets quotation marks.
+  if (typeof of === "string" && !isAmount(field)) return <bdi class="lines">{written(of)}</bdi>;
+  if (fitsLineTable({ after: given })) return <LineTable after={given} Value={ExactValue} />;
   if (isGroup(of)) {
     return (
       <dl>
@@ -20,18 +27,18 @@ export function ExactValue({ of, fields = [] }: ExactValueProps) {
             <bdi>{written(title)}</bdi>
           </dt>,
           <dd>
-            <ExactValue of={value} fields={field?.fields} />
+            <ExactValue value={value} field={field} within={scopeOf(given)} />
           </dd>,
         ])}
       </dl>
     );
   }
-  if (Array.isArray(of) && of.some((item) => isGroup(item) || Array.isArray(item))) {
+  if (Array.isArray(of) && of.some((item) => isGroup(item) || Array.isArray(item) || isAmount(field))) {
     return (
       <ol class="stack">
         {(of as readonly unknown[]).map((item, at) => (
           <li key={at}>
-            <ExactValue of={item} fields={fields} />
+            <ExactValue {...given} value={item} />
           </li>
         ))}
       </ol>

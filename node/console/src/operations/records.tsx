@@ -3,7 +3,9 @@
 import { visible } from "minidlt/browser";
 import { useMemo, useState } from "preact/hooks";
 
-import { type RecordField, membersIn } from "../formats/record-fields.js";
+import { alignmentOf } from "../formats/amounts.js";
+import { type RecordField, isLines, membersIn, namesIn } from "../formats/record-fields.js";
+import { useTypeFields } from "../registry/record-types.js";
 import { usePage } from "../ui/pager.js";
 import { Json } from "../ui/values.js";
 import { ExactValue } from "./exact-value.js";
@@ -11,8 +13,6 @@ import "./records.css";
 
 /** How many are drawn at once. */
 const PAGE = 50;
-/** Records with more fields than this, all together, are no table. */
-const MAX_COLUMNS = 40;
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -20,14 +20,17 @@ interface RecordsProps {
   readonly of: readonly unknown[];
   /** The columns of the table from which they are, in their order. */
   readonly columns?: readonly string[];
-  /** Those of their type, for the titles. */
+  /** Their type, or else its fields, for titles and units. */
+  readonly type?: string | undefined;
   readonly fields?: readonly RecordField[] | undefined;
 }
 
-export function Records({ of: records, columns: order, fields }: RecordsProps) {
+export function Records({ of: records, columns: order, type, fields: given }: RecordsProps) {
+  const fieldsOf = useTypeFields();
+  const fields = given ?? fieldsOf(type);
   const [shown, pager, first] = usePage(records, PAGE);
   const [isJson, setJson] = useState(false);
-  const columns = useMemo(() => columnsOf(records, order), [records]);
+  const columns = useMemo(() => namesIn(records, order), [records]);
   return (
     <div class="stack">
       {/* Each page begins at its top. */}
@@ -35,14 +38,14 @@ export function Records({ of: records, columns: order, fields }: RecordsProps) {
         {isJson ? (
           <Json value={records.length === 1 ? shown[0] : shown} />
         ) : records.length === 1 ? (
-          <ExactValue of={shown[0]} fields={fields} />
-        ) : columns ? (
+          <ExactValue value={shown[0]} fields={fields} />
+        ) : columns && !fields.some(isLines) ? (
           <Table columns={columns} fields={fields} records={shown as readonly Fields[]} first={first} />
         ) : (
           <ol class="stack" start={first + 1}>
             {shown.map((record, at) => (
               <li key={at}>
-                <ExactValue of={record} />
+                <ExactValue value={record} fields={fields} />
               </li>
             ))}
           </ol>
@@ -67,15 +70,16 @@ interface TableProps extends Pick<RecordsProps, "fields"> {
 }
 
 function Table({ columns, fields = [], records, first }: TableProps) {
-  const headings = membersIn(Object.fromEntries(columns.map((name) => [name, null])), fields);
+  const members = membersIn(Object.fromEntries(columns.map((name) => [name, null])), fields);
+  const headings = columns.flatMap((name) => members.filter((one) => one.name === name));
   return (
     <table>
       <thead>
         <tr>
           <th scope="col">Record</th>
-          {columns.map((name) => (
-            <th key={name} scope="col">
-              <bdi>{visible(headings.find((one) => one.name === name)?.title ?? name)}</bdi>
+          {headings.map(({ name, title, field }) => (
+            <th key={name} scope="col" class={alignmentOf(field)}>
+              <bdi>{visible(title)}</bdi>
             </th>
           ))}
         </tr>
@@ -84,23 +88,14 @@ function Table({ columns, fields = [], records, first }: TableProps) {
         {records.map((record, at) => (
           <tr key={at}>
             <td class="quiet">{(first + at + 1).toLocaleString()}</td>
-            {columns.map((name) => (
-              <td key={name}>{Object.hasOwn(record, name) && <ExactValue of={record[name]} />}</td>
+            {headings.map(({ name, field }) => (
+              <td key={name} class={alignmentOf(field)}>
+                {Object.hasOwn(record, name) && <ExactValue field={field} value={record[name]} within={[record]} />}
+              </td>
             ))}
           </tr>
         ))}
       </tbody>
     </table>
   );
-}
-
-/** The fields of all records, if a table can hold them. */
-function columnsOf(records: readonly unknown[], order: readonly string[] = []): readonly string[] | undefined {
-  const names = new Set(order);
-  for (const record of records) {
-    if (typeof record !== "object" || record === null || Array.isArray(record)) return undefined;
-    for (const name of Object.keys(record)) names.add(name);
-    if (names.size > MAX_COLUMNS) return undefined;
-  }
-  return names.size > 0 ? [...names] : undefined;
 }

@@ -43,8 +43,8 @@ export function recordTypeRows(set: api.SetRecordType, now?: api.ListedRecordTyp
 }
 
 function keyRows(set: KeyedType, now: KeyedType | undefined): readonly FieldComparison[] {
-  const before = keyFacts(now ?? {});
-  return keyFacts(set).flatMap(({ what, words, text }, at) => {
+  const before = keyFacts(now ?? {}, set);
+  return keyFacts(set, now).flatMap(({ what, words, text }, at) => {
     return text === before[at]?.text ? [] : [{ what, then: words, ...(now && { now: before[at]?.words }) }];
   });
 }

@@ -7,9 +7,10 @@ import { href } from "../browser/router.js";
 import { ordered } from "../formats/json.js";
 import { stepsOf } from "../formats/pointer.js";
 import { enumerate } from "../formats/words.js";
+import { Mark } from "../ui/notice.js";
 import { PolicyTree } from "./policy-tree.js";
 
-export type KeyedType = Pick<api.SetRecordType, "keyed" | "indexes">;
+export type KeyedType = Pick<api.SetRecordType, "keyed" | "indexes" | "checks">;
 
 export interface KeyFact {
   readonly what: string;
@@ -22,8 +23,8 @@ export interface KeyFact {
   readonly isSaid: boolean;
 }
 
-/** The same facts for each type, in the same order. */
-export function keyFacts({ keyed, indexes = [] }: KeyedType): readonly KeyFact[] {
+/** The same facts for each type, in the same order. Checks that `other` lacks are marked. */
+export function keyFacts({ keyed, indexes = [], checks = [] }: KeyedType, other?: KeyedType): readonly KeyFact[] {
   const { key, common = false, amend, cancel, fixed = [], references = {}, states } = keyed ?? {};
   const { holders = [], readers = [] } = keyed?.private ?? {};
   const fact = (
@@ -50,7 +51,8 @@ export function keyFacts({ keyed, indexes = [] }: KeyedType): readonly KeyFact[]
     ),
     fact(["Fixed fields", "fixed fields"], fixed, listed(fixed), fixed.length > 0),
     fact(["References", "references"], references, <References of={named} />, named.length > 0),
-    fact(["States", "states"], states, states && <States of={states} />, Boolean(states)),
+    fact(["States", "states"], states, states && <States of={states} other={other} />, Boolean(states)),
+    fact(["Checks", "checks"], checks, checkList(checks, other), checks.length > 0),
     fact(["Indexes", "indexes"], indexes, listed(indexes), indexes.length > 0),
   ];
 }
@@ -103,20 +105,39 @@ function References({ of }: { readonly of: readonly (readonly [field: string, ty
   );
 }
 
-function States({ of: { field, first, steps } }: { readonly of: api.States }) {
+function checkList(checks: readonly api.Check[], other: Pick<KeyedType, "checks"> | undefined) {
+  const others = other && new Set(other.checks?.map((check) => writeJson(ordered(check))));
+  return (
+    <ol>
+      {checks.map((check, at) => (
+        <li key={at}>
+          <code class="lines">{visible(check.rule)}</code>{" "}
+          {others?.has(writeJson(ordered(check))) === false && <Mark tone="warn">differs</Mark>}
+          <p class="quiet small">{visible([check.field, check.message].filter(Boolean).join(": "))}</p>
+        </li>
+      ))}
+    </ol>
+  );
+}
+
+function States({ of, other }: { readonly of: api.States; readonly other: KeyedType | undefined }) {
+  const { field, first, steps } = of;
+  const otherStep = (from: string, to: string) =>
+    other && (other.keyed?.states?.steps.find((step) => step.from === from && step.to === to) ?? {});
   return (
     <ul class="bare">
       <li>
         <bdi>{quoted(field)}</bdi> starts as <bdi>{listed(first, "or")}</bdi> and changes only through these steps:
       </li>
-      {steps.map(({ from, to, policy, fields = [] }, at) => (
+      {steps.map(({ from, to, policy, fields = [], documents, checks }, at) => (
         <li key={at}>
           <strong>
             <bdi>{quoted(from)}</bdi> → <bdi>{quoted(to)}</bdi>
           </strong>
-          {fields.length > 0 && `, which may also change ${listed(fields)}`}, signed{" "}
-          {policy ? "by" : "like an amendment"}
+          {fields.length > 0 && `, which may also change ${listed(fields)}`}
+          {documents && ", which may add documents"}, signed {policy ? "by" : "like an amendment"}
           {policy && <PolicyTree policy={policy} label={`Who has to sign the step from ${from} to ${to}`} />}
+          {checks?.[0] && <div>Only if: {checkList(checks, otherStep(from, to))}</div>}
         </li>
       ))}
     </ul>

@@ -39,6 +39,12 @@ export function useKnownTypes(): readonly RecordType[] {
   return types.state === "ready" ? types.value : NONE;
 }
 
+/** Returns a function that gives the fields of a type, and none if it is unknown. */
+export function useTypeFields(): (type: string | undefined) => readonly RecordField[] {
+  const types = useKnownTypes();
+  return (type) => types.find(({ name }) => name === type)?.fields ?? [];
+}
+
 /** One type. With a `revision`, it is known to exist, and is loading until that revision or a later one is here. */
 export function useRecordType(name: string, revision?: number): readonly [Resource<RecordType>, () => void] {
   const [types, again, error] = useRecordTypes();

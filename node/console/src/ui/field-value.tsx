@@ -1,12 +1,15 @@
 /** What a field of a record holds, for reading. What is about to be signed is shown by `ExactValue`. */
 
 import { type api, visible } from "minidlt/browser";
-import { Fragment } from "preact";
+import { type ComponentChildren, Fragment } from "preact";
 
-import { type Decimal, amountOf, isNumber, writeDecimal } from "../formats/decimal.js";
+import { quantityOf, unitOf, writeAmount } from "../formats/amounts.js";
+import { isNumber } from "../formats/decimal.js";
 import { clipped, isObject, textOf } from "../formats/json.js";
-import { type RecordField, membersIn } from "../formats/record-fields.js";
-import { useKnownTypes } from "../registry/record-types.js";
+import { type FieldContent, type RecordField, membersIn, scopeOf } from "../formats/record-fields.js";
+import { counted } from "../formats/words.js";
+import { useKnownTypes, useTypeFields } from "../registry/record-types.js";
+import { LineTable, fitsLineTable } from "./line-table.js";
 import { Mark } from "./notice.js";
 import { recordHref } from "./record-link.js";
 
@@ -16,39 +19,43 @@ const BRIEF = { items: 4, characters: 80 };
 const DAY = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeZone: "UTC" });
 const TIME = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "short" });
 
-interface FieldValueProps {
-  /** Left out for a field that the schema does not name. */
-  readonly field?: RecordField | undefined;
-  readonly value: unknown;
+interface FieldValueProps extends FieldContent {
   /** Those of the record. They tell whose records its references name. */
   readonly links?: readonly api.RecordId[] | undefined;
   /** Of a private record. What it names may be private to them, too. */
   readonly holders?: readonly string[] | undefined;
   /** For a cell of a table: one line, which may leave out the end. */
   readonly isBrief?: boolean;
-  /** The least number of digits behind the point, so that the numbers of a column align. */
-  readonly places?: number | undefined;
 }
 
-export function FieldValue(given: FieldValueProps) {
-  const { field, value, isBrief = false, places } = given;
+export function FieldValue(given: FieldValueProps): ComponentChildren {
+  const { field, value, isBrief = false, within, places } = given;
   if (value === undefined || value === null || value === "" || (Array.isArray(value) && value.length === 0)) {
     return <span class="quiet">–</span>;
+  }
+  if (Array.isArray(value) && fitsLineTable({ after: given })) {
+    return isBrief ? <>{counted(value.length, "line")}</> : <LineTable after={given} Value={FieldValue} />;
   }
   if (Array.isArray(value)) return <Items {...given} value={value} />;
   if (isObject(value)) return <Members {...given} of={field?.fields ?? []} value={value} />;
   if (field?.reference !== undefined) return <Reference {...given} type={field.reference} text={textOf(value)} />;
-  const text = wordsOf(field, value, places);
+  const text = wordsOf(field, value, places, within);
+  if (quantityOf(field, value)) return <bdi class="amount">{visible(text)}</bdi>;
   if (field?.kind === "choice") return <Mark>{visible(clipped(text, BRIEF.characters))}</Mark>;
   if (isBrief) return <bdi>{visible(clipped(text, BRIEF.characters))}</bdi>;
   return <bdi class="lines">{visible(text.replaceAll("\r\n", "\n"))}</bdi>;
 }
 
 /** One value as the reader writes it. A number that names something has no separators. */
-export function wordsOf(field: RecordField | undefined, value: unknown, places?: number): string {
+export function wordsOf(
+  field: RecordField | undefined,
+  value: unknown,
+  places?: number,
+  within?: readonly unknown[],
+): string {
   if (typeof value === "boolean") return value ? "Yes" : "No";
   const quantity = quantityOf(field, value);
-  if (quantity) return writeDecimal(quantity, places);
+  if (quantity) return writeAmount(field, quantity, unitOf(field, within), places);
   const format = field?.kind === "date" ? DAY : field?.kind === "time" && TIME;
   const ms = format ? instantOf(value) : NaN;
   return format && !Number.isNaN(ms) ? format.format(ms) : textOf(value);
@@ -57,17 +64,6 @@ export function wordsOf(field: RecordField | undefined, value: unknown, places?:
 /** Milliseconds since 1970, or `NaN`: records from before a change of the schema may hold anything. */
 export function instantOf(value: unknown): number {
   return typeof value === "string" && /^\d{4}-\d\d-\d\d/.test(value) ? Date.parse(value) : NaN;
-}
-
-/** Whether it holds numbers that count something, and so are aligned and added up. */
-export function isQuantity(field: RecordField | undefined): boolean {
-  return (
-    field !== undefined && (field.kind === "number" || field.isDecimal) && !field.isKey && field.reference === undefined
-  );
-}
-
-export function quantityOf(field: RecordField | undefined, value: unknown): Decimal | undefined {
-  return isQuantity(field) && (isNumber(value) || field?.isDecimal) ? amountOf(value) : undefined;
 }
 
 function Items({ value, ...rest }: FieldValueProps & { readonly value: readonly unknown[] }) {
@@ -106,7 +102,8 @@ interface MembersProps extends FieldValueProps {
 /** The fields of a record, or of a group in it. */
 export function Members({ of, value, ...rest }: MembersProps) {
   const members = membersIn(value, of);
-  const shown = members.map(({ field, value }) => <FieldValue {...rest} field={field} value={value} />);
+  const within = scopeOf({ ...rest, value });
+  const shown = members.map(({ field, value }) => <FieldValue {...rest} {...{ field, value, within }} />);
   if (rest.isBrief) {
     return (
       <>
@@ -125,6 +122,12 @@ export function Members({ of, value, ...rest }: MembersProps) {
       ])}
     </dl>
   );
+}
+
+/** The first fields of a record, on one line. */
+export function BriefRecord({ type, value }: { readonly type: string | undefined; readonly value: unknown }) {
+  const fields = useTypeFields()(type);
+  return isObject(value) ? <Members of={fields} value={value} isBrief /> : <FieldValue value={value} isBrief />;
 }
 
 function Reference(given: FieldValueProps & { readonly type: string; readonly text: string }) {

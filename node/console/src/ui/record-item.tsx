@@ -11,7 +11,7 @@ import "./items.css";
 import { Mark } from "./notice.js";
 import { type RecordAddress, RecordLink } from "./record-link.js";
 
-/** Limit: how many fields an item shows. */
+/** Limit: how many fields an item shows, besides amounts with a unit. */
 const FIELDS = 4;
 
 type Summary = Pick<api.KeyedRecord, "content"> &
@@ -43,7 +43,7 @@ interface RecordItemProps {
 export function RecordItem({ of, type, found, children }: RecordItemProps) {
   const shown = membersIn(isObject(of.content) ? of.content : {}, type.fields)
     .filter(({ name, field }) => !field?.isKey && name !== type.keyed?.states?.field)
-    .filter(({ name }, at) => at < FIELDS || name === found);
+    .filter(({ name, field }, at) => at < FIELDS || name === found || field?.unit !== undefined);
   return (
     <li>
       <div>
@@ -56,7 +56,7 @@ export function RecordItem({ of, type, found, children }: RecordItemProps) {
           {shown.map(({ name, title, ...member }) => (
             <span key={name}>
               <bdi class="quiet">{visible(title)}</bdi>{" "}
-              <FieldValue {...member} links={of.links} holders={of.holders} isBrief />
+              <FieldValue {...member} within={[of.content]} links={of.links} holders={of.holders} isBrief />
             </span>
           ))}
         </p>

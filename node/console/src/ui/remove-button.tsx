@@ -12,12 +12,13 @@ export function RemoveButton({ label, remove }: RemoveButtonProps) {
       class="plain"
       aria-label={label}
       onClick={({ currentTarget }) => {
-        const item = currentTarget.closest("li, [role=group]");
+        const item = currentTarget.closest("li, tr, [role=group]");
         const list = item?.parentElement;
         const at = item && list ? [...list.children].indexOf(item) : 0;
         remove();
         // As soon as it is gone.
-        setTimeout(() => list?.children[at]?.querySelector<HTMLElement>("input, select, button")?.focus());
+        const next = () => list?.children[at] ?? list?.closest(".table")?.nextElementSibling;
+        setTimeout(() => next()?.querySelector<HTMLElement>("input, select, button")?.focus());
       }}
     >
       Remove

@@ -96,7 +96,7 @@ fn private_records_that_a_stranger_shows_are_not_exported() {
                 let export = Export { what, ..of_blocks(Chain { head: 1, page: 1, text: 0 }, &out) };
                 let Ok(Start::Part(mut part)) = Part::open(&out, |_| export.asked(None)) else { panic!("it is new") };
                 let blocks = export.read(&page, &mut false).await.unwrap();
-                export.write(&mut part, &export.table(), &page, blocks).unwrap();
+                export.write(&mut part, &export.table(None).unwrap(), &page, blocks).unwrap();
                 part.finish(&[]).unwrap()
             });
             let (text, is_own) = (std::fs::read_to_string(&out).unwrap(), page.stranger.is_none());
@@ -119,6 +119,7 @@ fn export_from_a_lagging_node_keeps_what_it_has() {
         let (what, format, fields) = (What::Blocks, Format::Jsonl, vec![]);
         Ok(Selection {
             network: Hash::ZERO,
+            lines: None,
             what,
             format,
             fields,

@@ -80,13 +80,13 @@ fn record() -> impl Strategy<Value = Value> {
 }
 
 /// The records of a file, as text: only that tells `27.0` from `27` and `-0.0` from `0.0`.
-fn loaded(path: &Path, format: Format) -> String {
+fn loaded(path: &Path, format: Format, schema: Fields) -> String {
     let bytes = fs::read(path).unwrap();
     let format = match format {
         Format::Xlsx => minidlt_import::Format::Workbook(Book::Xlsx),
         _ => minidlt_import::Format::Table,
     };
-    let options = Options { schema: Some(schema()), ..Options::default() };
+    let options = Options { schema: Some(schema), ..Options::default() };
     let (layout, _) = look(&mut Cursor::new(&bytes), "f", format, &options).unwrap();
     layout.records(Cursor::new(bytes)).map(|record| record.unwrap().value).collect::<Value>().to_string()
 }
@@ -103,7 +103,7 @@ proptest! {
             let transaction = json!({"operation": {"record": {"type": "t", "contents": records}}});
             file.add(json!({"id": "aa", "height": 1, "position": 0, "created": 1_797_847_662_186_u64, "transaction": transaction})).unwrap();
             file.finish().unwrap();
-            prop_assert_eq!(loaded(&out, format), json!(records).to_string(), "{:?}", format);
+            prop_assert_eq!(loaded(&out, format, schema()), json!(records).to_string(), "{:?}", format);
 
             let out = directory.path().join(format!("listed-{format:?}"));
             let columns = [schema().names(), ["further", REVISION, OWNER].map(String::from).into()].concat();
@@ -114,7 +114,7 @@ proptest! {
                 file.add(row).unwrap();
             }
             file.finish().unwrap();
-            prop_assert_eq!(loaded(&out, format), json!(rows).to_string(), "{:?}", format);
+            prop_assert_eq!(loaded(&out, format, schema()), json!(rows).to_string(), "{:?}", format);
         }
     }
 }
@@ -128,4 +128,40 @@ fn usual_values_are_written_plainly() {
     file.add(&json!({"id": "007", "lots": ["L-1", "L-2"], "@note": "=1", "day": "2024-01-31", "any": "x"})).unwrap();
     file.finish().unwrap();
     assert_eq!(fs::read_to_string(out).unwrap(), "id,lots,content,@note,day,any\n007,\"L-1, L-2\",,=1,2024-01-31,x\n");
+}
+
+#[test]
+fn exported_lines_load_as_the_same_json() {
+    let line = json!({"properties": {
+        "price": {"type": "number", "x-unit": "/currency"}, "note": {"type": "string"},
+        "exact": {"type": "string", "format": "decimal"},
+    }});
+    let properties = json!({"no": {"type": "string"}, "currency": {"type": "string"}, "lines": {"items": line}});
+    let fields = Fields::of(&json!({"properties": properties})).with_key(vec!["no".into()]).with_lines("").unwrap();
+    let lines = json!([
+        {"price": 2.5, "note": ""}, {"price": 101.125, "exact": "1.00000000000000000010"}, {"price": u64::MAX},
+        {"price": 0.1 + 0.2, "note": "=1"}, {"price": -1e300}, {"price": 1e-20}, {"price": 7},
+    ]);
+    // Two revisions, or two owners, have the same key.
+    let invoice = json!({"no": "A", "currency": "EUR", "lines": lines});
+    let (records, directory) = ([invoice.clone(), invoice, json!({"no": "B"})], tempfile::tempdir().unwrap());
+    for format in [Format::Csv, Format::Spreadsheet, Format::Xlsx] {
+        let out = directory.path().join(format!("found-{format:?}"));
+        let mut file = SearchExport::begin(&out, format, Vec::new(), Some(&fields)).unwrap();
+        let transaction = json!({"operation": {"record": {"type": "t", "contents": records}}});
+        file.add(json!({"id": "aa", "height": 1, "position": 0, "created": 5_000, "transaction": transaction}))
+            .unwrap();
+        assert_eq!(file.finish().unwrap(), 15);
+        assert_eq!(loaded(&out, format, fields.clone()), json!(records).to_string(), "{format:?}");
+
+        let (out, mut rows) = (directory.path().join(format!("listed-{format:?}")), records.clone());
+        let columns = [fields.names(), vec![OWNER.into()]].concat();
+        let mut file = TableFile::begin(&out, format, fields.clone(), columns).unwrap();
+        for (row, owner) in rows.iter_mut().zip(["Org01", "Org02", "Org01"]) {
+            row[OWNER] = owner.into();
+            file.add(row).unwrap();
+        }
+        file.finish().unwrap();
+        assert_eq!(loaded(&out, format, fields.clone()), json!(rows).to_string(), "{format:?}");
+    }
 }

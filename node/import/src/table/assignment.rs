@@ -2,7 +2,12 @@
 
 use serde_json::Value;
 
-use super::{Cell, Column, Decimal, Kind, conversion::items, date::Dates, matching::Target};
+use super::{
+    Cell, Column, Decimal, Kind,
+    conversion::{TOO_LONG, items},
+    date::Dates,
+    matching::Target,
+};
 use crate::schema::{Field, Fields, Moment, Type};
 
 impl Fields {
@@ -57,7 +62,7 @@ fn read(name: &str, field: Field, text: &str) -> Result<Option<Value>, String> {
         heading: name.into(),
         has_decimals: shape.is_decimal,
         kind: Kind::of(&field.shape, true).unwrap_or(Kind::Json),
-        target: Target { path: vec![name.into()], field: Some(field) },
+        target: Target { path: vec![name.into()], field: Some(field), is_line: false },
         // Nobody could tell what `1,234` means.
         is_said: false,
         is_exported: true,
@@ -65,6 +70,7 @@ fn read(name: &str, field: Field, text: &str) -> Result<Option<Value>, String> {
         calendar: dates.decide(None, None).unwrap_or_default(),
     };
     column.value(&Cell::Spelled(text.into())).map_err(|why| match expected {
+        _ if why.ends_with(TOO_LONG) => format!("{name}: {text:?} is not {TOO_LONG}"),
         Some(expected) if is_list => format!("{name}: {text:?} is not a list with ; between items, each {expected}"),
         Some(expected) => format!("{name}: {text:?} is not {expected}"),
         None => why,
@@ -100,6 +106,7 @@ mod tests {
         for (name, text, expected) in [
             ("day", "1/2/2024", "unambiguous date"),
             ("kg", "1,234", "is not a number"),
+            ("kg", "0.1234567890123456789", "format: decimal"),
             ("kilo", "1", "no field \"kilo\""),
             ("lots.a", "1", "not within"),
         ] {

@@ -3,17 +3,17 @@
 //! A cell cannot tell a missing text from an empty one, or `null` from `"null"`. So in an export of a type an empty cell
 //! is a missing field, and whatever would not come back from plain text is written as JSON.
 
-use serde_json::Value;
+use serde_json::{Number, Value};
 
 use super::{
-    Cell,
+    Cell, currency,
     date::Calendar,
     matching::{REVISION, Target, own_field},
     number::{self, Decimal},
 };
 use crate::{
     exact,
-    schema::{Field, Moment, Shape, Type},
+    schema::{Field, Shape, Type},
 };
 
 /// What spreadsheet programs write for booleans, in common languages.
@@ -24,6 +24,12 @@ const YES: &str = "YES Y T 1 ON JA J OUI SI SÍ SÌ SIM TAK ANO IGEN KYLLÄ EVET
 const NO: &str = "NO N F 0 OFF NEIN NON NEE NEJ NEI NÃO NIE NE NEM EI HAYIR НЕТ";
 /// Spreadsheets keep 15 digits of a number, and turn the others into zeros.
 const FIRST_ROUNDED: f64 = 1e15;
+/// From here on, a workbook cannot store every integer.
+const FIRST_INEXACT: f64 = 9_007_199_254_740_992.0;
+const UNRELIABLE: &str = "reliable: a spreadsheet keeps only 15 digits of a number; use ROUND in its formula, or format \
+                          the column as text and enter it again";
+pub const TOO_LONG: &str =
+    "a number that can be stored exactly; to keep all its digits, make the field a string with `format: decimal`";
 
 /// The type of a column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -74,6 +80,25 @@ impl Column {
         !self.target.path.is_empty()
     }
 
+    pub fn has_numbers(&self) -> bool {
+        let has_items = self.target.field.as_ref().is_some_and(|field| field.item.types == [Type::Number]);
+        self.kind == Kind::Number || self.has_decimals || has_items
+    }
+
+    /// The `x-unit` of its amounts.
+    pub fn unit(&self) -> Option<&str> {
+        let field = self.target.field.as_ref().filter(|_| self.has_numbers())?;
+        field.shape.unit.as_deref().or(field.item.unit.as_deref())
+    }
+
+    /// Whether the number in a workbook may differ from the one that was entered, or is shown.
+    fn is_unreliable(&self, number: &Number, kind: Kind) -> bool {
+        let size = number.as_f64().unwrap_or_default().abs();
+        let must_be_exact = self.has_decimals || self.unit().is_some() || (!number.is_f64() && size >= FIRST_INEXACT);
+        (kind == Kind::Text && size >= FIRST_ROUNDED)
+            || (must_be_exact && !number::fits_spreadsheet(&number::written_out(number)))
+    }
+
     /// Converts a cell. `None` if the record lacks the field.
     pub fn value(&self, cell: &Cell) -> Result<Option<Value>, String> {
         let (field, text) = (self.target.field.as_ref(), cell.text());
@@ -110,20 +135,17 @@ impl Column {
 
     /// Whether an empty cell is the empty text.
     fn has_empty_texts(&self) -> bool {
-        let is_wanted = |field: &Field| field.shape.takes_empty_text && (field.is_required || !self.is_exported);
+        let omits = self.is_exported || self.target.is_line;
+        let is_wanted = |field: &Field| field.shape.takes_empty_text && (field.is_required || !omits);
         // An empty cell makes no object.
-        self.target.path.len() == 1 && self.target.field.as_ref().is_none_or(is_wanted)
+        self.target.own_path().len() == 1 && self.target.field.as_ref().is_none_or(is_wanted)
     }
 
     fn single(&self, cell: &Cell, kind: Kind, shape: Option<&Shape>) -> Result<Value, String> {
         let text = cell.text();
         let value = match (kind, cell, shape.and_then(|shape| shape.moment)) {
             (Kind::Text, _, Some(moment)) => self.calendar.read(text.trim(), moment).map(Value::from),
-            (Kind::Text, Cell::Number(number), _) if number.as_f64().is_some_and(|number| number >= FIRST_ROUNDED) => {
-                Err(
-                    "reliable: a spreadsheet keeps only 15 digits of a number; format the column as text, and enter it again",
-                )
-            }
+            (_, Cell::Number(number), _) if self.is_unreliable(number, kind) => Err(UNRELIABLE),
             (Kind::Text, ..) if self.has_decimals && !cell.is_blank() => self.decimal_text(cell),
             (Kind::Text, ..) => return Ok(text.into()),
             (Kind::Number, Cell::Number(number), _) => Ok(number.clone().into()),
@@ -148,6 +170,7 @@ impl Column {
             false => number::plain(text.trim(), self.decimal.unwrap_or(Decimal::Point)),
         };
         number.map(Value::Number).ok_or_else(|| match (text.parse::<f64>().is_ok(), is_number(text)) {
+            _ if number::is_too_long(text, self.decimal) => TOO_LONG,
             (true, true) => "a number that can be stored exactly; use --decimal to set the decimal separator",
             (true, false) => "a number that can be stored exactly",
             (false, true) => "a number; use --decimal to set the decimal separator",
@@ -159,7 +182,7 @@ impl Column {
     fn decimal_text(&self, cell: &Cell) -> Result<Value, &'static str> {
         let text = cell.text();
         let plain = match cell {
-            Cell::Number(number) => number.as_f64().map(|number| number.to_string()),
+            Cell::Number(number) => Some(number::written_out(number)),
             // An export has these texts as they are stored, whatever decimal sign its numbers have.
             _ if self.is_exported && number::decimal_text(&text, Some(Decimal::Point)).as_ref() == Some(&text) => {
                 return Ok(text.into());
@@ -234,25 +257,55 @@ pub fn items<'a>(text: &'a str, item: &Shape) -> impl Iterator<Item = &'a str> +
 }
 
 /// Writes the values of a field into an export.
-pub struct CellWriter(Column);
+pub struct CellWriter {
+    pub field: Field,
+    column: Column,
+}
 
 impl CellWriter {
-    pub fn new(field: Field) -> Self {
-        let field = own_field(&field.name).unwrap_or(field);
-        let (heading, kind) = (field.name.clone(), Kind::of(&field.shape, true).unwrap_or(Kind::Json));
+    /// `list` is the one whose items have the field.
+    pub fn new(field: Field, list: Option<&str>) -> Self {
+        let field = own_field(&field.name).filter(|_| list.is_none()).unwrap_or(field);
         let has_decimals = field.shape.is_decimal || field.item.is_decimal;
-        let target = Target { path: vec![heading.clone()], field: Some(field) };
-        let calendar = Calendar::default();
-        Self(Column { heading, target, kind, is_said: true, is_exported: true, has_decimals, decimal: None, calendar })
+        let path = list.map(String::from).into_iter().chain([field.name.clone()]).collect();
+        let target = Target { path, field: Some(field.clone()), is_line: list.is_some() };
+        let (heading, kind) = (target.name(), Kind::of(&field.shape, true).unwrap_or(Kind::Json));
+        let (calendar, decimal) = (Calendar::default(), None);
+        let column =
+            Column { heading, target, kind, is_said: true, is_exported: true, has_decimals, decimal, calendar };
+        Self { field, column }
+    }
+
+    pub fn heading(&self) -> &str {
+        &self.column.heading
     }
 
     pub fn kind(&self) -> Kind {
-        self.0.kind
+        self.column.kind
     }
 
-    pub fn has_dates(&self) -> bool {
-        let is_date = |field: &Field| field.shape.moment == Some(Moment::Date);
-        self.0.kind == Kind::Text && self.0.target.field.as_ref().is_some_and(is_date)
+    pub fn is_line(&self) -> bool {
+        self.column.target.is_line
+    }
+
+    /// The fewest decimals of its number in this item of a record. `None` if the field is not an amount.
+    pub fn places(&self, item: &Value, record: &Value) -> Option<usize> {
+        let (unit, places) = (self.column.unit(), self.field.shape.places);
+        let of_currency = || unit.and_then(|unit| currency::unit_in(unit, item, record)).map_or(0, currency::places);
+        (self.kind() == Kind::Number && (unit.is_some() || places > Some(0)))
+            .then(|| places.unwrap_or_else(of_currency))
+    }
+
+    /// That number with all its digits, and at least those decimals.
+    pub(super) fn padded(&self, item: &Value, record: &Value) -> Option<String> {
+        let (places, number) = (self.places(item, record)?, item[&self.field.name].as_number()?);
+        // With decimals, a long integer would be read back as a float.
+        if number.as_f64()?.abs() >= FIRST_ROUNDED {
+            return Some(number.to_string());
+        }
+        let digits = number::written_out(number);
+        let (whole, fraction) = digits.split_once('.').unwrap_or((&digits, ""));
+        Some(format!("{whole}.{fraction:0<places$}").trim_end_matches('.').into())
     }
 
     /// The cell for a value: a number, a boolean, a text, or `null` for an empty one. A text that `is_safe` refuses is
@@ -273,7 +326,7 @@ impl CellWriter {
             && !plain.contains(|letter: char| letter.is_control() && letter != '\n');
         if is_kept
             && is_safe(&plain)
-            && self.0.value(&Cell::Text(plain.clone())).is_ok_and(|read| read.as_ref() == Some(value))
+            && self.column.value(&Cell::Text(plain.clone())).is_ok_and(|read| read.as_ref() == Some(value))
         {
             return plain.into();
         }

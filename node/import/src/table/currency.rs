@@ -1,4 +1,9 @@
-//! The currencies of amounts. A number does not keep its currency, so a column may have only one.
+//! The currencies of amounts. A number does not keep its currency, so a column may have only one, or that
+//! of its field.
+
+use serde_json::Value;
+
+use super::TableRow;
 
 /// The signs that may stand beside an amount.
 pub const SIGNS: [char; 5] = ['$', '€', '£', '¥', '₹'];
@@ -7,6 +12,53 @@ const CODES: [&str; 14] =
     ["USD", "EUR", "GBP", "JPY", "INR", "CHF", "CNY", "CAD", "AUD", "SEK", "NOK", "DKK", "PLN", "CZK"];
 /// What a column is called that has the currency of each row.
 const HEADINGS: [&str; 9] = ["currency", "ccy", "währung", "devise", "moneda", "moeda", "divisa", "valuta", "waluta"];
+
+const DOLLARS: &str = "USD CAD AUD NZD SGD HKD TWD MXN BRL ARS CLP COP UYU DOP CUP NIO MOP CVE TOP WST BBD BMD BND BSD \
+    BZD FJD GYD JMD KYD LRD NAD SBD SRD TTD XCD";
+/// Symbols, each with the currencies that it can stand for.
+const SYMBOLS: [(&str, &str); 8] = [
+    ("$", DOLLARS),
+    ("€", "EUR"),
+    ("£", "GBP EGP GIP FKP SHP LBP SDG SSP SYP"),
+    ("¥", "JPY CNY CNH RMB"),
+    ("₹", "INR"),
+    ("kr", "SEK NOK DKK ISK"),
+    ("zł", "PLN"),
+    ("Kč", "CZK"),
+];
+/// The currencies of ISO 4217 with 2 and with 3 decimals. A unit such as `PCS` looks like one, so they are listed.
+const WITH_CENTS: &str = "AED AFN ALL AMD AOA ARS AUD AWG AZN BAM BBD BDT BGN BMD BND BOB BRL BSD BTN BWP BYN BZD CAD \
+    CDF CHF CNY COP CRC CUP CVE CZK DKK DOP DZD EGP ERN ETB EUR FJD FKP GBP GEL GHS GIP GMD GTQ GYD HKD HNL HTG HUF \
+    IDR ILS INR IRR JMD KES KGS KHR KPW KYD KZT LAK LBP LKR LRD LSL MAD MDL MGA MKD MMK MNT MOP MRU MUR MVR MWK MXN \
+    MYR MZN NAD NGN NIO NOK NPR NZD PAB PEN PGK PHP PKR PLN QAR RON RSD RUB SAR SBD SCR SDG SEK SGD SHP SLE SOS SRD \
+    SSP STN SYP SZL THB TJS TMT TOP TRY TTD TWD TZS UAH USD UYU UZS VES WST XCD XCG YER ZAR ZMW ZWG";
+const WITH_MILLS: &str = "BHD IQD JOD KWD LYD OMR TND";
+
+/// The usual decimals of amounts in this unit.
+pub fn places(unit: &str) -> usize {
+    let is_in = |codes: &str| unit.len() == 3 && codes.contains(unit);
+    [(WITH_CENTS, 2), (WITH_MILLS, 3)].into_iter().find(|(codes, _)| is_in(codes)).map_or(0, |(_, places)| places)
+}
+
+/// What an `x-unit` means for an amount in this item of a record.
+pub fn unit_in<'a>(unit: &'a str, item: &'a Value, record: &'a Value) -> Option<&'a str> {
+    let within = |object: &'a Value| object.pointer(unit)?.as_str().filter(|found| !found.is_empty());
+    if unit.starts_with('/') { within(item).or_else(|| within(record)) } else { Some(unit) }
+}
+
+/// A currency that a cell shows and its unit does not confirm. The unit may be one such as `EUR/kg`.
+pub fn contradiction(row: &TableRow, at: usize, unit: Option<&str>) -> Option<String> {
+    let (text, unit) = (row.cells[at].text(), unit.unwrap_or_default().to_uppercase());
+    let fits = |shown: &str| match SYMBOLS.into_iter().find(|(symbol, _)| shown.contains(*symbol)) {
+        Some((symbol, codes)) => {
+            unit.contains(&symbol.to_uppercase()) || codes.split(' ').any(|one| unit.contains(one))
+        }
+        // An unknown symbol contradicts nothing, unlike a code.
+        None => code(&unit).contains(shown) || shown.len() != 3 || shown.contains(|it: char| !it.is_ascii_uppercase()),
+    };
+    let of_format = row.currencies.iter().filter(|(cell, _)| *cell == at).map(|(_, shown)| shown.as_str());
+    text.matches(SIGNS).chain(of_format).find(|shown| !fits(shown)).map(Into::into)
+}
 
 pub fn is_heading(heading: &str) -> bool {
     let heading = heading.to_lowercase();

@@ -1,6 +1,8 @@
 //! Which field of a record each column of a table is.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, slice};
+
+use minidlt_parse::schema::Fields as Members;
 
 use crate::{
     Note,
@@ -24,20 +26,39 @@ pub struct Target {
     pub path: Vec<String>,
     /// `None` if no schema has it.
     pub field: Option<Field>,
+    /// Whether the path begins with the list that gets an item from each row.
+    pub is_line: bool,
 }
 
 impl Target {
     fn of(field: &Field) -> Self {
-        Self { path: vec![field.name.clone()], field: Some(field.clone()) }
+        Self { path: vec![field.name.clone()], field: Some(field.clone()), is_line: false }
     }
 
     fn unknown(name: &str) -> Self {
-        Self { path: [name].into_iter().filter(|name| !name.is_empty()).map(Into::into).collect(), field: None }
+        Self { path: [name].into_iter().filter(|name| !name.is_empty()).map(Into::into).collect(), ..Self::default() }
     }
 
     pub fn name(&self) -> String {
         self.path.join(".")
     }
+
+    /// The path within the item, for a line. Otherwise the whole path.
+    pub fn own_path(&self) -> &[String] {
+        &self.path[usize::from(self.is_line)..]
+    }
+}
+
+/// How rows form records with lines.
+#[derive(Debug)]
+pub struct Grouping {
+    pub list: Field,
+    /// The columns of the key.
+    pub key: Vec<usize>,
+    /// The columns by which an export separates records with the same key: the owner, or the place in the chain.
+    pub scope: Vec<usize>,
+    /// Whether the headings also fit records without lines. Then only a repeated key shows that there are lines.
+    pub may_be_flat: bool,
 }
 
 #[derive(Debug, Default)]
@@ -46,6 +67,7 @@ pub struct Matching {
     pub targets: Vec<Target>,
     /// If the table is an export of a type, a column in which each exported row has a value.
     pub mark: Option<usize>,
+    pub grouping: Option<Grouping>,
 }
 
 impl Matching {
@@ -66,13 +88,15 @@ impl Matching {
         for (at, field) in mapped(headings, map)? {
             names[at] = field;
         }
-        let targets = match fields {
+        let mut targets = match fields {
             Some(fields) => targets(&names, headings, fields)?,
             None => names.into_iter().map(Target::unknown).collect(),
         };
+        let grouping = fields.map(|fields| grouping(&mut targets, headings, fields)).transpose()?.flatten();
         check_overlaps(headings, &targets)?;
         let column = |name: &str| headings.iter().position(|heading| heading == name).filter(|_| fields.is_some());
-        Ok(Self { targets, mark: is_of_chain.then_some(0).or_else(|| column(REVISION)).or_else(|| column(OWNER)) })
+        let mark = is_of_chain.then_some(0).or_else(|| column(REVISION)).or_else(|| column(OWNER));
+        Ok(Self { targets, mark, grouping })
     }
 
     /// What people would not expect from the headings and their own flags.
@@ -93,6 +117,7 @@ impl Matching {
         let is_unknown = !unknown.is_empty() && !fields.names().is_empty();
         let notes = [
             export,
+            self.grouping.as_ref().map(|grouping| Note::Lines { list: grouping.list.name.clone() }),
             (!matched.is_empty()).then_some(Note::Matched { columns: matched }),
             is_unknown.then_some(Note::Unknown { columns: unknown }),
         ];
@@ -151,17 +176,63 @@ fn targets(names: &[&str], headings: &[String], fields: &Fields) -> Result<Vec<T
         if let Some(field) = own_field(name).or_else(exact) {
             return Ok(Target::of(&field));
         }
-        let found = match named(name, &open) {
-            Ok(None) => nested(name, fields),
-            found => found.map(|field| field.map(Target::of)),
-        };
-        let found = found.map_err(|[one, other]| {
-            let flag = typed(&[format!("{heading}={one}")]);
-            format!("column {heading:?} matches the fields {one:?} and {other:?}; choose one, as in --map {flag}")
-        })?;
+        let found = find(name, &open, fields).map_err(|both| ambiguous(heading, both))?;
         Ok(found.unwrap_or_else(|| Target::unknown(name)))
     };
     names.iter().zip(headings).map(target).collect()
+}
+
+fn find(name: &str, open: &[Field], fields: &Members) -> Result<Option<Target>, [String; 2]> {
+    named(name, open)?.map_or_else(|| nested(name, fields), |field| Ok(Some(Target::of(field))))
+}
+
+fn ambiguous(heading: &str, [one, other]: [String; 2]) -> String {
+    let flag = typed(&[format!("{heading}={one}")]);
+    format!("column {heading:?} matches the fields {one:?} and {other:?}; choose one, as in --map {flag}")
+}
+
+/// Gives unknown columns to the list of objects that they fit best, unless that has a column of its own.
+fn grouping(targets: &mut [Target], headings: &[String], fields: &Fields) -> Result<Option<Grouping>, String> {
+    let column = |name: &str| targets.iter().position(|target| target.name() == name);
+    let key: Option<Vec<usize>> = fields.key.iter().map(|name| column(name)).collect();
+    let Some(key) = key.filter(|key| !key.is_empty()) else { return Ok(None) };
+    let scope = if has_place(headings) { vec![0, 1, 2] } else { Vec::from_iter(column(OWNER)) };
+    let mut candidates = Vec::new();
+    for (list, items) in fields.lists().filter(|(list, _)| column(&list.name).is_none()) {
+        let (members, mut found, mut is_named) = (items.within(&[]), Vec::new(), false);
+        for at in (0..targets.len()).filter(|at| targets[*at].field.is_none() && !key.contains(at)) {
+            let name = targets[at].name();
+            let is_list = |(start, _): &(&str, &str)| matches!(named(start, slice::from_ref(&list)), Ok(Some(_)));
+            let mut splits = name.match_indices(['.', '/']).map(|(end, _)| (&name[..end], &name[end + 1..]));
+            let rest = splits.find(is_list).map(|(_, rest)| rest.trim());
+            let target =
+                find(rest.unwrap_or(&name), &members, &items).map_err(|both| ambiguous(&headings[at], both))?;
+            // Exports name the list in each of its columns.
+            if let Some(target) = target.filter(|_| rest.is_some() || scope.is_empty()) {
+                is_named |= rest.is_some();
+                found.push((at, target));
+            }
+        }
+        let is_given = |field: &Field| !field.is_required || found.iter().any(|(_, one)| one.path[0] == field.name);
+        let is_needed = list.is_required && found.len() > 1 && members.iter().all(is_given);
+        // Two lists that are both named tie, whatever their columns.
+        let rank = if is_named { usize::MAX } else { found.len() };
+        candidates.push((rank, list, found, !is_named && !is_needed && !fields.is_closed()));
+    }
+    candidates.sort_by_key(|(rank, ..)| *rank);
+    let Some((rank @ 1.., list, found, may_be_flat)) = candidates.pop() else { return Ok(None) };
+    if let Some((_, other, ..)) = candidates.pop().filter(|(other, ..)| *other == rank) {
+        let what = format!(
+            "the columns fit both {:?} and {:?}, but rows can be the lines of only one list; choose with --map \
+             HEADING=LIST.FIELD, or skip columns with --map HEADING=",
+            other.name, list.name
+        );
+        return if may_be_flat { Ok(None) } else { Err(what) };
+    }
+    for (at, Target { path, field, .. }) in found {
+        targets[at] = Target { path: [vec![list.name.clone()], path].concat(), field, is_line: true };
+    }
+    Ok(Some(Grouping { list, key, scope, may_be_flat }))
 }
 
 /// The fields that any type's table may have.
@@ -190,7 +261,7 @@ fn named<'a>(name: &str, fields: &'a [Field]) -> Result<Option<&'a Field>, [Stri
 }
 
 /// The member of an object that a name such as `address.city` means.
-fn nested(name: &str, fields: &Fields) -> Result<Option<Target>, [String; 2]> {
+fn nested(name: &str, fields: &Members) -> Result<Option<Target>, [String; 2]> {
     if !name.contains('.') {
         return Ok(None);
     }

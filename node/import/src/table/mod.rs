@@ -1,4 +1,4 @@
-//! Tables: a heading with names, then one record in each row.
+//! Tables: a heading with names, then one record, or one line of a record, in each row.
 //!
 //! ```text
 //! text  → encoding → quotation marks → cells ┐
@@ -15,10 +15,13 @@ mod conversion;
 mod currency;
 mod date;
 mod heading;
+mod lines;
 mod matching;
 mod number;
 mod pattern;
 mod quotes;
+mod record;
+mod row_writer;
 mod separated;
 mod survey;
 mod total;
@@ -27,14 +30,17 @@ mod workbook;
 use std::{
     collections::BTreeMap,
     io::{Read, Seek},
+    iter,
     ops::Range,
     sync::Arc,
 };
 
-use serde_json::{Map, Number, Value};
+use serde_json::Number;
 
 use self::{
     conversion::Column,
+    lines::{CHANGED, PendingRows, RowIndex},
+    matching::Grouping,
     quotes::QuoteError,
     separated::{Dialect, Rows},
     survey::survey,
@@ -44,10 +50,11 @@ pub use self::{
     conversion::{CellWriter, Kind},
     date::{DateOrder, Day, Offset},
     matching::{CONTENT, OWNER, PLACE, REVISION},
-    number::Decimal,
+    number::{Decimal, fits_spreadsheet},
+    row_writer::RowWriter,
     workbook::{Book, FLOAT_FORMAT},
 };
-use crate::{Note, PartialRecord, Place, Record, RecordError, RefusedCell, SiftedRecords, schema::Fields, text};
+use crate::{Note, PartialRecord, RecordError, SiftedRecords, schema::Fields, text};
 
 /// What the user says about a table. The rest is found out.
 #[derive(Debug, Clone, Default)]
@@ -82,6 +89,8 @@ pub struct ReadColumn {
     pub kind: Kind,
     /// Whether an empty cell is read as `null`.
     pub has_empty_nulls: bool,
+    /// Whether the path begins with the list that gets an item from each row.
+    pub is_line: bool,
 }
 
 #[derive(Debug, Clone, PartialEq)]
@@ -135,6 +144,11 @@ impl TableRow {
         self.cells.iter().all(Cell::is_blank)
     }
 
+    /// The cell of a column, unless it is empty.
+    pub fn cell(&self, at: usize) -> Option<&Cell> {
+        self.cells.get(at).filter(|cell| !cell.is_blank())
+    }
+
     /// The text of the first cell that is not empty.
     pub fn first_text(&self) -> String {
         self.cells.iter().find(|cell| !cell.is_blank()).map(Cell::text).unwrap_or_default()
@@ -146,11 +160,13 @@ impl TableRow {
 }
 
 /// The result of the survey of a table.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Layout {
     /// The lines with records. Rows that are added below them later are ignored, because they were not checked.
     lines: Range<u64>,
     columns: Vec<Column>,
+    grouping: Option<Grouping>,
+    index: RowIndex,
 }
 
 /// How to read a table.
@@ -175,7 +191,10 @@ pub fn look(
 ) -> Result<(super::Plan, Vec<Note>), RecordError> {
     let found = text::look_through(source, options.encoding).map_err(|reason| RecordError::io(file, reason))?;
     let dialect = Dialect::find(source, found.encoding, separator, file)?;
-    let (layout, notes) = survey(Rows::new(source, dialect, file.into()), file, options, Some(dialect.separator))?;
+    let rows = Rows::new(&mut *source, dialect, file.into());
+    let (layout, notes) = survey(rows, file, options, Some(dialect.separator))?;
+    source.rewind().map_err(|reason| RecordError::io(file, reason))?;
+    let layout = layout.indexed(Rows::new(source, dialect, file.into()), file, options)?;
     let plan = Plan { rows: Source::Text(dialect), layout: Arc::new(layout) };
     Ok((super::Plan::Table(plan), found.note().into_iter().chain(notes).collect()))
 }
@@ -191,6 +210,7 @@ pub fn look_at_sheet(
     let after = |last: Option<u64>| last.map_or(u64::MAX, |last| last.saturating_add(1));
     let lines = options.rows.map_or(0..u64::MAX, |(first, last)| first..after(last));
     let (layout, mut notes) = survey(Sheet::rows(&sheet, lines), file, options, None)?;
+    let layout = layout.indexed(Sheet::rows(&sheet, 0..u64::MAX), file, options)?;
     notes.extend(sheet.notes(&layout));
     Ok((super::Plan::Table(Plan { rows: Source::Sheet(sheet), layout: Arc::new(layout) }), notes))
 }
@@ -203,8 +223,24 @@ impl Plan {
             path: one.target.path.clone(),
             kind: one.kind,
             has_empty_nulls: one.has_empty_nulls(),
+            is_line: one.target.is_line,
         })
         .collect()
+    }
+
+    /// A note, if nothing but some headings suggests lines. Such a table is read without them.
+    pub fn doubt(&self) -> Option<Note> {
+        let Layout { columns, grouping, index, .. } = &*self.layout;
+        let column = columns.iter().find(|column| column.target.is_line)?;
+        let note = Note::PossibleLines { column: column.heading.clone(), field: column.target.name() };
+        (grouping.as_ref()?.may_be_flat && !index.has_repeated_key()).then_some(note)
+    }
+
+    /// The line of the item that a JSON pointer leads into, for the record that begins at the line `first`.
+    pub fn item_line(&self, first: u64, pointer: &str) -> Option<u64> {
+        let list = self.layout.grouping.as_ref()?.list.name.replace('~', "~0").replace('/', "~1");
+        let item = pointer.strip_prefix(&format!("/{list}/"))?.split('/').next()?;
+        self.layout.index.line_of(first, item.parse().ok()?)
     }
 
     pub fn sifted(&self, source: impl Read + Send + 'static, file: &str) -> SiftedRecords {
@@ -214,53 +250,59 @@ impl Plan {
         }
     }
 
-    fn of_rows(
-        &self,
-        rows: impl Iterator<Item = Result<TableRow, RecordError>> + Send + 'static,
-        file: &str,
-    ) -> SiftedRecords {
-        let (layout, file) = (self.layout.clone(), file.to_owned());
-        Box::new(rows.filter_map(move |row| match row {
-            Ok(row) => layout.lines.contains(&row.line).then(|| layout.record(row, &file)).flatten(),
-            Err(error) => Some(Err(error)),
+    fn of_rows(&self, mut rows: impl Iterator<Item = RowResult> + Send + 'static, file: &str) -> SiftedRecords {
+        let (layout, file, mut pending) = (self.layout.clone(), file.to_owned(), Some(PendingRows::default()));
+        Box::new(iter::from_fn(move || {
+            let next = layout.next_record(&mut rows, pending.as_mut()?, &file);
+            // An error about the whole file ends it.
+            pending.take_if(|_| matches!(next, Err(RecordError::Unclear { .. })));
+            next.transpose()
         }))
     }
 }
 
-impl Layout {
-    /// Turns a row into a record, without the cells that are refused. `None` if the row is empty.
-    fn record(&self, row: TableRow, file: &str) -> Option<Result<PartialRecord, RecordError>> {
-        if row.is_blank() {
-            return None;
-        }
-        if self.columns.iter().skip(row.cells.len()).any(Column::is_read) {
-            return Some(Err(RecordError::at_line(file, row.line, "it has lost cells since the file was first read")));
-        }
-        let (mut members, mut refused, mut nulls) = (Value::Object(Map::new()), Vec::new(), Vec::new());
-        for (column, cell) in self.columns.iter().zip(row.cells).filter(|(column, _)| column.is_read()) {
-            match column.value(&cell) {
-                Ok(Some(value)) => {
-                    *column.target.path.iter().fold(&mut members, |object, name| &mut object[name]) = value
-                }
-                Ok(None) => nulls.extend(column.target.path.split_last().filter(|_| column.has_empty_nulls())),
-                Err(reason) => {
-                    refused.push(RefusedCell { column: column.target.name(), text: cell.text(), reason });
-                }
-            }
-        }
-        // An empty cell makes no object.
-        for (name, within) in nulls {
-            if let Some(object) = member(&mut members, within) {
-                object[name] = Value::Null;
-            }
-        }
-        let record = Record { place: Place::Line(row.line), value: members };
-        Some(Ok(PartialRecord { record, refused }))
-    }
-}
+type RowResult = Result<TableRow, RecordError>;
 
-fn member<'a>(record: &'a mut Value, path: &[String]) -> Option<&'a mut Value> {
-    path.iter().try_fold(record, |object, name| object.get_mut(name))
+impl Layout {
+    /// Finds the record of each row, if there are lines. The survey has reported the errors of the selected rows.
+    fn indexed(
+        mut self,
+        rows: impl Iterator<Item = RowResult>,
+        file: &str,
+        options: &Options,
+    ) -> Result<Self, RecordError> {
+        if let Some(grouping) = &self.grouping {
+            // Without a heading, the table may begin above the selected rows.
+            let top = if options.names.is_empty() { self.lines.start } else { 0 };
+            let rows = rows.flatten().filter(|row| row.line >= top);
+            self.index = RowIndex::new(rows, (&self.columns[..], grouping), &self.lines, file)?;
+        }
+        Ok(self)
+    }
+
+    fn next_record(
+        &self,
+        rows: impl Iterator<Item = RowResult>,
+        pending: &mut PendingRows,
+        file: &str,
+    ) -> Result<Option<PartialRecord>, RecordError> {
+        let unclear = |what: String| RecordError::Unclear { file: file.into(), what };
+        let list = self.grouping.as_ref().map(|grouping| &grouping.list);
+        for row in rows {
+            let row = row?;
+            if row.is_blank() || !self.lines.contains(&row.line) {
+                continue;
+            }
+            if self.columns.iter().skip(row.cells.len()).any(Column::is_read) {
+                return Err(RecordError::at_line(file, row.line, "it has lost cells since the file was first read"));
+            }
+            let whole = if list.is_some() { pending.add(row, &self.index).map_err(unclear)? } else { Some(vec![row]) };
+            if let Some(whole) = whole {
+                return Ok(Some(record::record(&self.columns, list, &whole)));
+            }
+        }
+        if pending.is_empty() { Ok(None) } else { Err(unclear(CHANGED.into())) }
+    }
 }
 
 /// The line and message of an error about quotation marks.
@@ -269,6 +311,8 @@ pub fn line_of(reason: &std::io::Error) -> Option<(u64, String)> {
     Some((error.line(), error.to_string()))
 }
 
+#[cfg(test)]
+mod lines_tests;
 #[cfg(test)]
 mod tests;
 #[cfg(test)]

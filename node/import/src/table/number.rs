@@ -123,6 +123,21 @@ pub fn decimal_text(text: &str, decimal: Option<Decimal>) -> Option<String> {
         .filter(|text| Digits::of(text).is_some_and(|digits| digits.decimal() != Some(Decimal::Comma)))
 }
 
+/// Whether a spreadsheet keeps all digits of a number that is written without an exponent.
+pub fn fits_spreadsheet(number: &str) -> bool {
+    number.trim_matches(['-', '0', '.']).bytes().filter(u8::is_ascii_digit).count() <= 15
+}
+
+/// All digits of a number, without an exponent.
+pub fn written_out(number: &Number) -> String {
+    number.as_f64().filter(|_| number.is_f64()).map_or_else(|| number.to_string(), |float| float.to_string())
+}
+
+/// Whether a text is a number that only a text can store exactly.
+pub fn is_too_long(text: &str, decimal: Option<Decimal>) -> bool {
+    decimal_text(text, decimal).is_some() && known(text, decimal).is_none()
+}
+
 fn normalised(text: &str, decimal: Option<Decimal>) -> Option<String> {
     let text = text.replace('\u{2212}', "-");
     let (sign, text) = unsigned(&text)?;

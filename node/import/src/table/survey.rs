@@ -16,7 +16,7 @@ use super::{
 use crate::{
     Faults, Note, Place, RecordError,
     names::typed,
-    schema::{Field, Moment, Shape, Type},
+    schema::{Field, Moment, Shape},
 };
 
 /// Most rows above the heading that can be titles, and most rows at the end that can be totals or notes.
@@ -35,7 +35,7 @@ pub fn survey(
     let mut first = rows.by_ref().take(LOOKED_AT_FOR_TITLES).collect::<Result<VecDeque<TableRow>, _>>()?;
     let has_heading = options.names.is_empty();
     let Some(top) = (if has_heading { survey.heading(&mut first)? } else { first.front().cloned() }) else {
-        return Ok((Layout { lines: 0..0, columns: Vec::new() }, survey.notes));
+        return Ok((Layout::default(), survey.notes));
     };
     let names = if has_heading { top.cells.iter().map(Cell::text).collect() } else { options.names.clone() };
     survey.names = names.iter().map(|name| name.trim().to_owned()).collect();
@@ -47,7 +47,8 @@ pub fn survey(
     let end = survey.take_rows(first.into_iter().map(Ok).chain(rows))?;
     survey.check_rows(&top, below, &end)?;
     let columns = survey.decide()?;
-    Ok((Layout { lines: top.line + u64::from(has_heading)..end.line + 1, columns }, survey.notes))
+    let (lines, grouping) = (top.line + u64::from(has_heading)..end.line + 1, survey.matching.grouping);
+    Ok((Layout { lines, columns, grouping, ..Layout::default() }, survey.notes))
 }
 
 /// The end of a table.
@@ -301,7 +302,11 @@ impl<'a> Survey<'a> {
 
     /// Whether a row has no value in a column where all rows above have one.
     fn lacks(&self, row: &TableRow, rows: u64) -> bool {
-        self.evidence.iter().zip(&row.cells).any(|(evidence, cell)| evidence.filled == rows && cell.is_blank())
+        let Matching { grouping, targets, .. } = &self.matching;
+        // Further lines of a record need not repeat its other fields.
+        let counts = |at: usize| grouping.as_ref().is_none_or(|it| targets[at].is_line || it.key.contains(&at));
+        let mut columns = self.evidence.iter().zip(&row.cells).enumerate();
+        columns.any(|(at, (evidence, cell))| evidence.filled == rows && cell.is_blank() && counts(at))
     }
 
     /// Whether such a row is a note: it has a single cell.
@@ -338,13 +343,12 @@ impl<'a> Survey<'a> {
             .map_err(|(line, cell, what)| self.at_line(line, format!("{cell:?} in column {heading:?} {what}")))?;
         let (kind, is_said) = (said.unwrap_or(found), said.is_some());
         let has_decimals = self.has_decimals(at);
-        if kind == Kind::Number
-            || has_decimals
-            || target.field.as_ref().is_some_and(|field| field.item.types == [Type::Number])
-        {
+        let column = Column { heading, target, kind, is_said, is_exported, has_decimals, decimal, calendar };
+        // With a unit, each cell is checked against that.
+        if column.has_numbers() && column.unit().is_none() {
             self.check_currencies(at)?;
         }
-        Ok(Column { heading, target, kind, is_said, is_exported, has_decimals, decimal, calendar })
+        Ok(column)
     }
 
     /// Refuses amounts in several currencies, unless another column keeps these.
@@ -352,7 +356,8 @@ impl<'a> Survey<'a> {
         let Some((line, what)) = self.evidence[at].currencies.conflict(&self.names[at]) else { return Ok(()) };
         let is_kept = self.matching.targets.iter().zip(&self.evidence).any(|(target, column)| {
             let has_texts = !column.has_only_numbers() && !column.has_only_amounts() && !column.has_mostly_dates();
-            currency::is_heading(&target.name()) && has_texts && column.filled >= self.evidence[at].filled
+            let least = if self.matching.grouping.is_some() && !target.is_line { 2 } else { self.evidence[at].filled };
+            currency::is_heading(&target.name()) && has_texts && column.filled >= least
         });
         if is_kept { Ok(()) } else { Err(self.at_line(line, what)) }
     }

@@ -1,9 +1,9 @@
 use std::io::Cursor;
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::*;
-use crate::Format;
+use crate::{Format, Place};
 
 /// The records of a table, and the notes about it.
 pub fn read_with_notes(text: impl AsRef<[u8]>, options: &Options) -> Result<(Vec<Value>, Vec<String>), String> {

@@ -2,7 +2,7 @@
 
 use std::io::Cursor;
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::{
     tests::{of_type, read_with_notes},

@@ -7,4 +7,8 @@ alter table ledger_commitments add column readers text;
 alter table ledger_views add column migrated integer;
 update ledger_views set migrated = (select count(*) from ledger_columns c where c.type = ledger_views.type);
 
+-- The field's latest `x-unit`, such as `EUR` or `/currency`; and `decimal` if the column reads decimal text.
+alter table ledger_columns add column unit text;
+alter table ledger_columns add column format text;
+
 update ledger_mirror set layout = 2;

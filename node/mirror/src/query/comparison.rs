@@ -1,11 +1,14 @@
 //! Makes columns of times and numbers compare with quoted values as they do in PostgreSQL. Temporary views hide the
 //! stored ones, so the file needs nothing that other programs lack.
 
-use std::{borrow::Cow, collections::BTreeSet};
+use std::{
+    borrow::Cow,
+    collections::{BTreeMap, BTreeSet},
+};
 
 use rusqlite::{Connection, Error};
 
-use crate::database::identifier;
+use crate::{database::identifier, views::is_long_text};
 
 /// Each table and view that can be hidden, with its definition if it is temporary.
 const SOURCES: &str = "
@@ -20,13 +23,19 @@ const COLUMNS: &str = "
         else (select c.kind from main.ledger_columns c join main.ledger_views v using (type) where c.name = p.name
             and ?1 in (v.name, v.name || '_history', v.name || '_private', v.name || '_private_history'))
     end from pragma_table_info(?1) p order by p.cid";
+/// Its columns that read decimal text, each with the JSON path of its field as a literal.
+const DECIMALS: &str = "
+    select c.name, quote('$.' || json_quote(c.field)) from main.ledger_columns c join main.ledger_views v using (type)
+    where c.format = 'decimal' and c.name in (select name from pragma_table_info(?1))
+        and ?1 in (v.name, v.name || '_history', v.name || '_private', v.name || '_private_history')";
 /// A time in the stored form. An offset may lack its minutes.
 const STORED_TIME: &str = "
     select coalesce(strftime('%Y-%m-%d %H:%M:%f', upper(?1)), strftime('%Y-%m-%d %H:%M:%f', upper(?1) || ':00'))
     where date(substr(?1, 1, 10), '+0 days') = substr(?1, 1, 10)";
 
-/// Changes only the columns that `query` names, because there may be thousands.
-pub fn add_to(connection: &Connection, query: &str) -> Result<(), Error> {
+/// Changes only the columns that `query` names, because there may be thousands. Returns whether a column of amounts
+/// became text.
+pub fn add_to(connection: &Connection, query: &str) -> Result<bool, Error> {
     let parser = Connection::open_in_memory()?;
     connection.create_collation("instant", move |a, b| stored_time(&parser, a).cmp(&stored_time(&parser, b)))?;
     let query = query.to_ascii_lowercase();
@@ -45,8 +54,14 @@ pub fn add_to(connection: &Connection, query: &str) -> Result<(), Error> {
             _ => None,
         }
     };
+    let selects_all =
+        query.split('*').any(|part| ["select", "distinct", ",", "."].iter().any(|end| part.trim_end().ends_with(end)));
+    let mut has_text = false;
     for (name, sql) in pairs(connection, SOURCES, [])?.iter().filter(|(name, _)| words.contains(name.as_str())) {
         let (view, columns) = (identifier(name), pairs(connection, COLUMNS, [name])?);
+        let long = long_decimals(connection, name, |column| selects_all || words.contains(column))?;
+        let wrap = |column: &(String, Option<String>)| long.get(&column.0).cloned().or_else(|| wrap(column));
+        has_text |= !long.is_empty();
         if columns.iter().any(|column| wrap(column).is_some()) {
             let list =
                 Vec::from_iter(columns.iter().map(|one| wrap(one).unwrap_or_else(|| identifier(&one.0)))).join(", ");
@@ -57,7 +72,29 @@ pub fn add_to(connection: &Connection, query: &str) -> Result<(), Error> {
             ))?;
         }
     }
-    Ok(())
+    Ok(has_text)
+}
+
+/// The columns in which the stored view rounds a value, each as text that sorts and compares by its exact value. Others
+/// stay numbers, because SQLite compares an expression such as `max(text)` with a number only by its type.
+fn long_decimals(
+    connection: &Connection,
+    view: &str,
+    is_read: impl Fn(&str) -> bool,
+) -> Result<BTreeMap<String, String>, Error> {
+    let finds = |rows: &str| connection.prepare(&format!("select 1 from {rows}"))?.exists([]);
+    // An offline copy may still have layout 1, in which decimals are text anyway.
+    let decimals = if finds("ledger_mirror where layout > 1")? { pairs(connection, DECIMALS, [view])? } else { vec![] };
+    let mut long = BTreeMap::new();
+    for (name, path) in decimals.into_iter().filter(|(name, _)| is_read(name)) {
+        let (view, column, path) = (identifier(view), identifier(&name), path.unwrap_or_default());
+        let is_long = is_long_text(&format!("_content ->> {path}"));
+        if finds(&format!("{view} where {is_long} and typeof({column}) = 'real'"))? {
+            let digits = format!("case when {column} is not null then trim(_content -> {path}, '\"') end");
+            long.insert(name, format!("cast({digits} as text) collate decimal as {column}"));
+        }
+    }
+    Ok(long)
 }
 
 fn pairs(

@@ -1,5 +1,6 @@
 //! Queries of a copy in SQLite. They can change nothing.
 
+mod arithmetic;
 mod comparison;
 mod sum;
 
@@ -38,6 +39,7 @@ pub struct Answer {
     pub columns: Vec<String>,
     rows: mpsc::Receiver<Result<Vec<Value>, MirrorError>>,
     is_rounded: Arc<AtomicBool>,
+    has_text: Arc<AtomicBool>,
     private_view: Arc<OnceLock<(String, bool)>>,
 }
 
@@ -55,13 +57,13 @@ impl LocalCopy {
     /// Begins one query, on a thread of its own. That ends with the next row after the answer is dropped.
     pub async fn query(self, select: String) -> Result<Answer, MirrorError> {
         let ((to_begin, begun), (to_reader, rows)) = (oneshot::channel(), mpsc::channel(WAITING_ROWS));
-        let is_rounded = Arc::new(AtomicBool::new(false));
+        let [is_rounded, has_text]: [Arc<AtomicBool>; 2] = Default::default();
         let private_view = Arc::new(OnceLock::new());
-        let (flag, found) = (is_rounded.clone(), private_view.clone());
+        let (flags, found) = ([is_rounded.clone(), has_text.clone()], private_view.clone());
         thread::spawn(move || {
             let (Self(mut connection), mut to_begin) = (self, Some(to_begin));
             let begin = |columns| drop(to_begin.take().map(|sender| sender.send(columns)));
-            let ended = prepare(&mut connection, &select, flag, found)
+            let ended = prepare(&mut connection, &select, flags, found)
                 .and_then(|()| run(&connection, &select, begin, |row| to_reader.blocking_send(Ok(row)).is_ok()));
             let failure = ended.err().map(|error| explain(&connection, &error));
             // The log of the file is tidied before the program may end.
@@ -70,7 +72,7 @@ impl LocalCopy {
                 let _reader_has_left = to_reader.blocking_send(Err(failure));
             }
         });
-        let mut answer = Answer { columns: begun.await.unwrap_or_default(), rows, is_rounded, private_view };
+        let mut answer = Answer { columns: begun.await.unwrap_or_default(), rows, is_rounded, has_text, private_view };
         if answer.columns.is_empty() {
             // It has not begun, and this says why.
             answer.next().await?;
@@ -93,12 +95,17 @@ impl Answer {
     pub fn is_rounded(&self) -> bool {
         self.is_rounded.load(Ordering::Relaxed)
     }
+
+    /// Whether an amount was kept as text, because a number would round it.
+    pub fn has_text_amounts(&self) -> bool {
+        self.has_text.load(Ordering::Relaxed)
+    }
 }
 
 fn prepare(
     connection: &mut Connection,
     select: &str,
-    is_rounded: Arc<AtomicBool>,
+    [is_rounded, has_text]: [Arc<AtomicBool>; 2],
     private_view: Arc<OnceLock<(String, bool)>>,
 ) -> Result<(), Error> {
     let private = "select v.name, (e.entry ->> '$.keyed.private.converted') is 1
@@ -109,7 +116,8 @@ fn prepare(
         .query_map([select], |row| Ok((row.get(0)?, row.get(1)?)))?
         .collect::<Result<_, _>>()?;
     sum::add_to(connection, is_rounded)?;
-    comparison::add_to(connection, select)?;
+    arithmetic::add_to(connection, &has_text)?;
+    has_text.store(comparison::add_to(connection, select)?, Ordering::Relaxed);
     connection.execute_batch(&format!("pragma query_only = on; pragma hard_heap_limit = {QUERY_BYTES}"))?;
     // A misspelt column in quotes would otherwise be taken for a text.
     connection.set_db_config(rusqlite::config::DbConfig::SQLITE_DBCONFIG_DQS_DML, false)?;

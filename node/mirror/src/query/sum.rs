@@ -6,15 +6,14 @@ use std::sync::{
     atomic::{AtomicBool, Ordering},
 };
 
-use bigdecimal::{BigDecimal, ToPrimitive as _};
+use bigdecimal::BigDecimal;
 use rusqlite::{
     Connection, Error,
-    functions::{Aggregate, Context, FunctionFlags, WindowAggregate},
+    functions::{Aggregate, Context, WindowAggregate},
     types::{Value, ValueRef},
 };
 
-/// Limit: the longest text that counts as a number. It may have no exponent.
-const MOST_DIGITS: usize = 1_000;
+use super::arithmetic::{FLAGS, exact, nearest, read};
 
 enum Function {
     /// A number, so that it can be compared. The flag is set if it had to be rounded.
@@ -31,36 +30,18 @@ struct Total {
 }
 
 pub fn add_to(connection: &Connection, is_rounded: Arc<AtomicBool>) -> Result<(), Error> {
-    let flags = FunctionFlags::SQLITE_UTF8 | FunctionFlags::SQLITE_DETERMINISTIC | FunctionFlags::SQLITE_INNOCUOUS;
     let all = [("sum", Function::Sum(is_rounded)), ("decimal_sum", Function::DecimalSum), ("avg", Function::Average)];
-    all.into_iter().try_for_each(|(name, function)| connection.create_window_function(name, 1, flags, function))
+    all.into_iter().try_for_each(|(name, function)| connection.create_window_function(name, 1, FLAGS, function))
 }
 
 impl Total {
     /// `sign` is -1 for a row that leaves a window.
     fn add(&mut self, value: ValueRef<'_>, sign: i64) -> Result<(), Error> {
-        let is_plain = |text: &&str| text.len() <= MOST_DIGITS && !text.contains(['e', 'E', '_']);
-        let number: Option<BigDecimal> = match value {
-            ValueRef::Null => return Ok(()),
-            ValueRef::Integer(number) => Some(number.into()),
-            ValueRef::Real(number) => decimal(number),
-            _ => value.as_str().ok().filter(is_plain).and_then(|text| text.parse().ok()),
-        };
-        let number =
-            number.ok_or_else(|| Error::UserFunctionError("a value in a sum or an average is not a number".into()))?;
+        let Some(number) = read(value, "a sum or an average")? else { return Ok(()) };
         self.sum += if sign < 0 { -number } else { number };
         self.count += sign;
         Ok(())
     }
-}
-
-fn decimal(number: f64) -> Option<BigDecimal> {
-    format!("{number:e}").parse().ok()
-}
-
-/// The library's own conversion is not always the nearest.
-fn nearest(number: &BigDecimal) -> f64 {
-    number.to_scientific_notation().parse().unwrap_or(f64::NAN)
 }
 
 impl Aggregate<Total, Value> for Function {
@@ -85,18 +66,10 @@ impl WindowAggregate<Total, Value> for Function {
         Ok(match self {
             Self::DecimalSum => sum.normalized().to_plain_string().into(),
             Self::Average => nearest(&(&*sum / BigDecimal::from(*count))).into(),
-            Self::Sum(is_rounded) => {
-                let (near, whole) = (nearest(sum), sum.to_i64().filter(|_| sum.is_integer()));
-                let is_exact = decimal(near).is_some_and(|near| near == *sum);
-                // An integer only where nothing else is exact: dividing one cuts the rest off.
-                match whole.filter(|_| !is_exact) {
-                    Some(whole) => whole.into(),
-                    None => {
-                        is_rounded.fetch_or(!is_exact, Ordering::Relaxed);
-                        near.into()
-                    }
-                }
-            }
+            Self::Sum(is_rounded) => exact(sum).unwrap_or_else(|| {
+                is_rounded.store(true, Ordering::Relaxed);
+                nearest(sum).into()
+            }),
         })
     }
 

@@ -133,14 +133,13 @@ impl Column {
         self.path().map_or_else(|| self.member("value"), |path| format!("json_extract(r.content, {path})"))
     }
 
-    /// Whether it lacks the field's value, or some of its digits: a float of SQLite is sure to keep only 15.
+    /// Whether it lacks the field's value, or some of its digits.
     fn is_flawed(&self, dialect: Dialect) -> String {
-        let (value, text) = (self.value(dialect), self.extracted());
+        let (value, is_long) = (self.value(dialect), is_long_text(&self.extracted()));
         match dialect {
-            Dialect::Sqlite if self.is_decimal => format!(
-                "case typeof({value}) when 'null' then 1 \
-                 when 'real' then typeof({text}) = 'text' and length(trim(replace({text}, '.', ''), '-0')) > 15 end"
-            ),
+            Dialect::Sqlite if self.is_decimal => {
+                format!("case typeof({value}) when 'null' then 1 when 'real' then {is_long} end")
+            }
             _ => format!("{value} is null"),
         }
     }
@@ -163,6 +162,11 @@ impl Column {
     fn member(&self, what: &str) -> String {
         format!("(select m.{what} from json_each(r.content) m where m.key = {})", literal(&self.field))
     }
+}
+
+/// Whether a value is text with more digits than the 15 that a float of SQLite is sure to keep.
+pub fn is_long_text(value: &str) -> String {
+    format!("typeof({value}) = 'text' and length(trim(replace({value}, '.', ''), '-0')) > 15")
 }
 
 /// `NUL` if one was replaced, and the fields whose value none of their columns shows. Null if all is well.

@@ -4,7 +4,10 @@
 mod column;
 mod names;
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use minidlt_client_base::Notices;
 use minidlt_import::Fields;
@@ -16,7 +19,7 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use self::column::{Column, Kind};
-pub use self::names::is_keyword;
+pub use self::{column::is_long_text, names::is_keyword};
 use crate::{
     database::{Database, Dialect, identifier, literal},
     error::MirrorError,
@@ -196,7 +199,7 @@ async fn plan_of(database: &Database, name: &Name) -> Result<Plan, MirrorError> 
         "select entry from ledger_registry where kind = 'record-type' and name = {of_type} order by height, position"
     );
     let (mut added, mut initial, mut is_keyed) = (Vec::new(), None, false);
-    let (mut seen, mut superseded) = (BTreeSet::new(), Vec::new());
+    let (mut seen, mut superseded, mut units) = (BTreeSet::new(), Vec::new(), BTreeMap::new());
     for row in &database.query(&revisions).await? {
         let entry: Value = database.cell(row, 0)?;
         let fields = Fields::of(&entry["schema"]);
@@ -205,6 +208,7 @@ async fn plan_of(database: &Database, name: &Name) -> Result<Plan, MirrorError> 
             let is_decimal = formats.get(&field) == Some(Format::Decimal);
             let kind = Kind::of(&fields.get(&field), is_decimal);
             let is_decimal = is_decimal && kind == Kind::Number;
+            units.insert(field.clone(), fields.get(&field).shape.unit.as_deref().map(literal));
             let began_as_decimal = seen.insert(field.clone()) && is_decimal;
             if let Some(column) = columns.iter_mut().find(|column| column.field == field && column.kind == kind) {
                 column.is_decimal |= is_decimal;
@@ -221,6 +225,12 @@ async fn plan_of(database: &Database, name: &Name) -> Result<Plan, MirrorError> 
         is_keyed = entry.get("keyed").is_some();
     }
     database.insert(COLUMNS, &added).await?;
+    let describe = |Column { field, name, is_decimal, .. }: &Column| {
+        let unit = units.get(field).and_then(Option::as_deref).unwrap_or("null");
+        let (format, name) = (if *is_decimal { "'decimal'" } else { "null" }, literal(name));
+        format!("update ledger_columns set unit = {unit}, format = {format} where type = {of_type} and name = {name};")
+    };
+    database.execute(&columns.iter().map(describe).collect::<String>()).await?;
     if let Some(row) = database
         .query(&format!("select name, initial, coalesce(migrated, 0) from ledger_views where type = {of_type}"))
         .await?

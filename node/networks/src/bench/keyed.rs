@@ -14,7 +14,7 @@ use minidlt_client_base::{NodeClient, Notices, time::now};
 use minidlt_protocol::{
     governance::{Change, SetRecordType},
     keyed::Edit,
-    registry::KeyRules,
+    registry::{Check, KeyRules},
     transaction::{Content, Operation},
     types::{Height, Name},
 };
@@ -26,7 +26,7 @@ use super::{
     error::BenchError,
     plan::{Keyed, TRADER},
     sample::{Outcome, Sample},
-    trade::trade,
+    trade::{CHECKS, trade},
     users::Users,
 };
 
@@ -54,6 +54,7 @@ pub struct Reads {
 #[derive(Debug, Clone)]
 pub struct Series {
     record_type: Name,
+    basket_type: Name,
     id: usize,
     keyed: Keyed,
 }
@@ -66,15 +67,20 @@ impl Series {
         node: &NodeClient,
         notices: &Notices,
     ) -> Result<Self, BenchError> {
-        let mut series = Self { record_type: TYPE.parse().expect("it is a name"), id: 1, keyed };
+        // Separate types, so that runs with and without checks can share a network.
+        let suffix = if keyed.checks { "-checked" } else { "" };
+        let name = |stem: &str| format!("{stem}{suffix}").parse::<Name>().expect("it is a name");
+        let mut series = Self { record_type: name(TYPE), basket_type: name(BASKET_TYPE), id: 1, keyed };
+        let check = |rule: &str| Check { rule: rule.into(), message: None, field: None };
+        let (checks, tally) = (if keyed.checks { CHECKS.map(check).to_vec() } else { vec![] }, keyed.tally);
         let trades = KeyRules { key: vec![KEY_FIELD.into()], ..KeyRules::default() };
         let baskets =
             KeyRules { references: [(BASKET_FIELD.into(), series.record_type.clone())].into(), ..trades.clone() };
-        for (name, keyed) in [(series.record_type.clone(), trades), (basket_type(), baskets)] {
-            if node.listed_type(&name).await?.is_none() {
+        for (name, keyed, checks) in [(&series.record_type, trades, checks), (&series.basket_type, baskets, vec![])] {
+            if node.listed_type(name).await?.is_none() {
                 let (what, schema) = (format!("setting type {name}"), Content::from_json(&json!({"type": "object"})));
                 let set =
-                    SetRecordType { keyed: Some(keyed), tally: series.keyed.tally, ..SetRecordType::new(name, schema) };
+                    SetRecordType { keyed: Some(keyed), tally, checks, ..SetRecordType::new(name.clone(), schema) };
                 let change = Operation::Change(Change::SetRecordType(set).into());
                 commit(&mut Users::of(directory.to_owned(), notices.clone()), &admins(directory)?, change, &what)
                     .await?;
@@ -167,14 +173,14 @@ impl Series {
             return Ok(vec![]);
         }
         let content = |(key, trades): &(String, _)| Content::from_json(&json!({KEY_FIELD: key, BASKET_FIELD: trades}));
-        let edits = baskets.iter().map(|basket| Edit::create(basket_type(), content(basket))).collect();
+        let edits = baskets.iter().map(|basket| Edit::create(self.basket_type.clone(), content(basket))).collect();
         commit(users, &[TRADER.into()], Operation::Revise(edits), "making baskets").await?;
-        let (step, basket_type) = (LinksQuery { depth: Some(1), ..LinksQuery::default() }, basket_type());
+        let (step, basket_type) = (LinksQuery { depth: Some(1), ..LinksQuery::default() }, &self.basket_type);
         // The first answer of a node waits until its index has the baskets.
         for node in nodes {
-            node.record_links(&basket_type, &baskets[0].0, &step).await?;
+            node.record_links(basket_type, &baskets[0].0, &step).await?;
         }
-        let records = baskets.iter().map(|(key, _)| (&basket_type, key));
+        let records = baskets.iter().map(|(key, _)| (basket_type, key));
         let records = records.chain(trades.iter().map(|key| (&self.record_type, key)));
         let mut times = Vec::new();
         for ((record_type, key), node) in records.zip(nodes.iter().cycle()) {
@@ -212,10 +218,6 @@ impl Series {
             false => format!("T{}-{number:08}", self.id),
         }
     }
-}
-
-fn basket_type() -> Name {
-    BASKET_TYPE.parse().expect("it is a name")
 }
 
 /// A number that looks random. Each step can be undone, so no two numbers give the same.

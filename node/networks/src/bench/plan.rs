@@ -44,4 +44,5 @@ pub struct Keyed {
     /// Otherwise they are counted, as the numbers of invoices are.
     pub random_keys: bool,
     pub tally: bool,
+    pub checks: bool,
 }

@@ -12,6 +12,15 @@ const PARTIES: [&str; 6] = [
     "Baltic Clearing",
 ];
 
+/// Rules that every trade meets: a range, arithmetic, two fields, a pattern and a date.
+pub const CHECKS: [&str; 5] = [
+    "self.volume > 0 && self.volume % 100 == 0",
+    "round(self.price * self.volume, 2) <= 1000000",
+    "self.seller != self.buyer",
+    "self.ISIN.matches('^[A-Z]{2}[A-Z0-9]{9}[0-9]$')",
+    "timestamp(self.date) <= now",
+];
+
 /// A record in the shape of the sample data: a trade of a security between two parties.
 pub fn trade(number: usize) -> Value {
     let pick = |salt: usize| number.wrapping_add(salt).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 33;

@@ -44,6 +44,8 @@ pub enum DemoError {
     Ended { node: String, last_words: String, log: PathBuf },
     #[error("not ready after {}s: {}; see their logs, such as {}", READY_WITHIN.as_secs(), nodes.join(" "), log.display())]
     NotReady { nodes: Vec<String>, log: PathBuf },
+    #[error("`minidlt {arguments}` failed as {user} in {}; fix the cause and run the demo again", directory.display())]
+    Command { arguments: String, user: String, directory: PathBuf },
     #[error("no node is left")]
     NoneLeft,
     #[error("signals cannot be caught: {0}")]
@@ -66,6 +68,7 @@ impl From<DemoError> for Failure {
             | DemoError::Start(_)
             | DemoError::Ended { .. }
             | DemoError::NotReady { .. }
+            | DemoError::Command { .. }
             | DemoError::NoneLeft
             | DemoError::Signals(_) => Self::failed(error),
         }

@@ -7,14 +7,14 @@
 //! | [`cluster`] | the nodes that this run has started: waits for them, watches them, ends them |
 //! | [`process`] | the process of a node that any run has started, found by its `node.pid` |
 //! | [`trades`] | the sample data |
-//! | [`food`] | the example of a food chain |
+//! | [`example`] | the examples: their files and commands |
 //!
 //! Only one run at a time can start a network. It locks the network's directory until all nodes are started. From then
 //! on, another run finds the nodes themselves.
 
 mod cluster;
 mod error;
-mod food;
+mod example;
 mod network;
 mod process;
 mod site;
@@ -50,6 +50,7 @@ use thiserror::Error;
 use self::{
     cluster::Cluster,
     error::DemoError,
+    example::Example,
     network::{GENESIS_FILE, RequestedNetwork, Users, check_free_for},
     site::Site,
 };
@@ -88,7 +89,7 @@ pub struct Demo {
     /// Submit this file instead of the sample trades: .json, .jsonl, .csv, .xlsx or .ods
     #[arg(long, value_name = "FILE", value_parser = data_file)]
     data: Option<PathBuf>,
-    /// Run this example instead of the sample trades; its files are written to DIR/food
+    /// Run this example instead of the sample trades; its files are written to DIR/NAME
     #[arg(long, value_name = "NAME", conflicts_with_all = ["what", "data"])]
     example: Option<Example>,
     /// Do not submit any records
@@ -115,12 +116,6 @@ pub struct Demo {
 enum What {
     Nodes(usize),
     Stop,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
-enum Example {
-    /// A farm, a mill, a bakery and a shop, with lots and shipments
-    Food,
 }
 
 #[derive(Debug, Error)]
@@ -199,8 +194,8 @@ impl Demo {
     async fn run_network(&self, input: Option<Input>) -> Result<(), Failure> {
         let mut interrupts = Interrupts::listen()?;
         self.lay_out(&mut interrupts).await?;
-        if self.example.is_some() {
-            food::hand_out(&self.site()?)?;
+        if let Some(example) = self.example {
+            example.folder().hand_out(&self.site()?)?;
         }
         let mut cluster = Cluster::start(self.site()?, &self.wish())?;
         // The error is reported before the nodes are stopped.
@@ -216,7 +211,7 @@ impl Demo {
         let RequestedNetwork { nodes, consensus, base_port } = self.wish();
         let base_port = base_port.unwrap_or(DEFAULT_BASE_PORT);
         let network = match self.example {
-            Some(Example::Food) => food::network(consensus, base_port)?,
+            Some(example) => example.folder().network(consensus, base_port)?,
             None => Network::local(Local {
                 nodes: nodes.unwrap_or(DEFAULT_NODES),
                 consensus: consensus.unwrap_or(ConsensusMode::Bft),
@@ -249,12 +244,12 @@ impl Demo {
         if !self.detach {
             printed?;
         }
-        let shortfall = match input {
-            Some(input) => self.submit(&cluster.site, input, interrupts).await?,
-            None if self.example.is_some() && !self.no_data => {
-                interrupts.unless_told(food::load(&cluster.site)).await?.err().map(Failure::tell_now)
+        let shortfall = match (input, self.example.map(Example::folder)) {
+            (Some(input), _) => self.submit(&cluster.site, input, interrupts).await?,
+            (None, Some(folder)) if !self.no_data => {
+                interrupts.unless_told(folder.run(&cluster.site)).await?.err().map(Failure::tell_now)
             }
-            None => None,
+            (None, _) => None,
         };
         interrupts.unless_told(print_links(&users)).await?;
 

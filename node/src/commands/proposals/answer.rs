@@ -35,6 +35,7 @@ use crate::{
     change::{
         author::{Delivery, warn_if_cut_off},
         commit::{PATIENCE, decided, follow},
+        impact,
     },
     commands::endorse::unseen,
     failure::Failure,
@@ -170,6 +171,7 @@ async fn sign_all(choices: &[Choice], session: &Session, node: &NodeClient) -> R
         }
         check_asked(&review.proposal, &user.identity)?;
         choice.check(&review, &keys)?;
+        impact::show(&review.draft.body.operation, || Ok(session.clone())).await;
         let proposal = patiently(async || review.sign(node, &user.identity, &key).await).await?;
         complete.borrow_mut().extend(proposal.complete.then(|| Choice::of(choice.id)));
         let unread = choice.text.is_none().then(|| format!(": {}", review_text(&review, &keys)));

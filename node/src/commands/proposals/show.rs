@@ -23,7 +23,7 @@ use super::{
     words::{outcome, said},
 };
 use crate::{
-    change::{amendments, commit::NotCommitted, comparison},
+    change::{amendments, commit::NotCommitted, comparison, impact},
     commands::{endorse, policy},
     failure::{Failure, Interruption},
     flags::connect::ConnectNode,
@@ -131,6 +131,7 @@ pub async fn present(review: &Review, session: &Session, node: &NodeClient) -> R
     let mut printed = endorse::show(draft, &keys);
     if printed.is_ok() && proposal.ended.is_none() {
         printed = comparison::show(node, &draft.body.operation).await;
+        impact::show(&draft.body.operation, || Ok(session.clone())).await;
     }
     Ok(printed.and_then(|()| lines.iter().try_for_each(|line| writeln!(say::out(), "{line}"))))
 }

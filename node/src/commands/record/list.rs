@@ -1,7 +1,7 @@
 //! Lists the records of a type, or exports them as a sheet that can be edited and loaded back.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeSet, VecDeque},
     fs::File,
     io::{self, BufRead as _, BufReader, Write as _},
     path::{Path, PathBuf},
@@ -9,18 +9,19 @@ use std::{
 
 use minidlt_client::{
     ClientError, NodeClient, Progress as _,
-    api::record_types::{existing_type, fields},
+    api::record_types::{existing_type, fields_with_lines},
     block_on, counted,
     export::{Format, TableFile},
 };
-use minidlt_import::{Fields, OWNER, REVISION};
+use minidlt_import::{Fields, Kind, OWNER, REVISION, RowWriter};
 use minidlt_networks::interrupt::Interrupts;
 use minidlt_protocol::types::Name;
 use minidlt_wire::{Record, RecordPage, RecordQuery, RecordsQuery, limits::PAGE_RECORDS};
-use serde_json::json;
+use serde_json::{Map, Value, json};
 
 use super::{Privacy, read::View, state};
 use crate::{
+    aligned_table,
     commands::transactions::{comma, hint},
     failure::{Failure, Interruption},
     flags::{connect::ConnectNode, export, values::count},
@@ -54,7 +55,7 @@ pub struct List {
     #[command(flatten)]
     privacy: Privacy,
     /// Include cancelled records
-    #[arg(long, conflicts_with_all = ["format", "out"])]
+    #[arg(long, conflicts_with_all = ["format", "out", "lines"])]
     cancelled: bool,
     /// List at most this many records [default: all]
     #[arg(long, value_name = "N", value_parser = count)]
@@ -67,6 +68,9 @@ pub struct List {
     /// Export to this file, which must not exist [default: standard output, or TYPE.xlsx for a workbook on a terminal]
     #[arg(long, value_name = "FILE", conflicts_with = "json")]
     out: Option<PathBuf>,
+    /// Show or export a row for each item of this list [default FIELD: the only list of objects]
+    #[arg(long, value_name = "FIELD", num_args = 0..=1, default_missing_value = "", conflicts_with = "json")]
+    lines: Option<String>,
 }
 
 /// The pages that are still to come.
@@ -126,8 +130,11 @@ impl List {
             let query = RecordsQuery { holders: self.privacy.query(&session).holders, ..query };
             let node = self.privacy.node(&mut session, &[&record_type]).await?;
             let format = self.format.or_else(|| self.out.as_deref().map(export::format_of));
-            let fields = match format.is_some() || !self.conditions.is_empty() {
-                true => fields(&existing_type(&node, &record_type).await?),
+            if self.lines.is_some() && format == Some(Format::Jsonl) {
+                return Err(ClientError::Usage("--lines applies only to tables; use --format csv".into()).into());
+            }
+            let fields = match format.is_some() || self.lines.is_some() || !self.conditions.is_empty() {
+                true => fields_with_lines(&existing_type(&node, &record_type).await?, self.lines.as_deref())?,
                 false => Fields::default(),
             };
             self.conditions.iter().filter_map(|condition| doubt(condition, &fields.names())).for_each(say::warn);
@@ -139,6 +146,7 @@ impl List {
             let pages = Pages { node, record_type, query: Some(query), left: self.limit.unwrap_or(usize::MAX) };
             match format {
                 Some(format) => self.export(pages, fields, format).await,
+                None if self.lines.is_some() => print_lines(pages, &fields).await,
                 None => self.print(pages).await,
             }
         })
@@ -188,14 +196,41 @@ impl List {
     }
 }
 
+async fn print_lines(mut pages: Pages, fields: &Fields) -> Result<(), Failure> {
+    let writer = RowWriter::new(fields, &[fields.names(), vec![OWNER.into()]].concat());
+    let columns = writer
+        .columns
+        .iter()
+        .map(|one| (one.heading().to_owned(), one.kind() == Kind::Number || one.field.shape.is_decimal));
+    let (mut records, mut rows) = (VecDeque::<Record>::new(), VecDeque::<Vec<Value>>::new());
+    let next = async || -> Result<_, Failure> {
+        if records.is_empty() {
+            records.extend(pages.next().await?);
+        }
+        if rows.is_empty()
+            && let Some(record) = records.pop_front()
+        {
+            let mut row = content(&record).unwrap_or_default();
+            row.insert(OWNER.into(), json!(record.owner));
+            rows.extend(writer.rows(&row.into(), true, |_| true));
+        }
+        Ok(rows.pop_front())
+    };
+    aligned_table::print(columns.collect(), next).await
+}
+
+fn content(record: &Record) -> Option<Map<String, Value>> {
+    record.content.to_json().ok()?.as_object().cloned()
+}
+
 /// The columns are the type's fields, and those that the first records have besides.
 async fn write(mut pages: Pages, fields: Fields, format: Format, out: &Path) -> Result<u64, Failure> {
     let (mut records, mut columns) = (pages.next().await?, fields.names());
-    let content = |record: &Record| record.content.to_json().ok().and_then(|json| json.as_object().cloned());
     let seen = records.iter().filter_map(content).flatten().map(|(field, _)| field);
     columns.extend(seen.filter(|field| !columns.contains(field)).collect::<BTreeSet<_>>());
     columns.retain(|field| field != REVISION && field != OWNER);
     columns.extend([REVISION, OWNER].map(String::from));
+    let lines = fields.lines().map(|list| (list.to_owned(), fields.items(list).names()));
     let mut file = TableFile::begin(out, format, fields, columns.clone())?;
     let (mut progress, mut count, mut lacking) = (Meter::new("records"), 0, BTreeSet::new());
     while !records.is_empty() {
@@ -208,6 +243,11 @@ async fn write(mut pages: Pages, fields: Fields, format: Format, out: &Path) -> 
             row.retain(|_, value| format == Format::Jsonl || *value != "");
             let room = NAMED_FIELDS - lacking.len();
             lacking.extend(row.keys().filter(|field| !columns.contains(field)).take(room).cloned());
+            if let Some((list, known)) = &lines {
+                let items = row.get(list).and_then(Value::as_array).into_iter().flatten().filter_map(Value::as_object);
+                let others = items.flat_map(Map::keys).filter(|field| !known.contains(field));
+                lacking.extend(others.take(NAMED_FIELDS - lacking.len()).map(|field| format!("{list}.{field}")));
+            }
             row.extend([(REVISION.into(), json!(record.revision)), (OWNER.into(), json!(record.owner))]);
             file.add(&row.into())?;
             count += 1;
@@ -222,7 +262,8 @@ async fn write(mut pages: Pages, fields: Fields, format: Format, out: &Path) -> 
             "the schema lacks the fields {lacking}, so they have no column; --format jsonl has all"
         ));
     }
-    Ok(file.finish()?)
+    file.finish()?;
+    Ok(count)
 }
 
 /// Line by line, so that no character is cut in two.

@@ -30,7 +30,8 @@ const MAX_QUERY_BYTES: u64 = 1 << 20;
 ///
 /// Updates a local SQLite copy, verifying each block, and runs a read-only query on it. Each record type has a view of
 /// its current records, such as lot. Types with a key also have a history view, such as lot_history. "pragma
-/// table_info(lot)" lists the columns. Sums of decimals are exact.
+/// table_info(lot)" lists the columns. Sums of decimals are exact, and so are decimal_add, decimal_sub, decimal_mul and
+/// decimal_round.
 #[derive(Debug, clap::Args)]
 pub struct SqlCommand {
     /// One SQLite statement, or - to read it from standard input
@@ -97,8 +98,14 @@ impl SqlCommand {
             }
             if answer.is_rounded() {
                 say::warn(
-                    "a sum has more than 15 digits, and was rounded; decimal_sum(x) gives all of them. Products are not exact, \
-                     so round these: sum(round(price * volume, 2))",
+                    "a sum has more than 15 digits, and was rounded; decimal_sum(x) gives all of them. For exact \
+                     products, write decimal_mul(price, volume)",
+                );
+            }
+            if answer.has_text_amounts() {
+                say::warn(
+                    "amounts with more than 15 digits are kept as text. Columns sort exactly, and compare exactly with \
+                     quoted values such as '0.1'. Otherwise compare with decimal_cmp(a, b), and sort by cast(x as real)",
                 );
             }
             Ok(())

@@ -4,46 +4,20 @@ use std::{io::Write as _, path::Path};
 
 use minidlt_client::{
     counted,
-    export::{Format, Grid, text_of},
+    export::{Format, Grid},
 };
 use minidlt_mirror::Answer;
 use minidlt_networks::interrupt::Interrupts;
-use serde_json::Value;
 
 use crate::{
+    aligned_table,
     failure::{Failure, Interruption},
     say,
 };
 
-/// Limit: the columns of a table are as wide as so many first rows need, up to so many characters.
-const MEASURED_ROWS: usize = 200;
-const WIDEST: usize = 80;
-
 pub async fn print_table(answer: &mut Answer) -> Result<(), Failure> {
-    let mut rows: Vec<Vec<Value>> = vec![answer.columns.iter().map(|name| name.as_str().into()).collect()];
-    while rows.len() <= MEASURED_ROWS
-        && let Some(row) = answer.next().await?
-    {
-        rows.push(row);
-    }
-    let shown = |cell: &Value| say::one_line(&text_of(cell.clone()));
-    let column = |at: usize| {
-        let width = rows.iter().map(|row| shown(&row[at]).chars().count()).max().unwrap_or_default();
-        (width.min(WIDEST), rows.iter().any(|row| row[at].is_number()))
-    };
-    let columns: Vec<(usize, bool)> = (0..answer.columns.len()).map(column).collect();
-    let print = |row: &Vec<Value>| {
-        let cells = row.iter().map(shown).zip(&columns).map(|(cell, &(width, has_numbers))| match has_numbers {
-            true => format!("{cell:>width$}"),
-            false => format!("{cell:width$}"),
-        });
-        writeln!(say::out(), "{}", cells.collect::<Vec<_>>().join("  ").trim_end())
-    };
-    rows.iter().try_for_each(print)?;
-    while let Some(row) = answer.next().await? {
-        print(&row)?;
-    }
-    Ok(())
+    let headings = answer.columns.iter().map(|name| (name.clone(), false)).collect();
+    aligned_table::print(headings, async || Ok(answer.next().await?)).await
 }
 
 pub async fn print(answer: &mut Answer, format: Format) -> Result<(), Failure> {

@@ -15,7 +15,7 @@ use minidlt_client::{
 use minidlt_import::Records;
 use minidlt_protocol::{
     limits::{MAX_BULK_TRANSACTION_BYTES, MAX_TRANSACTION_BYTES},
-    record_type::{RecordType, Schema},
+    record_type::RecordType,
     registry::EntryKey,
     types::Name,
 };
@@ -36,7 +36,7 @@ impl Submit {
     pub async fn look(
         &self,
         input: Input,
-        schema: Option<Schema>,
+        of: Option<&RecordType>,
         session: &Session,
         attached: &[AttachmentFile],
         signs_anew: bool,
@@ -54,7 +54,7 @@ impl Submit {
             }
             Input::Stream(pipe) => return Ok(Some((pipe.records(self.allows_private()), None))),
         };
-        let content = schema.as_ref().and_then(|schema| schema.content().to_json().ok());
+        let content = of.and_then(|of| of.schema.content().to_json().ok());
         let mut options = self.reading.options(content.as_ref(), self.allows_private())?;
         options.schema.iter_mut().for_each(|fields| fields.hide(&self.hash.concat()));
         let looked = look(&opened, &options)?;
@@ -68,14 +68,14 @@ impl Submit {
             signed_before(&self.file, &networks(&session.user.genesis), openings.as_deref())
         };
         let wanted = Requirements {
-            schema: schema.as_ref(),
+            schema: None,
             hashed: &self.hash.concat(),
             bytes,
             is_private: !self.private_to.is_empty(),
             attachments: &attachments,
             signed: signed.as_ref(),
         };
-        let seen = check(&opened, &looked, &wanted)?;
+        let seen = check(&opened, &looked, &wanted, of)?;
         if !attached.is_empty() && seen.count != 1 {
             let what =
                 format!("--attach: {} holds {} records; attachments belong to a single one", opened.name(), seen.count);

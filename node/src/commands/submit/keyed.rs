@@ -7,13 +7,14 @@ use std::{
 
 use minidlt_client::{
     ClientError, Progress, Session,
-    api::attachments::AttachmentFile,
+    api::{attachments::AttachmentFile, record_types::fields},
     changes::write_new_draft,
     counted,
     keyed::{Change, Counts, Holders, Load, LoadError, Objections, Sheet, Survey},
     proofs::receipts::{ReceiptCounts, fetch_all},
     submission::input::InputFile,
 };
+use minidlt_import::Options;
 use minidlt_networks::interrupt::{Interrupts, Signal};
 use minidlt_protocol::{draft::Draft, keyed::Edit, record_type::RecordType, registry::Privacy, types::Name};
 use minidlt_wire::limits::COMPARED_ROWS;
@@ -69,14 +70,14 @@ impl Submit {
     ) -> Result<(), Failure> {
         let (name, record_type) = of;
         self.check_flags(name)?;
-        let schema = record_type.schema.content().to_json().ok();
         let has_private_type = record_type.privacy().is_some();
         let batch = self.records_per_transaction.is_some() && session.rules().await? >= Privacy::SINCE;
         if !batch && self.records_per_transaction.is_some() && !self.private_to.is_empty() {
             let what = "--private-to cannot be used with --records-per-transaction before version 4 of the rules";
             return Err(ClientError::Usage(what.into()).into());
         }
-        let layout = look(file, &self.reading.options(schema.as_ref(), has_private_type || self.allows_private())?)?;
+        let options = self.reading.options(None, has_private_type || self.allows_private())?;
+        let layout = look(file, &Options { schema: Some(fields(record_type)), ..options })?;
         let holders = Holders { names: self.holders(&session.user.identity), attached };
         let holders = Some(&holders).filter(|holders| !holders.names.is_empty());
         let is_private = has_private_type || holders.is_some();

@@ -86,10 +86,10 @@ impl Submit {
             let what = "--private-to cannot be used with --records-per-transaction unless the type has a key";
             return Err(ClientError::Usage(what.into()).into());
         }
-        let schema = found.as_ref().map(|found| found.schema.clone());
         let proposes_whole = self.proposes_whole(&session).await?;
         let is_stream = matches!(input, input::Input::Stream(_));
-        let looked = self.look(input, schema, &session, &attached, proposes_whole || self.out.is_some()).await?;
+        let looked =
+            self.look(input, found.as_ref(), &session, &attached, proposes_whole || self.out.is_some()).await?;
         let Some((mut records, mut seen)) = looked else { return Ok(()) };
         if self.propose && !proposes_whole {
             let Some(rest) = self.propose_records(records, found.clone(), &attached, &mut session).await? else {

@@ -24,6 +24,10 @@ impl<'a> Json<'a> {
         Ok(Self(bytes))
     }
 
+    pub fn as_bytes(self) -> &'a [u8] {
+        self.0
+    }
+
     /// The members of an object, ordered by name. `None` if it is something else.
     pub fn members(self) -> Result<Option<Vec<(&'a str, Self)>>, CodecError> {
         let mut reader = Reader::new(self.0);

@@ -50,7 +50,7 @@ pub(super) fn read<'de, T: Deserialize<'de>>(scanned: &'de [u8]) -> Result<T, Re
 }
 
 /// One CBOR item. Of an array or a map, this is only its length.
-pub(super) enum Item<'de> {
+pub enum Item<'de> {
     Unsigned(u64),
     Negative(i64),
     Bytes(&'de [u8]),

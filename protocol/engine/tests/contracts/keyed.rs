@@ -61,7 +61,14 @@ fn deploy(world: &mut World) -> SignedTransaction {
 fn world() -> World {
     let of = |keyed: KeyRules| {
         let keyed = Some(KeyRules { key: vec!["id".into()], ..keyed });
-        TypeDefinition { schema: Content::from_json(&json!({})), policy: None, keyed, indexes: vec![], tally: false }
+        TypeDefinition {
+            schema: Content::from_json(&json!({})),
+            policy: None,
+            keyed,
+            indexes: vec![],
+            checks: vec![],
+            tally: false,
+        }
     };
     let shipment = KeyRules { common: true, references: [("lot".into(), name("lot"))].into(), ..KeyRules::default() };
     let record_types = [(name("lot"), of(KeyRules::default())), (name("shipment"), of(shipment))].into();

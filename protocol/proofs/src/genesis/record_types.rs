@@ -7,7 +7,7 @@ use super::{Genesis, GenesisError};
 use minidlt_core::{content::Content, limits::MAX_RECORD_TYPES, private::is_false, types::Timestamp};
 use minidlt_rules::{
     keyed,
-    registry::{KeyRules, Policy, Privacy, RecordType, Registry},
+    registry::{Check, KeyRules, Policy, Privacy, RecordType, Registry},
     schema::{Schema, SchemaError},
 };
 
@@ -24,14 +24,16 @@ pub struct TypeDefinition {
     pub indexes: Vec<String>,
     #[serde(default, skip_serializing_if = "is_false")]
     pub tally: bool,
+    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "minidlt_rules::optional::filled")]
+    pub checks: Vec<Check>,
 }
 
 impl TypeDefinition {
     pub fn compile(&self) -> Result<RecordType, SchemaError> {
-        let Self { schema, policy, keyed, indexes, tally } = self.clone();
+        let Self { schema, policy, keyed, indexes, tally, checks } = self.clone();
         let tally = tally || keyed.as_ref().is_some_and(KeyRules::has_readers);
         let tally_since = tally.then_some(Timestamp::from_millis(0));
-        Ok(RecordType { policy, keyed, indexes, tally_since, ..RecordType::new(Schema::compile(&schema)?) })
+        Ok(RecordType { policy, keyed, indexes, tally_since, checks, ..RecordType::new(Schema::compile(&schema)?) })
     }
 }
 
@@ -55,6 +57,9 @@ impl Genesis {
                     return Err(wrong(&"the ledger sets 'converted' and 'accepted'; leave them out"));
                 }
             }
+            if self.rules < Check::SINCE && registry.record_types.get(name).is_some_and(RecordType::has_checks) {
+                return Err(wrong(&format_args!("a type has 'checks' from 'rules: {}' on", Check::SINCE)));
+            }
             if let Some(since) = definition.keyed.as_ref().map(KeyRules::since).filter(|since| *since > self.rules) {
                 return Err(wrong(&format_args!("a step has 'documents' from 'rules: {since}' on")));
             }
@@ -64,6 +69,7 @@ impl Genesis {
             let compiled = Schema::compile_by(&definition.schema, self.rules).and_then(|_| definition.compile());
             let record_type = compiled.map_err(|error| wrong(&format_args!("the schema: {error}")))?;
             record_type.check_definition(name, registry).map_err(|error| wrong(&error))?;
+            record_type.validate_checks(name, &registry.record_types).map_err(|error| wrong(&error))?;
             let held = record_type.policies().try_for_each(|policy| policy.check_roles(registry));
             held.and_then(|()| record_type.check_policies(registry))
                 .map_err(|error| wrong(&format_args!("a policy: {error}")))

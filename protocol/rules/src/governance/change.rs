@@ -5,7 +5,10 @@ use std::collections::BTreeSet;
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
 
-use crate::registry::{KeyRules, MemberStatus, NodeRole, Policy, Privacy, RecordType, Role};
+use crate::{
+    registry::{Check, KeyRules, MemberStatus, NodeRole, Policy, Privacy, RecordType, Role, TypeChecks},
+    schema::{Schema, SchemaError},
+};
 use minidlt_core::{
     content::Content,
     crypto::PublicKey,
@@ -178,7 +181,7 @@ pub struct SetRecordType {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revision: Option<u64>,
     /// A JSON Schema (draft 2020-12) with the keywords that record types may have.
-    #[schemars(with = "crate::schema::Schema")]
+    #[schemars(with = "Schema")]
     pub schema: Content,
     /// Who must sign a record of this type. If left out, only its author.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -192,26 +195,40 @@ pub struct SetRecordType {
     #[schemars(with = "KeyRules")]
     pub keyed: Option<KeyRules>,
     /// Fields that every node indexes; leave it out if there are none. From version 3 of the rules on.
-    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "not_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::optional::filled_if_signed")]
     pub indexes: Vec<String>,
     /// Gives it a tally, so that statements can be made. A tally stays, also if a later change leaves this out. From version
     /// 3 of the rules on.
     #[serde(default, skip_serializing_if = "is_false", deserialize_with = "not_false")]
     pub tally: bool,
+    /// Conditions that its records must meet; leave it out if there are none. From version 4 of the rules on.
+    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::optional::filled_if_signed")]
+    pub checks: Vec<Check>,
 }
 
 impl SetRecordType {
     /// A new type that has only a schema.
     pub fn new(name: Name, schema: Content) -> Self {
-        Self { name, revision: None, schema, policy: None, standing: None, keyed: None, indexes: vec![], tally: false }
+        let (revision, policy, standing, keyed, indexes, tally, checks) = Default::default();
+        Self { name, revision, schema, policy, standing, keyed, indexes, tally, checks }
     }
 
     /// The change that would leave a type as it is.
     pub fn of(name: Name, found: RecordType) -> Self {
-        let RecordType { schema, policy, keyed, indexes, tally_since, standing, revision } = found;
+        let RecordType { schema, policy, keyed, indexes, tally_since, standing, revision, checks, compiled: _ } = found;
         let standing = Some(standing).filter(|standing| !standing.is_active());
         let (schema, tally) = (schema.content().clone(), tally_since.is_some());
-        Self { name, revision: Some(revision), schema, policy, standing, keyed, indexes, tally }
+        Self { name, revision: Some(revision), schema, policy, standing, keyed, indexes, tally, checks }
+    }
+
+    /// The type without what the ledger adds to it, for checking records.
+    pub fn compile(&self) -> Result<RecordType, SchemaError> {
+        let Self { schema, policy, keyed, indexes, checks, .. } = self.clone();
+        Ok(RecordType { policy, keyed, indexes, checks, ..RecordType::new(Schema::compile(&schema)?) })
+    }
+
+    pub(crate) fn type_checks(&self) -> TypeChecks<'_> {
+        TypeChecks(&self.checks, self.keyed.as_ref())
     }
 }
 
@@ -243,9 +260,4 @@ impl AcceptRecordType {
 fn not_false<'de, D: Deserializer<'de>>(deserializer: D) -> Result<bool, D::Error> {
     let (is_signed, flag) = (!deserializer.is_human_readable(), bool::deserialize(deserializer)?);
     if is_signed && !flag { Err(D::Error::custom("'tally' is false; leave it out")) } else { Ok(flag) }
-}
-
-fn not_empty<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
-    let (is_signed, list) = (!deserializer.is_human_readable(), Vec::deserialize(deserializer)?);
-    if is_signed && list.is_empty() { Err(D::Error::custom("'indexes' is empty; leave it out")) } else { Ok(list) }
 }

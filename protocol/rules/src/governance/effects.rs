@@ -226,11 +226,12 @@ fn set_record_type(set: &SetRecordType, registry: &Registry, created: Timestamp)
     let begins = before.map_or(Timestamp::from_millis(0), |_| created.plus_millis(1));
     let has_tally = set.tally || set.keyed.as_ref().is_some_and(KeyRules::has_readers);
     let tally_since = before.and_then(|before| before.tally_since).or(has_tally.then_some(begins));
-    let (mut keyed, indexes) = (set.keyed.clone(), set.indexes.clone());
+    let (mut keyed, indexes, checks) = (set.keyed.clone(), set.indexes.clone(), set.checks.clone());
     if let Some(privacy) = keyed.as_mut().and_then(|rules| rules.private.as_mut()) {
         *privacy = before.map_or_else(|| privacy.as_written(), |before| privacy.replacing(before.privacy()));
     }
-    let after = RecordType { schema, policy, keyed, indexes, tally_since, standing, revision };
+    let after =
+        RecordType { policy, keyed, indexes, tally_since, standing, revision, checks, ..RecordType::new(schema) };
     if before.is_some_and(|before| after == RecordType { revision, ..before.clone() }) {
         return Err(ChangeRefused::Nothing(key()));
     }

@@ -6,7 +6,7 @@ use super::ca::CaRefused;
 use crate::{
     detail::coded,
     record_type::SchemaError,
-    registry::{DefinitionError, EntryKey, PolicyError, Role},
+    registry::{CheckError, DefinitionError, EntryKey, PolicyError, Role},
 };
 use minidlt_core::{
     crypto::KeyKind,
@@ -78,6 +78,7 @@ pub enum ChangeRefused {
         in_force: RulesVersion,
     },
     Schema(#[from] SchemaError),
+    BadCheck(CheckError),
 }
 
 coded! { ChangeRefused:
@@ -114,6 +115,7 @@ coded! { ChangeRefused:
         "members may have keys of {kind} from version {since} of the rules on, and version {in_force} is in force",
         since = kind.since();
     Schema(reason) => "bad-schema", "the schema: {reason}";
+    BadCheck(reason) => "bad-check", "{reason}";
 }
 
 fn list(roles: &[Role]) -> String {
@@ -144,7 +146,7 @@ impl ChangeRefused {
             Self::NoOrderer => "no-orderer-left",
             Self::TooMany { .. } => "too-many",
             Self::BadPolicy { .. } | Self::BadTypePolicy { .. } => "bad-policy",
-            Self::BadType { .. } => "bad-record-type",
+            Self::BadType { .. } | Self::BadCheck(_) => "bad-record-type",
             Self::Ca(_) | Self::BadCa { .. } => "bad-ca",
             Self::KeyKind { .. } => "key-kind",
             Self::Schema(_) => "bad-schema",

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use super::{
+    candidate::{Candidate, needs_ledger},
     changes::is_same,
     edit::{Edit, keyed_type},
     entry::{Entry, digest, entry_of},
@@ -12,6 +13,7 @@ use super::{
     revision::{Document, Moment, Revision},
     signing::Signing,
     table::RecordTable,
+    targets::Targets,
 };
 use crate::registry::Registry;
 use minidlt_core::{
@@ -58,15 +60,16 @@ impl From<EditRefused> for Failure {
 }
 
 /// Adds what the edits write to `writes`, which has that of earlier transactions of the block. If they conflict with the
-/// state, `writes` stays as it was.
+/// state, `writes` stays as it was. `fuel` is for their checks.
 pub fn apply(
     edits: &[Edit],
+    fuel: u64,
     origin: &Origin<'_>,
     reader: &(impl StateReader + ?Sized),
     writes: &mut Writes,
 ) -> Result<Result<(), EditRefused>, StateError> {
     let mut journal = Journal { origin, reader, writes, undo: Vec::new() };
-    match journal.apply(edits) {
+    match journal.apply(edits, fuel) {
         Ok(()) => Ok(Ok(())),
         Err(Failure::State(error)) => Err(error),
         Err(Failure::Edit(refused)) => {
@@ -86,16 +89,19 @@ struct Journal<'a, R: ?Sized> {
 }
 
 impl<R: StateReader + ?Sized> Journal<'_, R> {
-    fn apply(&mut self, edits: &[Edit]) -> Result<(), Failure> {
-        let (mut referring, registry) = (Vec::new(), self.origin.registry);
+    fn apply(&mut self, edits: &[Edit], mut fuel: u64) -> Result<(), Failure> {
+        let (mut referring, mut unchecked, registry) = (Vec::new(), Vec::new(), self.origin.registry);
         for (at, edit) in edits.iter().enumerate() {
             let name = &edit.record_type;
-            let (_, rules) = keyed_type(name, registry)?;
+            let (record_type, rules) = keyed_type(name, registry)?;
             let id = edit.id(rules, &self.origin.author.organisation).map_err(|error| error.of(at, name))?;
             let entry = self.table().entry(&id)?;
             check_standing(edit, entry.as_ref()).map_err(|error| error.of(at, &id))?;
             let current = entry.map(|entry| self.retire(&id, entry)).transpose()?;
             let next = self.next(edit, current).map_err(|error| error.of(at, &id))?;
+            if record_type.has_check(needs_ledger) {
+                unchecked.push((at, id.clone(), next.links.clone()));
+            }
             if next.cancelled || (rules.references.is_empty() && next.links.is_empty()) {
                 self.put_current(&id, &next);
             } else {
@@ -115,6 +121,16 @@ impl<R: StateReader + ?Sized> Journal<'_, R> {
             let kept = EarlierLinks::of(rules, &edits[at], &revision.links);
             let links = resolve(&self.table(), named, &revision.owner, &kept, is_recent, registry)?;
             self.put_current(&id, &Revision { links: links.map_err(|error| error.of(at, &id))?, ..revision });
+        }
+        // Checks see the records as the whole transaction leaves them.
+        for (at, id, links) in unchecked {
+            let edit @ Edit { content: Some(content), .. } = &edits[at] else { continue };
+            let (record_type, rules) = keyed_type(&edit.record_type, registry)?;
+            let candidate = Candidate::new(record_type, edit.before.as_ref(), content, registry.rules);
+            let (owner, kept) = (edit.owner(&self.origin.author.organisation), EarlierLinks::of(rules, edit, &links));
+            let targets = Targets::public(&self.table(), &candidate.named(rules), (owner, &kept), registry, &mut fuel)?;
+            let held = candidate.run(needs_ledger, &targets, self.origin.block.created, &mut fuel);
+            held.map_err(|error| EditRefusal::Schema(error).of(at, &id))?;
         }
         Ok(())
     }

@@ -6,6 +6,7 @@ use std::{cell::Cell, collections::BTreeSet};
 use serde_json::Value;
 
 use super::{
+    candidate::{Candidate, NO_DEADLINE},
     changes::{FieldChange, changes, is_same},
     consent::{Demand, check_parties, demands},
     edit::{Edit, check_size, keyed_type},
@@ -14,20 +15,21 @@ use super::{
     refusal::EditRefusal,
     revision::Revision,
     table::{RecordTable, split_name},
+    targets::{REVISION_BYTES, Targets, stored_size},
 };
 use crate::{
     registry::{KeyRules, RecordType, Registry},
     values::Formats,
 };
-use minidlt_core::{content::Content, types::Name};
+use minidlt_core::{
+    content::Content,
+    types::{Name, Timestamp},
+};
 use minidlt_state::{StateError, StateReader};
 
 /// Limit: bytes of a record's revisions with which a row is compared, to see whether it would bring one back. If it has
 /// more, the row must name its revision, or insist.
 pub const MAX_COMPARED_BYTES: usize = 4 << 20;
-/// About what a revision has besides its content, and what a link has.
-const REVISION_BYTES: usize = 256;
-const LINK_BYTES: usize = 64;
 
 /// Records with their contents: the public ones, or private ones at a holder.
 pub trait Revisions {
@@ -51,6 +53,15 @@ pub trait Revisions {
         of: (&Name, &[RecordId]),
         registry: &Registry,
     ) -> Result<Result<(), EditRefusal>, Self::Error>;
+    /// Reads these records for the checks of an edit.
+    fn targets(
+        &self,
+        named: &[Reference<'_>],
+        edit: &Edit,
+        of: (&Name, &[RecordId]),
+        registry: &Registry,
+        fuel: &mut u64,
+    ) -> Result<Targets, Self::Error>;
 }
 
 impl<R: StateReader + ?Sized> Revisions for RecordTable<'_, R> {
@@ -81,6 +92,19 @@ impl<R: StateReader + ?Sized> Revisions for RecordTable<'_, R> {
         let kept = rules.map(|(_, rules)| EarlierLinks::of(rules, edit, links)).unwrap_or_default();
         Ok(resolve(self, named, owner, &kept, None, registry)?.map(drop))
     }
+
+    fn targets(
+        &self,
+        named: &[Reference<'_>],
+        edit: &Edit,
+        (owner, links): (&Name, &[RecordId]),
+        registry: &Registry,
+        fuel: &mut u64,
+    ) -> Result<Targets, StateError> {
+        let rules = keyed_type(&edit.record_type, registry);
+        let kept = rules.map(|(_, rules)| EarlierLinks::of(rules, edit, links)).unwrap_or_default();
+        Targets::public(self, named, (owner, &kept), registry, fuel)
+    }
 }
 
 /// How the rows of a sheet are to be read.
@@ -99,6 +123,8 @@ pub struct Sheet<'a, T> {
     pub insist: bool,
     /// Whether the rows name records to be cancelled.
     pub cancel: bool,
+    /// The time for checks.
+    pub now: Timestamp,
 }
 
 pub struct RowToCompare {
@@ -136,9 +162,14 @@ pub struct Comparison {
     pub awaits: Vec<RecordId>,
     /// Like `awaits`, but other organisations have these keys, so no row need bring them.
     pub follows: Vec<RecordId>,
-    /// About how many bytes were read for it.
+    /// About how many bytes were read for it. Each look of its checks counts as one.
     pub read: usize,
+    /// Until when its checks hold.
+    pub deadline: Timestamp,
 }
+
+/// The `read` and `deadline` of the row that is being compared.
+type Notes<'a> = (&'a Cell<usize>, &'a Cell<Timestamp>);
 
 impl<T: Revisions> Sheet<'_, T> {
     pub fn compare(&self, row: &RowToCompare) -> Result<Comparison, T::Error> {
@@ -156,19 +187,23 @@ impl<T: Revisions> Sheet<'_, T> {
                     awaits: vec![],
                     follows: vec![],
                     read: 0,
+                    deadline: NO_DEADLINE,
                 });
             }
         };
         let current = self.table.current(&id)?;
-        let read = Cell::new(current.as_ref().map_or(0, size));
+        let read = Cell::new(current.as_ref().map_or(0, stored_size));
+        let deadline = Cell::new(NO_DEADLINE);
         let (changes, verdict) = match &current {
             None if rules.private.is_some() && !self.table.has_private() => {
                 (vec![], Verdict::Refused(EditRefusal::PrivateType))
             }
             None if row.revision.is_some() || self.cancel => (vec![], Verdict::Refused(EditRefusal::Missing)),
-            None => (vec![], self.check(&creation, &[])?.map_or_else(Verdict::Refused, Verdict::New)),
+            None => {
+                (vec![], self.check(&creation, &[], (&read, &deadline))?.map_or_else(Verdict::Refused, Verdict::New))
+            }
             Some(current) if self.cancel => (vec![], self.cancellation(row, current)),
-            Some(current) => self.against(row, &id, current, &read)?,
+            Some(current) => self.against(row, &id, current, (&read, &deadline))?,
         };
         let verdict = match verdict {
             Verdict::Refused(reason) if current.is_none() && row.owner.is_none() => {
@@ -182,7 +217,17 @@ impl<T: Revisions> Sheet<'_, T> {
         let kept = amended
             .map(|current| self.respelled(row, &json(&current.content), &json(&row.content)))
             .unwrap_or_default();
-        Ok(Comparison { id: Some(id), current, changes, kept, verdict, awaits, follows, read: read.get() })
+        Ok(Comparison {
+            id: Some(id),
+            current,
+            changes,
+            kept,
+            verdict,
+            awaits,
+            follows,
+            read: read.get(),
+            deadline: deadline.get(),
+        })
     }
 
     /// The `awaits` and `follows` of a row.
@@ -219,7 +264,7 @@ impl<T: Revisions> Sheet<'_, T> {
         row: &RowToCompare,
         id: &RecordId,
         current: &Revision,
-        read: &Cell<usize>,
+        notes @ (read, _): Notes<'_>,
     ) -> Result<(Vec<FieldChange>, Verdict), T::Error> {
         let (given, before) = (json(&row.content), json(&current.content));
         let applied_to = |before: &Value| {
@@ -236,7 +281,7 @@ impl<T: Revisions> Sheet<'_, T> {
                 read.set(read.get() + REVISION_BYTES);
                 return Ok(false);
             };
-            read.set(read.get() + size(&then));
+            read.set(read.get() + stored_size(&then));
             let then = json(&then.content);
             Ok::<_, T::Error>(is_same(&then, &applied_to(&then)))
         };
@@ -259,7 +304,9 @@ impl<T: Revisions> Sheet<'_, T> {
             Some(named) => Verdict::Refused(EditRefusal::Stale { named, found: current.revision }),
             None => {
                 let edit = current.edit(id.record_type.clone(), Some(Content::from_json(&content)));
-                match (self.check(&edit, &current.links)?, undoing()?) {
+                // Before the checks, whose fuel would count as history.
+                let undoing = undoing()?;
+                match (self.check(&edit, &current.links, notes)?, undoing) {
                     (Ok(demands), None) => Verdict::Changed(demands),
                     // Insisting would not help.
                     (Err(reason), Some(EditRefusal::Earlier { earlier })) => {
@@ -285,12 +332,17 @@ impl<T: Revisions> Sheet<'_, T> {
     }
 
     /// Makes the checks of the rules, except for references to the sheet's own type: other rows may bring those records.
-    fn check(&self, edit: &Edit, kept: &[RecordId]) -> Result<Result<Vec<Demand>, EditRefusal>, T::Error> {
-        let (name, record_type, rules) = self.record_type;
-        let checked = edit.content.as_ref().ok_or(EditRefusal::Nothing).and_then(|content| {
-            check_size(content)?;
-            let fits = record_type.schema.check_exactly(std::slice::from_ref(content));
-            fits.map_err(|(_, misfit)| EditRefusal::Schema(misfit))?;
+    fn check(
+        &self,
+        edit: &Edit,
+        kept: &[RecordId],
+        (read, deadline): Notes<'_>,
+    ) -> Result<Result<Vec<Demand>, EditRefusal>, T::Error> {
+        let ((name, record_type, rules), of) = (self.record_type, (edit.owner(self.author), kept));
+        let Some(content) = &edit.content else { return Ok(Err(EditRefusal::Nothing)) };
+        let candidate = Candidate::new(record_type, edit.before.as_ref(), content, self.registry.rules);
+        let checked = check_size(content).and_then(|()| {
+            candidate.check_schema().map_err(EditRefusal::Schema)?;
             check_parties(rules, content, self.registry)?;
             Ok((demands(edit, record_type, rules, self.author, self.registry.rules)?, references(rules, content)?))
         });
@@ -299,7 +351,19 @@ impl<T: Revisions> Sheet<'_, T> {
             Err(error) => return Ok(Err(error)),
         };
         let named = named.into_iter().filter(|(_, target, _)| *target != name).collect();
-        Ok(self.table.check_references(named, edit, (edit.owner(self.author), kept), self.registry)?.map(|()| demands))
+        if let Err(error) = self.table.check_references(named, edit, of, self.registry)? {
+            return Ok(Err(error));
+        }
+        let (mut named, full) = (candidate.named(rules), candidate.fuel());
+        let mut fuel = full;
+        let targets = match named.is_empty() {
+            true => Targets::default(),
+            false => self.table.targets(&named, edit, of, self.registry, &mut fuel)?,
+        };
+        let held = candidate.run(|_| true, &targets, self.now, &mut fuel).map(|until| deadline.set(until));
+        read.set(read.get() + (full - fuel) as usize);
+        named.retain(|(_, target, _)| *target != name);
+        Ok(held.map_err(EditRefusal::Schema).and_then(|()| targets.require(&named)).map(|()| demands))
     }
 }
 
@@ -311,10 +375,6 @@ pub fn merged(fields: Option<&BTreeSet<String>>, before: &Value, given: &Value) 
     // An empty cell may stand for an empty text.
     let kept = before.iter().filter(|(field, value)| !fields.contains(*field) || *value == "");
     kept.chain(given).map(|(field, value)| (field.clone(), value.clone())).collect()
-}
-
-fn size(revision: &Revision) -> usize {
-    REVISION_BYTES + revision.content.as_bytes().len() + revision.links.len() * LINK_BYTES
 }
 
 /// What was scanned can be decoded.

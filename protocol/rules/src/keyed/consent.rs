@@ -249,7 +249,7 @@ fn check_first(States { field, first, .. }: &States, content: &Value) -> Result<
 }
 
 /// The step from one content to the other. `None` if the state stays.
-fn step<'a>(states: &'a States, before: &Value, content: &Value) -> Result<Option<&'a Step>, EditRefusal> {
+pub(super) fn step<'a>(states: &'a States, before: &Value, content: &Value) -> Result<Option<&'a Step>, EditRefusal> {
     let (from, to) = (before.get(&states.field), content.get(&states.field));
     if is_same(from.unwrap_or_default(), to.unwrap_or_default()) {
         return Ok(None);

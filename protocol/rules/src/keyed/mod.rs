@@ -18,11 +18,13 @@
 //! | `revision`, `entry`, `table` | records in the state, now or at an earlier moment |
 //! | `links` | the records that references name |
 //! | `signing` | which of these the signers can have seen |
+//! | `targets`, `candidate` | the records that checks read, and which checks a content must pass |
 //! | `apply` | the execution of edits |
 //! | `compare` | what would become of the rows of a sheet |
 //! | `refusal` | why an edit is refused, or fails |
 
 mod apply;
+mod candidate;
 mod changes;
 mod compare;
 mod consent;
@@ -35,12 +37,22 @@ mod revision;
 mod signing;
 mod spelling;
 mod table;
+mod targets;
 
 /// The name in release 0.3.0.
 pub use self::compare::RowToCompare as Row;
-pub(crate) use self::{apply::are_same, compare::json, edit::check_size, id::TAGS, links::resolve};
+pub(crate) use self::{
+    apply::are_same,
+    candidate::{Candidate, needs_ledger},
+    compare::json,
+    edit::check_size,
+    id::TAGS,
+    links::resolve,
+    targets::{REVISION_BYTES, Target, pay_for_reading, stored_size},
+};
 pub use self::{
     apply::{Origin, apply},
+    candidate::NO_DEADLINE,
     changes::{FieldChange, changes, is_same, whole},
     compare::{Comparison, MAX_COMPARED_BYTES, Revisions, RowToCompare, Sheet, Verdict, merged},
     consent::{Consent, Demand, MAX_DEMANDS, check_parties, demands},
@@ -52,4 +64,5 @@ pub use self::{
     revision::{Document, Moment, Revision},
     spelling::{Misspelling, check_spelling},
     table::{Lookup, RecordTable, split_name},
+    targets::Targets,
 };

@@ -1,5 +1,6 @@
 //! Why an edit is refused, or fails.
 
+use minidlt_cel::FailureKind;
 use thiserror::Error;
 
 use super::id::KeyError;
@@ -27,6 +28,11 @@ pub enum EditRefused {
          version {0} is in force; the members can agree on newer ones (minidlt rules adopt 4)"
     )]
     PrivateTypes(RulesVersion),
+    #[error(
+        "checks and their deadlines need version 4 of the rules, and version {0} is in force; leave them out, or have the \
+         members agree on newer rules (minidlt rules adopt 4)"
+    )]
+    Checks(RulesVersion),
     #[error("records of type '{0}' have a key: submit them with the operation `revise`, as `minidlt submit` does")]
     HasKey(Name),
     #[error("records of type '{0}' have no key, so they cannot be amended or cancelled; submit them as plain records")]
@@ -70,6 +76,7 @@ pub enum EditRefusal {
     CancelledTarget { field: String, target: String },
     AmbiguousTarget { field: String, target: String, names: String },
     RecentTarget { field: String, target: String, name: String },
+    UnreadableTarget { field: String, target: String },
 
     Earlier { earlier: u64 },
     Irreversible { earlier: u64, reason: Box<Self> },
@@ -116,6 +123,8 @@ coded! { EditRefusal:
     RecentTarget { field, target, name } => "target-recent",
         "'{field}' names {target}, which several organisations have, and {name} is too recent to be sure that the signers \
          meant it; write the key with its owner, or sign anew in a minute";
+    UnreadableTarget { field, target } => "target-not-held",
+        "a check reads {target}, which '{field}' names, and your organisation does not hold it; have a holder submit this";
     Earlier { earlier } => "earlier-revision",
         "it would bring back revision {earlier}, which revision {next} replaced; insist if you mean that",
         next = earlier + 1;
@@ -138,10 +147,11 @@ impl EditRefused {
     /// A stable name for problem types and counters.
     pub fn kind(&self) -> &'static str {
         match self {
-            Self::Rules(_) | Self::StepDocuments(_) | Self::PrivateTypes(_) => "rules-too-old",
+            Self::Rules(_) | Self::StepDocuments(_) | Self::PrivateTypes(_) | Self::Checks(_) => "rules-too-old",
             Self::HasKey(_) | Self::NoKey(_) => "wrong-operation",
             Self::TooMany(_) => "oversized-transaction",
             Self::Unmeetable { .. } => "unknown-organisation",
+            Self::Edit { at: 1.., reason, .. } if reason.is_out_of_fuel() => "oversized-transaction",
             Self::Edit { reason, .. } => reason.kind(),
         }
     }
@@ -175,8 +185,14 @@ impl EditRefusal {
             | Self::NoTarget { .. }
             | Self::CancelledTarget { .. }
             | Self::RecentTarget { .. }
+            | Self::UnreadableTarget { .. }
             | Self::AmbiguousTarget { .. } => "bad-reference",
         }
+    }
+
+    /// Whether the fuel of checks ran out. Earlier rows may have used it, so clients then send fewer at once.
+    pub(crate) fn is_out_of_fuel(&self) -> bool {
+        matches!(self, Self::Schema(SchemaMismatch::Check(error)) if error.code == FailureKind::Cost.code())
     }
 
     /// Adds that the row of a sheet may mean the record of one of these organisations.

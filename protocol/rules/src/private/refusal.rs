@@ -91,6 +91,8 @@ pub enum PrivateRefused {
         "its public edits need people of organisations that would not see the batch; propose those edits separately"
     )]
     Outsiders,
+    #[error("a check of its type stops holding before the transaction expires; sign it with a shorter lifetime")]
+    Lifetime,
     /// `at` counts the edits of a batch, and then its private records.
     #[error("record {at}: {reason}")]
     Row { at: usize, reason: Box<Self> },
@@ -168,6 +170,10 @@ impl PrivateRefused {
             Self::OtherHolders => "wrong-holders",
             Self::Duplicate => "duplicate-key",
             Self::Ambiguous(_) => Self::AMBIGUOUS,
+            Self::Lifetime => "record-does-not-fit",
+            Self::Row { at: 1.., reason } if matches!(&**reason, Self::Edit(edit) if edit.is_out_of_fuel()) => {
+                "oversized-transaction"
+            }
             Self::Row { reason, .. } => reason.kind(),
         }
     }

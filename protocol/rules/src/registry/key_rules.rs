@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use super::{Policy, Privacy};
+use super::{Check, Policy, Privacy};
 use crate::detail::coded;
 use minidlt_core::{
     codec::clip,
@@ -79,6 +79,9 @@ pub struct Step {
     /// Whether documents or attachments may be added with it, by the same signatures. From version 4 of the rules on.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
     pub documents: Option<bool>,
+    /// Conditions for taking it. From version 4 of the rules on.
+    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::optional::filled_if_signed")]
+    pub checks: Vec<Check>,
 }
 
 /// Why the key, the references, the states or the indexes of a type are refused. The texts are in results of blocks.
@@ -145,7 +148,7 @@ impl KeyRules {
     /// The first version of the rules whose programs can read it.
     pub fn since(&self) -> RulesVersion {
         let mut steps = self.states.iter().flat_map(|states| &states.steps);
-        if self.private.is_some() || steps.any(|step| step.documents.is_some()) {
+        if self.private.is_some() || steps.any(|step| step.documents.is_some() || !step.checks.is_empty()) {
             RulesVersion::FOURTH
         } else {
             RulesVersion::THIRD

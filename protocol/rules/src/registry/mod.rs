@@ -4,6 +4,7 @@
 //! come from it. A [`Registry`] holds these entries in memory, with indexes over them. [`entries`] describes their form
 //! in the state.
 
+mod check;
 mod contract;
 mod entries;
 mod explanation;
@@ -14,13 +15,15 @@ mod privacy;
 mod record_type;
 mod role;
 mod rules;
+mod type_checks;
 mod validators;
 pub(crate) mod wording;
 
 use std::{collections::BTreeMap, sync::Arc};
 
-pub(crate) use self::policy::name_at;
+pub(crate) use self::{check::check_message, policy::name_at, type_checks::TypeChecks};
 pub use self::{
+    check::{Check, CheckCache, CheckError, CompiledCheck},
     contract::{Contract, ContractStatus, Module, ProposedUpdate, module_key},
     entries::{Entry, EntryKey, InvalidEntryKey},
     explanation::{Explanation, Requirement},
@@ -33,6 +36,7 @@ pub use self::{
     record_type::{MAX_BLOCK_CHECK_COST, RecordType, Records, SCHEMA_CHECK_COST},
     role::{NodeRole, OWN_ROLES_SINCE, OwnRole, Role, SignerRole, UnknownRole},
     rules::{Agreement, UnfitRules},
+    type_checks::{MAX_CHECK_FUEL, MAX_CHECK_MESSAGE_BYTES, MAX_CHECKS_COMPILE_COST, MAX_TYPE_CHECKS},
     validators::{REMEMBERED, VALIDATOR_UPDATE_DELAY, ValidatorEntry, ValidatorEpoch, ValidatorEpochs, epoch_at},
     wording::waits_for,
 };

@@ -7,12 +7,12 @@
 //! that it takes.
 
 use super::{
-    DefinitionError, KeyRules, MAX_INDEXED_FIELDS, MemberStatus, Policy, PolicyError, Privacy, Registry,
-    key_rules::check_fields,
+    Check, CheckCache, DefinitionError, KeyRules, MAX_INDEXED_FIELDS, MemberStatus, Policy, PolicyError, Privacy,
+    Registry, States, key_rules::check_fields,
 };
 use crate::schema::{MAX_BASIC_SUBSCHEMAS, MAX_CHECKS, MAX_COMPILE_COST, MAX_PATTERN_READS, Schema, ValidationCost};
 use minidlt_core::{
-    codec::MAX_DEPTH,
+    codec::{self, MAX_DEPTH, Profile},
     content::Content,
     limits::{MAX_BULK_TRANSACTION_BYTES, MAX_NAMED_PARTS, MAX_RECORDS},
     types::{Name, Timestamp},
@@ -42,6 +42,12 @@ pub struct RecordType {
     #[serde(default, skip_serializing_if = "MemberStatus::is_active")]
     pub standing: MemberStatus,
     pub revision: u64,
+    /// Conditions that its records must meet.
+    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::optional::filled_if_signed")]
+    pub checks: Vec<Check>,
+    /// A type with another schema or other checks needs a new one.
+    #[serde(skip)]
+    pub compiled: CheckCache,
 }
 
 /// Limit: most looks of all transactions in a block. A look compares one value with one part of a schema.
@@ -85,11 +91,26 @@ pub struct Records {
     pub bytes: usize,
 }
 
+impl Records {
+    /// The size of one record with these contents.
+    pub(crate) fn one<'a>(contents: impl IntoIterator<Item = &'a Content>) -> Self {
+        contents.into_iter().map(Content::as_bytes).fold(Self::default(), |sum, bytes| Self {
+            count: 1,
+            values: sum.values + codec::scan(bytes, Profile::Json).unwrap_or(0),
+            bytes: sum.bytes + bytes.len(),
+        })
+    }
+}
+
 impl RecordType {
     /// The first revision of a type that has only a schema.
     pub fn new(schema: Schema) -> Self {
-        let standing = MemberStatus::Active;
-        Self { schema, policy: None, keyed: None, indexes: vec![], tally_since: None, standing, revision: 0 }
+        let (policy, keyed, indexes, standing, checks, compiled) = Default::default();
+        Self { schema, policy, keyed, indexes, tally_since: None, standing, revision: 0, checks, compiled }
+    }
+
+    pub fn states(&self) -> Option<&States> {
+        self.keyed.as_ref()?.states.as_ref()
     }
 
     pub fn privacy(&self) -> Option<&Privacy> {
@@ -114,6 +135,12 @@ impl RecordType {
             policy.check(true)?;
             if self.standing.is_active() { policy.check_meetable(registry) } else { Ok(()) }
         })
+    }
+
+    /// The part of [`Self::check_definition`] that needs no registry.
+    pub fn check_lists(&self) -> Result<(), DefinitionError> {
+        check_fields("indexes", &self.indexes, (0, MAX_INDEXED_FIELDS))?;
+        self.keyed.as_ref().map_or(Ok(()), KeyRules::check)
     }
 
     /// Checks its key, references, states, indexes and holders, as the type `name`.

@@ -26,7 +26,11 @@ mod uri;
 
 use serde_json::Value;
 
-pub use self::{compile::MAX_SUBSCHEMAS, cost::MAX_NESTED_SCHEMAS, pattern::MAX_PATTERN_BYTES};
+pub use self::{
+    compile::MAX_SUBSCHEMAS,
+    cost::MAX_NESTED_SCHEMAS,
+    pattern::{MAX_PATTERN_BYTES, with_patterns},
+};
 use self::{datum::Datum, flaws::Flaws, part::Part};
 use super::{SchemaError, SchemaMismatch, cost::ValidationCost, pattern::PatternCompiler};
 
@@ -51,9 +55,14 @@ impl ExtendedSchema {
         }
     }
 
-    pub fn check(&self, record: Value) -> Result<(), SchemaMismatch> {
+    pub fn fits(&self, record: Value) -> bool {
+        check::faults(&self.parts, self.has_unevaluated, &Datum::from(record), None).is_empty()
+    }
+
+    /// Checks a record, or `only` these members of it.
+    pub fn check(&self, record: Value, only: Option<&[&str]>) -> Result<(), SchemaMismatch> {
         let record = Datum::from(record);
-        let faults = check::faults(&self.parts, self.has_unevaluated, &record);
+        let faults = check::faults(&self.parts, self.has_unevaluated, &record, only);
         if faults.is_empty() { Ok(()) } else { Err(faults.explain(&self.parts, &record)) }
     }
 }

@@ -1,5 +1,5 @@
-//! Why a record does not fit its schema. The words are only for people. They are in no block, and in no result that
-//! nodes compare.
+//! Why a record does not fit its schema or its checks. The words are only for people. They are in no block, and in no
+//! result that nodes compare.
 
 use serde_json::Value;
 use thiserror::Error;
@@ -24,6 +24,9 @@ pub enum SchemaMismatch {
     Checks { limit: u64 },
     #[error("its patterns read more than {MAX_PATTERN_READS} bytes; make the records smaller, or fewer")]
     PatternReads,
+    /// It fails one of the type's `checks`.
+    #[error("{}", .0.message)]
+    Check(Box<ErrorDetail>),
 }
 
 /// What is wrong at one place of a record.
@@ -51,6 +54,15 @@ impl Violation {
 }
 
 impl SchemaMismatch {
+    pub(crate) fn unreadable(error: impl ToString) -> Self {
+        Self::Value { at: "/".into(), reason: error.to_string(), details: Box::default() }
+    }
+
+    /// The part of the type that it is about.
+    pub(crate) fn part(&self) -> &'static str {
+        if matches!(self, Self::Check(_)) { "checks" } else { "schema" }
+    }
+
     /// Joins the first violations of a record. `count` is the number of all.
     pub(super) fn of(mut violations: impl Iterator<Item = Violation>, count: usize) -> Self {
         let first = violations.next().map(|first| (first.at.clone(), first.error.message.clone(), first.details()));
@@ -73,6 +85,7 @@ impl SchemaMismatch {
         match self {
             Self::Value { reason, details, .. } if details.is_empty() => vec![ErrorDetail::new("unfit-record", reason)],
             Self::Value { details, .. } => details.to_vec(),
+            Self::Check(error) => vec![ErrorDetail::clone(error)],
             Self::Checks { .. } | Self::PatternReads => vec![ErrorDetail::new("too-costly", self)],
         }
     }

@@ -1,6 +1,6 @@
 //! What a holder checks of a content before it endorses. That is no rule of blocks, because only holders can do it.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeMap, ops::RangeInclusive};
 
 use super::{
     holdings::{HeldRecord, Holdings, HoldingsError},
@@ -10,57 +10,106 @@ use super::{
     targets::Referrer,
 };
 use crate::{
-    keyed::{Edit, EditRefusal, Moment, RecordId, are_same, check_size, demands, json, keyed_type, references},
+    keyed::{
+        Candidate, Edit, EditRefusal, Moment, RecordId, Targets, are_same, check_size, demands, json, keyed_type,
+        needs_ledger, references,
+    },
     private::{PrivateEdit, PrivateRecord, PrivateRefused},
-    registry::{KeyRules, Policy, RecordType},
+    registry::{KeyRules, MAX_CHECK_FUEL, Policy, RecordType},
+    schema::SchemaMismatch,
 };
 use minidlt_core::{
     private::PrivateContent,
-    types::{Hash, Name, RulesVersion},
+    types::{Hash, Name, RulesVersion, Timestamp},
 };
 use minidlt_state::StateReader;
 
 const OTHER_KEY: PrivateRefused = PrivateRefused::Claim("its tag is not that of its key");
 
 type Row<'a> = (&'a PrivateRecord, &'a PrivateContent);
+/// The record of a row, its edit, and what that amends.
+type Revised = (RecordId, Edit, Option<HeldRecord>);
 
 impl<R: StateReader + ?Sized> Holdings<'_, R> {
     /// Checks what the private records of a transaction say of their contents: tags, holders, and the signatures that
-    /// they need. `edits` are its public ones, and `author` is an organisation.
-    pub fn check(&self, edits: &[Edit], rows: &[Row<'_>], author: &Name) -> Result<(), HoldingsError> {
+    /// they need. `edits` are its public ones, and `author` is an organisation. The checks of their types must hold
+    /// throughout its `lifetime`.
+    pub fn check(
+        &self,
+        edits: &[Edit],
+        rows: &[Row<'_>],
+        author: &Name,
+        lifetime: &RangeInclusive<Timestamp>,
+    ) -> Result<(), HoldingsError> {
         let in_row = |at: usize, error| match error {
             HoldingsError::Refused(refused) => {
                 refused.in_row((edits.len() + rows.len() > 1).then_some(edits.len() + at)).into()
             }
             other => other,
         };
-        let (mut batch, mut referring) = (BTreeSet::new(), Vec::new());
+        let (mut batch, mut revised, mut fuel) = (BTreeMap::new(), Vec::new(), MAX_CHECK_FUEL);
         for (at, row) in rows.iter().enumerate() {
-            let Some((id, edit)) = self.check_row(*row, author).map_err(|error| in_row(at, error))? else { continue };
-            if !batch.insert(id) {
+            let checked = self.check_row(*row, author, lifetime).map_err(|error| in_row(at, error))?;
+            let Some((id, edit, held)) = checked else { continue };
+            if batch.insert(id, &row.1.record).is_some() {
                 return Err(in_row(at, PrivateRefused::Duplicate.into()));
             }
-            // A joining holder cannot tell which references are new.
-            referring.extend((!row.0.joining.contains(self.own)).then_some((at, edit)));
+            revised.push((at, edit, held));
         }
         let rules_of = |edit: &Edit| keyed_type(&edit.record_type, self.registry).ok().map(|(_, rules)| rules);
-        let public = edits.iter().filter(|edit| edit.content.is_some());
-        batch.extend(public.filter_map(|edit| edit.id(rules_of(edit)?, author).ok()));
+        batch.extend(edits.iter().filter_map(|edit| edit.id(rules_of(edit)?, author).ok().zip(edit.content.as_ref())));
         // References come last, so the order of the rows does not matter.
-        referring.iter().try_for_each(|(at, edit)| {
-            let ((private, content), Some(rules)) = (rows[*at], rules_of(edit)) else { return Ok(()) };
-            let from = Referrer { edit, author, holders: &private.holders, batch: &batch, moment: Moment::LATEST };
-            let check = || Ok(self.check_targets(&Vec::from_iter(references(rules, &content.record)?), &from)??);
-            check().map_err(|error| in_row(*at, error))
+        revised.iter().try_for_each(|(at, edit, held)| {
+            let (held, holders) = (held.as_ref(), &rows[*at].0.holders);
+            let from = Referrer { edit, held, author, holders, batch: &batch, moment: Moment::LATEST };
+            self.check_content(rows[*at], &from, lifetime, &mut fuel).map_err(|error| in_row(*at, error))
         })
     }
 
-    /// Checks all but the references. Returns the record and the edit, if that is a creation or an amendment.
+    /// Checks the references of a creation or an amendment, and runs its type's checks on fuel from the `pool`.
+    fn check_content(
+        &self,
+        (private, PrivateContent { record, .. }): Row<'_>,
+        from: &Referrer<'_>,
+        lifetime: &RangeInclusive<Timestamp>,
+        pool: &mut u64,
+    ) -> Result<(), HoldingsError> {
+        let Ok((of, rules)) = keyed_type(&from.edit.record_type, self.registry) else { return Ok(()) };
+        let (is_joining, now) = (private.joining.contains(self.own), *lifetime.start());
+        let candidate = match is_joining {
+            true => Candidate::joining(of, record),
+            false => Candidate::new(of, from.edit.before.as_ref(), record, self.registry.rules),
+        };
+        if private.may_be_step(of, self.registry.rules) {
+            candidate.check_schema().map_err(EditRefusal::Schema)?;
+        }
+        let mut fuel = candidate.fuel().min(*pool);
+        *pool -= fuel;
+        if is_joining {
+            // It cannot tell which references are new, or which fields have changed.
+            candidate
+                .run(|uses| !needs_ledger(uses), &Targets::default(), now, &mut fuel)
+                .map_err(EditRefusal::Schema)?;
+        } else {
+            self.check_targets(&Vec::from_iter(references(rules, record)?), from)??;
+            let named = candidate.named(rules);
+            let targets = self.targets(&named, from, &mut fuel)?;
+            check_lifetime(candidate.run(|_| true, &targets, now, &mut fuel), lifetime)?;
+            if self.own == from.author {
+                targets.require(&named)?;
+            }
+        }
+        *pool += fuel;
+        Ok(())
+    }
+
+    /// Returns a creation or an amendment, which still needs [`Self::check_content`]. Other rows are checked in full.
     fn check_row(
         &self,
         row @ (private, content): Row<'_>,
         author: &Name,
-    ) -> Result<Option<(RecordId, Edit)>, HoldingsError> {
+        lifetime: &RangeInclusive<Timestamp>,
+    ) -> Result<Option<Revised>, HoldingsError> {
         let types = &self.registry.record_types;
         let Some((name, record_type)) = private.record_type.as_ref().and_then(|it| types.get_key_value(it)) else {
             return Ok(None);
@@ -69,9 +118,12 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         match (Scope::of(private).zip(tag), &record_type.keyed) {
             (Some((scope, tag)), Some(rules)) => {
                 let checked = self.check_revision(row, (scope, *tag), (record_type, rules), author)?;
-                return Ok(Some(checked).filter(|(_, edit)| edit.content.is_some()));
+                return Ok(Some(checked).filter(|(_, edit, _)| edit.content.is_some()));
             }
             _ if !private.is_secret() => {
+                let candidate = Candidate::new(record_type, None, &content.record, self.registry.rules);
+                let held = candidate.run(|_| true, &Targets::default(), *lifetime.start(), &mut candidate.fuel());
+                check_lifetime(held, lifetime)?;
                 check_needs(row, name, record_type.policy_for_private(&content.record), author)?
             }
             _ if content.attachments.is_empty() => check_needs(row, name, None, author)?,
@@ -86,7 +138,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         (scope, tag): (Scope, Hash),
         (record_type, rules): (&RecordType, &KeyRules),
         author: &Name,
-    ) -> Result<(RecordId, Edit), HoldingsError> {
+    ) -> Result<Revised, HoldingsError> {
         let (registry, before, replaced) = (self.registry, private.holders_before(), self.replaced(private, &scope)?);
         let owner = replaced.as_ref().map(|entry| entry.owner.clone());
         let mut edit = Edit { owner, ..Edit::create(scope.record_type.clone(), content.record.clone()) };
@@ -98,13 +150,14 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
             if named.is_none_or(|named| !named.contains(self.own)) {
                 return Err(PrivateRefused::OtherHolders.into());
             }
-            return self.check_unique(&id, &scope, Some(&tag), author).map(|()| (id, edit));
+            return self.check_unique(&id, &scope, Some(&tag), author).map(|()| (id, edit, None));
         }
         if registry.rules >= RulesVersion::FOURTH {
             edit.documents.clone_from(&content.attachments);
         }
-        match replaced {
-            Some(last) => self.add_replaced(&mut edit, row, &HeldRecord { id: id.clone(), scope, tag, last })?,
+        let held = replaced.map(|last| HeldRecord { id: id.clone(), scope: scope.clone(), tag, last });
+        match &held {
+            Some(held) => self.add_replaced(&mut edit, row, held)?,
             None if self.tag(&scope, &id)?.ok_or(PrivateRefused::NotHere)? != tag => return Err(OTHER_KEY.into()),
             None if rules.private.is_some() => self.check_unique(&id, &scope, Some(&tag), author)?,
             None => {}
@@ -122,7 +175,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         }
         let demands = demands(&edit, record_type, rules, author, registry.rules)?;
         check_needs(row, &id.record_type, demands.into_iter().map(|demand| demand.policy), author)?;
-        Ok((id, edit))
+        Ok((id, edit, held))
     }
 
     /// The entry that a revision replaces. Its holders are checked before any content is read, or others could test
@@ -160,6 +213,13 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         (edit.replaces, edit.before) = (Some(entry.revision), Some(before.record));
         Ok(())
     }
+}
+
+fn check_lifetime(
+    held: Result<Timestamp, SchemaMismatch>,
+    lifetime: &RangeInclusive<Timestamp>,
+) -> Result<(), PrivateRefused> {
+    if held.map_err(EditRefusal::Schema)? < *lifetime.end() { Err(PrivateRefused::Lifetime) } else { Ok(()) }
 }
 
 fn check_needs(

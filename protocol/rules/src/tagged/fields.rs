@@ -19,11 +19,14 @@ use crate::{
     registry::Policy,
 };
 use minidlt_core::{
-    limits::MAX_HOLDERS,
+    limits::{MAX_HOLDERS, MAX_LIFETIME_MILLIS, PROPOSAL_LIFETIME_MILLIS},
     private::Attachment,
-    types::{Hash, Identity, Name},
+    types::{Hash, Identity, Name, Timestamp},
 };
 use minidlt_state::StateReader;
+
+/// The time that may pass between comparing a row and signing it.
+const SIGNING_MILLIS: u64 = 3_600_000;
 
 /// The fields of the operation `private` that only a holder's node can tell.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -33,6 +36,12 @@ pub struct PrivateFields {
     pub keyed: Option<PrivateEdit>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub needs: Option<Policy>,
+    /// Only if a check stops holding within about a day, because all members see it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub deadline: Option<Timestamp>,
+    /// The `deadline` of a transaction that waits for people, and lives for up to 14 days.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub proposal_deadline: Option<Timestamp>,
     /// This and the rest come only if the request has `private`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub holders: Vec<Name>,
@@ -50,9 +59,15 @@ pub struct PrivateFields {
 }
 
 impl PrivateFields {
+    /// With the deadlines of a content whose checks hold `until` then.
+    pub fn holding_until(self, until: Timestamp, now: Timestamp) -> Self {
+        let within = |lifetime: u64| (until < now.plus_millis(lifetime + SIGNING_MILLIS)).then_some(until);
+        Self { deadline: within(MAX_LIFETIME_MILLIS), proposal_deadline: within(PROPOSAL_LIFETIME_MILLIS), ..self }
+    }
+
     /// The record whose content has this root.
     pub fn record(&self, record_type: &Name, root: Hash) -> PrivateRecord {
-        let Self { keyed, needs, holders, readers, first_holders, joining, leaving, attachments: _ } = self.clone();
+        let Self { keyed, needs, holders, readers, first_holders, joining, leaving, deadline, .. } = self.clone();
         let record_type = Some(record_type.clone());
         PrivateRecord {
             root,
@@ -65,6 +80,7 @@ impl PrivateFields {
             first_holders,
             joining,
             leaving,
+            deadline,
         }
     }
 }
@@ -103,7 +119,7 @@ impl<R: StateReader + ?Sized> Sheet<'_, RecordView<'_, R>> {
         fields.readers = rules.private.iter().flat_map(|it| it.readers_for(&fields.holders, self.registry)).collect();
         fields.needs = needs(name, demands.iter().map(|demand| demand.policy.clone()), &fields.holders, self.author)?;
         fields.record(name, Hash::ZERO).permit(author, self.registry)?;
-        Ok(Some(fields))
+        Ok(Some(fields.holding_until(compared.deadline, self.now)))
     }
 
     fn of_creation(

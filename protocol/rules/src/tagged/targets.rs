@@ -1,26 +1,31 @@
-//! Which records a private record may name.
+//! Which records a private record may name, and which its checks read.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
-    holdings::{HeldRecord, Holdings, HoldingsError},
+    holdings::{HeldRecord, Holdings, HoldingsError, back_from},
     table::Standing,
 };
 use crate::keyed::{
-    EarlierLinks, Edit, EditRefusal, Lookup, Moment, RecordId, RecordTable, Reference, keyed_type, references, resolve,
-    split_name,
+    EarlierLinks, Edit, EditRefusal, Lookup, Moment, REVISION_BYTES, RecordId, RecordTable, Reference, Target, Targets,
+    keyed_type, pay_for_reading, references, resolve, split_name, stored_size,
 };
-use minidlt_core::types::Name;
+use minidlt_core::{content::Content, types::Name};
 use minidlt_state::StateReader;
+
+/// Most bytes of earlier revisions that are read to find since when a record has had a reference.
+const HISTORY_BYTES: usize = 128 << 10;
 
 /// A private edit whose references are checked.
 pub(super) struct Referrer<'a> {
     pub edit: &'a Edit,
+    /// The record that it amends.
+    pub held: Option<&'a HeldRecord>,
     pub author: &'a Name,
     /// Unless its type is private, it names only private records with these holders.
     pub holders: &'a [Name],
     /// The records that its transaction creates or amends.
-    pub batch: &'a BTreeSet<RecordId>,
+    pub batch: &'a BTreeMap<RecordId, &'a Content>,
     pub moment: Moment,
 }
 
@@ -55,25 +60,120 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
     /// The status of a private target. One that this holder need not have counts as active.
     fn status_of(
         &self,
-        (_, target, name): &Reference<'_>,
+        reference @ (_, target, name): &Reference<'_>,
         from: &Referrer<'_>,
     ) -> Result<Option<Standing>, HoldingsError> {
-        let Ok((_, rules)) = keyed_type(target, self.registry) else { return Ok(None) };
-        let ((key, named), owner) = (split_name(name, rules, self.registry), from.edit.owner(from.author));
-        let is_in_batch = |owner| from.batch.contains(&RecordId::new(target, rules, key.into(), owner));
-        if is_in_batch(named.as_ref().unwrap_or(owner)) || is_in_batch(named.as_ref().unwrap_or(from.author)) {
+        let owner = from.edit.owner(from.author);
+        if [owner, from.author].into_iter().any(|owner| self.in_batch(reference, owner, from).is_some()) {
             return Ok(Some(Standing::Active));
         }
-        let (is_private, is_author) =
-            (self.registry.privacy(&from.edit.record_type).is_some(), self.own == from.author);
-        let holders = if is_private { &[] } else { from.holders };
-        // Otherwise an author could ask which keys this organisation shares with others.
-        let counts = |held: &HeldRecord| is_author || held.holders().contains(from.author);
-        Ok(match self.lookup((target, name, owner), (holders, from.moment), counts)? {
+        let among = (self.target_holders(from), from.moment);
+        Ok(match self.lookup((target, name, owner), among, |held| self.is_shared(held, from))? {
             Lookup::Found(_, all) => all.iter().map(|held| held.last.standing).min_by_key(|it| *it != Standing::Active),
             Lookup::Missing | Lookup::Ambiguous(_) => {
-                (!is_author && is_private && rules.private.is_some()).then_some(Standing::Active)
+                let are_private =
+                    [&from.edit.record_type, *target].iter().all(|it| self.registry.privacy(it).is_some());
+                (self.own != from.author && are_private).then_some(Standing::Active)
             }
         })
+    }
+
+    fn in_batch(&self, (_, target, name): &Reference<'_>, owner: &Name, from: &Referrer<'_>) -> Option<RecordId> {
+        let (_, rules) = keyed_type(target, self.registry).ok()?;
+        let (key, named) = split_name(name, rules, self.registry);
+        Some(RecordId::new(target, rules, key.into(), named.as_ref().unwrap_or(owner)))
+            .filter(|id| from.batch.contains_key(id))
+    }
+
+    fn target_holders<'h>(&self, from: &Referrer<'h>) -> &'h [Name] {
+        if self.registry.privacy(&from.edit.record_type).is_some() { &[] } else { from.holders }
+    }
+
+    /// Only records that the author holds count. Otherwise it could probe those that this organisation has with others.
+    fn is_shared(&self, held: &HeldRecord, from: &Referrer<'_>) -> bool {
+        self.own == from.author || held.holders().contains(from.author)
+    }
+
+    /// The record that a reference meant at a moment. `None` if this organisation does not have it.
+    pub(super) fn link(
+        &self,
+        (_, target, name): &Reference<'_>,
+        owner: &Name,
+        among @ (_, moment): (&[Name], Moment),
+        counts: impl Fn(&HeldRecord) -> bool,
+    ) -> Result<Option<RecordId>, HoldingsError> {
+        let Ok((_, rules)) = keyed_type(target, self.registry) else { return Ok(None) };
+        let cancelled = match RecordTable::at(self.reader, moment).find((target, rules), name, owner, self.registry)? {
+            Lookup::Found(id, found) if !found.cancelled => return Ok(Some(id)),
+            Lookup::Found(id, _) => Some(id),
+            Lookup::Missing | Lookup::Ambiguous(_) => None,
+        };
+        let private = self.lookup((target, name, owner), among, counts)?;
+        Ok(if let Lookup::Found(id, _) = private { Some(id) } else { cancelled })
+    }
+
+    /// Reads those of these records that both this organisation and the author's have.
+    pub(super) fn targets(
+        &self,
+        named: &[Reference<'_>],
+        from: &Referrer<'_>,
+        fuel: &mut u64,
+    ) -> Result<Targets, HoldingsError> {
+        let (owner, holders, since) =
+            (from.edit.owner(from.author), self.target_holders(from), self.since(named, from, fuel)?);
+        Targets::read(named, self.registry, fuel, |at| {
+            let link = |moment| self.link(&named[at], owner, (holders, moment), |held| self.is_shared(held, from));
+            // A record that took the same key later must not redirect a reference.
+            let kept = since.get(&at).copied().map(link).transpose()?.flatten();
+            let id = match kept.or_else(|| self.in_batch(&named[at], owner, from)) {
+                None => link(from.moment)?.or_else(|| self.in_batch(&named[at], from.author, from)),
+                found => found,
+            };
+            id.map_or(Ok(None), |id| self.target(id, from))
+        })
+    }
+
+    /// Since when the amended record has had each of these references, by their positions.
+    fn since(
+        &self,
+        named: &[Reference<'_>],
+        from: &Referrer<'_>,
+        fuel: &mut u64,
+    ) -> Result<BTreeMap<usize, Moment>, HoldingsError> {
+        let (mut kept, mut since, mut bytes) = (BTreeSet::from_iter(0..named.len()), BTreeMap::new(), 0);
+        let (Some(held), Ok((_, rules))) = (from.held, keyed_type(&from.edit.record_type, self.registry)) else {
+            return Ok(since);
+        };
+        let mut revisions = back_from(held.last.revision);
+        while let Some(revision) = revisions.next().filter(|_| !kept.is_empty() && bytes < HISTORY_BYTES) {
+            let (entry, content) = match self.revision(held, revision) {
+                // A revision that was lost must not block the record.
+                Ok(None) | Err(HoldingsError::Refused(_)) => break,
+                Ok(Some(found)) => found,
+                Err(error) => return Err(error),
+            };
+            let then = references(rules, &content.record).unwrap_or_default();
+            kept.retain(|at| then.contains(&named[*at]));
+            since.extend(kept.iter().map(|at| (*at, entry.moment())));
+            bytes += REVISION_BYTES + content.size();
+        }
+        pay_for_reading(bytes, fuel);
+        Ok(since)
+    }
+
+    fn target(&self, id: RecordId, from: &Referrer<'_>) -> Result<Option<Target>, HoldingsError> {
+        let target = |content: &Content| (id.clone(), content.clone(), REVISION_BYTES + content.as_bytes().len());
+        if let Some(content) = from.batch.get(&id) {
+            return Ok(Some(target(content)));
+        }
+        let public = RecordTable::at(self.reader, from.moment).get(&id)?;
+        if public.as_ref().is_none_or(|found| found.cancelled) {
+            let mut all = self.namesakes((&id.record_type, &id.key), self.target_holders(from), from.moment)?;
+            all.retain(|held| held.id == id && held.last.standing != Standing::Purged && self.is_shared(held, from));
+            if let Some(held) = self.choose(all)? {
+                return Ok(self.revision(&held, held.last.revision)?.map(|(_, content)| target(&content.record)));
+            }
+        }
+        Ok(public.map(|found| (id, found.content.clone(), stored_size(&found))))
     }
 }

@@ -9,8 +9,8 @@ use super::{
 };
 use crate::{
     keyed::{
-        Document, Edit, EditRefusal, Lookup, Moment, RecordId, RecordTable, Reference, Revision, Revisions, keyed_type,
-        references,
+        Document, Edit, EditRefusal, Lookup, Moment, RecordId, RecordTable, Reference, Revision, Revisions, Targets,
+        keyed_type, references,
     },
     private::PrivateRefused,
     registry::Registry,
@@ -202,29 +202,29 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
         }
         let mut links = BTreeSet::new();
         for (reference, moment) in since {
-            links.extend(link(holdings, &reference, &found.revision.owner, moment)?);
+            links.extend(holdings.link(&reference, &found.revision.owner, (&[], moment), |_| true)?);
         }
         (found.revision.links, found.revision.documents) = (Vec::from_iter(links), documents);
         Ok(found)
     }
-}
 
-/// The record that a reference meant at a moment. `None` if this organisation does not have it.
-fn link<R: StateReader + ?Sized>(
-    holdings: &Holdings<'_, R>,
-    (_, target, name): &Reference<'_>,
-    owner: &Name,
-    moment: Moment,
-) -> Result<Option<RecordId>, HoldingsError> {
-    let Ok((_, rules)) = keyed_type(target, holdings.registry) else { return Ok(None) };
-    let cancelled =
-        match RecordTable::at(holdings.reader, moment).find((target, rules), name, owner, holdings.registry)? {
-            Lookup::Found(id, found) if !found.cancelled => return Ok(Some(id)),
-            Lookup::Found(id, _) => Some(id),
-            Lookup::Missing | Lookup::Ambiguous(_) => None,
+    /// Looks at the references of a private edit. `None` if it is public.
+    fn as_referrer<T>(
+        &self,
+        edit: &Edit,
+        look: impl FnOnce(&Holdings<'a, R>, &Referrer<'_>) -> Result<T, HoldingsError>,
+    ) -> Result<Option<T>, HoldingsError> {
+        let (Some(holdings), Ok((_, rules))) = (self.private, keyed_type(&edit.record_type, self.registry)) else {
+            return Ok(None);
         };
-    let private = holdings.lookup((target, name, owner), (&[], moment), |_| true)?;
-    Ok(if let Lookup::Found(id, _) = private { Some(id) } else { cancelled })
+        let id = edit.id(rules, holdings.own)?;
+        let held = self.held(&id)?;
+        let (held, batch) = (held.as_ref(), &BTreeMap::new());
+        let holders = held.map_or(self.holders, HeldRecord::holders);
+        let is_private = !holders.is_empty() || (rules.private.is_some() && self.public().standing(&id)?.is_none());
+        let from = Referrer { edit, held, author: holdings.own, holders, batch, moment: self.moment };
+        is_private.then(|| look(holdings, &from)).transpose()
+    }
 }
 
 impl<R: StateReader + ?Sized> Revisions for RecordView<'_, R> {
@@ -258,18 +258,23 @@ impl<R: StateReader + ?Sized> Revisions for RecordView<'_, R> {
         of: (&Name, &[RecordId]),
         registry: &Registry,
     ) -> Result<Result<(), EditRefusal>, HoldingsError> {
-        if let Some(holdings) = self.private.filter(|_| !named.is_empty())
-            && let Ok((_, rules)) = keyed_type(&edit.record_type, registry)
+        if !named.is_empty()
+            && let Some(checked) = self.as_referrer(edit, |holdings, from| holdings.check_targets(&named, from))?
         {
-            let id = edit.id(rules, holdings.own)?;
-            let held = self.held(&id)?;
-            let holders = held.as_ref().map_or(self.holders, HeldRecord::holders);
-            if !holders.is_empty() || (rules.private.is_some() && self.public().standing(&id)?.is_none()) {
-                let from =
-                    Referrer { edit, author: holdings.own, holders, batch: &BTreeSet::new(), moment: self.moment };
-                return holdings.check_targets(&named, &from);
-            }
+            return Ok(checked);
         }
         Ok(self.public().check_references(named, edit, of, registry)?)
+    }
+
+    fn targets(
+        &self,
+        named: &[Reference<'_>],
+        edit: &Edit,
+        of: (&Name, &[RecordId]),
+        registry: &Registry,
+        fuel: &mut u64,
+    ) -> Result<Targets, HoldingsError> {
+        let private = self.as_referrer(edit, |holdings, from| holdings.targets(named, from, fuel))?;
+        Ok(private.map_or_else(|| self.public().targets(named, edit, of, registry, fuel), Ok)?)
     }
 }

@@ -6,10 +6,9 @@ use crate::{
     governance::{Change, ChangeRefused},
     keyed::Demand,
     record_type::{MAX_BLOCK_CHECK_COST, Records, SCHEMA_CHECK_COST, Schema},
-    registry::{Policy, Registry},
+    registry::{MAX_CHECK_FUEL, MAX_CHECKS_COMPILE_COST, Policy, RecordType, Registry},
 };
 use minidlt_core::{
-    codec::{self, Profile},
     private::PrivateContent,
     types::{Name, RulesVersion},
 };
@@ -57,13 +56,14 @@ impl Weight {
 impl Transaction {
     pub fn weight(&self, registry: &Registry) -> Weight {
         let has_ca = matches!(&self.effect, Effect::Change(change) if matches!(**change, Change::AddOrganisation(_) | Change::ChangeOrganisation(_)));
-        if has_ca || self.module_bytes() > 0 || self.new_schema(registry).is_some() {
+        if has_ca || self.module_bytes() > 0 || self.new_schema(registry).is_some() || self.with_type_checks().is_some()
+        {
             return Weight::Heavy;
         }
         let edits = self.effect.edits().map_or(0, |edits| edits.count() as u64);
         let values = self.typed_records().map(|(_, records)| records.values).sum::<usize>();
         let values = values + VALUES_PER_PRIVATE_RECORD * self.private_records().len();
-        Weight::of(self.records_cost(registry).saturating_sub(BULK_COST_PER_EDIT * edits), values, self.size())
+        Weight::of(self.usual_cost(registry).saturating_sub(BULK_COST_PER_EDIT * edits), values, self.size())
     }
 
     /// The weight of checking the contents of its private records.
@@ -77,21 +77,21 @@ impl Transaction {
             let Some(found) = private.record_type.as_ref().and_then(|it| registry.record_types.get(it)) else {
                 continue;
             };
-            let record = content.record.as_bytes();
-            let size =
-                Records { count: 1, values: codec::scan(record, Profile::Json).unwrap_or(0), bytes: record.len() };
+            let size = Records::one([&content.record]);
+            looks += found.usual_check_cost(&size);
             looks += found.validation_cost(&size).max(found.revision_cost(&size)) + found.rereading_cost(&size);
             (values, bytes) = (values + size.values, bytes + size.bytes);
         }
         Weight::of(looks.saturating_sub(BULK_COST_PER_EDIT * contents.len().saturating_sub(1) as u64), values, bytes)
     }
 
-    /// Refuses what the rules in force allow, but would take too much time or memory to verify. This is a check on arrival
-    /// only, and never refuses a light transaction.
+    /// Refuses what the rules in force allow, but would take too much time or memory to verify, or could not work.
+    /// This is a check on arrival only, and never refuses a light transaction.
     pub fn check_cost(&self, registry: &Registry) -> Result<(), Refusal> {
         if let Some(set) = self.new_schema(registry).filter(|_| registry.rules < RulesVersion::FOURTH) {
             Schema::compile_by(&set.schema, RulesVersion::FOURTH).map_err(ChangeRefused::from)?;
         }
+        self.check_refs(registry)?;
         let has_too_many = |content: &Content| content.in_place().is_ok_and(|json| json.objects() > MAX_OBJECTS);
         if let Effect::Records { record_type: Some(_), records } = &self.effect
             && records.values > MAX_OBJECTS
@@ -111,12 +111,24 @@ impl Transaction {
         plain.into_iter().chain(keyed.iter().map(|(name, records)| (name, records)))
     }
 
+    fn sum_by_type(&self, registry: &Registry, looks: fn(&RecordType, &Records) -> u64) -> u64 {
+        let each = self.typed_records().filter_map(|(name, size)| Some(looks(registry.record_types.get(name)?, size)));
+        each.fold(0, u64::saturating_add)
+    }
+
+    /// The fuel for the checks of its public records.
+    pub(super) fn check_fuel(&self, registry: &Registry) -> u64 {
+        self.sum_by_type(registry, RecordType::check_fuel).min(MAX_CHECK_FUEL)
+    }
+
+    fn usual_cost(&self, registry: &Registry) -> u64 {
+        self.records_cost(registry).saturating_add(self.sum_by_type(registry, RecordType::usual_check_cost))
+    }
+
     /// The looks for its public records from version 4 of the rules on. What fitted a block before still does.
     fn records_cost(&self, registry: &Registry) -> u64 {
-        let of_type =
-            |(name, records): (&Name, &Records)| Some(registry.record_types.get(name)?.rereading_cost(records));
-        let Some(added) = self.typed_records().filter_map(of_type).reduce(u64::saturating_add) else { return 0 };
-        let base = self.base_cost(registry);
+        let base = self.typed_records().next().map_or(0, |_| self.base_cost(registry));
+        let added = self.sum_by_type(registry, RecordType::rereading_cost);
         base + added.min(MAX_BLOCK_CHECK_COST.saturating_sub(base))
     }
 
@@ -174,7 +186,7 @@ impl Transaction {
         };
         let tagged = self.private_records().iter().filter(|it| it.keyed.is_some() || it.needs.is_some()).count() as u64;
         // Any batch fits a block by itself.
-        public + (tagged * TAGGED_COST).min(MAX_BLOCK_CHECK_COST.saturating_sub(public))
+        public + (tagged * TAGGED_COST + self.check_fuel(registry)).min(MAX_BLOCK_CHECK_COST.saturating_sub(public))
     }
 
     fn base_cost(&self, registry: &Registry) -> u64 {
@@ -183,6 +195,7 @@ impl Transaction {
                 registry.record_types.get(name).map_or(0, |record_type| record_type.validation_cost(records))
             }
             Effect::Revise { edits, .. } => edits.cost(registry),
+            Effect::Change(_) if self.with_type_checks().is_some() => SCHEMA_CHECK_COST + MAX_CHECKS_COMPILE_COST,
             Effect::Change(change) if matches!(**change, Change::SetRecordType(_)) => SCHEMA_CHECK_COST,
             // The first version of the rules does not count them.
             Effect::Change(_) if registry.rules.is_first() => 0,
@@ -215,6 +228,6 @@ impl Transaction {
     /// The room that it takes as a proposal, in bytes. Its records are checked again at each start, so costly ones count
     /// as the ordinary ones that take as long.
     pub fn proposal_size(&self, registry: &Registry) -> usize {
-        self.waiting_size().max((self.records_cost(registry).min(MAX_BLOCK_CHECK_COST) / BULK_COST_PER_BYTE) as usize)
+        self.waiting_size().max((self.usual_cost(registry).min(MAX_BLOCK_CHECK_COST) / BULK_COST_PER_BYTE) as usize)
     }
 }

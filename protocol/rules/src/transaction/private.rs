@@ -172,7 +172,9 @@ impl Transaction {
     ) -> Result<Result<(), Refusal>, StateError> {
         let rows: Vec<_> = self.private_records().iter().zip(contents).collect();
         let edits = if rows.is_empty() { Ok(vec![]) } else { self.edits() };
-        match edits.map(|edits| holdings.check(&edits, &rows, &self.author.organisation)) {
+        match edits
+            .map(|edits| holdings.check(&edits, &rows, &self.author.organisation, &(self.created..=self.expires)))
+        {
             Ok(Ok(())) => Ok(Ok(())),
             Ok(Err(HoldingsError::State(error))) => Err(error),
             Ok(Err(HoldingsError::Refused(refused))) => Ok(Err(refused.into())),

@@ -4,12 +4,12 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use super::{Content, Operation, Refusal, Transaction};
 use crate::{
-    keyed::{self, Consent, Edit, EditRefusal, EditRefused, Edits, Moment, Origin},
+    keyed::{self, Candidate, Consent, Edit, EditRefusal, EditRefused, Edits, Moment, Origin, Targets, needs_ledger},
     record_type::{self, MAX_BLOCK_CHECK_COST, SchemaMismatch},
     registry::Registry,
     tagged::TagTable,
 };
-use minidlt_core::types::Name;
+use minidlt_core::types::{Name, Timestamp};
 use minidlt_state::{StateError, StateReader, Writes};
 
 impl Transaction {
@@ -35,8 +35,45 @@ impl Transaction {
         permit(sizes, registry)?;
         let (edits, author) = (self.edits()?, &self.author.organisation);
         check_public(&edits, registry)?;
-        check_schemas(&edits, author, registry)?;
+        self.check_edited(&edits, registry)?;
         Ok(Some(Consent::of(&edits, sizes, author, registry)?.into()))
+    }
+
+    /// Checks each new content against its schema, and runs the checks that need no ledger. What it replaces may be of an
+    /// earlier schema.
+    fn check_edited(&self, edits: &[Edit], registry: &Registry) -> Result<(), Refusal> {
+        let refused = |at: usize, mismatch| {
+            let (name, author) = (&edits[at].record_type, &self.author.organisation);
+            let id = keyed::keyed_type(name, registry).ok().and_then(|(_, rules)| edits[at].id(rules, author).ok());
+            EditRefusal::Schema(mismatch).of(at, &id.map_or_else(|| name.to_string(), |id| id.to_string()))
+        };
+        let mut by_type: BTreeMap<&Name, (Vec<usize>, Vec<Content>)> = BTreeMap::new();
+        let (mut candidates, mut fuel) = (Vec::new(), self.check_fuel(registry));
+        for (at, edit) in edits.iter().enumerate() {
+            let (of, Some(content)) = (record_type::active(&edit.record_type, registry)?, &edit.content) else {
+                continue;
+            };
+            let candidate = Candidate::new(of, edit.before.as_ref(), content, registry.rules);
+            if candidate.step_fit().cloned().transpose().map_err(|mismatch| refused(at, mismatch))?.is_none() {
+                let (places, contents) = by_type.entry(&edit.record_type).or_default();
+                places.push(at);
+                contents.push(content.clone());
+            }
+            candidates.extend(of.has_checks().then_some((at, candidate)));
+        }
+        for (name, (places, contents)) in by_type {
+            record_type::active(name, registry)?.schema.check_exactly(&contents).map_err(|(nth, mismatch)| {
+                if nth > 0 && !matches!(mismatch, SchemaMismatch::Value { .. }) {
+                    return EditRefused::TooMany("checking its records against their schema takes too long");
+                }
+                refused(places[nth], mismatch)
+            })?;
+        }
+        for (at, candidate) in candidates {
+            let held = candidate.run(|uses| !needs_ledger(uses), &Targets::default(), self.created, &mut fuel);
+            held.map_err(|mismatch| refused(at, mismatch))?;
+        }
+        Ok(())
     }
 
     /// Why its edits, or its private record, would fail if they were executed now, so that the submitter learns of it at once.
@@ -44,8 +81,9 @@ impl Transaction {
         &self,
         reader: &(impl StateReader + ?Sized),
         registry: &Registry,
+        now: Timestamp,
     ) -> Result<Option<Refusal>, StateError> {
-        let (head, block) = (Moment::LATEST, Moment::LATEST);
+        let (head, block) = (Moment::LATEST, Moment::after(now));
         let origin =
             Origin { author: &self.author, transaction: self.id, created: self.created, head, block, registry };
         match self.edits().and_then(|edits| check_parties(&edits, registry).map(|()| edits)) {
@@ -70,7 +108,8 @@ impl Transaction {
                 Err(refused) => return Ok(Err(refused.in_row(self.row(at)).into())),
             }
         }
-        Ok(keyed::apply(edits, origin, reader, writes)?.map(|()| writes.extend(rows)).map_err(Refusal::from))
+        let applied = keyed::apply(edits, self.check_fuel(origin.registry), origin, reader, writes)?;
+        Ok(applied.map(|()| writes.extend(rows)).map_err(Refusal::from))
     }
 }
 
@@ -107,26 +146,4 @@ fn check_parties(edits: &[Edit], registry: &Registry) -> Result<(), Refusal> {
             rules.zip(content.as_ref()).map(|(rules, content)| keyed::check_parties(rules, content, registry));
         Ok(checked.unwrap_or(Ok(())).map_err(|error| error.of(at, record_type))?)
     })
-}
-
-/// Checks that each new content fits its type. What it replaces may be of an earlier schema.
-fn check_schemas(edits: &[Edit], author: &Name, registry: &Registry) -> Result<(), Refusal> {
-    let mut by_type: BTreeMap<&Name, (Vec<usize>, Vec<Content>)> = BTreeMap::new();
-    for (at, edit) in edits.iter().enumerate() {
-        let (places, contents) = by_type.entry(&edit.record_type).or_default();
-        places.extend(edit.content.as_ref().map(|_| at));
-        contents.extend(edit.content.clone());
-    }
-    for (name, (places, contents)) in by_type {
-        let found = record_type::active(name, registry)?;
-        found.schema.check_exactly(&contents).map_err(|(nth, misfit)| {
-            if nth > 0 && !matches!(misfit, SchemaMismatch::Value { .. }) {
-                return EditRefused::TooMany("checking its records against their schema takes too long");
-            }
-            let at = places[nth];
-            let id = found.keyed.as_ref().and_then(|rules| edits[at].id(rules, author).ok());
-            EditRefusal::Schema(misfit).of(at, &id.map_or_else(|| name.to_string(), |id| id.to_string()))
-        })?;
-    }
-    Ok(())
 }

@@ -107,6 +107,8 @@ fn private_record_that_nobody_can_hold_is_refused() {
             revision: 0,
             keyed: None,
             indexes: vec![],
+            checks: vec![],
+            compiled: Default::default(),
             tally_since: None,
         };
         let mut registry = good.clone();

@@ -54,7 +54,7 @@ pub fn operation(edits: &[Edit], rows: &[Row]) -> Operation {
 #[derive(Default)]
 pub struct Store {
     pub contents: BTreeMap<ContentId, PrivateContent>,
-    index: Vec<(Value, Location)>,
+    pub index: Vec<(Value, Location)>,
 }
 
 impl Contents for Store {
@@ -126,6 +126,7 @@ impl Consortium {
                 fields: None,
                 insist: false,
                 cancel: false,
+                now: self.food.ledger.head.created,
             };
             let compared = sheet.compare(&row).map_err(kind)?;
             if let Verdict::Refused(refusal) = &compared.verdict {

@@ -17,7 +17,7 @@ fn of_two_edits_of_one_record_the_first_wins_and_the_other_learns_why() {
     let kg = |kg| vec![food.set("lot", "L-1@Org01", json!({"kg": kg}))];
     let asset = |n| vec![create("asset", json!({"id": "C", "n": n}))];
     let stale = food.check(FARM, Operation::Revise(kg(3))).unwrap();
-    assert_eq!(stale.conflict(&*food.ledger.state, &food.ledger.registry), Ok(None));
+    assert_eq!(stale.conflict(&*food.ledger.state, &food.ledger.registry, food.ledger.head.created), Ok(None));
     let outcomes = food.block(vec![(FARM, kg(1)), (FARM, kg(2)), (SHOP, asset(1)), (FARM, asset(2))]);
     assert_eq!(outcomes[0], "ok");
     let loser =
@@ -26,7 +26,8 @@ fn of_two_edits_of_one_record_the_first_wins_and_the_other_learns_why() {
     assert_eq!(outcomes[2], "ok");
     assert!(outcomes[3].starts_with("record 0 (asset C): the key is taken"), "{}", outcomes[3]);
     assert_eq!(food.get("lot", "L-1@Org01").content.to_json().unwrap()["kg"], 1);
-    let at_gateway = stale.conflict(&*food.ledger.state, &food.ledger.registry).unwrap().unwrap();
+    let at_gateway =
+        stale.conflict(&*food.ledger.state, &food.ledger.registry, food.ledger.head.created).unwrap().unwrap();
     assert_eq!((at_gateway.kind(), at_gateway.to_string().as_str()), ("stale-revision", loser));
 }
 
@@ -145,7 +146,9 @@ fn large_record_is_named_and_defended_without_being_read() {
     let stubs = Memory::of(state::update(&Empty, 0, &entries).unwrap().entries);
     let conflict = |edit| {
         let transaction = food.check(BOTH, Operation::Revise(vec![edit])).unwrap();
-        transaction.conflict(&stubs, &food.ledger.registry).map(|refusal| refusal.map(|refusal| refusal.kind()))
+        transaction
+            .conflict(&stubs, &food.ledger.registry, food.ledger.head.created)
+            .map(|refusal| refusal.map(|refusal| refusal.kind()))
     };
     assert_eq!(conflict(create("shipment", shipment("S-2", &["L-9"]))), Ok(None));
     assert_eq!(conflict(lot("L-9", 1)), Ok(Some("record-exists")));

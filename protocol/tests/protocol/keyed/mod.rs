@@ -1,11 +1,13 @@
 //! Records with a key, on a chain in memory.
 
 mod batches;
+mod checks;
 mod consent;
 mod consortium;
 mod execution;
 mod links;
 mod private;
+mod private_checks;
 mod private_types;
 mod proofs;
 mod sheets;

@@ -76,7 +76,12 @@ impl Holders {
     fn held(&self, record: &PrivateRecord) -> String {
         let (ledger, content) = (&self.food.ledger, &self.contents[&record.root]);
         let own = name("Org01");
-        match Holdings::new(&ledger.state, self, &own, &ledger.registry).check(&[], &[(record, content)], &own) {
+        match Holdings::new(&ledger.state, self, &own, &ledger.registry).check(
+            &[],
+            &[(record, content)],
+            &own,
+            &(Default::default()..=Default::default()),
+        ) {
             Ok(()) => "ok".into(),
             Err(HoldingsError::Refused(refused)) => refused.to_string(),
             Err(HoldingsError::State(error)) => panic!("{error}"),
@@ -245,7 +250,7 @@ fn attachments_of_a_private_step_need_the_signatures_of_an_amendment() {
         let (ledger, plain) = (&holders.food.ledger, holders.contents[&step.root].clone());
         let own = name("Org02");
         let holdings = Holdings::new(&ledger.state, &holders, &own, &ledger.registry);
-        let by_receiver = |content| holdings.check(&[], &[(&step, &content)], &own);
+        let by_receiver = |content| holdings.check(&[], &[(&step, &content)], &own, &(NOW..=NOW));
         assert!(by_receiver(plain.clone()).is_ok());
         let terms = Attachment { name: "terms.txt".into(), bytes: 3, sha256: Hash::ZERO };
         assert_eq!(by_receiver(plain.with_attachments(vec![terms])).is_err(), is_refused);

@@ -267,7 +267,10 @@ fn duplicate_is_reported_only_to_an_author_that_holds_it() {
     // A joining holder cannot tell that the key was replaced by a guess.
     let guess = rewritten(all.row("1", json!({"bank": "Org03"})), &order("2", json!({"bank": "Org03"})));
     assert!(all.held(3, &[], std::slice::from_ref(&guess)).starts_with("duplicate-key"));
-    all.view(3, |view| view.private.unwrap().check(&[], &[(&guess.0, &guess.1)], &org(2))).unwrap();
+    all.view(3, |view| {
+        view.private.unwrap().check(&[], &[(&guess.0, &guess.1)], &org(2), &(Default::default()..=Default::default()))
+    })
+    .unwrap();
 }
 
 #[test]

@@ -14,7 +14,7 @@ use crate::common::{
 };
 
 /// The verdict as a word, with the fields that would change. `fields` are the sheet's columns.
-fn judge(
+pub fn judge(
     food: &Food,
     (of, fields, insist): (&str, Option<&[&str]>, bool),
     row: Value,
@@ -31,6 +31,7 @@ fn judge(
         fields: fields.map(|fields| fields.iter().map(|field| field.to_string()).collect()),
         insist,
         cancel: false,
+        now: food.ledger.head.created,
     };
     let compared = sheet.compare(&RowToCompare { content: Content::from_json(&row), revision, owner: None }).unwrap();
     let changed: Vec<_> = compared.changes.into_iter().map(|change| change.field).collect();
@@ -78,7 +79,7 @@ fn sheet_never_undoes_what_others_have_changed() {
     assert_eq!(judge(&food, ("shipment", None, false), mistyped.clone(), None), "unknown-organisation");
     let signed = food.check(FARM, Operation::Revise(vec![create("shipment", mistyped)])).unwrap();
     assert_eq!(
-        signed.conflict(&*food.ledger.state, &food.ledger.registry).unwrap().unwrap().kind(),
+        signed.conflict(&*food.ledger.state, &food.ledger.registry, food.ledger.head.created).unwrap().unwrap().kind(),
         "unknown-organisation"
     );
     let ship = |lots| judge(&food, ("shipment", None, false), shipment("S-2", lots), None);

@@ -14,7 +14,7 @@ use minidlt_protocol::{
     registry::{Explanation, Policy, PolicyContext, RecordType, Registry, Requirement, SignerRole, waits_for},
     tagged::{HoldingsError, Scope, Standing, needs},
     transaction::{Content, Refusal},
-    types::{Hash, Identity, Name},
+    types::{Hash, Identity, Name, Timestamp},
     values::Formats,
 };
 use minidlt_wire::{
@@ -62,7 +62,7 @@ pub async fn post(
     let text = blocking(move || {
         // Held by the work, not by the request: the work continues if the caller disconnects.
         let _turn = turn;
-        let looks = node.api.members.registry().record_types.get(&name).map_or(1, |found| found.schema.load().checks);
+        let looks = node.api.members.registry().record_types.get(&name).map_or(1, RecordType::looks_per_value);
         with_json(&node, &author, &bytes, looks, |asked| encode(&compare(&node, &author, &name, member("", &asked)?)?))
     });
     Ok(json_text(text.await?))
@@ -75,7 +75,8 @@ fn compare(state: &State, caller: &Identity, name: &Name, asked: Rows) -> Result
     }
     let registry = &*state.api.members.registry();
     let (moment, height) = moment(state, RecordQuery::default())?;
-    let judge = SignerFinder { caller, registry, tells_holders: private };
+    let now = state.api.members.ledger_clock().now;
+    let judge = SignerFinder { caller, registry, now, tells_holders: private };
     let is_unkeyed = registry.record_types.get(name).is_some_and(|found| found.keyed.is_none() && !cancel);
     // This tells nothing of what is held, so whoever submits may ask.
     if is_unkeyed {
@@ -98,7 +99,7 @@ fn compare(state: &State, caller: &Identity, name: &Name, asked: Rows) -> Result
     let mut new_keys = (!insist && !accept_keys).then(|| NewKeys::new(rules));
     selection.read(state, moment, |all, _| {
         let table = View { private: all.private.filter(|_| has_private), ..*all };
-        let sheet = Sheet { table, registry, record_type, formats, author, fields, insist, cancel };
+        let sheet = Sheet { table, registry, record_type, formats, author, fields, insist, cancel, now };
         let guarded =
             if insist || cancel || !all.holders.is_empty() { vec![] } else { holder_lists(all, name, author)? };
         let tags: usize = guarded.iter().map(Vec::len).sum();
@@ -284,6 +285,7 @@ fn objection(kind: &str, detail: &impl ToString, errors: Vec<ErrorDetail>) -> Ob
 struct SignerFinder<'a> {
     caller: &'a Identity,
     registry: &'a Registry,
+    now: Timestamp,
     /// Whether the client understands holders for each row.
     tells_holders: bool,
 }
@@ -301,33 +303,33 @@ impl SignerFinder<'_> {
         policies.rotate_left(1);
         let mut missing = self.missing(policies.iter().map(|(_, policy)| policy));
         missing.needs.retain(|signer| fields.holders.contains(&signer.organisation));
-        let private = match fields.keyed {
+        let PrivateFields { keyed, deadline, proposal_deadline, .. } = fields;
+        let private = match keyed {
             _ if self.tells_holders => Some(fields),
             None if is_keyed => None,
-            keyed => Some(PrivateFields { keyed, needs: fields.needs, ..PrivateFields::default() }),
+            _ => Some(PrivateFields { keyed, needs: fields.needs, deadline, proposal_deadline, ..Default::default() }),
         };
         Signers { private, ..missing }
     }
 
-    fn private_without_key(&self, name: &Name, policy: Option<Policy>, holders: &[Name]) -> Signing {
+    fn private_without_key(&self, name: &Name, policy: Option<Policy>, holders: &[Name], until: Timestamp) -> Signing {
         let needs = needs(name, policy, holders, &self.caller.organisation).map_err(private_objection)?;
         let fields = PrivateFields { needs, holders: holders.to_vec(), ..PrivateFields::default() };
         fields.record(name, Hash::ZERO).permit(self.caller, self.registry).map_err(private_objection)?;
-        Ok(self.private(name, fields, false))
+        Ok(self.private(name, fields.holding_until(until, self.now), false))
     }
 
     fn without_key(&self, content: &Content, of: (&Name, &RecordType), holders: &[Name]) -> ComparedRow {
         let (name, record_type) = of;
-        let fits = record_type.schema.check_exactly(slice::from_ref(content));
-        let fits =
-            fits.map_err(|(_, misfit)| objection(ProblemKind::RecordDoesNotFit.name(), &misfit, misfit.details()));
+        let fits = record_type.check_content(None, content, self.now);
+        let fits = fits.map_err(|misfit| objection(ProblemKind::RecordDoesNotFit.name(), &misfit, misfit.details()));
         let demand = |policy: &Policy| {
             let policy = policy.for_content(&content.to_json().unwrap_or_default());
             Demand { record_type: name.clone(), rule: String::new(), policy }
         };
-        let signing = fits.and_then(|()| match holders {
+        let signing = fits.and_then(|until| match holders {
             [] => self.public(record_type.policy.as_ref().map(demand).as_slice()),
-            _ => self.private_without_key(name, record_type.policy_for_private(content), holders),
+            _ => self.private_without_key(name, record_type.policy_for_private(content), holders, until),
         });
         row_of(RowStatus::New, signing)
     }

@@ -45,6 +45,7 @@ fn definition(keyed: Value, indexes: &[&str]) -> TypeDefinition {
         policy: None,
         keyed,
         indexes: indexes.iter().map(|field| (*field).into()).collect(),
+        checks: vec![],
         tally: false,
     }
 }
@@ -110,10 +111,14 @@ impl Model {
         self.world.network.signed(&self.world.reader.head(), by, operation)
     }
 
-    fn set_type(&mut self, type_name: &str, TypeDefinition { schema, policy, keyed, indexes, tally }: TypeDefinition) {
+    fn set_type(
+        &mut self,
+        type_name: &str,
+        TypeDefinition { schema, policy, keyed, indexes, tally, checks }: TypeDefinition,
+    ) {
         let (name, standing) = (name(type_name), None);
         let revision = self.world.reader.registry().record_types.get(&name).map(|found| found.revision);
-        let set = SetRecordType { name, revision, schema, policy, standing, keyed, indexes, tally };
+        let set = SetRecordType { name, revision, schema, policy, standing, keyed, indexes, tally, checks };
         let change = self.signed(ADMIN, Operation::Change(Change::SetRecordType(set).into()));
         let id = change.id;
         self.commit(vec![change]);

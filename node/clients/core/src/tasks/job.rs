@@ -22,7 +22,7 @@ use crate::{
     batches::waits_for,
     error::{Error, Result},
     host::{Host, PAUSE_MILLIS},
-    private::{build, derived},
+    private::{build, deadline, derived},
     sheet::{Change, Sheet},
 };
 
@@ -86,7 +86,8 @@ impl Job {
             PrivateContent::new(self.author.clone(), *self.next_seed().as_bytes(), record).with_attachments(documents);
         let until = keep_for.map(|millis| Timestamp::from_millis(self.exchange.now.get()).plus_millis(millis));
         let record = PrivateRecord::new(content.root().map_err(Error::unfit)?, self.holders().to_vec());
-        let record = PrivateRecord { record_type, until, needs: part[0].private.needs.clone(), ..record };
+        let (needs, deadline) = (part[0].private.needs.clone(), deadline(&part[0].private, part));
+        let record = PrivateRecord { record_type, until, needs, deadline, ..record };
         self.transaction(&Operation::Private(record.into()), vec![content])
     }
 

@@ -75,6 +75,8 @@ class Draft:
 
         It must be endorsed and committed within `lifetime` seconds: at most a day, or from version 3 of the rules on
         90 days.
+
+        It reads no schema, so each `Decimal` becomes a number. `Ledger.draft` and `Ledger.draft_edits` do read it.
         """
         network = network_of(user.genesis)
         signed = sign(user, bytes.fromhex(network), signed_form(what), lifetime)

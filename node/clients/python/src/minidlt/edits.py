@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from . import api
-from .sheet import edit_of
+from .sheet import edit_of, stored_content
 from .values import Json
 
 
@@ -25,7 +25,7 @@ def amend(record: api.KeyedRecord, content: Mapping[str, Json]) -> api.Edit:
 
 def set(record: api.KeyedRecord, fields: Mapping[str, Json]) -> api.Edit:  # noqa: A001
     """Change some fields of a record, and keep the others."""
-    return amend(record, {**record["content"], **fields})
+    return amend(record, {**stored_content(record), **fields})
 
 
 def cancel(record: api.KeyedRecord) -> api.Edit:

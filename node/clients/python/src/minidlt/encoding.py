@@ -20,7 +20,7 @@ import cbor2
 
 from .user import Identity, User
 from .values import Json as Json  # noqa: PLC0414 (others import it from here)
-from .values import plain
+from .values import decimal_text, plain
 
 _LEAST_LEAVES = 16
 
@@ -79,11 +79,8 @@ def to_json(value: Json, name: str) -> str:
 def sought(value: Json, name: str) -> str:
     """Write the value of a condition in a search. Raise the errors of `content` for what JSON cannot express."""
     if isinstance(value, Decimal):
-        # Nodes compare a text with texts only.
-        raise TypeError(
-            f"{name}: the ledger has no values of type Decimal; "
-            "write float(value) to find numbers, or str(value) to find texts"
-        )
+        # Without quotes, it finds both numbers and decimal texts.
+        return decimal_text(value, name)
     if isinstance(value, Mapping | list | tuple):
         # Nodes would take it for a text.
         raise TypeError(f"{name}: a condition compares with a single value, not with a list or a map")

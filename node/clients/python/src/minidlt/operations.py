@@ -19,7 +19,7 @@ def signed_form(value: Any, path: str = "", depth: int = 0) -> Any:
             name: _member(name, member, place, depth + 1)
             for name, member, place in fields(value, path, depth)
             # The API shows a type without indexes with an empty list, which is never signed.
-            if (member is not None or name in _NULLABLE) and not (name in {"indexes", "readers"} and member in ([], ()))
+            if (member is not None or name in _NULLABLE) and not (name in _OPTIONAL_LISTS and member in ([], ()))
         }
     if isinstance(value, list | tuple):
         return [signed_form(one, place, depth + 1) for one, place in elements(value, path, depth)]
@@ -58,6 +58,7 @@ def _gateways(value: Any, path: str) -> list[dict[str, str]]:
 
 # In evidence, these tell something also when they are null.
 _NULLABLE = {"block", "polka_round"}
+_OPTIONAL_LISTS = {"checks", "indexes", "readers"}
 
 # How members are encoded that JSON shows in another form.
 _READERS: dict[str, Callable[[Any, str], Any]] = {

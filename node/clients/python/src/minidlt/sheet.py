@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Literal, cast
 
 from . import api
-from .lists import check_records
-from .values import Json, is_flat, plain
+from .values import Json
 
 Per = Literal["parties", "row"]
 """What one proposal holds: the rows that need the same people, or one row."""
@@ -35,26 +34,23 @@ class LoadReport:
     """Skipped: an earlier proposal with this row was declined. `force` proposes it again."""
 
 
-def read_records(given: Iterable[Json], name: str = "records") -> list[Json]:
-    """Copy records."""
-    check_records(given, name)
-    rows = enumerate(given)
-    return [one.copy() if type(one) is dict and is_flat(one) else plain(one, f"rows[{at}]") for at, one in rows]
-
-
-def read_rows(given: Iterable[Mapping[str, Json]]) -> list[Json]:
-    """Copy the rows of a keyed type."""
-    rows = read_records(given, "rows")
+def keyed_rows(rows: list[Json]) -> list[Json]:
+    """Return the rows of a keyed type, if all are maps."""
     for at, one in enumerate(rows):
         if not isinstance(one, dict):
             raise TypeError(f"rows[{at}]: a map of fields is expected, not a value of type {type(one).__name__}")
     return rows
 
 
+def stored_content(record: Mapping[str, Json]) -> Json:
+    """Return a record's content as the ledger has it, also if it was read with `typed`."""
+    return record.get("json_content", record["content"])
+
+
 def edit_of(record: api.KeyedRecord, content: Mapping[str, Json] | None) -> api.Edit:
     """Return the edit that gives a record this content, or without one cancels it."""
     edit: api.Edit = {"type": record["type"], "owner": record["owner"], "replaces": record["revision"]}
-    edit["before"] = record["content"]
+    edit["before"] = stored_content(record)
     if content is not None:
         edit["content"] = content
     return cast(api.Edit, {**edit, "holders": record["holders"]}) if "holders" in record else edit

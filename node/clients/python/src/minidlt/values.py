@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 from dataclasses import is_dataclass
-from datetime import date, time
+from datetime import date, datetime, time, timedelta, timezone
 from decimal import Decimal
 from enum import Enum
 from math import isfinite
@@ -22,17 +22,19 @@ Json = Any
 _INTEGERS = range(-(1 << 63), 1 << 64)
 # Of the 32 levels in `node/docs/reference/limits.md`, the innermost has no lists or maps.
 _MAX_DEPTH = 31
+# The longest text that nodes compare as a number.
+_MAX_DECIMAL = 96
 _SURROGATE = re.compile("[\ud800-\udfff]")
 _INSTEAD: list[tuple[tuple[type, ...], str]] = [
     ((bytes, bytearray, memoryview), "a text, such as value.hex()"),
-    ((date, time), "a text, such as value.isoformat()"),
-    ((Decimal, UUID, PurePath), "a text, such as str(value)"),
+    ((time,), "a text, such as value.isoformat()"),
+    ((UUID, PurePath), "a text, such as str(value)"),
     ((Enum,), "value.value or value.name"),
     ((set, frozenset), "a list"),
 ]
 
 
-def plain(value: Json, path: str = "", depth: int = 0) -> Json:
+def plain(value: Json, path: str = "", depth: int = 0) -> Json:  # noqa: PLR0911
     """Return a copy that has only the built-in types of JSON. Of a subclass, such as `IntEnum`, it has the value.
 
     Raise `TypeError` or `ValueError` for what JSON cannot express, so that no record is changed on its way.
@@ -54,7 +56,47 @@ def plain(value: Json, path: str = "", depth: int = 0) -> Json:
         return {name: plain(one, place, depth + 1) for name, one, place in fields(value, path, depth)}
     if isinstance(value, list | tuple):
         return [plain(one, place, depth + 1) for one, place in elements(value, path, depth)]
+    if isinstance(value, Decimal | date):
+        return _number(value, path) if isinstance(value, Decimal) else _time(value, path)
     raise TypeError(f"{_at(path)}: the ledger has no values of type {_kind(value)}; write {_instead(value)}")
+
+
+def needs_schema(value: Json, depth: int = 0) -> bool:
+    """Whether its JSON may depend on a schema. Also true if it is nested too deeply to tell."""
+    if isinstance(value, Mapping | list | tuple):
+        inner = value.values() if isinstance(value, Mapping) else value
+        return depth >= _MAX_DEPTH or any(needs_schema(one, depth + 1) for one in inner if type(one) is not str)
+    return isinstance(value, Decimal | datetime)
+
+
+def decimal_text(value: Decimal, path: str) -> str:
+    """Return all digits, without an exponent."""
+    if not value.is_finite():
+        raise ValueError(f"{_at(path)}: the ledger cannot hold NaN or infinity; write None or a text")
+    if abs(value.adjusted()) > _MAX_DECIMAL or len(digits := f"{value:f}") > _MAX_DECIMAL:
+        raise ValueError(f"{_at(path)}: the Decimal has more than {_MAX_DECIMAL} characters; shorten it with quantize")
+    return digits
+
+
+def _number(value: Decimal, path: str) -> int | float:
+    nearest = float(decimal_text(value, path))
+    if value == int(value) and int(value) in _INTEGERS:
+        return int(value)
+    # Checks refuse larger floats.
+    if Decimal(repr(nearest)) == value and abs(nearest) < 1 << 53:
+        return nearest
+    remedy = "quantize it to 15 digits, or write a text, in a field with type: string and format: decimal"
+    raise ValueError(f"{_at(path)}: as a number, the Decimal would be rounded; {remedy}")
+
+
+def _time(value: date, path: str) -> str:
+    if isinstance(value, datetime):
+        # The NaT of pandas has no zone either, and raises an error for its offset.
+        if value.tzinfo is None or (offset := value.utcoffset()) is None:
+            raise ValueError(f"{_at(path)}: the datetime has no time zone; give it a tzinfo, or write value.date()")
+        # RFC 3339 has no seconds in an offset.
+        value = value.astimezone(timezone.utc) if offset % timedelta(minutes=1) else value
+    return value.isoformat().replace("+00:00", "Z")
 
 
 def is_flat(record: dict[Any, Any]) -> bool:

@@ -12,7 +12,7 @@ use minidlt_protocol::{
     transaction::{Content, Operation},
     types::{Hash, Height, Name},
 };
-use minidlt_wire::{FoundTransactions, OneRecordQuery, Record, TransactionsQuery};
+use minidlt_wire::{FoundTransactions, OneRecordQuery, ProblemKind, Record, TransactionsQuery};
 use serde_json::Value;
 
 use crate::{
@@ -96,7 +96,16 @@ impl Client {
         if edits.is_empty() {
             return Ok(None);
         }
-        let (changes, _) = changes_of(&edits, (&mut session, node), true).await?;
+        let (changes, node) = changes_of(&edits, (&mut session, node), true).await?;
+        let public = Vec::from_iter(changes.iter().filter(|one| !one.is_private()).map(|one| one.edit.clone()));
+        if !public.is_empty() {
+            // Any other error is left to the submission, which can try other nodes.
+            node.check_edits(&public)
+                .await
+                .err()
+                .filter(|it| it.is(ProblemKind::RecordDoesNotFit))
+                .map_or(Ok(()), Err)?;
+        }
         commit(&session, Signer::new(&session.user, LIFETIME_MILLIS)?.sign_changes(&changes)?, &[]).await.map(Some)
     }
 

@@ -137,21 +137,33 @@ impl Signer {
         };
         let needs = record_type.as_ref().zip(self.definition.as_ref()).map_or(Ok(None), of_type);
         let needs = needs.map_err(|refusal| ClientError::Usage(format!("it would not be accepted: {refusal}")))?;
-        self.sign_private_with(record_type, (private, PrivateFields { needs, ..Default::default() }), record, now)
+        let checked = self.definition.as_ref().filter(|definition| definition.has_checks());
+        let deadline = checked.and_then(|definition| definition.check_content(None, &record, now).ok());
+        // All members see it, so it is signed only if the lifetime is too long.
+        let deadline = deadline.filter(|deadline| *deadline < now.plus_millis(self.lifetime_millis));
+        self.sign_private_with(
+            record_type,
+            (private, PrivateFields { needs, deadline, ..Default::default() }),
+            record,
+            now,
+        )
     }
 
     /// The same, with the fields that a node has told.
     pub fn sign_private_with(
         &mut self,
         record_type: Option<Name>,
-        (Private { holders, keep_for, attachments }, PrivateFields { keyed, needs, .. }): (Private, PrivateFields),
+        (Private { holders, keep_for, attachments }, PrivateFields { keyed, needs, deadline, .. }): (
+            Private,
+            PrivateFields,
+        ),
         record: Content,
         now: Timestamp,
     ) -> Result<Envelope, ClientError> {
         let content = PrivateContent::new(self.author.clone(), random_seed()?, record).with_attachments(attachments);
         let root = content.root().map_err(|error| refused(&error))?;
         let until = keep_for.map(|time| now.plus_millis(u64::try_from(time.as_millis()).unwrap_or(u64::MAX)));
-        let record = PrivateRecord { record_type, until, keyed, needs, ..PrivateRecord::new(root, holders) };
+        let record = PrivateRecord { record_type, until, keyed, needs, deadline, ..PrivateRecord::new(root, holders) };
         self.sign_with_contents(Operation::Private(record.into()), vec![content], now)
     }
 

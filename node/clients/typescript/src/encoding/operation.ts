@@ -51,10 +51,10 @@ const publicEdit: Reader = (value, path, depth) => {
 };
 
 /** Members that the API shows as `null`, `[]` or `false`, and that are signed only with a value. */
-const OPTIONAL = new Set(["before", "content", "indexes", "keyed", "private", "tally"]);
+const OPTIONAL = new Set(["before", "checks", "content", "indexes", "keyed", "private", "tally"]);
 const isLeftOut = ([name, member]: [string, unknown]) =>
   (OPTIONAL.has(name) && member === null) ||
-  ((name === "indexes" || name === "readers") && Array.isArray(member) && member.length === 0) ||
+  (["checks", "indexes", "readers"].includes(name) && Array.isArray(member) && member.length === 0) ||
   (name === "tally" && member === false);
 
 /** How members are encoded that JSON shows in another form. */

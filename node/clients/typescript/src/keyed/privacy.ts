@@ -4,6 +4,7 @@ import type * as api from "../api.js";
 import { LedgerError } from "../errors.js";
 import type { User } from "../platform.js";
 import { ask } from "../proofs/proof.js";
+import { RecordDoesNotFit } from "../refusals.js";
 import type { Connection, Request } from "../transport/connection.js";
 
 export const TYPES_PATH = "/v1/record-types";
@@ -12,6 +13,7 @@ const BACKOFF = 10;
 
 export class Privacy {
   #isPrivate = new Map<string, boolean>();
+  #withChecks: readonly string[] = [];
   #initial: readonly string[] | undefined;
   #lookup: Promise<unknown> | undefined;
   #retryAt = 0;
@@ -37,6 +39,9 @@ export class Privacy {
     if (denied)
       throw new LedgerError(`type ${denied} is private in the genesis file, but not at the node: use another node`);
     this.#isPrivate = found;
+    this.#withChecks = listed.record_types
+      .filter((type) => [type, ...(type.keyed?.states?.steps ?? [])].some(({ checks }) => checks?.length))
+      .map(({ name }) => name);
     return listed;
   }
 
@@ -44,6 +49,15 @@ export class Privacy {
   async hasAny(types: readonly string[]): Promise<boolean> {
     await this.types();
     return types.some((name) => this.#isPrivate.get(name));
+  }
+
+  /** After `hasAny`, has a node run the checks of public edits (JSON). Other errors are left to the submission. */
+  async runChecks(types: readonly string[], edits: string): Promise<void> {
+    if (!types.some((name) => this.#withChecks.includes(name))) return;
+    const request = { type: "application/json", body: `{"revise":${edits}}`, patienceMs: 0 };
+    await this.connection.send("POST", "/v1/transactions/prepare", request).catch((error: unknown) => {
+      if (error instanceof RecordDoesNotFit) throw error;
+    });
   }
 
   /** Refuses a type that is known to be private. Only an unknown type costs a request. */

@@ -27,6 +27,8 @@ pub struct ReadOptions {
     dates: Option<String>,
     /// That of times without one, such as `+01:00`.
     offset: Option<String>,
+    /// The type's key, by which rows form records with lines.
+    key: Vec<String>,
 }
 
 impl ReadOptions {
@@ -47,7 +49,7 @@ impl ReadOptions {
             map: self.map,
             dates: self.dates.map(|order| order.parse()).transpose()?,
             offset: self.offset.map(|offset| offset.parse()).transpose()?,
-            schema,
+            schema: schema.map(|fields| fields.with_key(self.key)),
             allows_private,
         })
     }

@@ -2,10 +2,12 @@
 
 use std::{io::Cursor, sync::Arc};
 
+use minidlt_client_core::impact::Impact;
 use minidlt_core::{
     content::Content,
     limits::{MAX_BULK_TRANSACTION_BYTES, MAX_TRANSACTION_BYTES},
     private::Attachment,
+    types::Timestamp,
 };
 use minidlt_import::{
     Faults, Fields, Kind, OWNER, PartialRecord, Place, REVISION, ReadColumn, RecordError, RefusedCell, SiftedRecords,
@@ -13,7 +15,9 @@ use minidlt_import::{
 };
 use minidlt_rules::{
     detail::ErrorDetail,
-    record_type::{Fit, Schema},
+    record_type::{Fit, RecordType, Schema, Unfit},
+    registry::{Check, KeyRules},
+    rows::Record,
 };
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -33,6 +37,9 @@ pub enum Question {
     Want {
         /// That of the record type.
         schema: Option<Value>,
+        checks: Option<Vec<Check>>,
+        keyed: Option<Box<KeyRules>>,
+        now: Option<Timestamp>,
         /// Of private records, the attachments.
         private: Option<Vec<Attachment>>,
     },
@@ -48,17 +55,50 @@ pub enum Question {
     /// Is this text, JSON, a record as wanted?
     Check {
         text: String,
+        /// The content that it amends.
+        before: Option<Value>,
+    },
+    /// Can the change from the first type to the second affect existing records?
+    BeginImpact {
+        types: Box<[Definition; 2]>,
+        now: Timestamp,
+    },
+    /// Examines a page of them. Is the next one wanted, and what is the impact so far?
+    AddPage {
+        records: Vec<Record>,
+        has_next: bool,
+        lacking: Option<usize>,
+        now: Timestamp,
     },
     /// Begins a workbook with records of this schema, in place of any other.
     BeginWorkbook {
         schema: Value,
         columns: Vec<WantedColumn>,
+        /// The list that gets a row for each item.
+        lines: Option<String>,
     },
     AddRows {
         rows: Vec<Value>,
     },
     /// Returns the file, in base64.
     EndWorkbook {},
+}
+
+/// The parts of a record type that decide whether a record fits.
+#[derive(Deserialize)]
+pub struct Definition {
+    schema: Value,
+    checks: Option<Vec<Check>>,
+    keyed: Option<KeyRules>,
+}
+
+impl Definition {
+    fn compile(self) -> Result<RecordType, String> {
+        let schema = Schema::compile(&Content::from_json(&self.schema)).map_err(|error| error.to_string())?;
+        let of = RecordType { checks: self.checks.unwrap_or_default(), keyed: self.keyed, ..RecordType::new(schema) };
+        of.compiled_checks().map_err(|error| error.to_string())?;
+        Ok(of)
+    }
 }
 
 /// Why there is no answer: of a file also the refused lines.
@@ -85,9 +125,9 @@ impl From<RecordError> for Refusal {
     }
 }
 
-#[derive(Default)]
 struct Requirements {
-    schema: Option<Schema>,
+    record_type: Option<RecordType>,
+    now: Timestamp,
     private: Option<Vec<Attachment>>,
 }
 
@@ -99,13 +139,14 @@ pub struct Reader {
     is_typed: bool,
     wanted: Requirements,
     workbook: Option<Workbook>,
+    impact: Option<Impact>,
 }
 
 impl Reader {
     #[expect(clippy::new_without_default, reason = "a static needs a constant function")]
     pub const fn new() -> Self {
-        let wanted = Requirements { schema: None, private: None };
-        Self { file: None, records: None, is_typed: false, wanted, workbook: None }
+        let wanted = Requirements { record_type: None, now: Timestamp::from_millis(0), private: None };
+        Self { file: None, records: None, is_typed: false, wanted, workbook: None, impact: None }
     }
 
     pub fn keep(&mut self, file: Vec<u8>) {
@@ -114,14 +155,14 @@ impl Reader {
 
     pub fn answer(&mut self, question: Question) -> Result<Value, Refusal> {
         match question {
-            Question::Want { schema, private } => {
-                let schema = schema.map(|schema| Schema::compile(&Content::from_json(&schema)));
-                let schema = schema.transpose().map_err(|error| error.to_string())?;
-                self.wanted = Requirements { schema, private };
+            Question::Want { schema, checks, keyed, now, private } => {
+                let compile = |schema| Definition { schema, checks, keyed: keyed.map(|rules| *rules) }.compile();
+                let record_type = schema.map(compile).transpose()?;
+                self.wanted = Requirements { record_type, now: now.unwrap_or(self.wanted.now), private };
                 Ok(Value::Null)
             }
-            Question::BeginWorkbook { schema, columns } => {
-                self.workbook = Some(Workbook::new(&schema, columns)?);
+            Question::BeginWorkbook { schema, columns, lines } => {
+                self.workbook = Some(Workbook::new(&schema, &columns, lines.as_deref())?);
                 Ok(Value::Null)
             }
             Question::AddRows { rows } => {
@@ -131,23 +172,37 @@ impl Reader {
             Question::EndWorkbook {} => Ok(self.workbook.take().ok_or(NO_WORKBOOK.to_owned())?.finish()?.into()),
             Question::Open { name, reading } => self.open(&name, *reading),
             Question::Next { count } => self.next(count),
-            Question::Check { text } => {
+            Question::Check { text, before } => {
                 let value = exact::parse(text.as_bytes()).map_err(|error| error.to_string())?;
-                Ok(self.wanted.checked(value, Vec::new()))
+                Ok(self.wanted.checked(value, before.as_ref(), Vec::new()))
+            }
+            Question::BeginImpact { types, now } => {
+                let [before, after] = *types;
+                self.impact = Impact::new(&before.compile()?, &after.compile()?, now)?;
+                Ok(self.impact.is_some().into())
+            }
+            Question::AddPage { records, has_next, lacking, now } => {
+                let impact = self.impact.as_mut().ok_or("no change is being assessed".to_owned())?;
+                let has_more = impact.add(&records, has_next, lacking, now);
+                Ok(json!([has_more, impact.report()]))
             }
         }
     }
 
     fn open(&mut self, name: &str, reading: ReadOptions) -> Result<Value, Refusal> {
         let file = self.file.clone().ok_or_else(|| "there is no file".to_owned())?;
-        let schema = self.wanted.schema.as_ref().and_then(|schema| schema.content().to_json().ok());
+        let schema = self.wanted.record_type.as_ref().and_then(|of| of.schema.content().to_json().ok());
         let options = reading.options(schema.as_ref().map(Fields::of), self.wanted.private.is_some())?;
         let (looked, notes) = look(&mut Cursor::new(file.clone()), name, format_of(name)?, &options)?;
         self.is_typed = options.schema.is_some() && looked.fields().is_some();
         self.records = Some(looked.sifted(Cursor::new(file)));
-        let columns = looked.columns().into_iter().map(|ReadColumn { heading, path, kind, has_empty_nulls }| {
- json!({ "name": path.join("."), "path": path, "heading": heading, "kind": named(kind), "hasEmptyNulls": has_empty_nulls })
-});
+        let columns =
+            looked.columns().into_iter().map(|ReadColumn { heading, path, kind, has_empty_nulls, is_line }| {
+                json!({
+                    "name": path.join("."), "path": path, "heading": heading, "kind": named(kind),
+                    "hasEmptyNulls": has_empty_nulls, "isLine": is_line,
+                })
+            });
         let codes: Vec<_> = notes.iter().map(|note| json!(note)["code"].take()).collect();
         let notes = notes.iter().map(ToString::to_string);
         Ok(json!({ "columns": columns.collect::<Vec<_>>(), "notes": notes.collect::<Vec<_>>(), "noteCodes": codes }))
@@ -159,15 +214,18 @@ impl Reader {
         let mut answer = Vec::new();
         for sifted in records.take(count) {
             answer.push(match sifted {
-                Ok(PartialRecord { mut record, refused }) => {
-                    let is_exported = self.wanted.schema.is_some()
+                Ok(PartialRecord { mut record, refused, item_lines }) => {
+                    let is_exported = self.wanted.record_type.is_some()
                         && record.value[REVISION].is_u64()
                         && record.value[OWNER].is_string();
                     let mut members = record.value.as_object_mut().filter(|_| self.is_typed || is_exported);
                     let own = [REVISION, OWNER].map(|name| Some((name, members.as_mut()?.remove(name)?)));
-                    let mut checked = self.wanted.checked(record.value, refused);
+                    let mut checked = self.wanted.checked(record.value, None, refused);
                     own.into_iter().flatten().for_each(|(name, value)| checked[name] = value);
                     checked["place"] = record.place.to_string().into();
+                    if !item_lines.is_empty() {
+                        checked["lines"] = item_lines.into();
+                    }
                     checked
                 }
                 Err(RecordError::Invalid { place, what, .. }) => unreadable(place, &what),
@@ -192,13 +250,22 @@ fn named(kind: Kind) -> &'static str {
 }
 
 impl Requirements {
-    /// The record as it would be signed, with its fault if it has one.
-    fn checked(&self, mut value: Value, refused: Vec<RefusedCell>) -> Value {
-        as_in_pages(&mut value);
+    fn check(&self, value: &Value, before: Option<&Value>) -> Result<(), Unfit> {
+        let (content, before) = (Content::from_json(value), before.map(Content::from_json));
         let bytes = if self.private.is_none() { MAX_TRANSACTION_BYTES } else { MAX_BULK_TRANSACTION_BYTES };
-        let fit = Fit { schema: self.schema.as_ref(), bytes, private: self.private.as_deref() };
-        let bad_cell = |RefusedCell { column, text, reason }: &RefusedCell| {
-            ErrorDetail::new("bad-cell", reason).with("column", column).with("text", text)
+        Fit { schema: None, bytes, private: self.private.as_deref() }.check(content.clone())?;
+        Ok(self
+            .record_type
+            .iter()
+            .try_for_each(|of| of.check_content(before.as_ref(), &content, self.now).map(drop))?)
+    }
+
+    /// The record as it would be signed, with its fault if it has one.
+    fn checked(&self, mut value: Value, before: Option<&Value>, refused: Vec<RefusedCell>) -> Value {
+        as_in_pages(&mut value);
+        let bad_cell = |RefusedCell { column, text, line, is_conflict, reason }: &RefusedCell| {
+            let code = if *is_conflict { "conflicting-cell" } else { "bad-cell" };
+            ErrorDetail::new(code, reason).with("column", column).with("text", text).with("line", line)
         };
         let found = match refused.first() {
             Some(cell) => Some((cell.reason.clone(), refused.iter().map(bad_cell).collect())),
@@ -206,7 +273,7 @@ impl Requirements {
                 let message = "a transaction that minidlt wrote, not a record; submit it with: minidlt send";
                 Some((message.into(), vec![ErrorDetail::new("unfit-record", &message)]))
             }
-            None => fit.check(Content::from_json(&value)).err().map(|unfit| (unfit.to_string(), unfit.details())),
+            None => self.check(&value, before).err().map(|unfit| (unfit.to_string(), unfit.details())),
         };
         let (fault, errors) = found.map_or((None, Vec::new()), |(fault, errors)| (Some(fault), errors));
         let cells: Vec<_> = refused.into_iter().map(|cell| (cell.column, cell.text)).collect();

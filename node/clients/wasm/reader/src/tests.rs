@@ -24,7 +24,7 @@ fn bad_rows_stand_among_the_good_ones() {
     let (mut reader, answer) = opened("trades.csv", "ISIN,price\nA,27.0\nB,-1\nC,much\n", schema);
     assert_eq!(
         answer["columns"][1],
-        json!({"name": "price", "path": ["price"], "heading": "price", "kind": "number", "hasEmptyNulls": false})
+        json!({"name": "price", "path": ["price"], "heading": "price", "kind": "number", "hasEmptyNulls": false, "isLine": false})
     );
     let rows = ask(&mut reader, json!({"next": {"count": 2}}));
     assert_eq!(
@@ -38,6 +38,20 @@ fn bad_rows_stand_among_the_good_ones() {
 }
 
 #[test]
+fn checks_see_the_previous_content() {
+    let mut reader = Reader::new();
+    let want =
+        |rule: &str| json!({"want": {"schema": {}, "keyed": {"key": ["id"]}, "checks": [{"rule": rule}], "now": 1}});
+    let refused = ask(&mut reader, want("self.kg <"));
+    assert!(refused["refused"]["reason"].as_str().unwrap().contains("at position"), "{refused}");
+    ask(&mut reader, want("self.kg < oldSelf.kg"));
+    let codes = [Value::Null, json!({"kg": 6}), json!({"kg": 4})].map(|before| {
+        ask(&mut reader, json!({"check": {"text": "{\"kg\": 5}", "before": before}}))["errors"][0]["code"].clone()
+    });
+    assert_eq!(json!(codes), json!([null, null, "check-failed"]));
+}
+
+#[test]
 fn tables_meet_their_type_as_in_submit() {
     let schema = json!({"properties": {"kg": {"title": "Weight", "type": "number"}, "lots": {"type": "array"}}});
     let (mut reader, answer) = opened("lots.csv", "WEIGHT,Chargen,x,_revision\n5,\"L-1, L-2\",y,3\n", schema);
@@ -46,7 +60,7 @@ fn tables_meet_their_type_as_in_submit() {
     let answer = ask(&mut reader, json!({"open": {"name": "lots.csv", "reading": reading}}));
     assert_eq!(
         answer["columns"][1],
-        json!({"name": "lots", "path": ["lots"], "heading": "Chargen", "kind": "json", "hasEmptyNulls": false})
+        json!({"name": "lots", "path": ["lots"], "heading": "Chargen", "kind": "json", "hasEmptyNulls": false, "isLine": false})
     );
     let row = &ask(&mut reader, json!({"next": {"count": 2}}))[0];
     assert_eq!((&row["value"], &row["_revision"]), (&json!({"kg": 5, "lots": ["L-1", "L-2"]}), &json!(3)));
@@ -59,6 +73,25 @@ fn private_rows_and_empty_nulls_are_marked() {
     assert_eq!(answer["columns"][0]["hasEmptyNulls"], true);
     let rows = ask(&mut reader, json!({"next": {"count": 1}}));
     assert!(rows[0]["fault"].as_str().unwrap().contains("export of a private record"));
+}
+
+#[test]
+fn workbook_with_lines_is_read_back() {
+    use base64::{Engine as _, engine::general_purpose::STANDARD};
+
+    let line = json!({"properties": {"kg": {"title": "Net wt.", "type": "number", "multipleOf": 0.001}}});
+    let schema = json!({"properties": {"no": {"type": "string"}, "lines": {"items": line}}});
+    let (mut reader, record) = (Reader::new(), json!({"no": "A", "lines": [{"kg": 1.25}, {"kg": 3}]}));
+    let columns = json!([{"field": "no", "heading": "No"}, {"field": "lines", "heading": "Lines"}]);
+    ask(&mut reader, json!({"begin_workbook": {"schema": schema, "columns": columns, "lines": "lines"}}));
+    ask(&mut reader, json!({"add_rows": {"rows": [record]}}));
+    let file = ask(&mut reader, json!({"end_workbook": {}}));
+    ask(&mut reader, json!({"want": {"schema": schema, "private": null}}));
+    reader.keep(STANDARD.decode(file.as_str().unwrap()).unwrap());
+    let column = &ask(&mut reader, json!({"open": {"name": "a.xlsx", "reading": {"key": ["no"]}}}))["columns"][1];
+    assert_eq!((&column["heading"], &column["isLine"]), (&json!("Lines / Net wt."), &json!(true)));
+    let read = &ask(&mut reader, json!({"next": {"count": 2}}))[0];
+    assert_eq!((&read["value"], &read["lines"]), (&record, &json!([2, 3])));
 }
 
 #[test]

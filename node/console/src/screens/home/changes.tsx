@@ -108,7 +108,7 @@ function Change({ of, types }: { readonly of: api.FoundTransaction; readonly typ
         </p>
         {changes.length > 0 && changes.length <= NAMED && (
           <div class="small">
-            <ChangeList of={changes} fields={type?.fields ?? []} isBrief />
+            <ChangeList of={changes} fields={type?.fields ?? []} content={edit?.content} isBrief />
           </div>
         )}
         <p class="quiet small">

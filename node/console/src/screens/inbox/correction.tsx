@@ -13,15 +13,17 @@ import { useSession } from "../../ledger/session.js";
 import { Audiences } from "../../operations/audience.js";
 import { Holders } from "../../operations/draft-view.js";
 import { Records } from "../../operations/records.js";
+import { checksOf } from "../../registry/record-type.js";
 import { useRecordType } from "../../registry/record-types.js";
 import { WithRegistry, activeOrganisations, useRegistry } from "../../registry/registry.js";
+import { useKeyring } from "../../signing/key-choice.js";
 import { useConsent } from "../../signing/provider.js";
 import { Checkbox } from "../../ui/inputs.js";
 import { useResource } from "../../ui/load.js";
 import { ResourceView } from "../../ui/notice.js";
 import { Pager } from "../../ui/pager.js";
 import { RemoveButton } from "../../ui/remove-button.js";
-import { recordIn } from "../submit/form/check.js";
+import { badFieldsOf, recordIn } from "../submit/form/check.js";
 import { RecordForm } from "../submit/form/form.js";
 import { shapeOf, withFieldsOf } from "../submit/form/shape.js";
 import { type FormValue, writtenOf } from "../submit/form/value.js";
@@ -87,6 +89,7 @@ interface EditorProps extends CorrectionProps {
 function Editor({ of: draft, before, close }: EditorProps) {
   const { ledger } = useSession();
   const consent = useConsent();
+  const { isAtHome } = useKeyring();
   const organisations = activeOrganisations(useRegistry());
   const [at, show] = useState(0);
   const [edited, setEdited] = useState<Readonly<Record<number, FormValue>>>({});
@@ -105,11 +108,12 @@ function Editor({ of: draft, before, close }: EditorProps) {
     const rules = rulesOf(before.definition, { ...(terms && { privateTo: terms.holders }), attachments: files });
     const records: unknown[] = [];
     for (const [at, record] of before.records.entries()) {
-      const written = leftOut[at] ? undefined : edited[at];
+      const written = edited[at];
+      // A private amendment does not carry the content that it replaces, so the node runs its checks.
+      const local = privateEditOf(secrets[at])?.is === "amend" ? { ...rules, checks: [] } : rules;
+      const read = (form: FormValue) => recordIn(shapeAt(at), form, local, revise?.[at]?.before);
       try {
-        records.push(
-          leftOut[at] ? undefined : written === undefined ? record : await recordIn(shapeAt(at), written, rules),
-        );
+        records.push(leftOut[at] ? undefined : written === undefined ? record : await read(written));
       } catch (error) {
         show(at);
         throw error;
@@ -118,10 +122,15 @@ function Editor({ of: draft, before, close }: EditorProps) {
     const contents = { type: before.type, records, files };
     const sheet = sheetOf(ledger, draft, contents, before.definition);
     // In a private type, corrected fields can name other holders.
-    const compared = before.definition.keyed?.private && terms && (await sheet.table.compare(sheet.rows));
-    const refusal = compared?.find((row) => row.refusal)?.refusal;
-    if (refusal) throw new Error(refusal.detail);
-    const signed = compared?.filter(({ status }) => status === "new" || status === "changed");
+    const isByType = Boolean(before.definition.keyed?.private && terms);
+    const hasChecks = before.definition.keyed && checksOf(before.definition).length > 0;
+    const compared = isByType || (hasChecks && isAtHome) ? await sheet.table.compare(sheet.rows) : [];
+    for (const [nth, { refusal }] of compared.entries()) {
+      if (!refusal || !(isByType || refusal.kind === "record-does-not-fit")) continue;
+      show([...records.keys()].filter((at) => !leftOut[at])[nth] ?? at);
+      throw badFieldsOf(refusal);
+    }
+    const signed = isByType && compared.filter(({ status }) => status === "new" || status === "changed");
     const preview = (
       <Preview contents={contents}>{signed ? <Audiences of={signed} /> : <Holders of={terms} />}</Preview>
     );
@@ -206,7 +215,7 @@ function Preview({ contents, children }: { readonly contents: Contents; readonly
         {files.length > 0 && `, with ${visible(files.map(({ name }) => name).join(", "))}`}:
       </p>
       {children}
-      <Records of={records} />
+      <Records of={records} type={type} />
       {!binds && <p>{NOT_BINDING}</p>}
     </>
   );

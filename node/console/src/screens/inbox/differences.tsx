@@ -3,10 +3,13 @@
 import { type Draft, type DraftChange, changesOf } from "minidlt/browser";
 
 import { href } from "../../browser/router.js";
-import { contentsOf } from "../../formats/operation.js";
+import { differencesOf } from "../../formats/differences.js";
+import { listsOf } from "../../formats/lists.js";
+import { contentsOf, recordTypesIn } from "../../formats/operation.js";
 import { sizeInWords } from "../../formats/words.js";
 import { useSession } from "../../ledger/session.js";
 import { Changes } from "../../operations/edits.js";
+import { useTypeFields } from "../../registry/record-types.js";
 import { useResource } from "../../ui/load.js";
 import { clock } from "../../ui/time.js";
 import { Conversation } from "./conversation.js";
@@ -15,14 +18,15 @@ const MINUTE_MS = 60_000;
 
 export function Differences({ before, after }: { readonly before: string; readonly after: Draft }) {
   const { ledger } = useSession();
+  const fieldsOf = useTypeFields();
   const [loaded] = useResource(async () => {
     const { proposal, draft } = await ledger.wholeProposal(before, { ended: true });
     const notes = proposal.notes?.filter(({ note }) => note.replacement === after.id && note.text !== "");
     const types = await ledger.entries("record-types");
     const keys = Object.fromEntries(types.flatMap(({ name, keyed }) => (keyed ? [[name, keyed.key]] : [])));
-    return { notes, changes: described(draft, after, changesOf(draft, after, keys).filter(isNoticeable)) };
+    return { notes, draft, changes: changesOf(draft, after, keys).filter(isNoticeable) };
   }, [before, after]);
-  const { notes = [], changes = [] } = loaded.state === "ready" ? loaded.value : {};
+  const { notes = [], draft, changes = [] } = loaded.state === "ready" ? loaded.value : {};
   return (
     <section class="notice stack" aria-label="What is corrected">
       <p>
@@ -31,7 +35,7 @@ export function Differences({ before, after }: { readonly before: string; readon
         {loaded.state === "failed" && `, and cannot be compared with it: ${loaded.error.message}.`}
       </p>
       {loaded.state === "loading" && <p class="quiet loading">Loading …</p>}
-      {changes.length > 0 && <Changes of={changes} />}
+      {draft && <Changes of={described(draft, after, changes, fieldsOf)} />}
       <Conversation notes={notes} />
     </section>
   );
@@ -46,16 +50,29 @@ function isNoticeable(change: DraftChange): boolean {
   return !(isUntil(change) && Math.abs(Number(change.to) - Number(change.from)) < MINUTE_MS);
 }
 
-function described(before: Draft, after: Draft, changes: readonly DraftChange[]) {
+function described(
+  before: Draft,
+  after: Draft,
+  changes: readonly DraftChange[],
+  fieldsOf: ReturnType<typeof useTypeFields>,
+) {
   const [was, is] = [contentsOf(before), contentsOf(after)];
   const lost = new Set(changes.map(({ part, row, field, to }) => to === undefined && `${part} ${row} ${field}`));
-  return changes.map((change) => {
-    const { row, to } = change;
-    if (row === undefined || (was.length < 2 && is.length < 2)) return inWords(change, "");
+  const placeOf = ({ row, to }: DraftChange) => {
+    if (row === undefined || (was.length < 2 && is.length < 2)) return "";
     // A removed record has its earlier number, which another one may have now.
     const isRemoved =
       to === undefined && Object.keys(was[row] ?? { "": 0 }).every((name) => lost.has(`record ${row} ${name}`));
-    return inWords(change, `${isRemoved ? "removed " : ""}record ${row + 1}: `);
+    return `${isRemoved ? "removed " : ""}record ${row + 1}: `;
+  };
+  const [oldTypes, newTypes] = [recordTypesIn(before.operation), recordTypesIn(after.operation)];
+  const groups = listsOf(changes.map((change) => [`${change.part} ${placeOf(change)}`, change] as const));
+  return [...groups.values()].flatMap((group) => {
+    const [{ part, row = 0 }, place] = [group[0]!, placeOf(group[0]!)];
+    const [types, contents] = place.startsWith("removed") ? [oldTypes, was] : [newTypes, is];
+    if (part !== "record") return differencesOf(group.map((change) => inWords(change, place)));
+    const differences = differencesOf(group, fieldsOf(types[row] ?? types[0]), contents[row]);
+    return differences.map((one) => ({ ...one, title: place + one.title }));
   });
 }
 
@@ -64,7 +81,7 @@ function inWords(change: DraftChange, place: string) {
   const time = (ms: unknown) => (typeof ms === "number" ? clock(ms) : "never");
   if (isUntil(change)) return { field: "when it is destroyed", from: time(from), to: time(to) };
   if (part === "attachment") return { field: `the file ${field}`, from: fileInWords(from), to: fileInWords(to) };
-  return { field: `${place}${part === "operation" ? `the term ${field}` : field}`, from, to };
+  return { field: `${place}the term ${field}`, from, to };
 }
 
 function fileInWords(file: unknown): string | undefined {

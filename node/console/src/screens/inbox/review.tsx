@@ -7,6 +7,7 @@ import { type Draft, visible } from "minidlt/browser";
 import { useMemo, useState } from "preact/hooks";
 
 import { href } from "../../browser/router.js";
+import { privateRowsOf, withContents } from "../../formats/operation.js";
 import { counted, nameOf } from "../../formats/words.js";
 import { inParallel } from "../../ledger/parallel.js";
 import { type Session, useSession } from "../../ledger/session.js";
@@ -14,6 +15,7 @@ import { audienceOf } from "../../operations/audience.js";
 import { DraftView, Holders } from "../../operations/draft-view.js";
 import { typesOf } from "../../operations/edit-titles.js";
 import { Edits } from "../../operations/edits.js";
+import { PrivateChanges } from "../../operations/private-changes.js";
 import { Records } from "../../operations/records.js";
 import { titleOf } from "../../operations/titles.js";
 import { useTitle } from "../../operations/use-title.js";
@@ -161,7 +163,14 @@ function GroupView({ of: group }: { readonly of: Group }) {
         {counted(group.length, "proposal")} of <Member of={one.author} />
       </p>
       {group.length > 1 && <Holders of={terms} />}
-      {group.length === 1 ? <DraftView draft={one} /> : revise ? <Edits of={edits} /> : <Records of={contents} />}
+      {group.length > 1 && <PrivateChanges of={group.flatMap((one) => privateRowsOf(withContents(one, one.record)))} />}
+      {group.length === 1 ? (
+        <DraftView draft={one} />
+      ) : revise ? (
+        <Edits of={edits} />
+      ) : (
+        <Records of={contents} type={(record ?? terms)?.type} />
+      )}
     </section>
   );
 }

@@ -3,11 +3,14 @@
 import { type api, visible, writeJson } from "minidlt/browser";
 
 import { href } from "../../browser/router.js";
+import { amountText, isAmount } from "../../formats/amounts.js";
 import { clipped, isObject } from "../../formats/json.js";
+import { type RecordField, isLines, membersIn } from "../../formats/record-fields.js";
 import { plain } from "../../operations/edit-titles.js";
 import { type Operation, titleOf } from "../../operations/titles.js";
 import { useTitle } from "../../operations/use-title.js";
 import { useKeys } from "../../registry/keys.js";
+import { useTypeFields } from "../../registry/record-types.js";
 import { Mark } from "../../ui/notice.js";
 import { Table } from "../../ui/table.js";
 import { Time } from "../../ui/time.js";
@@ -30,10 +33,11 @@ interface TableProps {
 
 export function ProposalTable({ proposals, isEnded, selection }: TableProps) {
   const keys = useKeys();
+  const fieldsOf = useTypeFields();
   const rows = proposals.map((proposal) => {
     const { id, operation, author, expires, ended, replaces, refusal, complete, waits_for } = proposal;
     const title = operation ? titleOf(operation, { keys }) : "A large proposal";
-    const excerpt = excerptOf(proposal);
+    const excerpt = excerptOf(proposal, fieldsOf);
     const reason = ended?.reason ?? refusal?.detail ?? (complete ? "" : waits_for);
     const cells = [
       <div class="entry" data-id={id}>
@@ -77,11 +81,18 @@ function Tick({ id, label, selected, select }: Selection & { readonly id: string
 }
 
 /** The beginning of its first record, such as `lot 7, to "Retailer"`. The title of an amendment says enough. */
-function excerptOf({ operation, content, contents }: api.WaitingProposal): string {
+function excerptOf(
+  { operation, content, contents }: api.WaitingProposal,
+  fieldsOf: ReturnType<typeof useTypeFields>,
+): string {
   const created = operation?.revise?.find(({ replaces }) => !replaces);
   const record: unknown = (content ?? contents?.[0])?.record ?? operation?.record?.contents[0] ?? created?.content;
   if (record === undefined) return "";
-  const fields =
-    isObject(record) && Object.entries(record).map(([name, value]) => `${plain(name)} ${writeJson(value)}`);
-  return visible(clipped(fields ? fields.join(", ") : writeJson(record), EXCERPT));
+  if (!isObject(record)) return visible(clipped(writeJson(record), EXCERPT));
+  const type = (operation?.batch?.private[0] ?? operation?.private ?? operation?.record ?? created)?.type;
+  const rank = (field?: RecordField) => (field?.isKey ? 0 : isAmount(field) ? 1 : isLines(field) ? 3 : 2);
+  const fields = membersIn(record, fieldsOf(type))
+    .sort((one, other) => rank(one.field) - rank(other.field))
+    .map((one) => `${plain(one.name)} ${amountText({ ...one, within: [record] }) ?? writeJson(one.value)}`);
+  return visible(clipped(fields.join(", "), EXCERPT));
 }

@@ -100,10 +100,20 @@ export interface Order {
   readonly isFalling: boolean;
 }
 
-/** Sorts amounts by value, then texts, with times as instants. Records without the field come last. */
 export function sorted(rows: readonly LedgerRow[], { column, isFalling }: Order): readonly LedgerRow[] {
+  const valueOf = (row: LedgerRow) =>
+    column === AUTHOR ? nameOf(row.found.transaction.author) : valueAt(row.record, column);
+  return sortedBy(rows, valueOf, isFalling);
+}
+
+/** Sorts amounts by value, then texts, with times as instants. Rows without a value come last. */
+export function sortedBy<Row>(
+  rows: readonly Row[],
+  valueOf: (row: Row) => unknown,
+  isFalling: boolean,
+): readonly Row[] {
   const keyed = rows.map((row) => {
-    const value = column === AUTHOR ? nameOf(row.found.transaction.author) : valueAt(row.record, column);
+    const value = valueOf(row);
     // Without the offset, whose sign a collation puts after the point of a fraction.
     const text = inUtc(csv.cellOf(value)).replace(/\+00:00$/, "");
     return { row, value: value ?? undefined, amount: amountOf(value), text };

@@ -1,14 +1,18 @@
-import { type Found, csv } from "minidlt/browser";
+import { type Found, csv, visible } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
 import { href } from "../../browser/router.js";
+import { amountText } from "../../formats/amounts.js";
 import { clipped } from "../../formats/json.js";
 import { privateEditOf } from "../../formats/keys.js";
+import type { FieldContent } from "../../formats/record-fields.js";
 import { useEditedRecords } from "../../operations/edited-records.js";
 import { titleOf } from "../../operations/titles.js";
 import { type Keys, useKeys } from "../../registry/keys.js";
+import { useTypeFields } from "../../registry/record-types.js";
 import { Mark } from "../../ui/notice.js";
 import { RecordLink } from "../../ui/record-link.js";
+import { SortHeading } from "../../ui/sort-heading.js";
 import { Time } from "../../ui/time.js";
 import { BlockLink, Json, Member } from "../../ui/values.js";
 import { AUTHOR, type Order, type LedgerRow, valueAt } from "./rows.js";
@@ -44,20 +48,20 @@ export function Table({ rows, columns, order, isNewestFirst, sort, sortByTime }:
             <th scope="col">
               <span class="unseen">As JSON</span>
             </th>
-            <Heading order={time} sort={sortByTime}>
+            <SortHeading order={time} sort={sortByTime}>
               Time
-            </Heading>
-            <Heading order={time} sort={sortByTime} isCalm>
+            </SortHeading>
+            <SortHeading order={time} sort={sortByTime} class="calm">
               Block
-            </Heading>
-            <Heading order={order?.column === AUTHOR ? order : undefined} sort={() => sort(AUTHOR)} isCalm>
+            </SortHeading>
+            <SortHeading order={order?.column === AUTHOR ? order : undefined} sort={() => sort(AUTHOR)} class="calm">
               Author
-            </Heading>
+            </SortHeading>
             {hasKinds && <th scope="col">Content</th>}
             {columns.map((column) => (
-              <Heading key={column} order={order?.column === column ? order : undefined} sort={() => sort(column)}>
+              <SortHeading key={column} order={order?.column === column ? order : undefined} sort={() => sort(column)}>
                 {column}
-              </Heading>
+              </SortHeading>
             ))}
           </tr>
         </thead>
@@ -68,25 +72,6 @@ export function Table({ rows, columns, order, isNewestFirst, sort, sortByTime }:
         </tbody>
       </table>
     </div>
-  );
-}
-
-interface HeadingProps {
-  readonly order: Order | undefined;
-  readonly sort: () => void;
-  readonly isCalm?: boolean;
-  readonly children: string;
-}
-
-function Heading({ order, sort, isCalm = false, children }: HeadingProps) {
-  const direction = order && (order.isFalling ? "descending" : "ascending");
-  return (
-    <th scope="col" aria-sort={direction} class={isCalm ? "calm" : ""}>
-      <button type="button" class="plain" onClick={sort}>
-        <bdi>{children}</bdi>
-        <span aria-hidden="true">{order && (order.isFalling ? " ↓" : " ↑")}</span>
-      </button>
-    </th>
   );
 }
 
@@ -112,6 +97,8 @@ function Line({ row, columns, hasKinds, keys }: LineProps) {
   const isFailed = found.result.status === "failed";
   const part = edit ? { revise: [edit] } : secret ? { private: secret.terms } : operation;
   const title = () => titleOf(part, { keys });
+  const fields = useTypeFields()((edit ?? secret?.terms ?? operation.record)?.type);
+  const fieldAt = (column: string) => fields.flatMap((one) => [one, ...one.fields]).find(({ path }) => path === column);
   const recordsOf = useEditedRecords();
   const [edited] = isFailed ? [] : recordsOf({ author, operation: part, private: [secret ?? json] }, true);
   const what = () => (edited ? <RecordLink to={edited}>{title()}</RecordLink> : title());
@@ -170,7 +157,9 @@ function Line({ row, columns, hasKinds, keys }: LineProps) {
               )
             )}
             {columns.some((column) => csv.cellOf(valueAt(record, column)) !== "") ? (
-              columns.map((column) => <Cell key={column} value={valueAt(record, column)} />)
+              columns.map((column) => (
+                <Cell key={column} field={fieldAt(column)} value={valueAt(record, column)} within={[record]} />
+              ))
             ) : (
               // It has none of these fields.
               <td colSpan={Math.max(columns.length, 1)} class="words">
@@ -198,7 +187,9 @@ function Line({ row, columns, hasKinds, keys }: LineProps) {
   );
 }
 
-function Cell({ value }: { readonly value: unknown }) {
+function Cell({ value, ...rest }: FieldContent) {
+  const amount = amountText({ value, ...rest });
+  if (amount) return <td class="amount">{visible(amount)}</td>;
   const text = csv.cellOf(value);
   const shown = /^[0-9a-f]{64}$/.test(text) ? SHOWN_OF_HASH : LONGEST_CELL;
   const isNumber = typeof value === "number" || typeof value === "bigint";

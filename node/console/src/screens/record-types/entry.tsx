@@ -64,7 +64,7 @@ function Facts({ name, type, edit }: FactsProps) {
       {policy ? <PolicyTree policy={policy} /> : <p>Only its author.</p>}
       {facts.some(({ isSaid }) => isSaid) && (
         <>
-          <h2>{keyed ? "Key and revisions" : "Searches"}</h2>
+          <h2>{keyed ? "Key and revisions" : type.checks ? "Rules" : "Searches"}</h2>
           <KeyFacts of={facts} />
           {keyed?.private && <Acceptance name={name} privacy={keyed.private} />}
         </>

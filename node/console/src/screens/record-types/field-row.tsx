@@ -26,6 +26,7 @@ export function FieldRow({ field, set, remove, kinds, targets }: FieldRowProps) 
   const { name, isRequired, schema, reference, examples } = field;
   const [isOpen, setOpen] = useState(false);
   const kind = kindOf(field);
+  const hasUnit = kinds.includes("decimal") && ["number", "integer", "decimal"].includes(kind);
   const put = (keyword: string, value: unknown) => set({ ...field, schema: withKeyword(schema, keyword, value) });
   const keywords = typeof schema === "object" ? schema : {};
   const text = (keyword: string) => ({
@@ -105,6 +106,7 @@ export function FieldRow({ field, set, remove, kinds, targets }: FieldRowProps) 
             <input {...text("description")} />
           </label>
           <Limits kind={kind} schema={schema} put={put} />
+          {hasUnit && <InputField label="unit" placeholder="kg, or /currency" {...text("x-unit")} />}
         </div>
       )}
     </div>
@@ -165,6 +167,7 @@ function Limits({ kind, schema, put }: LimitsProps) {
       <>
         {"exclusiveMinimum" in schema ? number("exclusiveMinimum", "more than") : number("minimum", "at least")}
         {"exclusiveMaximum" in schema ? number("exclusiveMaximum", "less than") : number("maximum", "at most")}
+        {number("multipleOf", "multiple of", 0)}
       </>
     );
   }

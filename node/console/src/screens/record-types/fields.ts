@@ -1,6 +1,6 @@
 /** The fields of a schema as a list that can be edited. What has no place in the list stays as it was written. */
 
-import { isObject, readJson } from "../../formats/json.js";
+import { isObject, omitted, readJson } from "../../formats/json.js";
 import { titleOf } from "../../formats/record-fields.js";
 import { ORGANISATION } from "../../formats/schema.js";
 import { type Schema, inOrder } from "../../formats/schema-references.js";
@@ -39,6 +39,7 @@ const ALL = {
   text: { name: "text", schema: TEXT },
   integer: { name: "whole number", schema: { type: "integer" } },
   number: { name: "number", schema: { type: "number" } },
+  decimal: { name: "long decimal", schema: { type: "string", format: "decimal" }, later: true },
   date: { name: "date", schema: { type: "string", format: "date" }, later: true },
   "date-time": { name: "date and time", schema: { type: "string", format: "date-time" }, later: true },
   time: { name: "time of day", schema: { type: "string", format: "time" }, later: true },
@@ -58,7 +59,7 @@ export const KINDS: Readonly<Record<Kind, { name: string; schema: Keywords; late
 /** Keywords that say nothing about values. */
 const isAnnotation = (keyword: string) => /^(title|description|\$comment|x-.*)$/.test(keyword);
 
-const BOUNDS = ["minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum"];
+const BOUNDS = ["minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum", "multipleOf"];
 
 /** The keywords that the list shows, of each kind. */
 const SHOWN = new Map<unknown, readonly [Kind, ...string[]]>([
@@ -68,15 +69,10 @@ const SHOWN = new Map<unknown, readonly [Kind, ...string[]]>([
   ["boolean", ["boolean"]],
 ]);
 
-/** Returns a schema without one of its keywords. */
-export function without(schema: Readonly<Record<string, unknown>>, keyword: string): Readonly<Record<string, unknown>> {
-  return Object.fromEntries(Object.entries(schema).filter(([name]) => name !== keyword));
-}
-
 /** Sets a keyword, or leaves it out. */
 export function withKeyword(schema: Schema, keyword: string, value: unknown): Keywords {
   const keywords = typeof schema === "object" ? schema : schema ? {} : { not: {} };
-  return value === undefined ? without(keywords, keyword) : { ...keywords, [keyword]: value };
+  return value === undefined ? omitted(keywords, [keyword]) : { ...keywords, [keyword]: value };
 }
 
 /** Makes it a field of another kind. Its title and description stay. */
@@ -102,7 +98,7 @@ function kindIn(schema: Schema): Kind {
   const names = Object.keys(others).filter((name) => !isAnnotation(name));
   if (format !== undefined) {
     const isPlain = type === "string" && !choices && names.every((name) => name === "minLength");
-    const kind = (["date", "date-time", "time", ORGANISATION] as const).find((one) => one === format);
+    const kind = (["decimal", "date", "date-time", "time", ORGANISATION] as const).find((one) => one === format);
     return kind && isPlain ? kind : "json";
   }
   if (items !== undefined) {

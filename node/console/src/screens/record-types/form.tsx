@@ -5,19 +5,22 @@ import { useRef, useState } from "preact/hooks";
 
 import { ordered } from "../../formats/json.js";
 import { isSameSchema } from "../../formats/schema-changes.js";
+import { sentence } from "../../formats/words.js";
 import { useNodeStatus } from "../../ledger/status.js";
+import { TypeImpact } from "../../operations/impact.js";
 import { KeyFacts, keyFacts } from "../../registry/key-rules.js";
 import { isMeetable } from "../../registry/policy.js";
-import { changeOf, hasTally } from "../../registry/record-type.js";
+import { changeOf, checksOf, hasTally } from "../../registry/record-type.js";
 import { useRegistry } from "../../registry/registry.js";
 import { Form, NameField } from "../../signing/form.js";
 import { Checkbox, InputField } from "../../ui/inputs.js";
 import { Notice } from "../../ui/notice.js";
 import { holderFieldsOf, partiesOf } from "../submit/form/shape.js";
+import { CheckList, useCompilation } from "./checks.js";
 import { FieldList } from "./field-list.js";
 import { type Field, type Fields, fieldsOf, orderedSchemaOf, schemaOf, withKeyword } from "./fields.js";
 import { KeyFields, Signers } from "./key-fields.js";
-import { type OtherRules, keyedOf, spread } from "./key-rules.js";
+import { type OtherRules, keyedOf, spread, withStepChecks } from "./key-rules.js";
 import { PrivacyFields } from "./privacy.js";
 import { SampleDrop, SampleVerdict, useSample } from "./sample.js";
 
@@ -30,6 +33,7 @@ interface SetRecordTypeProps {
 /** The version of the rules that allows keys, formats, `x-order` and tallies. */
 const LATER_RULES = 3;
 const PRIVATE_TYPE_RULES = 4;
+const CHECK_RULES = 4;
 
 export function SetRecordType({ entry, close }: SetRecordTypeProps) {
   const registry = useRegistry();
@@ -42,13 +46,14 @@ export function SetRecordType({ entry, close }: SetRecordTypeProps) {
   };
   const [edited, setEdited] = useState(() => stateOf(entry?.schema ?? { type: "object" }, entry?.keyed));
   const [policy, setPolicy] = useState<api.Policy | undefined>(entry?.policy);
+  const [checks, setChecks] = useState(entry?.checks ?? []);
   const [tally, setTally] = useState(hasTally(entry));
   const { fields, rest, others } = edited;
   const edit = (change: Partial<Fields>) => setEdited({ ...edited, ...change });
   const setOthers = (change: OtherRules) => setEdited({ ...edited, others: { ...others, ...change } });
   const keyed = keyedOf(name, fields, others, entry);
   const schema = hasLaterRules ? orderedSchemaOf(edited) : schemaOf(edited);
-  const set_record_type = changeOf(name, { ...entry, schema, policy, tally, ...(keyed && { keyed }) });
+  const set_record_type = changeOf(name, { ...entry, schema, policy, checks, tally, ...(keyed && { keyed }) });
 
   const proposed = useRef<{ readonly file: File; readonly fields: readonly Field[] }>(null);
   const sample = useSample(set_record_type, (inferred, file) => {
@@ -64,9 +69,10 @@ export function SetRecordType({ entry, close }: SetRecordTypeProps) {
   const isSampleGood = !error && (!check || (check.state === "ready" && check.value.faults.length === 0));
 
   const isTaken = entry === undefined && registry.recordTypes.some((other) => other.name === name);
-  const problem = problemOf(fields, set_record_type, entry);
-  const rulesOf = (type: Omit<api.SetRecordType, "name">) =>
-    writeJson(ordered([type.policy ?? null, type.keyed ?? null, hasTally(type)]));
+  const compilation = useCompilation(set_record_type);
+  const isCompiling = !compilation && checksOf(set_record_type).length > 0;
+  const problem = problemOf(fields, set_record_type, entry) ?? (compilation?.error && sentence(compilation.error));
+  const rulesOf = (type: api.SetRecordType) => writeJson(ordered({ ...type, schema: null }));
   const isSame =
     entry !== undefined &&
     isSameSchema(schemaOf(edited), entry.schema) &&
@@ -75,8 +81,9 @@ export function SetRecordType({ entry, close }: SetRecordTypeProps) {
     (one) => !one || isMeetable(one, "record-type", registry),
   );
   const { fixed = [], references = {}, states } = others;
+  const steps = states?.steps.map((step) => ({ ...step, checks: [] })) ?? [];
   const kept = keyFacts({
-    keyed: { key: [], fixed, references, ...(states && { states }) },
+    keyed: { key: [], fixed, references, ...(states && { states: { ...states, steps } }) },
     indexes: entry?.indexes ?? [],
   }).filter(({ topic, isSaid }) => isSaid && topic !== "keys" && topic !== "signers");
   return (
@@ -85,7 +92,7 @@ export function SetRecordType({ entry, close }: SetRecordTypeProps) {
       <Form
         title={entry ? `Change record type ${name}` : "Create a record type"}
         submit={entry ? "Change" : "Create"}
-        isReady={!isTaken && !problem && canBeSigned && isSampleGood}
+        isReady={!isTaken && !problem && !isCompiling && canBeSigned && isSampleGood}
         isSame={isSame}
         operation={{ change: { set_record_type } }}
         close={close}
@@ -171,6 +178,16 @@ export function SetRecordType({ entry, close }: SetRecordTypeProps) {
               />
             </>
           )}
+          {version >= CHECK_RULES && (
+            <>
+              <h3>Checks</h3>
+              <CheckList of={checks} set={setChecks} />
+              {states?.steps.map((step, at) => {
+                const set = (checks: api.Check[]) => setOthers({ states: withStepChecks(states, at, checks) });
+                return <CheckList key={at} of={step.checks ?? []} step={step} set={set} />;
+              })}
+            </>
+          )}
           {kept.length > 0 && (
             <>
               <h3>Not editable here</h3>
@@ -183,6 +200,7 @@ export function SetRecordType({ entry, close }: SetRecordTypeProps) {
           )}
         </div>
         {problem ? <Notice tone="warn">{problem}</Notice> : <SampleVerdict of={sample} />}
+        {entry && compilation && !problem && !isSame && <TypeImpact of={set_record_type} />}
       </Form>
     </>
   );
@@ -196,15 +214,15 @@ function problemOf(fields: readonly Field[], type: api.SetRecordType, before: ap
   if (!type.keyed && fields.some(({ reference }) => reference !== undefined))
     return "Only a type with a key can have references.";
   if (type.keyed?.private?.holders.length === 0) return "Choose at least one holder.";
-  const lostOf = (pathsOf: typeof partiesOf) => {
+  const checkFieldsOf = (of: api.SetRecordType | api.RecordType) => checksOf(of).flatMap(({ field }) => field ?? []);
+  const users = { signers: partiesOf, holders: holderFieldsOf, checks: checkFieldsOf };
+  for (const [who, pathsOf] of Object.entries(users)) {
     const known = [...names, ...(before ? pathsOf(before).filter((path) => !fieldNamesOf(before).includes(path)) : [])];
-    return pathsOf(type).find((path) => !known.some((name) => `${path}.`.startsWith(`${name}.`)));
-  };
-  const signer = lostOf(partiesOf);
-  const lost = signer ?? lostOf(holderFieldsOf);
-  return lost === undefined
-    ? undefined
-    : `The ${signer === undefined ? "holders" : "signers"} refer to the field “${lost}”, which does not exist. Choose another field.`;
+    const lost = pathsOf(type).find((path) => !known.some((name) => `${path}.`.startsWith(`${name}.`)));
+    if (lost !== undefined)
+      return `The ${who} refer to the field “${lost}”, which does not exist. Choose another field.`;
+  }
+  return undefined;
 }
 
 function fieldNamesOf({ schema }: api.RecordType): readonly string[] {

@@ -2,6 +2,7 @@
 
 import type { api } from "minidlt/browser";
 
+import { omitted } from "../../formats/json.js";
 import { type Field, OWN_TYPE } from "./fields.js";
 
 /** What no field carries, such as states, signers, or a reference in `lines.lot`. */
@@ -33,12 +34,19 @@ export function spread(name: string, fields: readonly Field[], keyed: api.KeyRul
   return { fields: marked, others };
 }
 
+/** Nodes refuse an empty list of checks. */
+export function withStepChecks(states: api.States, at: number, checks: api.Check[]): api.States {
+  const step: api.Step = { ...states.steps[at]!, checks };
+  if (checks.length === 0) delete step.checks;
+  return { ...states, steps: states.steps.with(at, step) };
+}
+
 /** Puts them together again. There are none without a key, and a type that is there keeps its own. */
 export function keyedOf(name: string, fields: readonly Field[], others: OtherRules, before?: api.RecordType) {
   const namesOf = (test: (field: Field) => unknown) => fields.filter(test).map((field) => field.name);
   const key = before ? (before.keyed?.key ?? []) : namesOf(({ isKey }) => isKey);
   if (key.length === 0) return undefined;
-  const { common, amend, cancel, states } = others;
+  const { common, amend, cancel, ...rest } = others;
   const all = [...namesOf(({ isFixed }) => isFixed), ...(others.fixed ?? [])];
   const fixed = [...new Set([...(before?.keyed?.fixed ?? []).filter((path) => all.includes(path)), ...all])];
   const references = [
@@ -48,13 +56,13 @@ export function keyedOf(name: string, fields: readonly Field[], others: OtherRul
     ),
   ];
   const keyed: api.KeyRules = {
+    ...omitted(rest, ["fixed", "references", "private"]),
     key,
     ...(common && { common }),
     ...(amend && { amend }),
     ...(cancel && { cancel }),
     ...(fixed.length > 0 && { fixed }),
     ...(references.length > 0 && { references: Object.fromEntries(references) }),
-    ...(states && { states }),
     ...(others.private && { private: others.private }),
   };
   return keyed;

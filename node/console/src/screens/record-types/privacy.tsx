@@ -43,13 +43,13 @@ export function PrivacyFields({ fields, before, privacy, set }: PrivacyFieldsPro
             label="Holders: they store and endorse each revision"
             options={optionsOf([...pointers, ...organisations, ...holders], readers)}
             value={holders}
-            set={(chosen) => set({ holders: [...chosen], readers })}
+            set={(chosen) => set({ ...privacy, holders: [...chosen] })}
           />
           <Choices
             label="Readers: they get each revision after its commit"
             options={optionsOf([...organisations, ...readers], holders)}
             value={readers}
-            set={(chosen) => set({ holders, readers: [...chosen] })}
+            set={(chosen) => set({ ...privacy, readers: [...chosen] })}
           />
           {before && (
             <p class="quiet small">Holders and readers that you add may need each organisation’s acceptance.</p>

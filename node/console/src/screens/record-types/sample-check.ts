@@ -30,7 +30,10 @@ export async function checkSample(
   around: SampleContext,
   signal: AbortSignal,
 ): Promise<SampleCheck> {
-  await batch.want({ schema: type.schema, private: null });
+  const { key = [], references = {} } = type.keyed ?? {};
+  // Without the policies, which may be half written.
+  const keyed = type.keyed && { key, references };
+  await batch.want({ schema: type.schema, checks: type.checks, keyed, private: null });
   await batch.whenRead();
   signal.throwIfAborted();
   if (batch.refusal)
@@ -43,7 +46,6 @@ export async function checkSample(
   if (strangers.length > 0) {
     return { faults: strangers.map(({ heading }) => `No field has the name or title “${heading}”.`), isPartial: false };
   }
-  const { key = [], references = {} } = type.keyed ?? {};
   const [faults, parties] = [[] as string[], partiesOf(type)];
   const firsts = new Map<string, string>();
   const named = new Map<string, { place: string; path: string; target: string; name: string }>();

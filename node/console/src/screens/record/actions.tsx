@@ -8,10 +8,12 @@ import { send } from "../../ledger/requests.js";
 import { hasRole, useSession } from "../../ledger/session.js";
 import type { RecordType } from "../../registry/record-types.js";
 import { WithRegistry, isActive } from "../../registry/registry.js";
+import { useKeyring } from "../../signing/key-choice.js";
 import { useSigning } from "../../signing/provider.js";
 import { useResource } from "../../ui/load.js";
 import { ResourceView } from "../../ui/notice.js";
 import { stateOf } from "../../ui/record-item.js";
+import { badFieldsOf } from "../submit/form/check.js";
 import { Proofs } from "./proofs.js";
 import { type AddressedRecord, recordsOf } from "./reading.js";
 import { StepForm } from "./step-form.js";
@@ -34,6 +36,7 @@ interface ActionsProps {
 export function Actions({ record, type, title, again }: ActionsProps) {
   const session = useSession();
   const sign = useSigning();
+  const { isAtHome } = useKeyring();
   const { name, holders, revision, cancelled, private_id, superseded_by } = record;
   const isHeld = !holders || (holders.includes(session.me.identity.organisation) && !superseded_by);
   const mayEdit = isHeld && hasRole(session, "submitter") && isActive(type) && !cancelled;
@@ -51,6 +54,12 @@ export function Actions({ record, type, title, again }: ActionsProps) {
       ...(waits_for && { warning: `It also needs ${waits_for}, so it becomes a proposal.` }),
     });
     again();
+  };
+  // Only a node can run checks with `refs`. That of another organisation is not to see unsigned input.
+  const takeStep = async (change: Fields, earlier: api.ComparedRow) => {
+    const [verdict] = isAtHome ? await compare(record, [{ ...record.content, ...change }]) : [];
+    if (verdict?.refusal) throw badFieldsOf(verdict.refusal);
+    await edit(change, verdict ?? earlier);
   };
   return (
     <div class="stack" role="group" aria-label="Actions">
@@ -91,7 +100,7 @@ export function Actions({ record, type, title, again }: ActionsProps) {
       {choices.map((choice) =>
         opened === `${revision} ${choice.step.to}` ? (
           <WithRegistry key={opened}>
-            <StepForm {...{ ...choice, record, type }} submit={(change) => edit(change, choice.verdict)} />
+            <StepForm {...{ ...choice, record, type }} submit={(change) => takeStep(change, choice.verdict)} />
           </WithRegistry>
         ) : (
           <Condition key={choice.step.to} {...choice} />
@@ -116,25 +125,20 @@ function Condition(choice: Choice) {
   return text ? <p class="quiet small">{visible(`“${choice.step.to}” ${text}.`)}</p> : null;
 }
 
+/** Asks directly, so that the buttons need not wait for the client core. A step may lead back to an earlier content. */
+async function compare({ type, revision, owner, holders }: KeyedRecord, contents: readonly Fields[], cancel = false) {
+  const rows = contents.map((content) => ({ content, revision, owner }));
+  const asked = { rows, cancel, insist: true, ...(holders && { holders, private: true }) };
+  return rows[0] ? (await send<api.ComparedRows>("POST", `/v1/record-types/${type}/compare`, asked)).rows : [];
+}
+
 /** Asks the node whom each step and a cancellation would need. */
 async function adviceFor(record: KeyedRecord, type: RecordType) {
-  const { content, revision, owner, holders } = record;
+  const { content, revision } = record;
   const { field = "", steps = [] } = type.keyed?.states ?? {};
   const possible = steps.filter(({ from }) => from === stateOf(record, type));
-  // Asked directly, so that the buttons need not wait for the client core. A step may lead back to an earlier content.
-  const compare = async (contents: readonly Fields[], cancel: boolean) => {
-    const asked = {
-      rows: contents.map((content) => ({ content, revision, owner })),
-      cancel,
-      insist: true,
-      ...(holders && { holders, private: true }),
-    };
-    return contents[0]
-      ? (await send<api.ComparedRows>("POST", `/v1/record-types/${type.name}/compare`, asked)).rows
-      : [];
-  };
   const stepped = possible.map(({ to }) => ({ ...content, [field]: to }));
-  const [verdicts, [cancellation]] = await Promise.all([compare(stepped, false), compare([content], true)]);
+  const [verdicts, [cancellation]] = await Promise.all([compare(record, stepped), compare(record, [content], true)]);
   const choices = possible.map((step, at): Choice => ({ step, change: { [field]: step.to }, verdict: verdicts[at]! }));
   return { revision, choices, cancellation };
 }

@@ -9,6 +9,7 @@ import { recordIn } from "../submit/form/check.js";
 import { RecordForm } from "../submit/form/form.js";
 import { type Shape, shapeOf, withFieldsOf } from "../submit/form/shape.js";
 import { memberOf, writtenOf } from "../submit/form/value.js";
+import { rulesOf } from "../submit/terms.js";
 
 interface StepFormProps {
   readonly record: KeyedRecord;
@@ -27,7 +28,12 @@ export function StepForm({ record: { content, owner, holders }, type, step, chan
   const shape = { ...whole, fields: whole.fields.filter(({ name }) => step.fields?.includes(name)) };
   const [written, set] = useState(writtenOf(shape, { ...content, ...change }));
   const check = async () => {
-    const value = (await recordIn(shape, written, { schema: type.schema, private: holders ? [] : null })) as Fields;
+    const value = (await recordIn(
+      shape,
+      written,
+      rulesOf(type, holders ? { privateTo: holders } : {}),
+      content,
+    )) as Fields;
     await submit({ ...pick((name) => memberOf(value, name)), ...change });
   };
   return (

@@ -4,12 +4,14 @@ import { type api, visible } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
 import { href } from "../../browser/router.js";
+import { differencesOf } from "../../formats/differences.js";
 import { textOf } from "../../formats/json.js";
 import { enumerate } from "../../formats/words.js";
 import { audienceOf } from "../../operations/audience.js";
 import type { RecordType } from "../../registry/record-types.js";
 import { memberOf, useRegistry } from "../../registry/registry.js";
 import { FieldValue } from "../../ui/field-value.js";
+import { LineTable, fitsLineTable } from "../../ui/line-table.js";
 import { useResource } from "../../ui/load.js";
 import { ResourceView } from "../../ui/notice.js";
 import { Pager } from "../../ui/pager.js";
@@ -80,18 +82,25 @@ function Revision({ of, record, type }: TimelineProps & { readonly of: api.Histo
           <Time ms={created} short />
         </span>
       </div>
-      {changes.map(({ field: name, from, to }) => {
-        const field = type.fields.find((one) => one.name === name);
+      {differencesOf(changes, type.fields, of.content).map(({ title, ...sides }) => {
+        const before = { ...sides.before, links: record.links, holders: record.holders };
+        const after = { ...sides.after, links, holders: record.holders };
         return (
-          <div key={name} class="change">
-            <bdi class="quiet">{visible(field?.title ?? name)}</bdi>
-            <div class="quiet">
-              <FieldValue field={field} value={from} links={record.links} holders={record.holders} />
-            </div>
-            →
-            <div>
-              <FieldValue field={field} value={to} links={links} holders={record.holders} />
-            </div>
+          <div key={title} class="change">
+            <bdi class="quiet">{visible(title)}</bdi>
+            {fitsLineTable(sides) ? (
+              <LineTable before={before} after={after} Value={FieldValue} />
+            ) : (
+              <>
+                <div class="quiet">
+                  <FieldValue {...before} />
+                </div>
+                →
+                <div>
+                  <FieldValue {...after} />
+                </div>
+              </>
+            )}
           </div>
         );
       })}

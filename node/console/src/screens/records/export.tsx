@@ -15,15 +15,22 @@ const ERRORS: Readonly<Record<string, string>> = {
   "text-too-long": "A record has a text that is too long for a cell. Filter it out, or export CSV in Ledger.",
 };
 
+interface ExportProps {
+  readonly source: Source;
+  /** The list whose items get a row each. */
+  readonly lines: string | undefined;
+  readonly close: () => void;
+}
+
 /** Writes the records to a workbook as soon as it opens. Closing it stops that. */
-export function ExportDialog({ source, close }: { readonly source: Source; readonly close: () => void }) {
+export function ExportDialog({ source, lines, close }: ExportProps) {
   const dialog = useRef<HTMLDialogElement>(null);
   const [count, setCount] = useState(0);
   const { type, selection } = source;
   const name = `${type.name}${selection.day === undefined ? "" : `-${selection.day}`}.xlsx`;
   useEffect(() => dialog.current?.showModal(), []);
   const [made] = useResource(async (signal) => {
-    const { file, ...facts } = await exportOf(source, signal, setCount);
+    const { file, ...facts } = await exportOf(source, signal, setCount, lines);
     signal.throwIfAborted();
     save(name, file);
     return facts;
@@ -38,7 +45,8 @@ export function ExportDialog({ source, close }: { readonly source: Source; reado
       )}
       {made.state === "ready" && (
         <Notice tone="good">
-          {name} has {counted(made.value.count, "record")}.
+          {name} has {counted(made.value.count, "record")}
+          {lines && ", with one row for each line"}.
         </Notice>
       )}
       {omitted.length > 0 && (
@@ -54,8 +62,8 @@ export function ExportDialog({ source, close }: { readonly source: Source; reado
         The file includes the private records that you can read, so share it with care.{" "}
         {type.keyed &&
           "Cancelled records are left out. To amend many records, edit the workbook and load it again. Keep its last two columns. "}
-        A sheet holds at most {MAX_ROWS.toLocaleString()} records, and a cell {MAX_TEXT.toLocaleString()} characters.
-        Whole numbers of more than 15 digits become text.
+        A sheet holds at most {MAX_ROWS.toLocaleString()} rows, and a cell {MAX_TEXT.toLocaleString()} characters.
+        Numbers of more than 15 digits become text.
       </p>
       <div>
         <button onClick={() => dialog.current?.close()}>{made.state === "loading" ? "Stop" : "Close"}</button>

@@ -107,7 +107,10 @@ export function Filters({ fields, isKeyed, view, show }: FiltersProps) {
           />
         )}
         {isFiltered(view) && (
-          <button class="plain" onClick={() => close({ filters: [], by: view.by, chart: view.chart })}>
+          <button
+            class="plain"
+            onClick={() => close({ ...view, filters: [], owner: undefined, day: undefined, cancelled: undefined })}
+          >
             Clear all
           </button>
         )}

@@ -1,9 +1,9 @@
-/** Totals by month or by a field: a table, and a chart of one of its columns. */
+/** Totals by month or by a field: a table, and a chart of one of its columns for each unit. */
 
 import { visible } from "minidlt/browser";
 import { useMemo } from "preact/hooks";
 
-import { ZERO, approximate, writeDecimal } from "../../formats/decimal.js";
+import { ZERO, approximate } from "../../formats/decimal.js";
 import { clipped, isObject, textOf } from "../../formats/json.js";
 import { wordsOf } from "../../ui/field-value.js";
 import { usePage } from "../../ui/pager.js";
@@ -28,7 +28,9 @@ export function Groups({ sums, view, show }: GroupsProps) {
   const { fields, by, all, rest, isByMonth } = sums;
   const field = by === COMMIT ? undefined : by;
   const charted = fields.findIndex(({ path }) => path === (view.chart ?? fields[0]?.path));
-  const sizeOf = (total: Total) => (charted < 0 ? total.count : approximate(total.sums[charted] ?? ZERO));
+  const units = sums.unitsOf(charted);
+  const sizeOf = (total: Total, unit = units[0]!) =>
+    charted < 0 ? total.count : approximate(total.sums[charted]?.get(unit) ?? ZERO);
   const groups = useMemo(() => {
     const compare = (one: Group, other: Group) =>
       isByMonth ? textOf(other.value).localeCompare(textOf(one.value)) : sizeOf(other) - sizeOf(one);
@@ -39,21 +41,28 @@ export function Groups({ sums, view, show }: GroupsProps) {
     if (value === undefined) return "None";
     return isByMonth ? MONTH.format(Date.parse(textOf(value))) : visible(clipped(wordsOf(field, value), LONGEST_NAME));
   };
-  const numbersOf = (total: Total) => [
-    total.count.toLocaleString(),
-    ...total.sums.map((sum, at) => writeDecimal(sum, all.sums[at]?.places)),
+  const cellsOf = (total: Total) => [
+    <td class="amount">{total.count.toLocaleString()}</td>,
+    ...fields.map((_, at) => (
+      <td class="amount">
+        {sums.unitsOf(at, total).map((unit) => (
+          <div>{sums.write(at, unit, total)}</div>
+        ))}
+      </td>
+    )),
   ];
-  const cellsOf = (total: Total) => numbersOf(total).map((text) => <td class="amount">{text}</td>);
   const narrow = (value: unknown) =>
     field && show(withFilters(view, field.path, filtersOf(field.path, textOf(value), isByMonth, view)));
-  const bars = (isByMonth ? monthsOf(groups) : shown).map((group) => ({
-    name: nameOf(group.value),
-    size: sizeOf(group),
-    text: numbersOf(group)[charted + 1] ?? "0",
-  }));
+  const drawn = isByMonth ? monthsOf(groups) : shown;
+  const barsOf = (unit: string) =>
+    drawn.map((group) => ({
+      name: nameOf(group.value),
+      size: sizeOf(group, unit),
+      text: charted < 0 ? group.count.toLocaleString() : sums.write(charted, unit, group),
+    }));
   const Chart = isByMonth ? ColumnChart : BarChart;
   const heading = isByMonth ? "Month" : visible(field?.title ?? "");
-  const measure = visible(fields[charted]?.title ?? "Records");
+  const measure = (unit: string) => visible(`${fields[charted]?.title ?? "Records"}${unit && ` (${unit})`}`);
   return (
     <div class="groups">
       <div class="stack">
@@ -108,7 +117,10 @@ export function Groups({ sums, view, show }: GroupsProps) {
         </div>
         {pager}
       </div>
-      {bars.length > 0 && <Chart title={`${measure} by ${isByMonth ? "month" : heading}`} bars={bars} />}
+      {drawn.length > 0 &&
+        units.map((unit) => (
+          <Chart key={unit} title={`${measure(unit)} by ${isByMonth ? "month" : heading}`} bars={barsOf(unit)} />
+        ))}
     </div>
   );
 }

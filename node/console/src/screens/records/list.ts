@@ -10,12 +10,14 @@ import type { RecordType } from "../../registry/record-types.js";
 import { useObservable } from "../../ui/observable.js";
 import { Scan } from "./scan.js";
 import { PAGE, type RecordRow, timeOf } from "./source.js";
-import { type Selection, pathOf } from "./view.js";
+import { type View, pathOf } from "./view.js";
 
 /** How many rows are shown at first. */
 const PORTION = 50;
 /** Limit: a table grows no longer. */
 export const MAX_SHOWN = 1000;
+/** Limit: about so many records are read in order to sort them. */
+const MAX_SORTED = 20_000;
 /** A table that is shown whole, and took no more work than this, follows by itself, at most so often. */
 const FOLLOWED = { cost: 2 * PAGE, everyMs: 2000 };
 
@@ -33,7 +35,7 @@ export interface List {
   readonly again: () => void;
 }
 
-export function useList(type: RecordType, { filters, owner, day, cancelled }: Selection): List {
+export function useList(type: RecordType, { filters, owner, day, cancelled, sort }: View): List {
   const { user } = useSession().ledger;
   const { blocks, height } = useBlockFeed();
   const selection = { filters, owner, day, cancelled };
@@ -48,12 +50,10 @@ export function useList(type: RecordType, { filters, owner, day, cancelled }: Se
     });
     return { scan, rows, size, head: height, changed: 0 };
   }, [type, size, round]);
-  const fill = () => fresh.scan.read(() => fresh.rows.length >= size.wanted);
+  const fill = () => fresh.scan.read(() => fresh.rows.length >= (sort ? MAX_SORTED : size.wanted));
   useObservable(fresh.scan);
-  useLayoutEffect(() => {
-    fill();
-    return () => fresh.scan.end();
-  }, [fresh]);
+  useLayoutEffect(fill, [fresh, sort]);
+  useLayoutEffect(() => () => fresh.scan.end(), [fresh]);
 
   // What stands in the table stays until there is something new, so that nothing flickers.
   const shown = useRef(fresh);

@@ -33,7 +33,7 @@ export class Scan extends Observable {
 
   /** Reads until it is enough, or to the end. */
   read(isEnough: () => boolean = () => false): void {
-    if (this.state === "complete" || this.state === "failed") return;
+    if (this.state === "complete" || this.state === "failed") return this.tell();
     this.#isEnough = isEnough;
     this.state = isEnough() ? "paused" : "reading";
     this.tell();

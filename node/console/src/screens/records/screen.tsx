@@ -17,7 +17,7 @@ import { columnsOf, otherFields } from "./columns.js";
 import { ExportDialog } from "./export.js";
 import { Filters } from "./filters.js";
 import { type List, MAX_SHOWN, useList } from "./list.js";
-import { template } from "./sheet.js";
+import { lineFields, template } from "./sheet.js";
 import { PAGE } from "./source.js";
 import { RecordTable } from "./table.js";
 import { Totals } from "./totals.js";
@@ -52,7 +52,7 @@ function OfType({ type }: { readonly type: RecordType }) {
   const list = useList(type, view);
   const fields = useFields(type, list);
   const columns = useMemo(() => columnsOf(fields), [fields]);
-  const [isExporting, setExporting] = useState(false);
+  const [exporting, setExporting] = useState<{ readonly lines?: string }>();
   const [title, isKeyed] = [visible(type.title), type.keyed !== undefined];
   const isSuspended = type.standing === "suspended";
   // After the frame has set its own.
@@ -79,7 +79,12 @@ function OfType({ type }: { readonly type: RecordType }) {
               Template
             </Action>
           )}
-          <button onClick={() => setExporting(true)}>Export</button>
+          <button onClick={() => setExporting({})}>Export</button>
+          {lineFields(type).map(({ name, title }) => (
+            <button key={name} onClick={() => setExporting({ lines: name })}>
+              Export {visible(title)}
+            </button>
+          ))}
           <PeriodStatement type={type.name} />
         </div>
       </div>
@@ -89,14 +94,7 @@ function OfType({ type }: { readonly type: RecordType }) {
         <div class="changes" role="status">
           {list.isBehind && <button onClick={list.again}>Show the latest changes</button>}
         </div>
-        {list.rows.length > 0 && (
-          <RecordTable
-            columns={columns}
-            rows={list.rows}
-            count={Math.min(list.rows.length, list.wanted)}
-            isKeyed={isKeyed}
-          />
-        )}
+        {list.rows.length > 0 && <RecordTable fields={columns} list={list} view={view} show={show} />}
         <Footer list={list} view={view} />
       </section>
       {isKeyed && (
@@ -106,10 +104,11 @@ function OfType({ type }: { readonly type: RecordType }) {
           <a href={href("ledger", "recordType", type.name)}>The ledger</a> shows every revision.
         </p>
       )}
-      {isExporting && (
+      {exporting && (
         <ExportDialog
           source={{ user: session.ledger.user, type, selection: withoutCancelled(view) }}
-          close={() => setExporting(false)}
+          lines={exporting.lines}
+          close={() => setExporting(undefined)}
         />
       )}
     </>
@@ -153,7 +152,8 @@ function Footer({ list, view }: { readonly list: List; readonly view: View }) {
         </button>
       )}
       <span class="quiet small">
-        {isFull && (scan.source.type.keyed ? `The first ${records}, by key.` : `The newest ${records}.`)}
+        {isFull && view.sort && `The first ${records} in this order.`}
+        {isFull && !view.sort && (scan.source.type.keyed ? `The first ${records}, by key.` : `The newest ${records}.`)}
         {count === MAX_SHOWN && " To see the rest, add a filter or export them."}
         {!isFull &&
           `${isReading ? "Searching, step" : "Stopped at step"} ${(Math.floor(cost / PAGE) + 1).toLocaleString()}: ${records} so far.`}

@@ -3,6 +3,7 @@
 import { fromBase64 } from "minidlt/browser";
 
 import { isObject } from "../../formats/json.js";
+import { type RecordField, isLines } from "../../formats/record-fields.js";
 import { nameOf } from "../../formats/words.js";
 import type { RecordType } from "../../registry/record-types.js";
 import { Reader } from "../submit/reader.js";
@@ -13,23 +14,28 @@ import { localTime } from "./sums.js";
 /** Limit: most fields outside the schema that get a column, and that are named as having none. */
 const MAX_OTHERS = 200;
 
-async function begin({ schema, fields }: RecordType, others: readonly string[]) {
+/** The lists that can have one row for each item. Loading joins those rows again by their key. */
+export function lineFields({ keyed, fields }: RecordType): readonly RecordField[] {
+  return keyed ? fields.filter(isLines) : [];
+}
+
+async function begin({ schema, fields }: RecordType, others: readonly string[], lines?: string) {
   const names = new Set([...fields.map(({ name }) => name), ...others]);
   const columns = [...names].map((field) => {
     const { title = field } = fields.find(({ name }) => name === field) ?? {};
     return { field, heading: names.has(title) ? field : title, time: field === "_committed" };
   });
   const writer = await Reader.load();
-  writer.ask({ begin_workbook: { schema, columns } });
+  writer.ask({ begin_workbook: { schema, columns, ...(lines !== undefined && { lines }) } });
   return { names, writer, end: () => new Blob([fromBase64(writer.ask({ end_workbook: {} }) as string)]) };
 }
 
 export async function template(type: RecordType): Promise<Blob> {
-  return (await begin(type, [])).end();
+  return (await begin(type, [], lineFields(type)[0]?.name)).end();
 }
 
 /** `omitted` are the fields without a column: neither the schema nor the first records have them. */
-export async function exportOf(source: Source, signal: AbortSignal, progress: (count: number) => void) {
+export async function exportOf(source: Source, signal: AbortSignal, progress: (count: number) => void, lines?: string) {
   const { type } = source;
   // By `_revision`, Submit recognises an export, and does not undo what others have changed since.
   const own = type.keyed ? ["_revision", "_owner"] : ["_committed", "_author"];
@@ -43,7 +49,7 @@ export async function exportOf(source: Source, signal: AbortSignal, progress: (c
     if (page.rows.length === 0) continue;
     const contents = page.rows.map(({ content }) => (isObject(content) ? content : {}));
     const others = otherFields(type.fields, contents).map(({ name }) => name);
-    workbook ??= await begin(type, [...others.slice(0, MAX_OTHERS), ...own]);
+    workbook ??= await begin(type, [...others.slice(0, MAX_OTHERS), ...own], lines);
     for (const name of others) if (!workbook.names.has(name) && omitted.size < MAX_OTHERS) omitted.add(name);
     const rows = page.rows.map(({ keyed, created, author }, at) =>
       keyed
@@ -52,5 +58,5 @@ export async function exportOf(source: Source, signal: AbortSignal, progress: (c
     );
     workbook.writer.ask({ add_rows: { rows } });
   }
-  return { file: (workbook ?? (await begin(type, own))).end(), count, omitted: [...omitted], lost, superseded };
+  return { file: (workbook ?? (await begin(type, own, lines))).end(), count, omitted: [...omitted], lost, superseded };
 }

@@ -1,9 +1,12 @@
-/** The exact totals of records, all together and in groups. */
+/** The exact totals of records, all together and in groups. Different units are never added together. */
 
+import { visible } from "minidlt/browser";
+
+import { CURRENCIES, quantityOf, unitOf, writeAmount } from "../../formats/amounts.js";
 import { type Decimal, ZERO, add } from "../../formats/decimal.js";
 import { textOf } from "../../formats/json.js";
 import type { RecordField } from "../../formats/record-fields.js";
-import { instantOf, quantityOf } from "../../ui/field-value.js";
+import { instantOf } from "../../ui/field-value.js";
 import { valueAt } from "../ledger/rows.js";
 import { isDated } from "./columns.js";
 import type { RecordRow } from "./source.js";
@@ -11,11 +14,13 @@ import { COMMIT } from "./view.js";
 
 /** Limit: the records with further values are one group, `rest`. */
 export const MAX_GROUPS = 10_000;
+/** Limit: most units of one field that get a total. */
+export const MAX_UNITS = 200;
 
 export interface Total {
   count: number;
-  /** One for each field. */
-  readonly sums: Decimal[];
+  /** One for each field, by unit. */
+  readonly sums: readonly Map<string, Decimal>[];
 }
 
 export interface Group extends Total {
@@ -29,10 +34,14 @@ export class Sums {
   readonly groups = new Map<string, Group>();
   /** Values that are no numbers, as records from before a change of the schema may have. */
   skipped = 0;
+  /** Amounts in further units than `MAX_UNITS`. */
+  excess = 0;
 
   constructor(
     readonly fields: readonly RecordField[],
     readonly by: RecordField | typeof COMMIT | undefined,
+    /** They split the totals of fields that name no unit. */
+    readonly currencies: readonly RecordField[] = [],
   ) {
     [this.all, this.rest] = [this.#nothing(), this.#nothing()];
   }
@@ -43,14 +52,29 @@ export class Sums {
 
   add(rows: readonly RecordRow[]): void {
     for (const row of rows) {
-      const values = this.fields.map(({ path }) => valueAt(row.content, path));
-      const numbers = values.map((value, at) => quantityOf(this.fields[at], value));
-      this.skipped += values.filter((value, at) => !numbers[at] && (value ?? "") !== "").length;
-      for (const total of this.by === undefined ? [this.all] : [this.all, this.#groupOf(row, this.by)]) {
-        total.count++;
-        numbers.forEach((number, at) => (total.sums[at] = add(total.sums[at] ?? ZERO, number ?? ZERO)));
-      }
+      const totals = this.by === undefined ? [this.all] : [this.all, this.#groupOf(row, this.by)];
+      for (const total of totals) total.count++;
+      const currency = this.currencies.map(({ path }) => textOf(valueAt(row.content, path) ?? "")).join("/");
+      this.fields.forEach((field, at) => {
+        const [value, units] = [valueAt(row.content, field.path), this.all.sums[at]!];
+        const [amount, unit] = [quantityOf(field, value), field.unit ? unitOf(field, [row.content]) : currency];
+        if (!amount) this.skipped += Number((value ?? "") !== "");
+        else if (units.size >= MAX_UNITS && !units.has(unit)) this.excess++;
+        else for (const { sums } of totals) sums[at]!.set(unit, add(sums[at]!.get(unit) ?? ZERO, amount));
+      });
     }
+  }
+
+  /** The units that a total has in the field at this position. There is at least one, which may be empty. */
+  unitsOf(at: number, { sums } = this.all): readonly string[] {
+    return sums[at]?.size ? [...sums[at].keys()].sort() : [""];
+  }
+
+  write(at: number, unit: string, { sums } = this.all): string {
+    const [field, places] = [this.fields[at], this.all.sums[at]?.get(unit)?.places];
+    const text = writeAmount(field, sums[at]?.get(unit) ?? ZERO, field?.unit ? unit : "", places);
+    // A number beside a currency need not be money.
+    return visible(field?.unit || !unit ? text : `${text} (${unit})`);
   }
 
   #groupOf({ content, created }: RecordRow, by: RecordField | typeof COMMIT): Total {
@@ -65,8 +89,16 @@ export class Sums {
   }
 
   #nothing(): Total {
-    return { count: 0, sums: this.fields.map(() => ZERO) };
+    return { count: 0, sums: this.fields.map(() => new Map<string, Decimal>()) };
   }
+}
+
+/** The fields that look like a currency, by their name or by their values in these rows. */
+export function currencyFields(fields: readonly RecordField[], rows: readonly RecordRow[]): readonly RecordField[] {
+  return fields.filter(({ path, title }) => {
+    const values = rows.map(({ content }) => valueAt(content, path)).filter(Boolean);
+    return /currency|ccy/i.test(path + title) || (values.length > 0 && values.every((one) => CURRENCIES.has(one)));
+  });
 }
 
 /** The date that reads in UTC as this moment does on the reader's clock. */

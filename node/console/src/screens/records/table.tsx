@@ -1,88 +1,147 @@
 import { visible } from "minidlt/browser";
+import { type ComponentChildren, Fragment } from "preact";
 import { useMemo } from "preact/hooks";
 
 import { go, href } from "../../browser/router.js";
-import type { RecordField } from "../../formats/record-fields.js";
-import { FieldValue, isQuantity, quantityOf } from "../../ui/field-value.js";
+import { alignmentOf, placesOf, unitOf } from "../../formats/amounts.js";
+import { type RecordField, isLines } from "../../formats/record-fields.js";
+import { counted } from "../../formats/words.js";
+import { FieldValue } from "../../ui/field-value.js";
 import { Mark } from "../../ui/notice.js";
+import { SortButton, SortHeading } from "../../ui/sort-heading.js";
 import { Time } from "../../ui/time.js";
-import { valueAt } from "../ledger/rows.js";
+import { sortedBy, valueAt } from "../ledger/rows.js";
+import { useFolding } from "./folding.js";
+import type { List } from "./list.js";
 import type { RecordRow } from "./source.js";
-
-/** Limit: a number with more digits behind the point does not lengthen the others of its column. */
-const MOST_PLACES = 6;
+import type { View } from "./view.js";
 
 interface TableProps {
-  readonly columns: readonly RecordField[];
-  readonly rows: readonly RecordRow[];
-  /** How many of them. */
-  readonly count: number;
-  readonly isKeyed: boolean;
+  readonly fields: readonly RecordField[];
+  readonly list: List;
+  readonly view: View;
+  readonly show: (view: View) => void;
+}
+
+interface Column {
+  readonly id: string;
+  readonly title: string;
+  readonly field?: RecordField;
+  readonly value: (row: RecordRow) => unknown;
 }
 
 /** A row begins with the link to its record: the key, or else the time. */
-export function RecordTable({ columns, rows, count, isKeyed }: TableProps) {
+export function RecordTable({ fields, list: { rows, wanted, scan }, view, show }: TableProps) {
+  const columns = useMemo(() => tableColumns(fields, rows), [fields, rows, rows.length]);
+  const [frame, folded] = useFolding(columns.map(({ id }) => id));
+  const [by, isFalling] = [columns.find(({ id }) => id === view.sort), view.order !== undefined];
+  const ordered = useMemo(() => (by ? sortedRows(rows, by, isFalling) : rows), [columns, by, isFalling]);
   // Blocks and progress draw the screen again several times a second.
-  return useMemo(() => {
-    const shown = rows.slice(0, count);
-    // One key field is the link. Several have their own columns beside it.
-    const [key, ...moreKeys] = columns.filter(({ isKey }) => isKey);
-    const sole = moreKeys.length === 0 ? key : undefined;
-    const fields = columns.filter((field) => field !== sole);
-    const places = fields.map((field) => (isQuantity(field) ? placesOf(shown, field) : undefined));
-    const hasPrivate = shown.some(({ keyed }) => keyed?.holders);
-    const classOf = (field: RecordField) => (isQuantity(field) ? "amount" : undefined);
+  const table = useMemo(() => {
+    const shown = ordered.slice(0, wanted);
+    const all = columns.map(({ id, title, field, value }) => {
+      const places = placesOf(field, shown.map(value));
+      const cell = (row: RecordRow): ComponentChildren => {
+        const { links, holders } = row.keyed ?? {};
+        return <FieldValue {...{ field, places, links, holders }} value={value(row)} within={[row.content]} isBrief />;
+      };
+      // Ascending, descending, then unsorted.
+      const next = id !== by?.id ? { sort: id } : isFalling ? {} : { sort: id, order: "descending" };
+      const sort = () => show({ ...view, sort: undefined, order: undefined, ...next });
+      const heading = { sort, order: id === by?.id ? { isFalling } : undefined, children: visible(title) };
+      return {
+        id,
+        cell,
+        heading,
+        style: id === scan.source.type.keyed?.states?.field ? "record-state" : alignmentOf(field),
+      };
+    });
+    const [kept, below] = [all.filter(({ id }) => !folded.includes(id)), all.filter(({ id }) => folded.includes(id))];
+    const secondLine = (items: readonly ComponentChildren[]) =>
+      items.length > 0 && (
+        <tr class="folded small">
+          <td colSpan={kept.length}>
+            <div class="row">{items}</div>
+          </td>
+        </tr>
+      );
     return (
-      <div class="table" tabIndex={0} role="group" aria-label="Table of records">
-        <table>
-          <thead>
-            <tr>
-              <th scope="col">{isKeyed ? visible(sole?.title ?? "Key") : "Committed"}</th>
-              {fields.map((field) => (
-                <th key={field.path} scope="col" class={classOf(field)}>
-                  <bdi>{visible(field.title)}</bdi>
-                </th>
-              ))}
-              <th scope="col">{isKeyed ? "Owner" : "Submitted by"}</th>
-              {hasPrivate && <th scope="col">Visible to</th>}
-            </tr>
-          </thead>
-          <tbody>
-            {shown.map(({ id, path, content, keyed, author, created }) => (
-              <tr key={id} onClick={(event) => isPlainClick(event) && go(...path)}>
+      <table>
+        <thead>
+          <tr>
+            {kept.map(({ id, heading, style }) => (
+              <SortHeading key={id} class={style} {...heading} />
+            ))}
+          </tr>
+          {secondLine(below.map(({ id, heading }) => <SortButton key={id} {...heading} />))}
+        </thead>
+        <tbody>
+          {shown.map((row) => (
+            <Fragment key={row.id}>
+              <tr onClick={(event) => isPlainClick(event) && go(...row.path)}>
                 <th scope="row">
-                  <a href={href(...path)}>{keyed ? <bdi>{visible(keyed.key)}</bdi> : <Time ms={created} short />}</a>{" "}
-                  {keyed?.cancelled && <Mark tone="bad">cancelled</Mark>}
-                  {keyed?.superseded_by && <Mark tone="warn">superseded</Mark>}
+                  <a href={href(...row.path)}>
+                    {row.keyed ? <bdi>{visible(row.keyed.key)}</bdi> : <Time ms={row.created} short />}
+                  </a>{" "}
+                  {row.keyed?.cancelled && <Mark tone="bad">cancelled</Mark>}
+                  {row.keyed?.superseded_by && <Mark tone="warn">superseded</Mark>}
                 </th>
-                {fields.map((field, at) => (
-                  <td key={field.path} class={classOf(field)}>
-                    <FieldValue
-                      field={field}
-                      value={valueAt(content, field.path)}
-                      links={keyed?.links}
-                      holders={keyed?.holders}
-                      places={places[at]}
-                      isBrief
-                    />
+                {kept.slice(1).map(({ id, cell, style }) => (
+                  <td key={id} class={style}>
+                    {style ? cell(row) : <div class="wrapped">{cell(row)}</div>}
                   </td>
                 ))}
-                <td class="quiet">{keyed?.owner ?? author.organisation}</td>
-                {hasPrivate && (
-                  <td class="quiet">{keyed?.holders?.concat(keyed.readers ?? []).join(", ") ?? "all members"}</td>
-                )}
               </tr>
-            ))}
-          </tbody>
-        </table>
-      </div>
+              {secondLine(
+                below.map(({ id, heading, cell }) => (
+                  <span key={id}>
+                    <bdi class="quiet">{heading.children}</bdi> {cell(row)}
+                  </span>
+                )),
+              )}
+            </Fragment>
+          ))}
+        </tbody>
+      </table>
     );
-  }, [columns, rows, count]);
+  }, [columns, ordered, wanted, view, folded]);
+  const isPartial = by !== undefined && scan.state !== "complete";
+  return (
+    <>
+      <p class={isPartial ? "notice warn" : "unseen"} aria-live="polite">
+        {by && `Sorted by ${visible(by.title)}, ${isFalling ? "descending" : "ascending"}. `}
+        {isPartial && `This covers only the ${counted(rows.length, "record")} read so far. `}
+        {isPartial && scan.state === "paused" && "Add a filter to sort a whole selection."}
+      </p>
+      <div ref={frame} class="table" tabIndex={0} role="group" aria-label="Table of records">
+        {table}
+      </div>
+    </>
+  );
 }
 
-function placesOf(rows: readonly RecordRow[], field: RecordField): number {
-  const all = rows.map(({ content }) => quantityOf(field, valueAt(content, field.path))?.places ?? 0);
-  return Math.max(0, ...all.filter((places) => places <= MOST_PLACES));
+function tableColumns(fields: readonly RecordField[], rows: readonly RecordRow[]): readonly Column[] {
+  // One key field is the link. Several have their own columns beside it.
+  const [key, ...moreKeys] = fields.filter(({ isKey }) => isKey);
+  const [sole, isKeyed] = [moreKeys.length === 0 ? key : undefined, rows[0]?.keyed !== undefined];
+  const own = (id: string, title: string, value: Column["value"]): Column => ({ id, title, value });
+  const audience = ({ keyed }: RecordRow) => keyed?.holders?.concat(keyed.readers ?? []).join(", ") ?? "all members";
+  return [
+    own("_key", isKeyed ? (sole?.title ?? "Key") : "Committed", ({ keyed, created }) => keyed?.key ?? created),
+    ...fields
+      .filter((field) => field !== sole)
+      .map((field) => ({ ...own(field.path, field.title, ({ content }) => valueAt(content, field.path)), field })),
+    own("_owner", isKeyed ? "Owner" : "Submitted by", ({ keyed, author }) => keyed?.owner ?? author.organisation),
+    ...(rows.some(({ keyed }) => keyed?.holders) ? [own("_audience", "Visible to", audience)] : []),
+  ];
+}
+
+/** Amounts in different units cannot be compared, so each unit stays together. Lines sort by their number. */
+export function sortedRows(rows: readonly RecordRow[], { field, value }: Column, isFalling: boolean) {
+  const count = (row: RecordRow) => [value(row) ?? []].flat().length;
+  const unit = (row: RecordRow) => (count(row) > 0 ? unitOf(field, [row.content]) : undefined);
+  const ordered = sortedBy(rows, isLines(field) ? count : value, isFalling);
+  return field?.unit ? sortedBy(ordered, unit, false) : ordered;
 }
 
 /** Neither on a link, nor the end of selecting a text. */

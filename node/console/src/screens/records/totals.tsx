@@ -3,10 +3,9 @@
 import { visible } from "minidlt/browser";
 import { useLayoutEffect, useMemo, useRef } from "preact/hooks";
 
-import { ZERO, writeDecimal } from "../../formats/decimal.js";
+import { isQuantity } from "../../formats/amounts.js";
 import type { RecordField } from "../../formats/record-fields.js";
 import { counted } from "../../formats/words.js";
-import { isQuantity } from "../../ui/field-value.js";
 import { Notice } from "../../ui/notice.js";
 import { useObservable } from "../../ui/observable.js";
 import { isDated } from "./columns.js";
@@ -14,7 +13,7 @@ import { Groups } from "./groups.js";
 import type { List } from "./list.js";
 import { Scan } from "./scan.js";
 import { supersededInWords } from "./source.js";
-import { Sums } from "./sums.js";
+import { MAX_UNITS, Sums, currencyFields } from "./sums.js";
 import { COMMIT, type View, withoutCancelled } from "./view.js";
 
 /** Limit: about so many records are read without being asked for. */
@@ -33,7 +32,7 @@ export function Totals({ list, columns, view, show }: TotalsProps) {
   const keys = singles.filter(({ isKey }) => isKey);
   const groupings = singles.filter((field) => !isQuantity(field) && !(field.isKey && keys.length === 1));
   const by = view.by === COMMIT ? COMMIT : singles.find(({ path }) => path === view.by);
-  const { sums, scan } = useSums(list, fields, by);
+  const { sums, scan } = useSums(list, singles, by);
   const { state, lost, superseded } = scan ?? list.scan;
   const isComplete = sums !== undefined && state === "complete";
   return (
@@ -41,9 +40,9 @@ export function Totals({ list, columns, view, show }: TotalsProps) {
       <div class="head">
         {isComplete ? (
           <dl>
-            <Figure title={lost > 0 ? "Records (incomplete)" : "Records"} text={sums.all.count.toLocaleString()} />
+            <Figure title={lost > 0 ? "Records (incomplete)" : "Records"} texts={[sums.all.count.toLocaleString()]} />
             {fields.map(({ path, title }, at) => (
-              <Figure key={path} title={title} text={writeDecimal(sums.all.sums[at] ?? ZERO)} isSum />
+              <Figure key={path} title={title} texts={sums.unitsOf(at).map((unit) => sums.write(at, unit))} isSum />
             ))}
           </dl>
         ) : (
@@ -84,21 +83,25 @@ export function Totals({ list, columns, view, show }: TotalsProps) {
           {sums.skipped === 1 ? "is not a number" : "are not numbers"}.
         </Notice>
       )}
+      {isComplete && sums.excess > 0 && (
+        <Notice tone="warn">Only the first {MAX_UNITS} units have a total. Add a filter.</Notice>
+      )}
       {isComplete && sums.groups.size > 0 && <Groups key={view.by} sums={sums} view={view} show={show} />}
     </section>
   );
 }
 
 /** Adds up the rows of a list that is complete, and else reads them all, as of the same block. */
-function useSums(list: List, fields: readonly RecordField[], by: Sums["by"]): { sums?: Sums; scan?: Scan } {
+function useSums(list: List, columns: readonly RecordField[], by: Sums["by"]): { sums?: Sums; scan?: Scan } {
   const isComplete = list.scan.state === "complete";
   // The first rows come first.
   const ready = useRef<Scan>(undefined);
   if (list.scan.state === "paused" && list.rows.length >= list.wanted) ready.current = list.scan;
   const isReady = ready.current === list.scan;
-  const paths = JSON.stringify([typeof by === "object" ? by.path : by, ...fields.map(({ path }) => path)]);
+  const paths = JSON.stringify([typeof by === "object" ? by.path : by, ...columns.map(({ path }) => path)]);
   const made = useMemo(() => {
-    const sums = new Sums(fields, by);
+    const others = columns.filter((field) => !isQuantity(field));
+    const sums = new Sums(columns.filter(isQuantity), by, currencyFields(others, list.rows));
     if (isComplete) {
       sums.add(list.rows.filter(({ keyed }) => !keyed?.cancelled));
       return { sums };
@@ -117,14 +120,16 @@ function useSums(list: List, fields: readonly RecordField[], by: Sums["by"]): { 
   return made;
 }
 
-function Figure({ title, text, isSum }: { readonly title: string; readonly text: string; readonly isSum?: true }) {
+function Figure({ title, texts, isSum }: { readonly title: string; readonly texts: string[]; readonly isSum?: true }) {
   return (
-    <div>
+    <div class={texts.length > 1 ? "amount" : undefined}>
       <dt class="small">
         <bdi>{visible(title)}</bdi>
-        {isSum && ", total"}
+        {isSum && !/total/i.test(title) && ", total"}
       </dt>
-      <dd class="number">{text}</dd>
+      {texts.map((text) => (
+        <dd class="number">{text}</dd>
+      ))}
     </div>
   );
 }

@@ -27,12 +27,15 @@ export interface View extends Selection {
   readonly by?: string | undefined;
   /** The field whose sums the chart shows, or `COUNT`. */
   readonly chart?: string | undefined;
+  /** The column that the table is sorted by: ascending, unless there is an `order`. */
+  readonly sort?: string | undefined;
+  readonly order?: string | undefined;
 }
 
 export const COMMIT = "_commit";
 export const COUNT = "_count";
 
-const SINGLES = ["owner", "day", "cancelled", "by", "chart"] as const;
+const SINGLES = ["owner", "day", "cancelled", "by", "chart", "sort", "order"] as const;
 
 /** Such as `where/kg/ge/500/day/2026-08-31/by/product`. */
 export function pathOf(view: View): Path {
@@ -57,7 +60,7 @@ export function viewOf(path: Path): View {
     const [field, test, text] = [next(), next(), next()];
     if (field !== "" && Object.hasOwn(TESTS, test)) filters.push({ field, test: test as Filter["test"], text });
   }
-  const [owner, day = "", cancelled, by, chart] = SINGLES.map((name) => singles.get(name) || undefined);
+  const [owner, day = "", cancelled, by, chart, sort, order] = SINGLES.map((name) => singles.get(name) || undefined);
   return {
     filters,
     owner,
@@ -65,6 +68,8 @@ export function viewOf(path: Path): View {
     cancelled: cancelled ? "too" : undefined,
     by,
     chart,
+    sort,
+    order,
   };
 }
 

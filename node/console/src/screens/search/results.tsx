@@ -4,8 +4,9 @@ import { visible } from "minidlt/browser";
 import type { ComponentChild } from "preact";
 
 import { href } from "../../browser/router.js";
+import { recordTypesIn } from "../../formats/operation.js";
 import { titleOf } from "../../operations/titles.js";
-import { FieldValue } from "../../ui/field-value.js";
+import { BriefRecord } from "../../ui/field-value.js";
 import { Mark } from "../../ui/notice.js";
 import { RecordItem } from "../../ui/record-item.js";
 import { recordHref } from "../../ui/record-link.js";
@@ -47,7 +48,9 @@ export function resultOf(hit: Hit): Result {
     <li>
       <div>
         <a href={address}>{titleOf(transaction.operation)}</a> <Mark>transaction</Mark>
-        <p class="small">{record !== undefined && <FieldValue value={record} isBrief />}</p>
+        <p class="small">
+          {record !== undefined && <BriefRecord type={recordTypesIn(transaction.operation)[0]} value={record} />}
+        </p>
         <p class="quiet small">
           <Time ms={transaction.created} short /> · <Member of={transaction.author} />
         </p>

@@ -136,7 +136,7 @@ function Editor({ type, first, read, page }: EditorProps) {
     setEnd({ proposal: load.report.proposals?.[0] });
   };
   const submit = async () => {
-    const value = (await recordIn(shape, written, rulesOf(type, terms))) as Fields;
+    const value = (await recordIn(shape, written, rulesOf(type, terms), content)) as Fields;
     try {
       await (changes.length > 0 ? amend(value) : attach());
     } catch (error) {
@@ -161,7 +161,7 @@ function Editor({ type, first, read, page }: EditorProps) {
         <div class="notice warn stack" role="status">
           {nameOf(record.author)} amended this record after you opened it. The form now shows that revision with your
           changes applied.
-          <ChangeList of={changesOf(first.content, content)} fields={type.fields} />
+          <ChangeList of={changesOf(first.content, content)} fields={type.fields} content={content} />
         </div>
       )}
       <RecordForm
@@ -192,7 +192,7 @@ function Editor({ type, first, read, page }: EditorProps) {
         {changes.length > 0 && (
           <section class="notice stack" aria-label="What changes">
             <h2>What changes</h2>
-            <ChangeList of={changes} fields={type.fields} />
+            <ChangeList of={changes} fields={type.fields} content={readJson(json)} />
           </section>
         )}
       </RecordForm>

@@ -3,11 +3,24 @@
 import { writeJson } from "minidlt/browser";
 
 import { pointerTo } from "../../formats/pointer.js";
+import { recordFields } from "../../formats/record-fields.js";
+import type { Schema } from "../../formats/schema.js";
 import { asError } from "../../ui/load.js";
 import { Observable } from "../../ui/observable.js";
 import type { FieldError } from "./field-errors.js";
 import { type Column, ReaderUnavailable, type ReadRecord, Reader, type Reading, type Rules } from "./reader.js";
-import { type InputRow, changedAgain, isChanged, refusalOf, rewritten, withCells } from "./row.js";
+import {
+  type Cell,
+  type InputRow,
+  cellsOf,
+  changedAgain,
+  fieldAt,
+  isChanged,
+  refusalOf,
+  rewritten,
+  withCells,
+  withConflicts,
+} from "./row.js";
 import { UnloadGuard } from "./unload-guard.js";
 import { type Explainer, explainerOf } from "./violations.js";
 
@@ -32,6 +45,8 @@ export class Batch extends Observable {
   #rules: Rules = { schema: null, private: null };
   /** Whether the type has a key. Then the ledger may have what a row lacks. */
   #isKeyed = false;
+  /** The columns, with the kinds that a person may type into them. */
+  #inputs: readonly Cell[] = [];
   #reader: Reader | undefined;
   #explain: Explainer = () => [];
   readonly #errors = new WeakMap<InputRow, readonly FieldError[]>();
@@ -99,7 +114,7 @@ export class Batch extends Observable {
 
   /** Changes a cell of a table. */
   correctCell(at: number, column: string, text: string): void {
-    this.#change(at, (row, reader) => withCells(reader, this.columns, row, new Map(row.retyped).set(column, text)));
+    this.#change(at, (row, reader) => withCells(reader, this.#inputs, row, new Map(row.retyped).set(column, text)));
   }
 
   /** Changes a whole record, written as JSON. */
@@ -114,9 +129,9 @@ export class Batch extends Observable {
   /** Everything that is wrong with a record, as far as it can be told. */
   errorsOf(row: InputRow): readonly FieldError[] {
     if (this.#errors.has(row)) return this.#errors.get(row)!;
-    const pointerOf = (name: string) =>
-      this.columns.find((one) => [one.name, one.heading].includes(name))?.path.reduce(pointerTo, "");
-    const cells = new Map(row.cells?.map((cell) => [pointerOf(cell[0]) ?? "", refusalOf(this.columns, cell)]));
+    const all = cellsOf(this.#inputs, row);
+    const pointerOf = (name: string) => all.find((one) => one.name === name)?.path.reduce(pointerTo, "");
+    const cells = new Map(row.cells?.map((cell) => [pointerOf(cell[0]) ?? "", refusalOf(all, cell)]));
     // The record lacks a cell that was refused, which is no second error.
     const errors = [...cells, ...this.#explain(row).filter(([pointer]) => !cells.has(pointer))];
     this.#errors.set(row, errors);
@@ -136,10 +151,11 @@ export class Batch extends Observable {
     this.#tell();
   }
 
-  /** A table may lack fields that its keyed records have. The node checks the merged record. */
+  /** A table may lack fields that its keyed records have, and an exported record may predate the schema. The node decides. */
   #settled(row: InputRow): InputRow {
-    const isPart = this.#isKeyed && this.columns.length > 0 && !row.cells?.[0] && row.errors?.[0]?.code === "required";
-    return isPart ? { ...row, fault: null } : row;
+    const code = this.#isKeyed && !row.cells?.[0] && row.errors?.[0]?.code;
+    const isDeferred = code && (row._revision !== undefined || (this.columns.length > 0 && code === "required"));
+    return isDeferred ? { ...row, fault: null } : row;
   }
 
   /** Reads the file, if there is one, and checks the other records anew. */
@@ -154,14 +170,15 @@ export class Batch extends Observable {
       this.#reader = undefined;
       const [reader, explain] = await Promise.all([Reader.load(), explainerOf(this.#rules.schema)]);
       if (!isLast()) return;
-      reader.want(this.#rules);
+      // Which checks apply to a keyed row depends on the record that it amends.
+      reader.want(this.#isKeyed ? { ...this.#rules, checks: undefined, keyed: undefined } : this.#rules);
       [this.#reader, this.#explain] = [reader, explain];
       const changes = new Map(before.map((row) => [row.place, row]));
       for await (const rows of this.file ? this.#fromFile(reader, this.file, isLast) : []) {
         if (!isLast()) return;
         for (const row of rows) {
           const changed = changes.get(row.place);
-          this.rows.push(this.#settled(changed ? changedAgain(reader, this.columns, row, changed) : row));
+          this.rows.push(this.#settled(changed ? changedAgain(reader, this.#inputs, row, changed) : row));
         }
         this.#tell();
       }
@@ -189,14 +206,18 @@ export class Batch extends Observable {
     const bytes = new Uint8Array(await file.arrayBuffer());
     await turn();
     if (!isLast()) return;
-    const { columns, notes, noteCodes } = reader.open(bytes, file.name, this.reading);
+    const { schema, keyed } = this.#rules;
+    const { columns, notes, noteCodes } = reader.open(bytes, file.name, { ...this.reading, key: keyed?.key ?? [] });
+    const fields = recordFields({ schema: (schema ?? true) as Schema });
+    const isDecimal = ({ kind, path }: Column) => kind === "text" && fieldAt(fields, path).field?.isDecimal;
+    this.#inputs = columns.map((column) => (isDecimal(column) ? { ...column, kind: "decimal" } : column));
     [this.columns, this.notes] = [columns, notes.map((text, at) => ({ code: noteCodes[at], text }))];
     for (let count = STEP; count === STEP;) {
       const end = performance.now() + STEP_MS;
       const rows: ReadRecord[] = [];
       while (count === STEP && performance.now() < end) {
         const next = reader.next(STEP);
-        rows.push(...next);
+        rows.push(...next.map(withConflicts));
         count = next.length;
       }
       yield rows;

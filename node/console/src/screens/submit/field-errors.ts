@@ -33,6 +33,8 @@ export function fieldErrorOf({ code, field, values, message }: api.ErrorDetail):
   return [field ?? "", TEXTS[code]?.(values) || message];
 }
 
+export const isFailedCheck = ({ code }: api.ErrorDetail) => code.startsWith("check-");
+
 /** For an error that is not shown next to its field. */
 export function titled(fields: readonly RecordField[], [pointer, text]: FieldError): string {
   return pointer ? `${fieldAt(fields, stepsOf(pointer)).title}: ${text}` : text;

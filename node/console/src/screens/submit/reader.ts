@@ -23,6 +23,8 @@ export interface Reading {
   readonly dates?: string;
   /** That of times without one, such as `+01:00`. */
   readonly offset?: string;
+  /** The type's key. Rows that share it can be the lines of one record. */
+  readonly key?: readonly string[];
 }
 
 export interface Column {
@@ -33,13 +35,15 @@ export interface Column {
   readonly kind: "text" | "number" | "boolean" | "json";
   /** Whether an empty cell is read as `null`. */
   readonly hasEmptyNulls?: boolean;
+  /** Whether it belongs to the items of the list `path[0]`. */
+  readonly isLine?: boolean;
 }
 
 /** A record, as it would be signed. */
 export interface CheckResult {
   readonly value: unknown;
   /** The cells that do not fit their columns, each with its text. The record lacks them. */
-  readonly cells?: readonly (readonly [column: string, text: string])[];
+  readonly cells?: readonly (readonly [column: string, text: string, reason?: string])[];
   /** Why it cannot be submitted. */
   readonly fault: string | null;
   /** The same as data. */
@@ -49,6 +53,8 @@ export interface CheckResult {
 export interface ReadRecord extends CheckResult {
   /** Such as `line 3`. */
   readonly place: string;
+  /** The file's line of each item, if rows are lines. */
+  readonly lines?: readonly number[];
   /** Of a row that was exported from keyed records. */
   readonly _revision?: number;
   readonly _owner?: string;
@@ -58,6 +64,8 @@ export interface ReadRecord extends CheckResult {
 export interface Rules {
   /** That of the record type. */
   readonly schema: unknown;
+  readonly checks?: readonly api.Check[] | undefined;
+  readonly keyed?: api.RecordType["keyed"] | undefined;
   /** Of private records, the attachments. */
   readonly private: readonly object[] | null;
 }
@@ -130,7 +138,7 @@ export class Reader {
 
   /** Says what all records must satisfy from now on. */
   want(rules: Rules): void {
-    this.ask({ want: rules });
+    this.ask({ want: { ...rules, now: Date.now() } });
   }
 
   /** Looks through a whole file. Throws `RefusedFile` if it cannot be read. */
@@ -145,10 +153,10 @@ export class Reader {
     return this.ask({ next: { count } }) as ReadRecord[];
   }
 
-  /** Reads a record that somebody wrote, as JSON. */
-  check(text: string): CheckResult {
+  /** Reads a record that somebody wrote, as JSON. `before` is the content that it amends. */
+  check(text: string, before?: unknown): CheckResult {
     try {
-      return this.ask({ check: { text } }) as CheckResult;
+      return this.ask({ check: { text, before } }) as CheckResult;
     } catch (error) {
       if (error instanceof RefusedFile) return { value: undefined, fault: error.message, errors: [] };
       throw error;

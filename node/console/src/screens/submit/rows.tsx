@@ -3,9 +3,10 @@
 import { visible } from "minidlt/browser";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 
-import { clipped, textOf } from "../../formats/json.js";
-import { pointerTo } from "../../formats/pointer.js";
+import { childOf, clipped, textOf } from "../../formats/json.js";
+import { pointerTo, stepsOf } from "../../formats/pointer.js";
 import type { RecordField } from "../../formats/record-fields.js";
+import { counted } from "../../formats/words.js";
 import { Checkbox } from "../../ui/inputs.js";
 import { Mark, type Tone } from "../../ui/notice.js";
 import { Pager } from "../../ui/pager.js";
@@ -13,12 +14,14 @@ import type { Batch } from "./batch.js";
 import { ChangeList, ShownValue } from "./changes.js";
 import { type FieldError, titled } from "./field-errors.js";
 import type { Column } from "./reader.js";
-import { type InputRow, fieldAt, isChanged, textAt, valueIn } from "./row.js";
+import { type Cell, type InputRow, cellAt, fieldAt, isChanged, textAt, valueIn } from "./row.js";
 import type { SheetRow, Verdict } from "./sheet.js";
 import { type Outcome, Outcomes, outcomeOf } from "./outcomes.js";
 
 /** How many rows are drawn at once. */
 const PAGE = 50;
+/** How many of a record's first lines are drawn, and how many later ones with errors. */
+const MAX_LINES = 20;
 const MAX_TEXT = 400;
 
 const TONES: Partial<Record<Verdict["status"], Tone>> = { new: "good", changed: "warn", refused: "bad" };
@@ -123,7 +126,7 @@ interface RowProps extends Omit<RowsProps, "verdicts"> {
 }
 
 function RowView({ batch, at, row, verdict, columns, fields, touch }: RowProps) {
-  const { place, fault, isLeftOut, corrected, retyped } = row;
+  const { place, fault, isLeftOut, corrected, retyped, lines = [] } = row;
   const isCorrected = corrected !== undefined || retyped !== undefined;
   const { refusal, changes = [] } = verdict ?? {};
   const isBad = (fault !== null || Boolean(refusal)) && !isLeftOut;
@@ -143,6 +146,40 @@ function RowView({ batch, at, row, verdict, columns, fields, touch }: RowProps) 
       {isLeftOut ? "Include" : "Skip"}
     </button>
   );
+  const list = columns?.find(({ isLine }) => isLine)?.path[0] ?? "";
+  const itemOf = ([pointer]: FieldError) => (stepsOf(pointer)[0] === list ? Number(stepsOf(pointer)[1]) : NaN);
+  const lineOf = (error: FieldError) => (itemOf(error) in lines ? ` (line ${lines[itemOf(error)]})` : "");
+  // A corrected line stays in sight.
+  const { current: marked } = useRef(new Set<number>());
+  for (const error of errors.slice(0, MAX_LINES)) marked.add(itemOf(error));
+  const items = [...lines.keys()].filter((item) => item < MAX_LINES || marked.has(item));
+  const hidden = lines.length - items.length;
+  const cellView = (column: Column, item: number) => {
+    if (column.isLine ? lines.length === 0 : item > 0) return <td key={column.name} />;
+    const cell = cellAt(column, item);
+    const [text, value] = [textAt(row, cell), valueIn(row.value, cell)];
+    const { field, title } = fieldAt(fields, column.path);
+    const within = column.isLine ? [childOf(childOf(row.value, list), String(item)), row.value] : [row.value];
+    return (
+      <td key={column.name} class={classOf(column)}>
+        {isOpen ? (
+          <input
+            // What is being typed stays when the row is drawn anew.
+            defaultValue={text}
+            size={Math.min(80, Math.max(6, text.length + 2))}
+            aria-label={`${title}, ${column.isLine ? `line ${lines[item]}` : place}`}
+            aria-invalid={hasError(cell, errors)}
+            aria-describedby={reason}
+            onChange={({ currentTarget: { value } }) => change(() => batch.correctCell(at, cell.name, value))}
+          />
+        ) : field && value !== undefined ? (
+          <ShownValue field={field} value={value} within={within} isBrief />
+        ) : (
+          clipped(text, MAX_TEXT)
+        )}
+      </td>
+    );
+  };
   return (
     <tbody ref={body} class={isBad ? "bad" : isLeftOut ? "out" : differs ? "differs" : ""}>
       <tr>
@@ -155,36 +192,7 @@ function RowView({ batch, at, row, verdict, columns, fields, touch }: RowProps) 
           {isCorrected && !isBad && !isLeftOut && <Mark tone="good">corrected</Mark>}
         </td>
         {columns ? (
-          columns.map((column) => {
-            const { name } = column;
-            const text = textAt(row, column);
-            const { field, title } = fieldAt(fields, column.path);
-            const value = valueIn(row.value, column);
-            if (!isOpen) {
-              return (
-                <td key={name} class={classOf(column)}>
-                  {field && value !== undefined ? (
-                    <ShownValue field={field} value={value} isBrief />
-                  ) : (
-                    clipped(text, MAX_TEXT)
-                  )}
-                </td>
-              );
-            }
-            return (
-              <td key={name} class={classOf(column)}>
-                <input
-                  // What is being typed stays when the row is drawn anew.
-                  defaultValue={text}
-                  size={Math.min(30, Math.max(6, text.length))}
-                  aria-label={`${title}, ${place}`}
-                  aria-invalid={hasError(column, errors)}
-                  aria-describedby={reason}
-                  onChange={({ currentTarget: { value } }) => change(() => batch.correctCell(at, name, value))}
-                />
-              </td>
-            );
-          })
+          columns.map((column) => cellView(column, 0))
         ) : (
           <td>
             {isOpen && row.value !== null ? (
@@ -203,6 +211,13 @@ function RowView({ batch, at, row, verdict, columns, fields, touch }: RowProps) 
           </td>
         )}
       </tr>
+      {items.slice(1).map((item) => (
+        <tr key={item}>
+          <td class="quiet">line {lines[item]}</td>
+          <td class="quiet">{item === items.at(-1) && hidden > 0 && `and ${counted(hidden, "more line")}`}</td>
+          {columns?.map((column) => cellView(column, item))}
+        </tr>
+      ))}
       {(isBad || differs) && (
         <tr class="why">
           <td />
@@ -211,10 +226,12 @@ function RowView({ batch, at, row, verdict, columns, fields, touch }: RowProps) 
               <div id={reason}>
                 <ul class="bare">
                   {errors.map((fault) => (
-                    <li key={fault.join()}>{titled(fields, fault)}</li>
+                    <li key={fault.join()}>{titled(fields, fault) + lineOf(fault)}</li>
                   ))}
                 </ul>
-                {changes.length > 0 && <ChangeList of={changes} fields={fields} />}
+                {changes.length > 0 && (
+                  <ChangeList of={changes} fields={fields} content={verdict?.edit?.content ?? row.value} />
+                )}
               </div>
               {leaveOut}
             </div>
@@ -229,6 +246,6 @@ function classOf({ kind }: Column): string {
   return kind === "number" ? "amount" : "";
 }
 
-function hasError({ path }: Column, errors: readonly FieldError[]): boolean {
+function hasError({ path }: Cell, errors: readonly FieldError[]): boolean {
   return errors.some(([pointer]) => `${pointer}/`.startsWith(`${path.reduce(pointerTo, "")}/`));
 }

@@ -54,9 +54,10 @@ export function DropZone({ batch, hint }: DropZoneProps) {
 /** Says how the file was read, or why it was not, and lets the person decide what it does not show clearly. */
 export function ReadingNotes({ batch }: { readonly batch: Batch }) {
   const { file, refusal } = batch;
-  // That a heading is the title of its field needs no warning.
-  const expected = batch.notes.flatMap(({ code, text }) => (code === "matched" ? text : []));
-  const notes = batch.notes.flatMap(({ code, text }) => (code === "matched" ? [] : text));
+  // That a heading is the title of its field, or that rows are lines, needs no warning.
+  const isExpected = (code?: string) => code === "lines" || code === "matched";
+  const expected = batch.notes.flatMap(({ code, text }) => (isExpected(code) ? text : []));
+  const notes = batch.notes.flatMap(({ code, text }) => (isExpected(code) ? [] : text));
   const said = [refusal?.message ?? "", ...notes].join(" ");
   if (file === undefined) return null;
   return (

@@ -6,7 +6,7 @@
 import { writeJson } from "minidlt/browser";
 
 import { type Schema, hasReferences, inlined } from "../../formats/schema-references.js";
-import { type FieldError, fieldErrorOf } from "./field-errors.js";
+import { type FieldError, fieldErrorOf, isFailedCheck } from "./field-errors.js";
 import { type CheckResult, Reader } from "./reader.js";
 
 /** Larger records would keep the page busy. */
@@ -26,6 +26,7 @@ export async function explainerOf(schema: unknown): Promise<Explainer> {
   }
   return ({ value, fault, errors = [], cells = [] }) => {
     if (fault === null) return [];
+    if (errors.some(isFailedCheck)) return cells.length > 0 ? [] : errors.map(fieldErrorOf);
     const text = writeJson(value);
     const isReadable = errors.length > 0 && errors[0]?.code !== "unreadable-row" && text.length <= MAX_TEXT;
     const all = (isReadable ? parts : []).flatMap((_, at) => reader.check(`{"${at}":${text}}`).errors ?? []);

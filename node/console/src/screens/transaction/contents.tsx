@@ -14,7 +14,7 @@ const PORTION = 20;
 /** What the transaction holds: its public records, or the members of another operation. */
 export function Contents({ transaction }: { readonly transaction: Transaction }) {
   const { operation, records, result } = transaction;
-  if (operation.record) return <Records records={records} />;
+  if (operation.record) return <Records type={operation.record.type} records={records} />;
   const edits = editsIn(operation);
   if (edits.length > 0) {
     return (
@@ -48,16 +48,16 @@ export function Contents({ transaction }: { readonly transaction: Transaction })
   );
 }
 
-function Records({ records }: { readonly records: readonly unknown[] }) {
+function Records({ type, records }: { readonly type: string | undefined; readonly records: readonly unknown[] }) {
   const [shown, setShown] = useState(PORTION);
   const [opened, setOpened] = useState<OpeningMap>(new Map());
   return (
     <section class="card" aria-labelledby="contents">
       <h2 id="contents">{records.length === 1 ? "Record" : counted(records.length, "record")}</h2>
-      <ol class="bare record-list">
+      <ol class="bare transaction-records">
         {records.slice(0, shown).map((record, at) => (
           <li key={at}>
-            <Record record={record} at={at} opened={opened} />
+            <Record type={type} record={record} at={at} opened={opened} />
           </li>
         ))}
       </ol>
@@ -72,10 +72,12 @@ function Records({ records }: { readonly records: readonly unknown[] }) {
 }
 
 function Record({
+  type,
   record,
   at,
   opened,
 }: {
+  readonly type: string | undefined;
   readonly record: unknown;
   readonly at: number;
   readonly opened: OpeningMap;
@@ -90,5 +92,5 @@ function Record({
       </div>
     );
   };
-  return <Fields of={record} mark={valueOf} />;
+  return <Fields of={record} type={type} mark={valueOf} />;
 }

@@ -1,11 +1,20 @@
 import { writeJson } from "minidlt/browser";
 import { type ComponentChildren, Fragment } from "preact";
 
+import { isAmount } from "../../formats/amounts.js";
+import { ExactValue } from "../../operations/exact-value.js";
+import { useTypeFields } from "../../registry/record-types.js";
+
 const LONGEST_TEXT = 2000;
 const HASH = /^[0-9a-f]{64}$/;
 
 /** The fields of a record or of an operation, a line each. `mark` may add something to the value of a field. */
-export function Fields({ of, mark }: FieldsProps) {
+export function Fields({ of, type, mark }: FieldsProps) {
+  const known = useTypeFields()(type).filter((field) => isAmount(field) || field.kind === "group");
+  const shown = (name: string, value: unknown): ComponentChildren => {
+    const field = known.find((field) => field.name === name);
+    return field ? <ExactValue field={field} value={value} within={[of]} /> : <Value of={value} />;
+  };
   const fields = Object.entries(of as Record<string, unknown>).filter(([, value]) => value !== undefined);
   if (fields.length === 0) return <p class="quiet">No fields.</p>;
   return (
@@ -16,7 +25,7 @@ export function Fields({ of, mark }: FieldsProps) {
             <bdi>{name}</bdi>
           </dt>
           <dd>
-            <Value of={value} /> {mark?.(name, value)}
+            {shown(name, value)} {mark?.(name, value)}
           </dd>
         </Fragment>
       ))}
@@ -26,6 +35,7 @@ export function Fields({ of, mark }: FieldsProps) {
 
 interface FieldsProps {
   readonly of: object;
+  readonly type?: string | undefined;
   readonly mark?: (name: string, value: unknown) => ComponentChildren;
 }
 

@@ -7,7 +7,7 @@ import { useSession } from "../../ledger/session.js";
 import { audienceOf } from "../../operations/audience.js";
 import { PrivateAttachments } from "../../ui/attachments.js";
 import { Fact } from "../../ui/fact.js";
-import { FieldValue } from "../../ui/field-value.js";
+import { BriefRecord } from "../../ui/field-value.js";
 import { useResource } from "../../ui/load.js";
 import { Notice } from "../../ui/notice.js";
 import { usePage } from "../../ui/pager.js";
@@ -60,7 +60,7 @@ function Held({ transaction, row, again }: PrivateProps) {
           {content.state === "failed" && <Notice>{reasonOf(content.error)}</Notice>}
           {content.state === "ready" && (
             <>
-              <Fields of={content.value.record} />
+              <Fields of={content.value.record} type={secret.type} />
               {content.value.attachments.length > 0 && <h2>Attachments</h2>}
               <PrivateAttachments id={id} of={content.value.attachments} />
             </>
@@ -127,7 +127,7 @@ export function BatchRows({ of }: { readonly of: readonly PrivateRow[] }) {
     cells: [
       <TransactionLink id={id} />,
       `${privateEditOf(terms)?.is} ${terms.type}`,
-      <FieldValue value={content} isBrief />,
+      <BriefRecord type={terms.type} value={content} />,
       audienceOf(terms),
     ],
   }));

@@ -268,3 +268,20 @@ fn long_code_that_was_stored_as_a_number_is_refused() {
     assert_eq!(records.next().unwrap().unwrap().value, json!({"a": "4012345678901"}));
     assert!(records.next().unwrap().unwrap_err().to_string().contains("only 15 digits"));
 }
+
+#[test]
+fn amount_that_a_workbook_may_have_altered_is_refused() {
+    let (euros, decimal) = (json!({"type": "number", "x-unit": "EUR"}), json!({"type": "string", "format": "decimal"}));
+    for (field, format, number, expected) in [
+        (&euros, "0.00", "0.30000000000000004", "ROUND"),
+        (&euros, "0 [$CHF]", "5", "its unit is"),
+        (&decimal, "0.00", "-1234567890123450000", "only 15 digits"),
+        (&json!({"type": "number"}), "0", "9007199254740993", "only 15 digits"),
+    ] {
+        let book = xlsx("", format, &format!(r#"<row><c s="1"><v>{number}</v></c></row>"#));
+        let options = crate::table::tests::of_type(json!({"a": field}));
+        let (layout, _) = crate::look(&mut Cursor::new(book), "f", Format::Workbook(Book::Xlsx), &options).unwrap();
+        let said = layout.records(std::io::empty()).next().unwrap().unwrap_err().to_string();
+        assert!(said.contains(expected), "{said}");
+    }
+}

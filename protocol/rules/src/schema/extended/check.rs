@@ -9,9 +9,13 @@ use super::{
     part::{Applicator, Members, Part, PartId},
 };
 
-/// What is wrong with a record. Empty if it fits.
-pub fn faults<'a>(parts: &'a [Part], has_unevaluated: bool, record: &'a Datum) -> Faults<'a> {
-    Check { parts, has_unevaluated, known: BTreeMap::new(), repeats: BTreeMap::new() }.part(0, record).faults
+/// What is wrong with a record, or with `only` these members of it. Empty if it fits.
+pub fn faults<'a>(parts: &'a [Part], has_unevaluated: bool, record: &'a Datum, only: Option<&[&str]>) -> Faults<'a> {
+    let mut check = Check { parts, has_unevaluated, known: BTreeMap::new(), repeats: BTreeMap::new() };
+    match only {
+        None => check.part(0, record).faults,
+        Some(names) => check.fields(0, (record, names), &mut BTreeMap::new()),
+    }
 }
 
 /// The check of one record. Its maps name values by their address, and are never iterated over.
@@ -71,6 +75,41 @@ impl<'a> Check<'a> {
         outcome
     }
 
+    /// Applies what a part says about some members of a record. Conditions see the whole record.
+    fn fields(
+        &mut self,
+        id: PartId,
+        scope @ (record, names): (&'a Datum, &[&str]),
+        known: &mut BTreeMap<PartId, Faults<'a>>,
+    ) -> Faults<'a> {
+        if let Some(faults) = known.get(&id) {
+            return faults.clone();
+        }
+        let (part, mut outcome, mut next) = (&self.parts[id], Outcome::default(), Vec::<PartId>::new());
+        let missing = part.assertions.iter().flat_map(|assertion| assertion.missing(record));
+        missing.filter(|name| names.contains(name)).for_each(|name| outcome.faults.add(record, Cause::Missing(name)));
+        for applicator in &part.applicators {
+            match applicator {
+                Applicator::Members(members) => self.members(members, record, Some(names), &mut outcome),
+                Applicator::Reference(part) => next.push(*part),
+                Applicator::Dependent(name, part) if record.has(name) => next.push(*part),
+                Applicator::AllOf(parts) => next.extend(parts),
+                Applicator::AnyOf(parts) | Applicator::OneOf(parts) => {
+                    next.extend(
+                        parts.iter().find(|part| self.fields(**part, scope, known).is_empty()).or(parts.first()),
+                    );
+                }
+                Applicator::If { condition, then, otherwise } => {
+                    next.extend(if self.part(*condition, record).fits() { then } else { otherwise });
+                }
+                _ => {}
+            }
+        }
+        next.into_iter().for_each(|part| outcome.faults.append(self.fields(part, scope, known)));
+        known.insert(id, outcome.faults.first());
+        outcome.faults
+    }
+
     /// Returns whether the value has the right type.
     fn assert(&mut self, part: &'a Part, value: &'a Datum, faults: &mut Faults<'a>) -> bool {
         for assertion in part.assertions.iter().filter(|assertion| !assertion.holds(value)) {
@@ -104,7 +143,7 @@ impl<'a> Check<'a> {
                 }
                 next.iter().for_each(|part| self.in_place(*part, value, outcome));
             }
-            Applicator::Members(members) => self.members(members, value, outcome),
+            Applicator::Members(members) => self.members(members, value, None, outcome),
             Applicator::Names(part) => {
                 value.members().iter().for_each(|(name, _)| outcome.faults.append(self.part(*part, name).faults));
             }
@@ -166,8 +205,17 @@ impl<'a> Check<'a> {
         }
     }
 
-    fn members(&mut self, Members { named, matched, others }: &Members, value: &'a Datum, outcome: &mut Outcome<'a>) {
+    fn members(
+        &mut self,
+        Members { named, matched, others }: &Members,
+        value: &'a Datum,
+        only: Option<&[&str]>,
+        outcome: &mut Outcome<'a>,
+    ) {
         for (position, (name, member)) in value.members().iter().enumerate() {
+            if only.is_some_and(|names| !names.contains(&name.text())) {
+                continue;
+            }
             let by_pattern = matched.iter().filter(|(pattern, _)| pattern.matches(name.text())).map(|(_, part)| part);
             let mut rest = *others;
             for part in named.get(name.text()).into_iter().chain(by_pattern) {

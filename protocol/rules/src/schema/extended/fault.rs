@@ -31,6 +31,8 @@ pub struct Fault<'a> {
 #[derive(Clone)]
 pub enum Cause<'a> {
     Assertion(&'a Part, &'a Assertion),
+    /// This required member is missing.
+    Missing(&'a str),
     /// No alternative of this keyword fits.
     Choice(&'static str, Rc<[Fault<'a>]>),
     /// These two alternatives of `oneOf` fit.
@@ -139,6 +141,7 @@ impl Fault<'_> {
             Cause::Assertion(_, all @ Assertion::Required { when: None, .. }) => {
                 all.missing(self.value).map(Into::into).collect()
             }
+            Cause::Missing(name) => vec![name.into()],
             _ => Vec::new(),
         };
         Violation { at: if at.is_empty() { "/".into() } else { clip(&at) }, error, missing }
@@ -160,6 +163,7 @@ impl Fault<'_> {
                 format!("{keyword} failed: {}", reasons.join(", or "))
             }
             Cause::Ambiguous(first, second) => format!("oneOf failed, subschemas {first}, {second} matched"),
+            Cause::Missing(name) => format!("missing property '{name}'"),
             Cause::Not => "it fits the schema of 'not'".into(),
             Cause::Contains(range, count) => {
                 format!("{} items required to match contains schema, but found {count}", range.missed(*count))

@@ -4,7 +4,10 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use crate::schema::pattern::{MAX_PATTERNS, Matcher, Mode, PatternCompiler};
+use crate::schema::{
+    budget::MAX_COMPILE_COST,
+    pattern::{MAX_PATTERNS, Matcher, Mode, PatternCompiler},
+};
 
 /// Limit: longest pattern, in bytes.
 pub const MAX_PATTERN_BYTES: usize = 1 << 10;
@@ -27,6 +30,24 @@ impl Pattern {
     pub fn reads(&self) -> u64 {
         self.pieces.len() as u64
     }
+}
+
+impl minidlt_cel::Pattern for Pattern {
+    fn matches(&self, text: &str) -> bool {
+        Self::matches(self, text)
+    }
+
+    fn reads(&self) -> u64 {
+        Self::reads(self)
+    }
+}
+
+/// Compiles the patterns in the checks of one type. New ones may take so many `looks`; those on a ledger have no limit.
+pub fn with_patterns<T>(looks: Option<u64>, compile: impl FnOnce(&mut minidlt_cel::PatternCompiler<'_>) -> T) -> T {
+    let mut compiler = PatternCompiler::new(if looks.is_some() { Mode::Metered } else { Mode::Accepted });
+    compiler.budget.spent = looks.map_or(0, |looks| MAX_COMPILE_COST.saturating_sub(looks));
+    let mut patterns = Patterns::new(&mut compiler);
+    compile(&mut |source: &str| patterns.compile(source).map(|it| Box::new(it) as Box<dyn minidlt_cel::Pattern>))
 }
 
 /// The patterns of one schema. Equal ones are compiled once.

@@ -102,6 +102,7 @@ impl Step {
                 standing: Some(self.standing()),
                 keyed: None,
                 indexes: vec![],
+                checks: vec![],
                 tally: false,
             }),
             _ => {

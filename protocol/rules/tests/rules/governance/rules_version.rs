@@ -166,6 +166,8 @@ fn waiting_records_are_judged_anew_when_other_rules_come_in_force() {
             revision: 0,
             keyed: None,
             indexes: vec![],
+            checks: vec![],
+            compiled: Default::default(),
             tally_since: None,
         },
     ));

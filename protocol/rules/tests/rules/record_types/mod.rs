@@ -77,6 +77,7 @@ fn set(revision: Option<u64>, schema: &Value, policy: Option<Policy>) -> SetReco
         standing: None,
         keyed: None,
         indexes: vec![],
+        checks: vec![],
         tally: false,
     }
 }

@@ -54,7 +54,7 @@ class AsyncBulk:
     def __init__(
         self,
         ledger: AsyncSession,
-        sign: Callable[[Json, str], Signed],
+        sign: Callable[[Json, str], Awaitable[Signed]],
         on_refused: RefusalHandler | None,
         before_sending: SendingHook | None,
     ) -> None:
@@ -109,7 +109,7 @@ class AsyncBulk:
         for record in records:
             place, self._count = f"records[{self._count}]", self._count + 1
             try:
-                signed.append(_Entry(AsyncSubmission(self._ledger, self._sign(record, place), record), place))
+                signed.append(_Entry(AsyncSubmission(self._ledger, await self._sign(record, place), record), place))
             except Exception as error:  # also what a token raises
                 self._refuse_for_itself(record, error)
             if self._error is not None:

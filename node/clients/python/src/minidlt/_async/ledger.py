@@ -30,7 +30,7 @@ from ..parameters import condition, millis
 from ..proofs import Proof, disclose, network_of
 from ..refusals import NotFound, ReceiptNotReady
 from ..rows import private_ids_of, private_records_in
-from ..sheet import Per, read_records
+from ..sheet import Per
 from ..statements import Statement
 from ..user import User
 from ..values import plain, text
@@ -43,6 +43,7 @@ from .privacy import AsyncPrivacy
 from .proposals import AsyncProposals, for_all
 from .reader import AsyncReader, Outcome
 from .records import AsyncKeyedRecords
+from .schemas import AsyncSchemas
 from .statements import fetch_period
 from .stream import AsyncStream, BlockFrame
 from .submission import AsyncCommitted, AsyncSubmission, SendingHook, check, fetch_receipt
@@ -82,6 +83,7 @@ class AsyncLedger:
         self._reader = AsyncReader(self.connection, user.identity.organisation)
         self._proposals = AsyncProposals(self.connection, user, self.send)
         self._privacy = AsyncPrivacy(self.connection, user)
+        self._schemas = AsyncSchemas(self.connection)
         self._lifetime = lifetime
         self._network: bytes | None = None
 
@@ -152,7 +154,7 @@ class AsyncLedger:
         if keep_for is not None:
             raise ValueError("only private records have a term: give private_to")
         files = [Path(path) for path in attachments]
-        operation = _record(record, record_type)
+        operation = _record(await self._schemas.record(record_type, record), record_type)
         await self._privacy.check_public(record_type)
         return await self._sign_public(operation, record, lifetime, files=files, endorsers=endorsers)
 
@@ -192,7 +194,8 @@ class AsyncLedger:
         check_records(records, "submit_all")
         network: list[bytes] = []
 
-        def signed(record: Json, place: str) -> Signed:
+        async def signed(record: Json, place: str) -> Signed:
+            record = await self._schemas.record(record_type, record, place)
             return sign(self.user, network[0], _record(record, record_type, place), self._lifetime)
 
         async def start() -> int:
@@ -239,11 +242,13 @@ class AsyncLedger:
         lifetime: float | None = None,
     ) -> AsyncSubmission:
         """Sign any operation. Edits that may be private go through the client core."""
-        files, given = [Path(path) for path in attachments], what.get("revise") or ()
+        operation = await self._schemas.operation(what)
+        files, given = [Path(path) for path in attachments], operation.get("revise") or ()
         types = [text(one["type"], "type") for one in given]
         if not (any("holders" in one for one in given) or (types and await self._privacy.has_any(types))):
-            return await self._sign_public(signed_form(what), what, lifetime, files=files, endorsers=endorsers)
-        edits = [{"holders": one.pop("holders", []), "edit": one} for one in read_records(given, "revise")]
+            await self._privacy.run_checks(given)
+            return await self._sign_public(signed_form(operation), what, lifetime, files=files, endorsers=endorsers)
+        edits = [{"holders": one.pop("holders", []), "edit": one} for one in await self._schemas.rows(None, given)]
         task = AsyncTask(self, {"type": types[0], "holders": edits[0]["holders"] or None}, endorsers, files)
         how: Json = {"edit": {"edit": edits[0]["edit"]}} if len(edits) == 1 else {"apply": {"edits": edits}}
         return await task.sign(await task.run(how, []), lifetime)
@@ -288,7 +293,7 @@ class AsyncLedger:
         """
         if not isinstance(draft, Draft) and draft.keys() == {"revise"}:
             draft, lifetime = await self.draft_edits(draft["revise"], lifetime=lifetime), None
-        return await self._proposals.propose(draft, replaces, reason, lifetime)
+        return await self._proposals.propose(await self._schemas.operation(draft), replaces, reason, lifetime)
 
     async def proposal_lifetime(self) -> float:
         """Return for how many seconds a proposal waits by default: 14 days, or one before version 3 of the rules."""
@@ -299,7 +304,9 @@ class AsyncLedger:
     ) -> list[Parties]:
         """Group records of a type by the people who must sign them. Raise `BadRows` if the node refuses one."""
         task = AsyncTask(self, self._table(record_type, private_to).sheet)
-        return [Parties(**one) for one in await task.run({"parties": {}}, read_records(records))]
+        return [
+            Parties(**one) for one in await task.run({"parties": {}}, await self._schemas.rows(record_type, records))
+        ]
 
     async def propose_all(
         self,
@@ -327,7 +334,8 @@ class AsyncLedger:
             if private_to is None or keep_for <= timedelta(0):
                 raise ValueError("only private records have a term: give private_to, and a positive keep_for")
             how["keep_for"], task.max_lifetime = int(keep_for.total_seconds() * 1000), keep_for.total_seconds() / 2
-        parts = await task.run({"propose_all": how}, read_records(records), lambda counts: on_progress(*counts))
+        rows = await self._schemas.rows(record_type, records)
+        parts = await task.run({"propose_all": how}, rows, lambda counts: on_progress(*counts))
         return [
             RowsResult(one["rows"], one["waits_for"], task.ids.get(one["request"]), task.errors.get(one["request"]))
             for one in parts
@@ -437,33 +445,38 @@ class AsyncLedger:
         if keep_for is not None and keep_for <= timedelta(0):
             raise ValueError("a private record must be kept for some time, or for ever without keep_for")
         terms: dict[str, Any] = {"holders": self._holders(private_to)}
+        encoded = plain(await self._schemas.record(record_type, record))
         if record_type is not None:
             terms["type"] = text(record_type, "record_type")
-            terms["needs"] = await self._needs(terms["type"], terms["holders"], record)
+            fields = await self._private_fields(terms["type"], terms["holders"], encoded)
+            terms["needs"] = fields.get("needs")
+            # All members see a deadline, so it is signed only if the lifetime is too long.
+            if (deadline := fields.get("proposal_deadline")) and deadline / 1000 < time.time() + lifetime + 60:
+                terms["deadline"] = deadline
         if keep_for is not None:
             terms["until"] = time.time_ns() // 1_000_000 + int(keep_for.total_seconds() * 1000)
             lifetime = min(lifetime, keep_for.total_seconds() / 2)
         files = tuple(Path(path) for path in attachments)
         attached = tuple(map(attachment_of, files))
-        held = PrivateContent(self.user.identity, secrets.token_bytes(32), plain(record), attached)
+        held = PrivateContent(self.user.identity, secrets.token_bytes(32), encoded, attached)
         operation = signed_form({"private": {"root": held.root(), **terms}})
         signed = sign(self.user, await self._network_id(), operation, lifetime, endorsers)
         item = cbor2.dumps({"transaction": signed.item, "content": held.to_map()})
         return AsyncSubmission(self, Signed(signed.id, signed.expires, item), record, terms["holders"], files)
 
-    async def _needs(self, record_type: str, holders: list[str], record: Json) -> Json:
-        """Ask a holder whose signatures a private record needs, if its type looks for them in the content."""
+    async def _private_fields(self, record_type: str, holders: list[str], record: Json) -> dict[str, Any]:
+        """Ask a holder whose signatures a private record needs and by when, if that depends on the content."""
         listed: api.RecordTypes = await self.connection.json(route("record-types"))
         found = [one for one in listed["record_types"] if one["name"] == record_type and not one.get("keyed")]
-        if not any('"organisation_in"' in json.dumps(one.get("policy")) for one in found):
-            return None
+        if not any('"organisation_in"' in json.dumps(one.get("policy")) or one.get("checks") for one in found):
+            return {}
         path, headers = route("record-types", record_type, "compare"), {"content-type": "application/json"}
-        body = json.dumps({"holders": holders, "rows": [{"content": plain(record)}]}).encode()
+        body = json.dumps({"holders": holders, "rows": [{"content": record}]}).encode()
         # An earlier node lacks this route. It refuses the record, and says why.
         with suppress(NotFound):
             answer: Any = await self.connection.json(path, method="POST", only=holders, content=body, headers=headers)
-            return answer["rows"][0].get("private", {}).get("needs")
-        return None
+            return dict(answer["rows"][0].get("private", {}))
+        return {}
 
     def _holders(self, private_to: Sequence[str]) -> list[str]:
         if isinstance(private_to, str):
@@ -477,13 +490,26 @@ class AsyncLedger:
 
     # Keyed records
 
-    def records(self, record_type: str, *, private_to: Sequence[str] | None = None) -> AsyncKeyedRecords:
+    def records(
+        self, record_type: str, *, private_to: Sequence[str] | None = None, typed: bool = False
+    ) -> AsyncKeyedRecords:
         """Return the records of a keyed type, to load, read and amend them.
 
         With `private_to`, the private ones that exactly these organisations and the user's own hold. A private type
         needs it only to choose between records with the same key.
+
+        With `typed`, `get`, `list`, `history` and `follow` convert each `content` as the method `typed` does. A record
+        then keeps the original in `json_content`, for edits.
         """
-        return AsyncKeyedRecords(self._table(record_type, private_to))
+        return AsyncKeyedRecords(self._table(record_type, private_to), typed=typed)
+
+    async def typed(self, record_type: str, content: Json) -> Any:
+        """Return a record's content with `Decimal`, `date` and `datetime`, by the current schema of its type.
+
+        Fields of type ``number`` or format ``decimal`` become `Decimal`. What Python cannot hold exactly, such as a
+        time with nanoseconds, stays a text.
+        """
+        return (await self._schemas.shape(record_type)).decode(content)
 
     def _table(self, record_type: str, private_to: Sequence[str] | None) -> AsyncTable:
         holders = None if private_to is None else self._holders(private_to)
@@ -504,7 +530,7 @@ class AsyncLedger:
     async def draft_edits(
         self, edits: Sequence[api.Edit], *, attachments: Sequence[str | Path] = (), lifetime: float | None = None
     ) -> Draft:
-        """Sign edits as `revise` does, and send nothing of them. `propose` takes the result."""
+        """Sign edits as `revise` does, and submit nothing. `propose` takes the result."""
         lifetime = await self._proposals.lifetime(lifetime)
         signed = await self._sign_operation({"revise": edits}, attachments, (), lifetime)
         return await aside(Draft._of_signed, signed.signed.item, self.user.genesis, signed._files)

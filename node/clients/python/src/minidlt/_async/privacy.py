@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import json
 import time
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from contextlib import suppress
 from typing import Any
 
 from ..errors import LedgerError
+from ..refusals import RecordDoesNotFit
 from ..user import User
+from ..values import plain
 from ..verifier import ask
 from .connection import AsyncConnection
 from .io import aside
@@ -28,6 +31,7 @@ class AsyncPrivacy:
         self._is_private: dict[str, bool] = {}
         self._initial: list[str] | None = None
         self._retry_at = 0.0
+        self._with_checks: set[str] = set()
 
     async def types(self, *, retries: bool = True) -> Any:
         """Return the list of types, from a node of the user's organisation if one answers."""
@@ -47,12 +51,24 @@ class AsyncPrivacy:
             if not found.get(name):
                 raise LedgerError(f"type {name} is private in the genesis file, but not at the node: use another node")
         self._is_private = found
+        self._with_checks = {one["name"] for one in listed["record_types"] if '"checks":' in json.dumps(one)}
         return listed
 
     async def has_any(self, types: Collection[str]) -> bool:
         """Whether any of these types is private. It is not cached, because a type can become private."""
         await self.types()
         return any(map(self._is_private.get, types))
+
+    async def run_checks(self, edits: Collection[Mapping[str, Any]]) -> None:
+        """After `has_any`, have a node run the checks of public edits. Other errors are left to the submission."""
+        if any(one["type"] in self._with_checks for one in edits):
+            revise = [{name: plain(part, name) for name, part in one.items() if name != "documents"} for one in edits]
+            body, headers = json.dumps({"revise": revise}).encode(), {"content-type": "application/json"}
+            try:
+                await self._connection.json("/v1/transactions/prepare", method="POST", content=body, headers=headers)
+            except LedgerError as error:
+                if isinstance(error, RecordDoesNotFit):
+                    raise
 
     async def check_public(self, name: str | None) -> None:
         """Refuse a type that is known to be private. Only an unknown type costs a request."""

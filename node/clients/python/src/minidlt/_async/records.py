@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import builtins
-from collections.abc import AsyncIterator, Callable, Iterable, Mapping, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime
 from pathlib import Path
-from typing import Any, Literal
+from typing import Any, Literal, cast
 
 from .. import api
 from ..errors import LedgerError
@@ -15,7 +15,7 @@ from ..model import RevisionEvent
 from ..parameters import condition, field_names, listed, millis
 from ..proofs import RecordProof
 from ..refusals import NotFound
-from ..sheet import LoadReport, Per, edit_of, read_rows
+from ..sheet import LoadReport, Per, edit_of, keyed_rows, stored_content
 from ..statements import Statement
 from ..user import User
 from ..values import Json, plain, text
@@ -40,9 +40,11 @@ class AsyncKeyedRecords:
     private records with `private`: by default only in a type that has always been private.
     """
 
-    def __init__(self, table: AsyncTable) -> None:
+    def __init__(self, table: AsyncTable, *, typed: bool = False) -> None:
         self.record_type = table.record_type
         self._table = table
+        self._schemas = table.ledger._schemas
+        self._is_typed = typed
 
     async def define(self, definition: Mapping[str, Json], *, endorsers: Sequence[User] = ()) -> AsyncCommitted:
         """Set the type, or replace all of it, such as ``define({"schema": schema, "keyed": {"key": ["number"]}})``.
@@ -53,6 +55,7 @@ class AsyncKeyedRecords:
         types: api.RecordTypes = await ledger.connection.json(route("record-types"))
         revision = next((one["revision"] for one in types["record_types"] if one["name"] == self.record_type), None)
         change = {"set_record_type": {**definition, "name": self.record_type, "revision": revision}}
+        self._schemas.cache.clear()
         return await (await ledger.send({"change": change}, endorsers=endorsers)).committed()
 
     async def accept(self, *, holders: Iterable[str] = (), readers: Iterable[str] = ()) -> AsyncCommitted:
@@ -112,7 +115,7 @@ class AsyncKeyedRecords:
             vars(report).update(progress)
             on_progress(report)
 
-        vars(report).update(await task.run({"load": how}, read_rows(rows), update))
+        vars(report).update(await task.run({"load": how}, await self._rows(rows), update))
         return report
 
     async def compare(
@@ -126,7 +129,7 @@ class AsyncKeyedRecords:
     ) -> builtins.list[api.ComparedRow]:
         """Return what `load` would make of each row, and submit nothing."""
         task = AsyncTask(self._table.ledger, self._sheet(fields, force or insist, accept_keys))
-        verdicts: builtins.list[api.ComparedRow] = await task.run({"compare": {}}, read_rows(rows))
+        verdicts: builtins.list[api.ComparedRow] = await task.run({"compare": {}}, await self._rows(rows))
         for verdict in verdicts:
             if current := verdict.get("current"):
                 self._table.mark(current)
@@ -137,7 +140,7 @@ class AsyncKeyedRecords:
     ) -> AsyncCommitted:
         """Change some fields of a record, and wait for the commit. One that was read must not have changed since."""
         found = await self._record(record)
-        return await self._commit(edit_of(found, plain({**found["content"], **fields})), endorsers)
+        return await self._commit(edit_of(found, {**stored_content(found), **fields}), endorsers)
 
     async def cancel(self, record: str | api.KeyedRecord, *, endorsers: Sequence[User] = ()) -> AsyncCommitted:
         """Cancel a record for ever, and wait for the commit. One that was read must not have changed since."""
@@ -147,7 +150,7 @@ class AsyncKeyedRecords:
         """Return a record, which may be `cancelled`. Raise `NotFound` if there is none."""
         record: api.KeyedRecord = await self._table.read(self._path(name), {"height": height, "time": millis(time)})
         self._table.mark(record)
-        return record
+        return cast(api.KeyedRecord, await self._typed(record))
 
     async def list(
         self,
@@ -167,13 +170,13 @@ class AsyncKeyedRecords:
         query = {"where": [condition(*one) for one in where], "owner": plain(owner, "owner"), "cancelled": cancelled}
         query |= {"height": height, "time": millis(time), "limit": _PAGE}
         async for record in self._items(route("records", self.record_type), query, "records", scope, partial=partial):
-            yield record
+            yield await self._typed(record)
 
     async def history(self, name: str) -> AsyncIterator[api.HistoricRecord]:
         """Yield the revisions of a record, the oldest first, with who signed each and what it changed."""
         async for revision in self._items(self._path(name, "history"), {}, "revisions"):
             self._table.mark(revision)
-            yield revision
+            yield await self._typed(revision)
 
     async def links(
         self,
@@ -230,7 +233,19 @@ class AsyncKeyedRecords:
         if self._table.holders:
             raise ValueError("a stream cannot select by holders: omit private_to, and give private=True")
         query = {"revisions": self.record_type} | ({} if private is None else {"private": str(bool(private)).lower()})
-        return _revisions(self._table.ledger._frames(query, start, lambda: self._table.is_private(private)), on_omitted)
+        frames = self._table.ledger._frames(query, start, lambda: self._table.is_private(private))
+        return _revisions(frames, on_omitted, self._decode)
+
+    async def _rows(self, given: Iterable[Json]) -> builtins.list[Json]:
+        return keyed_rows(await self._schemas.rows(self.record_type, given))
+
+    async def _decode(self, content: Json) -> Json:
+        return (await self._schemas.shape(self.record_type)).decode(content) if self._is_typed else content
+
+    async def _typed(self, record: Any) -> Any:
+        if self._is_typed:
+            record.update(content=await self._decode(record["content"]), json_content=record["content"])
+        return record
 
     def _sheet(self, fields: Iterable[str] | None, force: bool, accept_keys: bool) -> dict[str, Json]:
         names = None if fields is None else field_names(fields, "fields")
@@ -272,7 +287,9 @@ class AsyncKeyedRecords:
 
 
 async def _revisions(
-    frames: AsyncIterator[api.RecordEvents], on_omitted: _OmittedHandler | None
+    frames: AsyncIterator[api.RecordEvents],
+    on_omitted: _OmittedHandler | None,
+    decode: Callable[[Json], Awaitable[Json]],
 ) -> AsyncIterator[RevisionEvent]:
     async for frame in frames:
         if omitted := frame.get("omitted"):
@@ -280,4 +297,5 @@ async def _revisions(
                 raise LedgerError(f"the node omitted private revisions of block {frame['height']}: give on_omitted")
             on_omitted(omitted, frame["height"])
         for one in frame["revisions"]:
-            yield RevisionEvent(frame["height"], one["name"], one["revision"], one["cancelled"], one["content"], one)
+            content = await decode(one["content"])
+            yield RevisionEvent(frame["height"], one["name"], one["revision"], one["cancelled"], content, one)

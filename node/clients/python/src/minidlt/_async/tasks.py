@@ -27,6 +27,7 @@ from ..verifier import own_verifier
 from .io import aside, sleep, together
 from .privacy import TYPES_PATH, AsyncPrivacy
 from .proposals import check_reason
+from .schemas import AsyncSchemas
 from .submission import AsyncSession, AsyncSubmission
 
 _AT_ONCE = 4
@@ -37,6 +38,7 @@ class AsyncSender(AsyncSession, Protocol):
 
     _lifetime: float
     _privacy: AsyncPrivacy
+    _schemas: AsyncSchemas
 
     async def proposal_lifetime(self) -> float: ...
 

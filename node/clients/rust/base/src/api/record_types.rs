@@ -75,5 +75,16 @@ pub async fn is_any_private(node: &NodeClient, names: &[&Name], genesis: &Genesi
 
 /// The fields of a type, for the columns of tables.
 pub fn fields(of: &RecordType) -> Fields {
-    Fields::of(&of.schema.content().to_json().unwrap_or_default())
+    let key = of.keyed.as_ref().map(|rules| rules.key.clone()).unwrap_or_default();
+    Fields::of(&of.schema.content().to_json().unwrap_or_default()).with_key(key)
+}
+
+/// The same for writing a table, with a row for each item of the list `lines`: see [`Fields::with_lines`].
+pub fn fields_with_lines(of: &RecordType, lines: Option<&str>) -> Result<Fields, ClientError> {
+    if lines.is_some() && of.keyed.is_none() {
+        return Err(ClientError::Usage(
+            "--lines: the type has no key to join the rows of a record; omit the flag".into(),
+        ));
+    }
+    lines.into_iter().try_fold(fields(of), Fields::with_lines).map_err(ClientError::Usage)
 }

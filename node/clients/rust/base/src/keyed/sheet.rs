@@ -79,6 +79,12 @@ impl Sheet<'_> {
         self.holders.map_or(self.documents, |holders| holders.attached)
     }
 
+    /// The place of a row or, if the error is in one of its lines, of that line.
+    pub(super) fn place_of(&self, error: &RowError, places: &[Place]) -> Place {
+        let Reason::Refused(refusal) = &error.reason else { return places[error.row] };
+        self.layout.place_of(places[error.row], refusal.errors.first().and_then(|detail| detail.field.as_deref()))
+    }
+
     /// Why a row cannot be loaded. `places` has the place of each row.
     pub(super) fn explained(&self, RowError { name, changes, reason, .. }: &RowError, places: &[Place]) -> String {
         let (record, described) = (self.described(name, &[]), self.described(name, changes));

@@ -99,7 +99,7 @@ impl Sheet<'_> {
             objections.differing += u64::from(matches!(error.reason, Reason::Differs {}));
             objections.count += 1;
             if objections.listed.len() < LISTED_ROWS {
-                objections.listed.push((places[error.row], self.explained(&error, &places)));
+                objections.listed.push((self.place_of(&error, &places), self.explained(&error, &places)));
             }
         };
         let plan = survey((self.node, &sheet), self.rows(places.len()), each, refuse).await;

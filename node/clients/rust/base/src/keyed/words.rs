@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use minidlt_client_core::differences::KeyFields;
 use minidlt_protocol::{
     genesis::Genesis,
-    keyed::{Edit, FieldChange, changes},
+    keyed::{Edit, FieldChange, changes, is_same},
     registry::KeyRules,
     transaction::Content,
     types::{Height, Name},
@@ -16,6 +16,8 @@ use crate::transport::node::NodeClient;
 
 /// Most characters of a value that are told.
 const VALUE_CHARS: usize = 200;
+/// Most changes within one list that are shown.
+const LINE_CHANGES: usize = 20;
 
 /// The types with a key, by which an edit's record can be named.
 #[derive(Debug, Clone, Default)]
@@ -74,7 +76,26 @@ pub fn differences(changes: &[FieldChange]) -> String {
     let one = |FieldChange { field, from, to }: &FieldChange| {
         format!("{field} {} → {}", short(from.as_ref()), short(to.as_ref()))
     };
-    changes.iter().map(one).collect::<Vec<_>>().join(", ")
+    let lines = |change: &FieldChange| Some(listed(changed_lines(change)?.iter().map(one), LINE_CHANGES));
+    Vec::from_iter(changes.iter().flat_map(|change| lines(change).unwrap_or_else(|| vec![one(change)]))).join(", ")
+}
+
+/// The changes within a list of objects that is too long to be shown whole.
+fn changed_lines(FieldChange { field, from, to }: &FieldChange) -> Option<Vec<FieldChange>> {
+    let (old, new) = (from.as_ref()?.as_array()?, to.as_ref()?.as_array()?);
+    // Without their common end, one added or removed line does not shift the others.
+    let common = old.iter().rev().zip(new.iter().rev()).take_while(|(old, new)| is_same(old, new)).count();
+    let line = |at: usize| match [old, new].map(|lines| lines[..lines.len() - common].get(at).cloned()) {
+        [Some(old), Some(new)] => {
+            let within =
+                |change: FieldChange| FieldChange { field: format!("{field}[{at}].{}", change.field), ..change };
+            changes(&old, &new).into_iter().map(within).collect()
+        }
+        [from, to] => vec![FieldChange { field: format!("{field}[{at}]"), from, to }],
+    };
+    let is_long = [from, to].iter().any(|list| short(list.as_ref()).ends_with('…'));
+    let all = (0..old.len().max(new.len()) - common).flat_map(line);
+    (is_long && old.iter().chain(new).all(Value::is_object)).then(|| all.collect())
 }
 
 /// The first of several lines, and how many more there are.
@@ -97,6 +118,16 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn change_in_long_lines_is_not_cut_off() {
+        let before = json!({"lines": Vec::from_iter((0..40).map(|kg| json!({"kg": kg})))});
+        let mut after = before.clone();
+        after["lines"][30]["kg"] = json!(7);
+        assert_eq!(differences(&changes(&before, &after)), "lines[30].kg 30 → 7");
+        after["lines"].as_array_mut().unwrap().remove(30);
+        assert_eq!(differences(&changes(&before, &after)), r#"lines[30] {"kg":30} → nothing"#);
+    }
 
     #[test]
     fn edit_is_told_by_its_key_and_its_differences() {

@@ -34,5 +34,5 @@ pub use self::{
     recovery::settle,
     source::Source,
     tally::Tally,
-    validation::{Requirements, Survey, look_through},
+    validation::{Requirements, Survey, look_through, look_through_with},
 };

@@ -6,7 +6,7 @@ use std::collections::HashSet;
 use minidlt_import::{Faults, Record, RecordError, Records};
 use minidlt_protocol::{
     private::Attachment,
-    record_type::{Fit, Schema},
+    record_type::{Fit, RecordType, Schema},
     transaction::Content,
     types::Hash,
 };
@@ -14,6 +14,7 @@ use openssl::sha::Sha256;
 use serde_json::Value;
 
 use super::journal::digest;
+use crate::time::now;
 
 /// How many records are kept to be shown.
 pub const SHOWN: usize = 3;
@@ -50,6 +51,16 @@ pub struct Survey {
 
 /// Reads all records, and refuses all of them if one is bad.
 pub fn look_through(records: Records, file: &str, wanted: &Requirements) -> Result<Survey, RecordError> {
+    look_through_with(records, file, wanted, None)
+}
+
+/// The same with the schema and the checks of a type.
+pub fn look_through_with(
+    records: Records,
+    file: &str,
+    wanted: &Requirements,
+    of: Option<&RecordType>,
+) -> Result<Survey, RecordError> {
     let (mut seen, mut faults, mut hasher) = (Survey::default(), Faults::default(), Sha256::new());
     for record in records {
         let Record { place, mut value } = match record {
@@ -73,7 +84,7 @@ pub fn look_through(records: Records, file: &str, wanted: &Requirements) -> Resu
         seen.digests.extend(digest);
         // The type may be stricter by now, and what is on the ledger must stay in the file.
         let before = digest.filter(|digest| wanted.signed.is_some_and(|signed| signed.contains(digest)));
-        match wanted.hidden(read, &mut value).and_then(|content| wanted.check(content)) {
+        match wanted.hidden(read, &mut value).and_then(|content| wanted.check(&content, of)) {
             Err(what) => match before {
                 Some(digest) => seen.excused.push((digest, format!("{place}: {what}"))),
                 None => faults.add(place, what),
@@ -99,10 +110,11 @@ impl Requirements<'_> {
         Ok(Content::from_json(value))
     }
 
-    fn check(&self, content: Content) -> Result<(), String> {
+    fn check(&self, content: &Content, of: Option<&RecordType>) -> Result<(), String> {
         let private = self.is_private.then_some(self.attachments);
         let fit = Fit { schema: self.schema, bytes: self.bytes, private };
-        fit.check(content).map_err(|unfit| unfit.to_string())
+        fit.check(content.clone()).map_err(|unfit| unfit.to_string())?;
+        of.map_or(Ok(()), |of| of.check_content(None, content, now()).map(drop).map_err(|error| error.to_string()))
     }
 }
 
@@ -162,6 +174,16 @@ mod tests {
             matches!(&error, RecordError::Several { faults, .. } if (faults.listed.len(), faults.more) == (20, 10))
         );
         assert_eq!(error.to_string(), "trades.csv: 30 of its records are refused; nothing was signed");
+    }
+
+    #[test]
+    fn records_that_fail_a_check_are_refused_unsigned() {
+        let of = json!({"schema": {}, "checks": [{"rule": "self.a < self.b", "message": "Too low."}], "revision": 0});
+        let of: RecordType = serde_json::from_value(of).unwrap();
+        let records = [3, 2].map(|b| Ok(Record { place: Place::Line(b), value: json!({"a": 2, "b": b}) }));
+        let wanted = Requirements { bytes: 1024, ..Requirements::default() };
+        let said = look_through_with(Box::new(records.into_iter()), "f", &wanted, Some(&of)).unwrap_err().to_string();
+        assert!(said.starts_with("f: line 2: Too low: a is 2"), "{said}");
     }
 
     #[test]

@@ -2,24 +2,32 @@
 
 import { visible, writeJson } from "minidlt/browser";
 import { type ComponentChildren, createContext } from "preact";
-import { useContext, useId } from "preact/hooks";
+import { useContext, useId, useLayoutEffect, useRef } from "preact/hooks";
 
-import { readJson } from "../../../formats/json.js";
-import { pointerTo } from "../../../formats/pointer.js";
+import { unitOf } from "../../../formats/amounts.js";
+import { childOf, readJson } from "../../../formats/json.js";
+import { pointerTo, stepsOf } from "../../../formats/pointer.js";
 import { wordsOf } from "../../../ui/field-value.js";
+import { Notice } from "../../../ui/notice.js";
 import { RemoveButton } from "../../../ui/remove-button.js";
+import { Table } from "../../../ui/table.js";
 import { ReferenceInput } from "./reference-input.js";
 import type { Field, Shape } from "./shape.js";
 import { TimeInput } from "./time-input.js";
 import { type FieldFaults, type FormValue, isBlank, memberOf, membersOf, rowsOf, usualOf } from "./value.js";
 
-interface FormFaults {
+/** Limit: items with more fields do not fit side by side. */
+const MAX_COLUMNS = 8;
+
+interface FormState {
+  /** As far as it can be read. */
+  readonly record?: unknown;
   readonly faults: FieldFaults;
   /** Is told which place the person changes. */
   readonly forget: (at: string) => void;
 }
 
-export const FaultsContext = createContext<FormFaults>({ faults: new Map(), forget: () => undefined });
+export const FormContext = createContext<FormState>({ faults: new Map(), forget: () => undefined });
 
 interface ValueProps {
   /** Its JSON pointer. */
@@ -42,69 +50,96 @@ export function Entry({ field, ...value }: EntryProps) {
   );
 }
 
-export function Group({ fields, at, written, set }: ValueProps & { readonly fields: readonly Field[] }) {
-  const members = membersOf(written);
-  return (
-    <div class="fields">
-      {fields.map((field) => (
-        <Entry
-          key={field.name}
-          field={field}
-          at={pointerTo(at, field.name)}
-          written={memberOf(members, field.name)}
-          set={(member) => set({ ...members, [field.name]: member })}
-        />
-      ))}
-    </div>
-  );
+export function Group({ fields, ...group }: ValueProps & { readonly fields: readonly Field[] }) {
+  return <div class="fields">{fields.map((field) => memberEntry(group, field))}</div>;
+}
+
+function memberEntry({ at, written, set }: ValueProps, field: Field) {
+  const [members, { name }] = [membersOf(written), field];
+  const setMember = (member: FormValue) => set({ ...members, [name]: member });
+  return <Entry key={name} field={field} at={pointerTo(at, name)} written={memberOf(members, name)} set={setMember} />;
 }
 
 function List({ field, of: { each, most }, at, written, set }: EntryProps & { readonly of: Shape & { is: "list" } }) {
-  const { forget } = useContext(FaultsContext);
+  const { faults, forget } = useContext(FormContext);
   const rows = rowsOf(written);
   const canGrow = !field.isLocked && rows.length < most;
   // Below single values there is always room for one more.
-  const hasBlank = canGrow && each.is !== "group" && rows.at(-1) !== "";
+  const all = canGrow && each.is !== "group" && rows.at(-1) !== "" ? [...rows, ""] : rows;
+  const [list, isAdding] = [useRef<HTMLDivElement>(null), useRef(false)];
+  useLayoutEffect(() => {
+    if (isAdding.current)
+      focusIn(list.current?.querySelectorAll(":scope > .item, :scope > .table td:nth-child(2)")[rows.length - 1]);
+    isAdding.current = false;
+  });
+  const resize = (next: readonly FormValue[]) => {
+    isAdding.current = next.length > rows.length;
+    forget(at);
+    set(next);
+  };
+  const add = () => resize([...rows, usualOf(each)]);
+  // As in a spreadsheet. Otherwise Enter would submit the form after the first line.
+  const press = (event: KeyboardEvent) => {
+    const cell = event.target instanceof HTMLInputElement && event.target.closest("td");
+    if (!cell || event.key !== "Enter" || event.defaultPrevented || event.isComposing) return;
+    event.preventDefault();
+    const next = cell.parentElement?.[event.shiftKey ? "previousElementSibling" : "nextElementSibling"];
+    if (next) focusIn(next.children[cell.cellIndex]);
+    else if (canGrow && !event.shiftKey) add();
+  };
   let filled = 0;
+  const items = all.map((row, nth): Item => {
+    const title = `${field.title} ${nth + 1}`;
+    const canRemove = !field.isLocked && (row !== "" || nth < all.length - 1);
+    return {
+      field: { name: title, title, isRequired: true, shape: each },
+      at: pointerTo(at, isBlank(row) ? "-" : filled++),
+      written: row,
+      set: (row) => set(rows.toSpliced(nth, 1, row)),
+      button: canRemove && <RemoveButton label={`Remove ${title}`} remove={() => resize(rows.toSpliced(nth, 1))} />,
+    };
+  });
+  const isFlat = each.is === "group" && each.fields.every(({ shape }) => shape.is !== "group" && shape.is !== "list");
+  const columns = isFlat && each.fields.length <= MAX_COLUMNS ? each.fields : undefined;
+  const bad = columns && items.find((item) => faults.has(item.at));
   return (
-    <>
-      {[...rows, ...(hasBlank ? [""] : [])].map((row, nth, all) => {
-        const title = `${field.title} ${nth + 1}`;
-        const remove = () => {
-          forget(at);
-          set(rows.toSpliced(nth, 1));
-        };
-        return (
+    <div ref={list} class="stack" onKeyDown={press}>
+      {columns ? (
+        <Lines items={items} columns={columns} />
+      ) : (
+        items.map(({ button, ...item }, nth) => (
           <div key={nth} class="item" role="group">
-            <Entry
-              field={{ name: title, title, isRequired: true, shape: each }}
-              at={pointerTo(at, isBlank(row) ? "-" : filled++)}
-              written={row}
-              set={(row) => set(rows.toSpliced(nth, 1, row))}
-            />
-            {!field.isLocked && (row !== "" || nth < all.length - 1) && (
-              <RemoveButton label={`Remove ${title}`} remove={remove} />
-            )}
+            <Entry {...item} />
+            {button}
           </div>
-        );
-      })}
+        ))
+      )}
+      {bad && <Notice tone="bad">{`${bad.field.title}: ${faults.get(bad.at)}`}</Notice>}
       {canGrow && each.is === "group" && (
         <div>
-          <button
-            type="button"
-            onClick={({ currentTarget: { parentElement: place } }) => {
-              forget(at);
-              set([...rows, usualOf(each)]);
-              // As soon as it is there.
-              setTimeout(() => place?.previousElementSibling?.querySelector<HTMLElement>("input, select")?.focus());
-            }}
-          >
+          <button type="button" onClick={add}>
             Add to {field.title}
           </button>
         </div>
       )}
-    </>
+    </div>
   );
+}
+
+const focusIn = (element: Element | undefined) =>
+  element?.querySelector<HTMLElement>("input, select, textarea")?.focus();
+
+type Item = EntryProps & { readonly button: ComponentChildren };
+
+function Lines({ items, columns }: { readonly items: readonly Item[]; readonly columns: readonly Field[] }) {
+  const rows = items.map((item, nth) => {
+    const inputs = columns.map((column) => {
+      const description = nth === items.length - 1 ? column.description : undefined;
+      return memberEntry(item, { ...column, description, cellLabel: `${column.title}, ${item.field.title}` });
+    });
+    return { key: String(nth), cells: [nth + 1, ...inputs, item.button] };
+  });
+  return <Table columns={["No.", ...columns.map(labelOf), "Action"]} rows={rows} />;
 }
 
 function Part({ field, at, children }: { readonly field: Field; readonly at: string; children: ComponentChildren }) {
@@ -117,29 +152,28 @@ function Part({ field, at, children }: { readonly field: Field; readonly at: str
       disabled={isLocked}
       aria-describedby={id}
     >
-      <legend>
-        <Title of={field} />
-      </legend>
+      <legend>{labelOf(field)}</legend>
       {children}
       {notes}
     </fieldset>
   );
 }
 
-function Title({ of: { title, shape, isRequired, isLocked } }: { readonly of: Field }) {
-  return (
-    <>
-      {visible(title)}
-      {shape.is === "json" && ", as JSON"}
-      {isLocked ? " (fixed)" : !isRequired && " (optional)"}
-    </>
-  );
+function labelOf({ title, shape, isRequired, isLocked }: Field): string {
+  const note = isLocked ? " (fixed)" : isRequired ? "" : " (optional)";
+  return `${visible(title)}${shape.is === "json" ? ", as JSON" : ""}${note}`;
+}
+
+/** The list items around a place, innermost first, and then the record. */
+function enclosing(record: unknown, at: string): readonly unknown[] {
+  const values = stepsOf(at).reduce<unknown[]>((outer, step) => [childOf(outer[0], step), ...outer], [record]);
+  return [...values.filter((_, depth) => Array.isArray(values[depth + 1])), record];
 }
 
 /** What stands below an input: its fault, and its description. */
 function useNotes({ description }: Field, at: string) {
   const id = useId();
-  const fault = useContext(FaultsContext).faults.get(at);
+  const fault = useContext(FormContext).faults.get(at);
   if (fault === undefined && description === undefined) return {};
   const notes = (
     <div id={id} class="small">
@@ -153,7 +187,9 @@ function useNotes({ description }: Field, at: string) {
 function Single({ field, at, written, set }: EntryProps) {
   const { isRequired, isLocked = false, shape } = field;
   const id = useId();
-  const { forget } = useContext(FaultsContext);
+  const { forget, record } = useContext(FormContext);
+  const unit = visible(unitOf(shape.amount, enclosing(record, at)));
+  const isNumeric = shape.is === "number" || shape.is === "decimal";
   const { id: notesId, fault, notes } = useNotes(field, at);
   const value = typeof written === "string" ? written : "";
   const write = (text: string) => {
@@ -165,16 +201,14 @@ function Single({ field, at, written, set }: EntryProps) {
     name: at,
     "aria-required": isRequired && !shape.orNull && !at.endsWith("/-"),
     "aria-invalid": fault !== undefined,
-    "aria-describedby": notesId,
+    "aria-describedby": unit ? `${id}-unit ${notesId ?? ""}`.trim() : notesId,
   };
   const plain = { ...named, value, onInput: (event: Event) => write((event.target as HTMLInputElement).value) };
-  const { format, reference } = shape.is === "text" || shape.is === "number" ? shape : {};
+  const { format, reference } = shape.is === "text" || isNumeric ? shape : {};
   return (
     <div class="field">
-      <label for={id}>
-        <span>
-          <Title of={field} />
-        </span>
+      <label for={id} class={field.cellLabel && "unseen"}>
+        <span>{field.cellLabel ?? labelOf(field)}</span>
       </label>
       {isLocked ? (
         <input {...named} readOnly value={shape.is === "choice" && value ? choiceText(value) : value} />
@@ -196,7 +230,12 @@ function Single({ field, at, written, set }: EntryProps) {
       ) : format ? (
         <TimeInput format={format} attributes={named} value={value} set={write} />
       ) : (
-        <input {...plain} autocomplete="off" inputMode={shape.is === "number" ? "decimal" : "text"} />
+        <input {...plain} autocomplete="off" inputMode={isNumeric ? "decimal" : "text"} />
+      )}
+      {unit && (
+        <bdi id={`${id}-unit`} class="unit quiet">
+          {unit}
+        </bdi>
       )}
       {notes}
     </div>

@@ -3,13 +3,14 @@
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 
+import { readJson } from "../../../formats/json.js";
 import { asError } from "../../../ui/load.js";
 import { Notice } from "../../../ui/notice.js";
 import { BadFields, inputAt } from "./check.js";
-import { Entry, FaultsContext, Group } from "./entry.js";
+import { Entry, FormContext, Group } from "./entry.js";
 import "./form.css";
 import type { Field, Shape } from "./shape.js";
-import type { FieldFaults, FormValue } from "./value.js";
+import { type FieldFaults, type FormValue, jsonOf } from "./value.js";
 
 interface RecordFormProps {
   readonly label: string;
@@ -40,18 +41,16 @@ export function RecordForm(given: RecordFormProps) {
   const [isWorking, setWorking] = useState(false);
   // `submit` may turn to the record that has the faults.
   useMemo(() => (faulty.current = nth), [refusals]);
-  const faults = faulty.current === nth ? found : NONE;
+  const record = shape.is === "group" ? readJson(jsonOf(shape, written).json) : undefined;
+  const faults = faulty.current === nth ? new Map([...found].map((one) => placed(shape, record, ...one))) : NONE;
   const focus = (what: string) => form.current?.querySelector<HTMLElement>(what)?.focus();
   useLayoutEffect(() => {
     // Not from somebody who is choosing the type, or types elsewhere.
     if (document.activeElement?.matches("body, main")) focus(":is(input, select):enabled:not([readonly])");
   }, []);
   useLayoutEffect(() => focus("[aria-invalid=true], .faulty :is(input, select, button)"), [refusals]);
-  const shown = useMemo(() => {
-    const forget = (at: string) =>
-      setFaults((all) => new Map([...all].filter(([place]) => !isWithin(at, place) && !isWithin(place, at))));
-    return { faults, forget };
-  }, [faults]);
+  const forget = (at: string) =>
+    setFaults(new Map([...faults].filter(([place]) => !isWithin(at, place) && !isWithin(place, at))));
   const run = async () => {
     // Half a date has no value, and would pass for none.
     const halves = [...(form.current?.querySelectorAll("input") ?? [])].filter(({ validity }) => validity.badInput);
@@ -59,8 +58,7 @@ export function RecordForm(given: RecordFormProps) {
     await submit();
   };
   const refuse = (error: unknown) => {
-    const found = error instanceof BadFields ? [...error.faults] : [["", asError(error).message] as const];
-    setFaults(new Map(found.map(([pointer, words]) => placed(shape, pointer, words))));
+    setFaults(error instanceof BadFields ? error.faults : new Map([["", asError(error).message]]));
     setRefusals(refusals + 1);
   };
   const general = shape.is === "group" ? faults.get("") : undefined;
@@ -79,13 +77,13 @@ export function RecordForm(given: RecordFormProps) {
           .finally(() => setWorking(false));
       }}
     >
-      <FaultsContext.Provider value={shown}>
+      <FormContext.Provider value={{ faults, forget, record }}>
         {shape.is === "group" ? (
           <Group key={nth} fields={shape.fields} at="" written={written} set={set} />
         ) : (
           <Entry field={WHOLE} at="" written={written} set={set} />
         )}
-      </FaultsContext.Provider>
+      </FormContext.Provider>
       {children}
       {general !== undefined && <Notice tone="bad">{general}</Notice>}
       <div class="row">
@@ -104,7 +102,7 @@ function isWithin(inner: string, outer: string): boolean {
 }
 
 /** A fault within a value that has one input says where it is. */
-function placed(shape: Shape, pointer: string, words: string): readonly [string, string] {
-  const at = inputAt(shape, pointer);
+function placed(shape: Shape, record: unknown, pointer: string, words: string): readonly [string, string] {
+  const at = inputAt(shape, record, pointer);
   return [at, at === pointer ? words : `${pointer.slice(at.length + 1)}: ${words}`];
 }

@@ -17,7 +17,7 @@ export interface Reference {
 }
 
 export type Shape = (
-  | { readonly is: "text" | "number"; readonly format?: TimeFormat; readonly reference?: Reference }
+  | { readonly is: "text" | "number" | "decimal"; readonly format?: TimeFormat; readonly reference?: Reference }
   /** For what has no other form. */
   | { readonly is: "json" }
   | { readonly is: "choice"; readonly of: readonly unknown[] }
@@ -26,12 +26,16 @@ export type Shape = (
 ) & {
   /** Whether it may also be nothing. Then it is, if it must be there and is left empty. */
   readonly orNull?: boolean;
+  /** The field that names its unit. */
+  readonly amount?: RecordField;
 };
 
 export interface Field {
   readonly name: string;
   readonly title: string;
-  readonly description?: string;
+  /** In a table, the name of its input, which only screen readers get. */
+  readonly cellLabel?: string;
+  readonly description?: string | undefined;
   readonly isRequired: boolean;
   /** Whether the amendment cannot change it. */
   readonly isLocked?: boolean;
@@ -62,10 +66,10 @@ export function shapeOf(type: Definition, { organisations, owner, amended }: Set
     if (kind === "boolean") return { is: "choice", of: [true, false] };
     if (kind === "group") return { is: "group", fields: fields.map(fieldOf) };
     if (format === ORGANISATION || parties.includes(path)) return { is: "choice", of: organisations };
-    const is = kind === "number" ? "number" : "text";
+    const is = kind === "number" ? "number" : field.isDecimal ? "decimal" : "text";
     if (reference !== undefined) return { is, reference: { type: reference, owner } };
     if (format === "date" || format === "date-time" || format === "time") return { is: "text", format };
-    return { is: kind === "any" && !isKey ? "json" : is };
+    return { is: kind === "any" && !isKey && !field.isDecimal ? "json" : is, amount: field };
   };
   const ofList = (field: RecordField): Shape => {
     const { items, prefixItems, maxItems = Infinity } = field.keywords;

@@ -110,7 +110,8 @@ export function writtenOf(shape: Shape, value: unknown): FormValue {
     return { ...Object.fromEntries(members), [ORIGINAL]: original };
   }
   if (shape.is === "list") return [value].flat().map((item) => writtenOf(shape.each, item));
-  return shape.is === "text" ? textOf(value) : writeJson(value, shape.is === "json" ? 2 : undefined);
+  if (shape.is === "text" || shape.is === "decimal") return textOf(value);
+  return writeJson(value, shape.is === "json" ? 2 : undefined);
 }
 
 /** The form of a new record. */

@@ -1,0 +1,76 @@
+"""Writes records by the schemas of their types. Plain JSON needs no schema, and costs no request."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterable, Mapping
+from contextlib import suppress
+
+from ..errors import LedgerError
+from ..lists import check_records
+from ..refusals import NotFound
+from ..shape import Shape
+from ..values import Json, is_flat, needs_schema, plain
+from .connection import AsyncConnection, route
+from .io import sleep
+
+# Limit: for how many seconds a schema is reused. Nodes refuse what no longer fits.
+_MAX_AGE = 10
+
+
+class AsyncSchemas:
+    """The schemas that one user has read recently."""
+
+    def __init__(self, connection: AsyncConnection) -> None:
+        self._connection = connection
+        self.cache: dict[str, tuple[Shape, float]] = {}
+
+    async def shape(self, name: str) -> Shape:
+        """Return the shape of a type's records."""
+        if name not in self.cache or self.cache[name][1] < time.monotonic():
+            schema = await self._fetch(name)
+            self.cache[name] = Shape(schema, [schema]), time.monotonic() + _MAX_AGE
+        return self.cache[name][0]
+
+    async def _fetch(self, name: str) -> Json:
+        """Wait for the current revision: a node shows a schema only once the next block has certified it."""
+        listed: Json = await self._connection.json(route("record-types"))
+        revision = next((one["revision"] for one in listed["record_types"] if one["name"] == name), None)
+        if revision is None:
+            raise ValueError(f"there is no record type {name}: see entries('record-types')")
+        deadline = time.monotonic() + self._connection.patience
+        while True:
+            with suppress(NotFound):
+                entry: Json = await self._connection.json(route("record-types", name))
+                if entry["value"]["revision"] >= revision:
+                    return entry["value"]["schema"]
+            if time.monotonic() > deadline:
+                raise LedgerError(f"type {name} was changed, and no block has been committed since; try again later")
+            await sleep(0.1)
+
+    async def record(self, name: str | None, record: Json, path: str = "", before: Json = None) -> Json:
+        """Convert the amounts and times of a record."""
+        return (await self.shape(name)).encode(record, path, before) if name and needs_schema(record) else record
+
+    async def rows(self, name: str | None, given: Iterable[Json], path: str = "rows") -> list[Json]:
+        """Copy records as JSON."""
+        check_records(given, path)
+        return [
+            one.copy()
+            if type(one) is dict and is_flat(one)
+            else plain(await self.record(name, one, f"{path}[{at}]"), f"{path}[{at}]")
+            for at, one in enumerate(given)
+        ]
+
+    async def operation(self, what: Json) -> Json:
+        """Convert the records and edits in an operation, or in a part of one."""
+        if isinstance(what, list | tuple):
+            return [await self.operation(one) for one in what]
+        if not isinstance(what, Mapping):
+            return what
+        new = {part: await self.operation(what[part]) for part in what.keys() & {"record", "revise", "batch", "edits"}}
+        if "contents" in what:
+            new["contents"] = await self.rows(what.get("type"), what["contents"], "record.contents")
+        if "content" in what:
+            new["content"] = await self.record(what.get("type"), what["content"], "content", what.get("before"))
+        return {**what, **new}

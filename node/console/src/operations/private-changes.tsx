@@ -1,0 +1,49 @@
+/** A private amendment carries only the new content, so the revision that it replaces comes from the signer's node. */
+
+import { visible } from "minidlt/browser";
+
+import { differencesOf } from "../formats/differences.js";
+import { changesOf, keyOf, privateEditOf } from "../formats/keys.js";
+import { type PrivateRow, holdersBefore } from "../formats/operation.js";
+import { useSession } from "../ledger/session.js";
+import { type RecordType, useKnownTypes } from "../registry/record-types.js";
+import { useResource } from "../ui/load.js";
+import { ResourceView } from "../ui/notice.js";
+import { usePage } from "../ui/pager.js";
+import { Changes } from "./edits.js";
+
+const PAGE = 5;
+
+/** The rows must have one type and one kind of edit. */
+export function PrivateChanges({ of: rows }: { readonly of: readonly PrivateRow[] }) {
+  const [shown, pager] = usePage(rows, PAGE);
+  const type = useKnownTypes().find(({ name }) => name === rows[0]?.terms.type);
+  if (!type || privateEditOf(rows[0]?.terms)?.is !== "amend") return null;
+  return (
+    <>
+      {shown.map(({ terms, content }) => (
+        <Amendment key={terms.root} terms={terms} content={content} type={type} />
+      ))}
+      {pager}
+      <p class="quiet">Full content afterwards:</p>
+    </>
+  );
+}
+
+function Amendment({ terms, content, type }: PrivateRow & { readonly type: RecordType }) {
+  const { ledger } = useSession();
+  const key = keyOf(type.keyed?.key ?? [], content) ?? "";
+  const [loaded] = useResource(async () => ledger.records(type.name, { privateTo: holdersBefore(terms) }).get(key), []);
+  if (loaded.state === "loading") return <ResourceView of={loaded} />;
+  const now = loaded.state === "ready" ? loaded.value : undefined;
+  // The draft does not name the owner, so a key that several have could be another record.
+  if (!now || now.revision + 1 !== privateEditOf(terms)?.revision || now.other_owners?.length) {
+    return <p class="quiet">Could not compare {visible(key)} with its previous revision. Read its full content.</p>;
+  }
+  return (
+    <>
+      <strong>{visible(`Changes to ${key} since revision ${now.revision}`)}</strong>
+      <Changes of={differencesOf(changesOf(now.content, content), type.fields, content)} />
+    </>
+  );
+}

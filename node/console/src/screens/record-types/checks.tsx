@@ -1,0 +1,66 @@
+/** Edits the checks of a type, or of one of its steps. */
+
+import { type api, visible, writeJson } from "minidlt/browser";
+
+import { checksOf } from "../../registry/record-type.js";
+import { InputField } from "../../ui/inputs.js";
+import { useResource } from "../../ui/load.js";
+import { RemoveButton } from "../../ui/remove-button.js";
+import { Reader, RefusedFile } from "../submit/reader.js";
+
+const PAUSE_MS = 400;
+
+interface CheckListProps {
+  readonly of: readonly api.Check[];
+  readonly step?: api.Step;
+  readonly set: (checks: api.Check[]) => void;
+}
+
+export function CheckList({ of: checks, step, set }: CheckListProps) {
+  const suffix = step ? visible(` for ${step.from} → ${step.to}`) : "";
+  const input = (at: number, name: keyof api.Check) => ({
+    value: checks[at]?.[name] ?? "",
+    onInput: ({ target }: Event) => {
+      const { message, field, ...rest }: api.Check = { ...checks[at]!, [name]: (target as HTMLInputElement).value };
+      set(checks.with(at, { ...rest, ...(message && { message }), ...(field && { field }) }));
+    },
+  });
+  return (
+    <div class="stack">
+      {checks.map((_, at) => (
+        <fieldset key={at} role="group">
+          <legend>{`Check ${at + 1}${suffix}`}</legend>
+          <textarea class="mono" aria-label="Rule" placeholder="self.due >= self.issued" {...input(at, "rule")} />
+          <div class="columns">
+            <InputField label="Message (optional)" {...input(at, "message")} />
+            <InputField label="Field (optional)" {...input(at, "field")} />
+            <RemoveButton label={`Remove check ${at + 1}${suffix}`} remove={() => set(checks.toSpliced(at, 1))} />
+          </div>
+        </fieldset>
+      ))}
+      <div>
+        <button type="button" onClick={() => set([...checks, { rule: "" }])}>
+          Add a check{suffix}
+        </button>
+      </div>
+    </div>
+  );
+}
+
+/** Compiles the checks once typing pauses. Returns nothing until then. */
+export function useCompilation(type: api.SetRecordType): { readonly error?: string } | undefined {
+  const text = writeJson(type);
+  const compile = async (signal: AbortSignal) => {
+    await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+    const { schema, checks, keyed } = type;
+    try {
+      if (!signal.aborted && checksOf(type)[0]) (await Reader.load()).want({ schema, checks, keyed, private: null });
+    } catch (error) {
+      // If the reader cannot be loaded, the node still refuses a bad rule.
+      if (error instanceof RefusedFile) return { text, error: error.message };
+    }
+    return { text };
+  };
+  const [result] = useResource<{ text: string; error?: string }>(compile, [text]);
+  return result.state === "ready" && result.value.text === text ? result.value : undefined;
+}

@@ -1,0 +1,37 @@
+# The buyer places an order. Changing it needs both parties.
+schema:
+  title: Order
+  type: object
+  properties:
+    number: {title: Number, type: string}
+    supplier: {title: Supplier, type: string, minLength: 1}
+    buyer: {title: Buyer, type: string, minLength: 1}
+    ordered: {title: Ordered, type: string, format: date}
+    currency: {title: Currency, type: string, enum: [EUR, JPY]}
+    lines:
+      title: Lines
+      type: array
+      minItems: 1
+      items:
+        type: object
+        properties:
+          item: {title: Item, type: string}
+          quantity: {title: Quantity, type: number, exclusiveMinimum: 0}
+          price: {title: Price, type: number, minimum: 0, x-unit: /currency}
+        required: [item, quantity, price]
+        additionalProperties: false
+    total: {title: Total, type: number, x-unit: /currency}
+  required: [number, supplier, buyer, ordered, currency, lines, total]
+  additionalProperties: false
+key: [number]
+policy: {organisation_in: /buyer, role: submitter}
+amend:
+  all: [{organisation_in: /supplier, role: submitter}, {organisation_in: /buyer, role: submitter}]
+fixed: [supplier, buyer]
+private:
+  holders: [/supplier, /buyer]
+checks:
+  # The quotes keep YAML from reading the colon.
+  - rule: "self.total == self.lines.map(l, round(l.quantity * l.price, self.currency == 'JPY' ? 0 : 2)).sum()"
+    message: The total must be the sum of the lines.
+    field: total

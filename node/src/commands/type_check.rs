@@ -1,0 +1,218 @@
+//! `minidlt record-type check`: tries a type file and its records without a network.
+
+use std::{
+    collections::{BTreeMap, HashMap},
+    io::Write as _,
+    path::{Path, PathBuf},
+};
+
+use minidlt_client::{ClientError, api::record_types::fields, counted, submission::input, time::now};
+use minidlt_client_core::sheet::InputRow;
+use minidlt_config::TypeFile;
+use minidlt_import::{Layout, Options, Place, Record, RecordError};
+use minidlt_protocol::{
+    keyed::{Edit, MAX_KEYED_RECORD_BYTES, demands, references},
+    limits::MAX_TRANSACTION_BYTES,
+    record_type::{Fit, RecordType, Schema},
+    transaction::Content,
+    types::{Name, RulesVersion},
+};
+
+use crate::{
+    failure::Failure,
+    flags::input::{InputFlags, look},
+    say,
+};
+
+/// Limit: most keys that are remembered to find repeated ones. `submit` refuses a larger file.
+const MAX_KEYS: usize = 10_000_000;
+
+/// Check a type file, and optionally records, without a network
+///
+/// Rows are checked as new records, by the latest rules. A referenced type is read from NAME.yaml beside the type file.
+/// Organisations, roles and referenced records are not looked up.
+#[derive(Debug, clap::Args)]
+pub struct TypeCheck {
+    /// The type file, as for `record-type set --from`
+    #[arg(value_name = "TYPE_FILE")]
+    definition: PathBuf,
+    /// A file of records, or - for standard input
+    #[arg(value_name = "FILE")]
+    file: Option<PathBuf>,
+    #[command(flatten)]
+    reading: InputFlags,
+}
+
+impl TypeCheck {
+    pub fn run(self) -> Result<(), Failure> {
+        // It stands for the type and for the author's organisation, whose names decide nothing here.
+        let (path, name) = (&self.definition, "unnamed".parse::<Name>().map_err(Failure::usage)?);
+        let of = load(path)?;
+        of.validate_checks(&name, &targets(path, &of)?).map_err(|error| invalid(path, error))?;
+        writeln!(say::out(), "{} is a valid record type", path.display()).map_err(Failure::failed)?;
+        let Some(file) = &self.file else { return Ok(()) };
+        for (at, one) in of.compiled_checks().map_err(|error| invalid(path, error))?.iter().enumerate() {
+            let needed = match one.rule.uses() {
+                uses if uses.old || at >= of.checks.len() => "an earlier revision",
+                uses if !uses.refs.is_empty() => "the referenced records",
+                _ => continue,
+            };
+            say::note(format_args!("check {} is not run, because it needs {needed}: {}", one.name, one.check.rule));
+        }
+        let count = self.check_file(file, (&name, &of), say::note)?;
+        Ok(writeln!(say::out(), "{} {}", counted(count, "record"), if count == 1 { "fits" } else { "fit" })?)
+    }
+
+    /// Returns the number of records, if all fit. `report` gets each that does not.
+    fn check_file(
+        &self,
+        path: &Path,
+        of: (&Name, &RecordType),
+        mut report: impl FnMut(RecordError),
+    ) -> Result<u64, ClientError> {
+        let file = input::open(path, self.reading.format)?.whole()?;
+        let layout = look(&file, &Options { schema: Some(fields(of.1)), ..self.reading.options(None, true)? })?;
+        let (mut count, mut refused, mut keys) = (0_u64, 0_u64, HashMap::new());
+        for record in file.records(&layout)? {
+            count += 1;
+            let located = |(place, what)| RecordError::Invalid { file: file.name().into(), place, what };
+            match record.and_then(|record| check_record(&record, of, &layout, &mut keys).map_err(located)) {
+                Err(error @ RecordError::Invalid { .. }) => {
+                    refused += 1;
+                    report(error);
+                }
+                other => other?,
+            }
+        }
+        let what = format!("{refused} of {} would be refused", counted(count, "record"));
+        if refused == 0 { Ok(count) } else { Err(invalid(path, what)) }
+    }
+}
+
+fn invalid(path: &Path, what: impl ToString) -> ClientError {
+    ClientError::Content { path: path.into(), what: what.to_string() }
+}
+
+/// Reads a type, and checks all that needs no other type and no members.
+fn load(path: &Path) -> Result<RecordType, ClientError> {
+    let definition = TypeFile::load(path)?.under(RulesVersion::LATEST);
+    let compiled = Schema::compile_by(&definition.schema, RulesVersion::LATEST).and_then(|_| definition.compile());
+    let of = compiled.map_err(|error| invalid(path, format!("the schema: {error}")))?;
+    of.check_lists().map_err(|error| invalid(path, error))?;
+    of.policies()
+        .try_for_each(|policy| policy.check(true))
+        .map_err(|error| invalid(path, format!("a policy: {error}")))?;
+    Ok(of)
+}
+
+/// The referenced types whose files are beside this one.
+fn targets(path: &Path, of: &RecordType) -> Result<BTreeMap<Name, RecordType>, ClientError> {
+    let mut found = BTreeMap::new();
+    for (field, target) in of.keyed.iter().flat_map(|rules| &rules.references) {
+        let files = ["yaml", "yml"].map(|extension| path.with_file_name(format!("{target}.{extension}")));
+        match files.iter().find(|file| file.exists()).map(|file| load(file)).transpose()? {
+            Some(other) if other.keyed.is_some() => drop(found.insert(target.clone(), other)),
+            Some(_) => return Err(invalid(path, format!("{field:?} refers to type {target}, which needs a key"))),
+            None => say::note(format_args!("the type of {field:?} is not checked: there is no {}", files[0].display())),
+        }
+    }
+    Ok(found)
+}
+
+fn check_record(
+    record: &Record,
+    (name, of): (&Name, &RecordType),
+    layout: &Layout,
+    keys: &mut HashMap<String, Place>,
+) -> Result<(), (Place, String)> {
+    let (content, here) = (Content::from_json(&record.value), |error: &dyn ToString| (record.place, error.to_string()));
+    let (row, bytes) = match of.keyed {
+        Some(_) => (InputRow::keyed(0, content).map_err(|error| here(&error))?.given, MAX_KEYED_RECORD_BYTES),
+        None => (InputRow::whole(0, content).given, MAX_TRANSACTION_BYTES),
+    };
+    Fit { schema: None, bytes, private: None }.check(row.content.clone()).map_err(|error| here(&error))?;
+    of.check_content(None, &row.content, now()).map_err(|error| {
+        let field = error.details().into_iter().next().and_then(|detail| detail.field);
+        (layout.place_of(record.place, field.as_deref()), error.to_string())
+    })?;
+    let Some(rules) = &of.keyed else { return Ok(()) };
+    references(rules, &row.content).map_err(|error| here(&error))?;
+    let (edit, owner) = (Edit::create(name.clone(), row.content), row.owner.as_ref().unwrap_or(name));
+    let key = edit.id(rules, owner).map_err(|error| here(&error))?.name();
+    if let Some(other) = keys.get(&key) {
+        return Err(here(&format!("{other} has the same key")));
+    }
+    keys.extend((keys.len() < MAX_KEYS).then_some((key, record.place)));
+    // An exported record may have left its first state.
+    if row.revision.is_none() {
+        demands(&edit, of, rules, owner, RulesVersion::LATEST).map_err(|error| here(&error))?;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use clap::{Args as _, FromArgMatches as _};
+
+    use super::*;
+
+    const INVOICE: &str = "
+schema:
+  properties:
+    id: {type: string}
+    order: {type: string}
+    status: {type: string}
+    total: {type: number}
+    lines: {type: array, items: {type: object, properties: {price: {type: number, minimum: 0}}}}
+key: [id]
+references: {order: order}
+states: {field: status, first: [issued], steps: [{from: issued, to: paid}]}
+checks:
+  - {rule: 'self.total == self.lines.map(l, l.price).sum()', message: Wrong total.}
+  - {rule: self.total <= refs.order.budget}
+";
+
+    fn command(directory: &Path, definition: &str) -> TypeCheck {
+        let path = directory.join("invoice.yaml");
+        fs::write(&path, definition).unwrap();
+        let given =
+            TypeCheck::augment_args(clap::Command::new("check")).get_matches_from(["check", path.to_str().unwrap()]);
+        TypeCheck::from_arg_matches(&given).unwrap()
+    }
+
+    #[test]
+    fn type_is_checked_with_the_types_beside_it() {
+        let directory = tempfile::tempdir().unwrap();
+        command(directory.path(), INVOICE).run().unwrap();
+        fs::write(directory.path().join("order.yaml"), "{schema: {properties: {id: {}, budget: {}}}, key: [id]}")
+            .unwrap();
+        for (right, wrong, expected) in
+            [("order.budget", "order.budgte", "check 2: at position"), ("[id]", "[id, id]", "\"id\" twice")]
+        {
+            let failure = command(directory.path(), &INVOICE.replace(right, wrong)).run().unwrap_err();
+            assert!(failure.code() == 2 && failure.to_string().contains(expected), "{failure}");
+        }
+    }
+
+    #[test]
+    fn every_failing_row_is_named_by_its_line() {
+        let directory = tempfile::tempdir().unwrap();
+        let check = |name: &str, text: &str, expected: &[&str]| {
+            let (command, path, mut errors) = (command(directory.path(), INVOICE), directory.path().join(name), vec![]);
+            fs::write(&path, text).unwrap();
+            let (name, of): (Name, _) = ("invoice".parse().unwrap(), load(&command.definition).unwrap());
+            let outcome = command.check_file(&path, (&name, &of), |error| errors.push(error.to_string()));
+            assert_eq!(errors.len(), expected.len(), "{errors:?}");
+            errors.iter().zip(expected).for_each(|(error, part)| assert!(error.contains(*part), "{error}"));
+            outcome.unwrap_err().to_string()
+        };
+        let rows =
+            "id,status,total,lines.price\nA,issued,0.3,0.1\nA,,,0.2\nB,issued,9,1\nC,issued,0,1\nC,,,-1\nD,paid,1,1\n";
+        let summary = check("a.csv", rows, &["line 4: Wrong total", "line 6: at /lines/1/price", "line 7: "]);
+        assert!(summary.ends_with("3 of 4 records would be refused"), "{summary}");
+        let row = "{\"id\": \"A\", \"status\": \"issued\", \"total\": 1, \"lines\": [{\"price\": 1}]}\n";
+        check("a.jsonl", &row.repeat(31), &["line 1 has the same key"; 30]);
+    }
+}

@@ -1,0 +1,81 @@
+//! The language of checks: a subset of CEL with exact decimals. `protocol/docs/checks.md` describes it.
+//!
+//! A rule is parsed, checked against the [`Shape`] of its type, and evaluated on fuel. Results, failures and the fuel used
+//! are part of the protocol, so none may depend on the machine.
+
+#![forbid(unsafe_code)]
+
+mod checker;
+mod cost;
+mod evaluator;
+mod explanation;
+mod failure;
+mod functions;
+mod lexer;
+mod parser;
+mod shape;
+mod syntax;
+mod time;
+mod value;
+
+use std::ops::RangeInclusive;
+
+use minidlt_core::types::Timestamp;
+
+pub use self::{
+    checker::{Reference, Uses},
+    cost::size,
+    evaluator::{Input, Record, Referenced},
+    failure::{CompileError, Failure, FailureKind, Operand},
+    parser::{MAX_RULE_BYTES, PatternCompiler},
+    shape::Shape,
+    syntax::Pattern,
+};
+
+/// The price of compiling a rule, without its patterns.
+pub const COMPILE_LOOKS_PER_BYTE: u64 = 32;
+
+pub struct Rule {
+    source: String,
+    root: syntax::Node,
+    uses: Uses,
+    cost: cost::Cost,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub struct Outcome {
+    pub result: Result<(), Box<Failure>>,
+    /// For any `now` in this range, the rule passes or fails alike, unless a sum or difference with `now` overflows.
+    pub stable: RangeInclusive<Timestamp>,
+}
+
+impl Rule {
+    pub fn compile(
+        source: &str,
+        shape: &Shape,
+        refs: &[Reference],
+        patterns: &mut PatternCompiler,
+    ) -> Result<Self, CompileError> {
+        let root = parser::parse(source, patterns)?;
+        checker::check(source, &root, shape, refs)?;
+        // Referenced types can change later, so nothing that is kept may depend on them.
+        let untyped: Vec<_> = refs.iter().map(|one| Reference { field: one.field, shape: None }).collect();
+        let (uses, cost) = checker::check(source, &root, shape, &untyped)?;
+        Ok(Self { source: source.into(), root, uses, cost })
+    }
+
+    pub fn uses(&self) -> &Uses {
+        &self.uses
+    }
+
+    /// The looks to allow for one evaluation, given the total [`size`] of the records that it uses.
+    pub fn fuel(&self, size: u64) -> u64 {
+        self.cost.fuel(size)
+    }
+
+    /// Subtracts the looks that it takes from `fuel`. Explaining a false result takes as many again, unpaid.
+    pub fn evaluate(&self, input: &Input, fuel: &mut u64) -> Outcome {
+        let (result, stable) = evaluator::evaluate(&self.root, input, fuel);
+        Outcome { result: result.map_err(|cause| explanation::explain(&self.source, input, &cause).into()), stable }
+    }
+}

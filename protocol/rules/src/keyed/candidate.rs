@@ -1,0 +1,198 @@
+//! Applies a type's schema and checks to a new content: public or private, with or without a key.
+//!
+//! | the content | must pass |
+//! |---|---|
+//! | is new | the type's checks without `oldSelf` |
+//! | amends a record | those with `oldSelf`, those without `refs` and `now`, and all that read a changed field |
+//! | takes a *pure step*: only the state and the step's fields change | those with `oldSelf`, and all that read a changed field |
+//!
+//! A step's own checks run whenever it is taken.
+
+use std::{cell::OnceCell, collections::BTreeSet, slice};
+
+use minidlt_cel::{Failure, FailureKind, Input, Record, Uses};
+use serde_json::Value;
+
+use super::{
+    changes::changes,
+    consent::step,
+    links::{Reference, references},
+    targets::{Targets, referenced},
+};
+use crate::{
+    detail::pointer,
+    registry::{Check, CompiledCheck, KeyRules, Privacy, RecordType, Records, Step},
+    schema::SchemaMismatch,
+};
+use minidlt_core::{
+    content::Content,
+    types::{RulesVersion, Timestamp},
+};
+
+/// The deadline of checks that hold at any later time.
+pub const NO_DEADLINE: Timestamp = Timestamp::from_millis(u64::MAX);
+
+/// Whether a check needs more than the edit itself.
+pub(crate) fn needs_ledger(uses: &Uses) -> bool {
+    uses.now || !uses.refs.is_empty()
+}
+
+/// A new content, and how it differs from the one that it replaces.
+pub(crate) struct Candidate<'a> {
+    of: &'a RecordType,
+    before: Option<&'a Content>,
+    content: &'a Content,
+    changed: BTreeSet<String>,
+    step: Option<String>,
+    /// The fields that its pure step may change. Empty if it takes none.
+    step_fields: Vec<&'a str>,
+    step_fit: OnceCell<Option<Result<(), SchemaMismatch>>>,
+}
+
+impl<'a> Candidate<'a> {
+    pub fn new(of: &'a RecordType, before: Option<&'a Content>, content: &'a Content, rules: RulesVersion) -> Self {
+        let (changed, step_fields, step_fit) = Default::default();
+        let mut new = Self { of, before, content, changed, step: None, step_fields, step_fit };
+        let matters = rules >= Check::SINCE && (of.states().is_some() || !of.checks.is_empty());
+        let Some(before) = before.filter(|_| matters) else { return new };
+        let [before, content] = [before, content].map(|content| content.to_json().unwrap_or_default());
+        new.changed = changes(&before, &content).into_iter().map(|change| change.field).collect();
+        if let Some(states) = of.states()
+            && let Ok(Some(step)) = step(states, &before, &content)
+        {
+            let fields: Vec<_> = step.fields.iter().chain([&states.field]).map(String::as_str).collect();
+            let is_pure = new.changed.iter().all(|field| fields.contains(&field.as_str()));
+            (new.step, new.step_fields) = (Some(step.name()), if is_pure { fields } else { vec![] });
+        }
+        new
+    }
+
+    /// For a joining holder, which lacks the old content. It counts as new, unless an old record can have got its
+    /// holder by a pure step.
+    pub fn joining(of: &'a RecordType, content: &'a Content) -> Self {
+        let mut new = Self::new(of, None, content, Check::SINCE);
+        let Some(states) = of.states().filter(|_| of.revision > 0) else { return new };
+        let state = content.in_place().ok().and_then(|json| json.member(&states.field)?.scalar());
+        let names_holder =
+            |field: &String| of.privacy().into_iter().flat_map(Privacy::pointers).any(|at| is_within(at, field));
+        let may_be_taken = |step: &Step| {
+            state.as_ref().and_then(Value::as_str) == Some(step.to.as_str()) && step.fields.iter().any(names_holder)
+        };
+        if states.steps.iter().any(may_be_taken) {
+            (new.changed, new.step_fields) = ([states.field.clone()].into(), vec![states.field.as_str()]);
+        }
+        new
+    }
+
+    /// If it is a pure step of a record that no longer fits the schema: whether the step's fields fit.
+    pub fn step_fit(&self) -> Option<&Result<(), SchemaMismatch>> {
+        let fields = Some(&self.step_fields).filter(|fields| !fields.is_empty())?;
+        self.step_fit.get_or_init(|| self.of.schema.check_outdated(self.before, self.content, fields)).as_ref()
+    }
+
+    pub fn check_schema(&self) -> Result<(), SchemaMismatch> {
+        let whole = || self.of.schema.check_exactly(slice::from_ref(self.content)).map_err(|(_, mismatch)| mismatch);
+        self.step_fit().cloned().unwrap_or_else(whole)
+    }
+
+    /// The fuel that it would have in a transaction by itself.
+    pub fn fuel(&self) -> u64 {
+        let contents = self.before.into_iter().chain([self.content]);
+        if self.of.has_checks() { self.of.check_fuel(&Records::one(contents)) } else { 0 }
+    }
+
+    fn due(&self) -> impl Iterator<Item = &'a CompiledCheck> {
+        let reads_change = move |uses: &Uses| match uses.all_fields {
+            true => !self.changed.is_empty(),
+            false => !uses.fields.is_disjoint(&self.changed),
+        };
+        self.of.compiled_checks().unwrap_or_default().iter().filter(move |check| match check.rule.uses() {
+            _ if check.step.is_some() => check.step == self.step,
+            uses if uses.old => self.before.is_some(),
+            uses if !self.step_fields.is_empty() || (self.before.is_some() && needs_ledger(uses)) => reads_change(uses),
+            _ => true,
+        })
+    }
+
+    /// The references that its checks read.
+    pub fn named<'r>(&self, rules: &'r KeyRules) -> Vec<Reference<'r>> {
+        let fields: BTreeSet<_> = self.due().flat_map(|check| &check.rule.uses().refs).collect();
+        let all = if fields.is_empty() { None } else { references(rules, self.content).ok() };
+        all.into_iter().flatten().filter(|(field, ..)| fields.contains(field)).collect()
+    }
+
+    /// Runs the `wanted` checks that are due, except those whose targets are missing. Returns until when they hold.
+    pub fn run(
+        &self,
+        wanted: fn(&Uses) -> bool,
+        targets: &Targets,
+        now: Timestamp,
+        fuel: &mut u64,
+    ) -> Result<Timestamp, SchemaMismatch> {
+        self.of.compiled_checks().map_err(SchemaMismatch::unreadable)?;
+        let due: Vec<_> = self.due().filter(|check| wanted(check.rule.uses())).collect();
+        if due.is_empty() {
+            return Ok(NO_DEADLINE);
+        }
+        let content = self.content.in_place().map_err(SchemaMismatch::unreadable)?;
+        let old = self.before.map(Content::in_place).transpose().map_err(SchemaMismatch::unreadable)?;
+        let (mut refs, mut missing, mut deadline) = (Vec::new(), BTreeSet::new(), NO_DEADLINE);
+        for field in due.iter().flat_map(|check| &check.rule.uses().refs).collect::<BTreeSet<_>>() {
+            match targets.of_field(content, field) {
+                Some(records) => refs.extend(referenced(content, field, records).map(|found| (field.as_str(), found))),
+                // It was not read for lack of fuel, so its check must fail.
+                None if *fuel == 0 => {}
+                None => missing.extend([field.clone()]),
+            }
+        }
+        let input = Input { record: Record { content, shape: self.of.schema.shape() }, old, refs: &refs, now };
+        for check in due.iter().filter(|check| check.rule.uses().refs.is_disjoint(&missing)) {
+            let outcome = check.rule.evaluate(&input, fuel);
+            if let Some(failure) = outcome.result.err().filter(|failure| !self.is_exempt(check, failure, input, fuel)) {
+                return Err(SchemaMismatch::Check(check.error(*failure).into()));
+            }
+            deadline = deadline.min(*outcome.stable.end());
+        }
+        Ok(deadline)
+    }
+
+    /// Whether a pure step fails a check only because its record is older than that, and lacks a value that the step
+    /// cannot set. It is older if it no longer fits the schema, or would fail in the same way without any change.
+    fn is_exempt(&self, check: &CompiledCheck, failure: &Failure, input: Input<'_>, fuel: &mut u64) -> bool {
+        let is_cause = |field: &&str| {
+            failure.field.as_ref().is_some_and(|at| is_within(at, field))
+                || check.rule.uses().refs.iter().any(|name| name == *field || name.split('.').next() == Some(*field))
+        };
+        match failure.kind {
+            _ if self.step_fields.is_empty() || self.step_fields.iter().any(is_cause) => false,
+            FailureKind::MissingValue if self.step_fit().is_some() => true,
+            FailureKind::MissingValue | FailureKind::WrongType if check.step.is_none() => {
+                input.old.is_none_or(|content| {
+                    let unchanged = Input { record: Record { content, ..input.record }, ..input };
+                    check.rule.evaluate(&unchanged, fuel).result.is_err_and(|same| *same == *failure)
+                })
+            }
+            _ => false,
+        }
+    }
+}
+
+/// Whether a JSON pointer leads to or into a field at the top level.
+fn is_within(at: &str, field: &str) -> bool {
+    at.strip_prefix(&pointer("", field)).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+}
+
+impl RecordType {
+    /// Checks a content without a ledger: the schema, then the checks that are due, except those with `refs`. `before`
+    /// is the content that it amends. Returns until when the checks hold.
+    pub fn check_content(
+        &self,
+        before: Option<&Content>,
+        content: &Content,
+        now: Timestamp,
+    ) -> Result<Timestamp, SchemaMismatch> {
+        let candidate = Candidate::new(self, before, content, RulesVersion::LATEST);
+        candidate.check_schema()?;
+        candidate.run(|uses| uses.refs.is_empty(), &Targets::default(), now, &mut candidate.fuel())
+    }
+}

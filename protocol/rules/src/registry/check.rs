@@ -1,0 +1,118 @@
+//! A check of a record type, and the error of a record that fails it.
+
+use std::{
+    collections::BTreeMap,
+    fmt,
+    sync::{Arc, OnceLock},
+};
+
+use minidlt_cel::{Failure, FailureKind, Operand, Rule};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use thiserror::Error;
+
+use crate::detail::{ErrorDetail, pointer};
+use minidlt_core::types::RulesVersion;
+
+/// A condition that records must meet. From version 4 of the rules on.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Check {
+    /// An expression in a subset of CEL, such as `self.due >= self.issued`.
+    pub rule: String,
+    /// Shown if a record fails it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub message: Option<String>,
+    /// The field to correct: `total`, or `lines.price`. If left out, it is taken from the rule.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub field: Option<String>,
+}
+
+impl Check {
+    pub const SINCE: RulesVersion = RulesVersion::FOURTH;
+}
+
+/// Why a check cannot be set.
+#[derive(Debug, Clone, PartialEq, Eq, Error)]
+#[error("check {name}: {reason}")]
+pub struct CheckError {
+    pub name: String,
+    pub reason: String,
+}
+
+pub struct CompiledCheck {
+    /// Such as `2`, or `1 of issued → paid`.
+    pub name: String,
+    pub check: Check,
+    pub rule: Rule,
+    /// Its position in its list, from 1.
+    pub(super) number: usize,
+    /// The name of its step.
+    pub step: Option<String>,
+}
+
+/// The checks of one revision of a type, compiled on first use. Clones share them, and comparisons ignore them.
+#[derive(Clone, Default)]
+pub struct CheckCache(pub(super) Arc<OnceLock<Result<Vec<CompiledCheck>, CheckError>>>);
+
+impl PartialEq for CheckCache {
+    fn eq(&self, _: &Self) -> bool {
+        true
+    }
+}
+
+impl Eq for CheckCache {}
+
+impl fmt::Debug for CheckCache {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("..")
+    }
+}
+
+impl CompiledCheck {
+    /// Its code and values are hashed in results.
+    pub(crate) fn error(&self, Failure { kind, field, left, right }: Failure) -> ErrorDetail {
+        let one_line = |text: &str| text.split_ascii_whitespace().collect::<Vec<_>>().join(" ");
+        let [left, right] = [left, right].map(|operand| operand.map_or((None, None), |it| (Some(it.name), it.value)));
+        let values = [
+            ("check", Some(self.number.to_string())),
+            ("step", self.step.clone()),
+            ("rule", Some(one_line(&self.check.rule))),
+            ("message", self.check.message.as_deref().map(one_line)),
+            ("pointer", self.pointer(field)),
+            ("left", left.0),
+            ("left_value", left.1),
+            ("right", right.0),
+            ("right_value", right.1),
+        ];
+        let values = values.into_iter().filter_map(|(name, value)| Some((name, value?)));
+        let error = values.fold(ErrorDetail::new(kind.code(), &""), |error, (name, value)| error.with(name, &value));
+        ErrorDetail { message: check_message(kind, &error.values), ..error }
+    }
+
+    /// The check's own field, unless the evaluation found a place within that, such as one line.
+    fn pointer(&self, found: Option<String>) -> Option<String> {
+        let Some(field) = &self.check.field else { return found };
+        let own = field.split('.').fold(String::new(), |start, step| pointer(&start, step));
+        let is_within = |found: &String| {
+            let mut names = found.split('/').filter(|step| step.parse::<u32>().is_err());
+            *found == pointer("", field) || own.split('/').all(|step| names.next() == Some(step))
+        };
+        Some(found.filter(is_within).unwrap_or(own))
+    }
+}
+
+pub(super) fn check_name(number: &impl fmt::Display, step: Option<&String>) -> String {
+    step.map_or_else(|| number.to_string(), |step| format!("{number} of {step}"))
+}
+
+/// The text of a failed check, from the values of its error.
+pub(crate) fn check_message(kind: FailureKind, values: &BTreeMap<String, String>) -> String {
+    let value = |name: &str| values.get(name).cloned();
+    let operand = |side: &str| Some(Operand { name: value(side)?, value: value(&format!("{side}_value")) });
+    let [number, rule] = ["check", "rule"].map(|name| value(name).unwrap_or_default());
+    let failed = || format!("check {} (`{rule}`) failed", check_name(&number, values.get("step")));
+    let start = value("message").filter(|_| kind != FailureKind::Cost).unwrap_or_else(failed);
+    let cause = Failure { kind, field: None, left: operand("left"), right: operand("right") }.to_string();
+    if cause.is_empty() { start } else { format!("{}: {cause}", start.trim_end_matches('.')) }
+}

@@ -259,6 +259,8 @@ quick() {
 # What could not be looked up does not stop the other parts. The script has said NOT RUN then.
 long_advisories() { integration/advisories.sh || [ "$?" -eq 3 ]; }
 
+long_balances() { TEST_RACE_MOVES=100000 tests --test everyday race::balances:: -- --nocapture; }
+
 long_cel() {
     TEST_CALCULATIONS=50000 tests --test cel arithmetic
     if [ -n "${TEST_CEL_SPEC:-}" ]; then
@@ -350,7 +352,7 @@ long_peppol() {
 
 long_private() { TEST_PRIVATE_ROUNDS=40 tests --test everyday private_types::leaks:: -- --nocapture; }
 
-long_race() { TEST_RACE_KEYS=10000 tests --test everyday race:: -- --nocapture; }
+long_race() { TEST_RACE_KEYS=10000 tests --test everyday race::each_key -- --nocapture; }
 
 long_python_versions() {
     local pythons python

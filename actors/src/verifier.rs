@@ -28,6 +28,7 @@ use minidlt_storage::{
     fatal,
     ledger::reader::{ReadError, Reader},
     panics,
+    proposals::ProposalStore,
 };
 
 /// Tells which transactions are already committed.
@@ -47,6 +48,7 @@ pub struct Verifier {
     are_committed: AreCommitted,
     /// Has the records that users' edits must fit.
     state: SharedReader,
+    proposals: Option<Arc<ProposalStore>>,
 }
 
 /// For a check of what others sent that runs elsewhere than in a Verifier: a panic refuses it.
@@ -60,11 +62,11 @@ fn fault() -> Refusal {
 
 impl Verifier {
     pub fn new(me: Identity, network: Hash, members: Members, are_committed: AreCommitted) -> Self {
-        Self { me, network, members, are_committed, state: Arc::new(Empty) }
+        Self { me, network, members, are_committed, state: Arc::new(Empty), proposals: None }
     }
 
-    pub fn with_state(self, state: SharedReader) -> Self {
-        Self { state, ..self }
+    pub fn with_state(self, state: SharedReader, proposals: Arc<ProposalStore>) -> Self {
+        Self { state, proposals: Some(proposals), ..self }
     }
 
     /// Starts this many threads behind one address.
@@ -194,6 +196,12 @@ impl Verifier {
     fn check_conflicts(&self, transaction: &Transaction, registry: &Registry, now: Timestamp) -> Result<(), Refusal> {
         let conflict = transaction.conflict(&*self.state, registry, now).unwrap_or_else(|error| fatal::stop(error));
         let Some(conflict) = conflict else { return Ok(()) };
+        // Only the ledger can end a complete proposal for good. If it were refused here, its payer could fund it at will.
+        let is_complete =
+            |proposals: &Arc<ProposalStore>| proposals.get(&transaction.id).is_some_and(|it| it.is_complete());
+        if conflict.kind() == "shortfall" && self.proposals.as_ref().is_some_and(is_complete) {
+            return Ok(());
+        }
         // It may be in conflict with itself, if it was committed a moment ago.
         let committed = (self.are_committed)(&[transaction.id]).unwrap_or_else(|error| fatal::stop(error));
         Err(if committed == [true] { Refusal::AlreadyCommitted } else { conflict })

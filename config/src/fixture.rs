@@ -156,6 +156,7 @@ impl Fixture {
             policies: BTreeMap::new(),
             predecessor: None,
             record_types: Default::default(),
+            books: Default::default(),
         };
         let fixture = Self { directory, authority, genesis };
         fixture.write_genesis(&fixture.genesis);

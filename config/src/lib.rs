@@ -51,5 +51,5 @@ pub use raw::{MAX_FIELD_BYTES, MAX_INDEXES};
 pub use recipient::{Recipient, RecipientKey};
 pub use settings::{LogFormat, NODE_FILE, Settings, authority_of, load, tls_files};
 pub use sign_in::{Provider, SignIn, SiteCertificate};
-pub use type_file::{SchemaFile, TypeFile};
+pub use type_file::{SchemaFile, TypeFile, load_book};
 pub use typed::typed;

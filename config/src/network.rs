@@ -10,7 +10,7 @@ use std::{
 use minidlt_protocol::{
     crypto::KeyKind,
     limits::{MAX_GATEWAYS, MAX_MEMBERS, MAX_VALIDATORS},
-    registry::{NodeRole, Role},
+    registry::{Book, NodeRole, Role},
     sync::Synchronise,
     types::{Name, RulesVersion},
     vote::ConsensusMode,
@@ -21,7 +21,7 @@ use crate::{
     administrators::Administrators,
     error::{ConfigError, Origin, Problem},
     files::{MAX_FILE_BYTES, parse_yaml, read_text},
-    type_file::TypeFile,
+    type_file::{TypeFile, load_book},
 };
 
 /// The default API port of node 0. Its ports for peers and health are the next two.
@@ -58,6 +58,9 @@ struct NetworkFile {
     /// The record types with which the network begins: each name with the path of its type file, relative to this file.
     #[serde(default)]
     record_types: BTreeMap<Name, PathBuf>,
+    /// The books with which the network begins: each name with the path of its book file, relative to this file.
+    #[serde(default)]
+    books: BTreeMap<Name, PathBuf>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
@@ -109,6 +112,7 @@ pub struct Network {
     pub nodes: Vec<NetworkNode>,
     pub users: Vec<NetworkUser>,
     pub record_types: BTreeMap<Name, TypeFile>,
+    pub books: BTreeMap<Name, Book>,
 }
 
 /// A node to create. Its directory has the same name.
@@ -215,6 +219,7 @@ impl Network {
             nodes: vec![node],
             users: vec![admin],
             record_types: BTreeMap::new(),
+            books: BTreeMap::new(),
         };
         file.check(base_port, |key, problem| match key {
             "nodes.0.host" => flag("host", problem),
@@ -249,6 +254,7 @@ impl Network {
             nodes,
             users: Vec::new(),
             record_types: BTreeMap::new(),
+            books: BTreeMap::new(),
         };
         let network = file.check(local.base_port, |key, problem| {
             if key.starts_with("nodes") { flag("base-port", problem) } else { flag(key, problem) }
@@ -262,8 +268,10 @@ impl Network {
         let file = NetworkFile { consensus: consensus.or(file.consensus), ..file };
         let load = |(name, file): (&Name, &PathBuf)| Ok((name.clone(), TypeFile::load(&path.with_file_name(file))?));
         let record_types = file.record_types.iter().map(load).collect::<Result<_, ConfigError>>()?;
+        let load = |(name, file): (&Name, &PathBuf)| Ok((name.clone(), load_book(&path.with_file_name(file))?));
+        let books = file.books.iter().map(load).collect::<Result<_, ConfigError>>()?;
         let wrong = |key: &str, problem| ConfigError::key(key, Origin::File(path.to_owned()), problem);
-        Ok(Self { record_types, ..file.check(base_port, wrong)? })
+        Ok(Self { record_types, books, ..file.check(base_port, wrong)? })
     }
 }
 
@@ -297,6 +305,7 @@ impl NetworkFile {
             nodes,
             users,
             record_types: BTreeMap::new(),
+            books: BTreeMap::new(),
         })
     }
 }

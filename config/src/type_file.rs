@@ -9,7 +9,7 @@ use minidlt_parse::{
 use minidlt_protocol::{
     genesis::TypeDefinition,
     record_type::Schema,
-    registry::{Check, KeyRules, Policy, Privacy, States},
+    registry::{Book, Check, KeyRules, Move, Policy, Privacy, States},
     transaction::Content,
     types::{Name, RulesVersion},
 };
@@ -70,6 +70,16 @@ struct RawType {
     /// a `message` and the `field` to correct. Steps can have `checks`, too.
     #[serde(default)]
     checks: Vec<Check>,
+    /// A list of what each record moves: `book`, `asset`, `from`, `to` and `amount`, as constants or as `/field`, and `each`
+    /// for the items of a list. With `states`, they count in those listed as `posted`, and reserve in those listed as
+    /// `pending`; a step with `match: true` is signed by the other parties. Only a new type can get moves.
+    #[serde(default)]
+    moves: Vec<Move>,
+}
+
+/// Reads a book file. Whether the rules take it is for them to say.
+pub fn load_book(path: &Path) -> Result<Book, ConfigError> {
+    parse_yaml(path, &read_text(path, MAX_FILE_BYTES)?)
 }
 
 /// An empty `private:` must not pass for a public type.
@@ -153,6 +163,7 @@ impl TypeFile {
             states,
             private,
             checks,
+            moves,
         } = parse_yaml(path, &text)?;
         check_numbers(&text).map_err(|error| wrong("schema", error.to_string()))?;
         let schema = match schema {
@@ -162,13 +173,13 @@ impl TypeFile {
                 .map_err(|error| wrong("schema", error.to_string()))?,
             _ => return Err(wrong("schema", "it is neither the path of a file nor a schema".into())),
         };
-        let rules = KeyRules { key: vec![], common, amend, cancel, fixed, references, states, private };
+        let rules = KeyRules { key: vec![], common, amend, cancel, fixed, references, states, private, moves };
         let tally = tally || rules.has_readers();
         let keyed = match key {
             Some(key) => Some(KeyRules { key, ..rules }),
             None if rules == KeyRules::default() => None,
             None => {
-                let what = "it is missing, and common, amend, cancel, fixed, references, states and private need one";
+                let what = "it is missing; common, amend, cancel, fixed, references, states, moves and private need it";
                 return Err(wrong("key", what.into()));
             }
         };
@@ -178,6 +189,7 @@ impl TypeFile {
             fields.check_path(&field).map_err(|what| wrong(list, what))?;
         }
         fields.check_units().map_err(|what| wrong("schema", what))?;
+        file.check_moves(&fields).map_err(|what| wrong("moves", what))?;
         file.check_states(&fields).map_err(|what| wrong("states", what))?;
         Ok(file)
     }
@@ -221,9 +233,20 @@ impl TypeFile {
         named
     }
 
+    /// Moves never change, so a mistyped field would make the type useless for good.
+    fn check_moves(&self, fields: &Fields) -> Result<(), String> {
+        for one in self.keyed.iter().flat_map(|rules| &rules.moves) {
+            for value in one.values().into_iter().flatten().chain(one.each.as_deref()) {
+                one.fields(value).iter().map(|field| fields.check_path(field)).reduce(Result::or).transpose()?;
+            }
+        }
+        Ok(())
+    }
+
     /// A state that the schema forbids could never be reached.
     fn check_states(&self, fields: &Fields) -> Result<(), String> {
-        let Some(States { field, first, steps }) = self.keyed.as_ref().and_then(|rules| rules.states.as_ref()) else {
+        let Some(States { field, first, steps, .. }) = self.keyed.as_ref().and_then(|rules| rules.states.as_ref())
+        else {
             return Ok(());
         };
         let choices = fields.get(field).shape.choices;
@@ -319,6 +342,7 @@ mod tests {
             ("private: {holders: [Org01]}", "it is missing"),
             ("key: [number], private: {holders: [/buyer]}", "no field \"buyer\""),
             ("key: [number], private: {holders: [Org01], converted: true}", "private needs a list"),
+            ("key: [number], moves: [{book: b, each: /lines, asset: /lot, to: /ot, amount: 1}]", "\"lines.ot\""),
             ("keys: [number]", "unknown field `keys`"),
             ("fixed: [number]", "it is missing"),
             ("key: [number], states: {field: status, first: [packt], steps: []}", "cannot be \"packt\""),

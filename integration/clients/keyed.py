@@ -37,6 +37,7 @@ class Keyed(unittest.TestCase):
         for one in users:
             cls.addClassCleanup(one.close)
         cls.ledger, admin, second, cls.third = users
+        cls.admin, cls.admins = admin, [second.user, cls.third.user]
         cls.lots, cls.shipments = cls.ledger.records(LOT), cls.ledger.records(SHIPMENT)
         endorsers = [second.user, cls.third.user]
         admin.records(LOT).define({"schema": {}, "keyed": {"key": ["number"]}, "indexes": []}, endorsers=endorsers)
@@ -234,6 +235,65 @@ class Keyed(unittest.TestCase):
             self.assertEqual([one["content"] for one in fees.history(row["number"])], [row, amended])
             if coming:
                 self.assertEqual(next(coming).content, amended)
+
+    def test_record_without_a_key_is_not_signed_if_a_check_fails(self) -> None:
+        name, checks, signed = f"checked-{MEMO}", [{"rule": "self.kg < 10", "message": "Too heavy."}], []
+        self.admin.records(name).define({"schema": {}, "checks": checks}, endorsers=self.admins)
+        self.assertRaisesRegex(Refused, "Too heavy", self.ledger.draft, {"kg": 12}, record_type=name)
+        with self.assertRaisesRegex(Refused, r"records\[1\].*Too heavy"):
+            list(self.ledger.submit_all([{"kg": 1}, {"kg": 12}], record_type=name, before_sending=signed.extend))
+        self.assertEqual([one.record for one in signed], [{"kg": 1}])
+
+    def test_payments_are_matched_and_settled_as_far_as_covered(self) -> None:
+        ledger, third, policy = self.ledger, self.third, {"organisation": "Org01", "role": "submitter"}
+        book, issue, pay = (f"{name}-{time.time_ns()}" for name in ("cash", "issue", "pay"))
+        cash, ours, theirs, euros = (
+            ledger.book(book),
+            ledger.records(pay),
+            third.records(pay),
+            {"book": book, "asset": "EUR"},
+        )
+
+        def define(name: str, move: dict, **more: object) -> None:
+            keyed = {"key": ["id"], "moves": [euros | move], **more}
+            self.admin.records(name).define({"schema": {}, "keyed": keyed}, endorsers=self.admins)
+
+        self.admin.book(book).define({"decimals": 2, "issue": policy}, endorsers=self.admins)
+        self.assertRaises(Refused, define, issue, {"from": None, "to": "Org01", "amount": 10})
+        define(issue, {"to": "Org01", "amount": 10})
+        steps = [
+            {"from": "new", "to": "matched", "match": True},
+            {"from": "matched", "to": "settled", "policy": policy},
+        ]
+        states = {"field": "status", "first": ["new"], "pending": [], "posted": ["settled"], "steps": steps}
+        define(pay, {"from": "Org01", "to": "/to", "amount": "/sum"}, common=True, states=states)
+        issued = ledger.revise([edits.create(issue, {"id": "1"})], attachments=[__file__])
+        self.assertEqual(len(ledger.documents(issued.id)), 1)
+
+        rows = [{"id": f"P-{at}", "to": "Org03", "sum": amount} for at, amount in enumerate([Decimal("0.1"), 50, 2])]
+        self.assertEqual(ours.load(rows).unmatched, 3)
+        next(third.blocks(ledger.status()["height"]))
+        rows[2]["sum"] = 3
+        report, [found] = theirs.load(rows), theirs.breaks()
+        self.assertEqual((report.matched, report.breaks, found["name"]), (2, 1, "P-2"))
+        [payment] = ledger.payments(third.proposal(found["proposal"]))
+        self.assertEqual((payment["kind"], payment["amount"], payment["upon"]), ("pay", 3, "settled"))
+        next(ledger.blocks(third.status()["height"]))
+        page = ledger.proposal_page()
+        while all(one["id"] != found["proposal"] for one in page["proposals"]):
+            page = ledger.proposal_page(changes=page["changes"])
+        self.assertEqual(ours.load(rows).signed, 1)
+
+        run = ours.step("settled")
+        self.assertEqual(
+            (run["stepped"], [(one["name"], one["kind"]) for one in run["errors"]]), (2, [("P-1", "shortfall")])
+        )
+        ours.cancel("P-1", endorsers=[third.user])
+        self.assertEqual(cash.balance("Org01", "EUR")["available"], Decimal("6.9"))
+        self.assertEqual([one["balance"] for one in cash.balances(outstanding=True)], [10])
+        statement = cash.movements("Org03", "EUR", since=date(2020, 1, 1))
+        self.assertEqual(statement["closing"]["balance"], Decimal("3.1"))
+        self.assertCountEqual([one["amount"] for one in statement["movements"]], [Decimal("0.1"), 3])
 
     def test_private_record_without_a_key_is_signed_by_whom_it_names(self) -> None:
         how = {"record_type": MEMO, "private_to": ["Org03"]}

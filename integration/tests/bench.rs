@@ -36,6 +36,14 @@ fn bench_delays_the_nodes_of_a_program_that_is_given() {
     });
 }
 
+#[test]
+fn bench_funds_accounts_and_moves_amounts() {
+    alone(|| {
+        let figures = bench(&["--nodes", "1", "--duration", "1s", "--moves", "--accounts", "2500", "--busy-account"]);
+        assert!(figures["accounts"] == 2500 && figures["busy_account"] == true, "{figures}");
+    });
+}
+
 fn settles() {
     let modules = built().to_str().expect("a path of text");
     let figures = bench(&["--duration", "3s", "--down", "1", "--contract", "settlement", "--modules", modules]);

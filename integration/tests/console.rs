@@ -75,6 +75,11 @@ fn console_handles_invoices_with_lines_currencies_and_checks() {
 }
 
 #[test]
+fn console_shows_balances_payments_and_breaks() {
+    run(&mut with_own_nodes("balances", 3));
+}
+
+#[test]
 fn console_lets_people_in_by_invitations_passkeys_and_links() {
     run(&mut with_own_nodes("sign-in", 1));
 }

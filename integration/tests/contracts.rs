@@ -217,6 +217,7 @@ impl Both {
             height: Height::new(self.native.height()),
             created: Timestamp::from_millis(self.native.time()),
             previous: None,
+            consent: None,
         };
         self.state.insert(id.state_key(), Some(codec::encode(&next)));
     }

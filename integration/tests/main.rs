@@ -3,6 +3,7 @@
 
 mod addresses;
 mod archive;
+mod balances;
 mod bench;
 mod byzantine;
 mod checks;

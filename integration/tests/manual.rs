@@ -53,6 +53,10 @@ const FOOD: &str = "<!-- run by integration/tests/manual.rs: food -->";
 const SQL: &str = "<!-- run by integration/tests/manual.rs: sql -->";
 /// Marks the blocks about amounts and checks.
 const INVOICES: &str = "<!-- run by integration/tests/manual.rs: invoices -->";
+/// Marks the blocks about matching and settling.
+const SECURITIES: &str = "<!-- run by integration/tests/manual.rs: securities -->";
+/// Marks the block about records as assets.
+const MASS_BALANCE: &str = "<!-- run by integration/tests/manual.rs: mass balance -->";
 /// Marks the block that says who must agree to an order.
 const ORDER_TYPE: &str = "<!-- run by integration/tests/manual.rs: order type -->";
 /// Marks the blocks in which they do.
@@ -309,6 +313,66 @@ fn manual_food_chain_is_summed_and_recalled_in_sql_psql_and_pandas() {
     assert_eq!(words.matches(&format!("2026-08 rye {}", rye.sum::<u64>())).count(), 3, "{printed}");
     assert_eq!(words.matches("shipment S-5 Bakery").count(), 3, "{printed}");
     assert!(!words.contains("lot B-2") && words.contains("are what the ledger says"), "{printed}");
+}
+
+/// Runs an example of the page on balances, whose network is in `folder`. The output must have these parts in order.
+fn run_balances(mark: &str, folder: &str, afterwards: &str, expected: &[&str]) {
+    let directory = tempfile::tempdir().expect("a directory");
+    let _nodes = [0, 1, 2, 3].map(|node| PidFile(directory.path().join(format!("{folder}/node{node}/node.pid"))));
+    let detach = format!("--detach --base-port {}", free_base_port(4));
+    let script = marked("node/docs/use/balances.md", mark, &[]).replace("--detach", &detach);
+    let printed = type_at(directory.path(), &format!("exec 2>&1\n{script}{afterwards}"));
+    let mut rest = printed.as_str();
+    for part in expected {
+        rest = rest.split_once(part).unwrap_or_else(|| panic!("{part} comes next: {printed}")).1;
+    }
+}
+
+#[test]
+fn manual_securities_settle_after_a_break_and_a_shortfall() {
+    let afterwards = r#"
+        echo "settled: $(minidlt record list trade --where status:eq:settled --format csv | grep -c T-)"
+        minidlt submit baltic.csv --type trade --as ../users/baltic
+    "#;
+    let expected = [
+        "baltic@Baltic reports its trades: 169 new",
+        "1 break",
+        "Fjord/client has 40 of US5949181045 available in book 'shares', and needs 100",
+        "558 records settled",
+        "price 25.92 → 26.01",
+        "1 signed",
+        "T-560 lacks 60 shares",
+        "closing balance",
+        "ok: Fjord/client had 0 of US5949181045",
+        "3 movements; none is missing",
+        "settled: 560",
+        "0 new, 169 unchanged",
+    ];
+    run_balances(SECURITIES, "market", afterwards, &expected);
+}
+
+#[test]
+fn manual_mass_balance_limits_deliveries_milling_and_shipments() {
+    let afterwards = r#"
+        refuse() { if minidlt "${@:2}" --as ../users/$1; then exit 1; fi; }
+        for used in 180 50000; do
+            { head -1 milling.csv; echo F-2,Mill,flour,50000,L-0042,$used; } > flour.csv
+            refuse miller submit flour.csv --type lot
+        done
+        refuse farmer record set lot L-0042 kg=50000
+        refuse farmer record set shipment S-3 kg=500
+        refuse miller record cancel lot F-1
+    "#;
+    let expected = [
+        "baker@Bakery delivers 80: 1 new",
+        "Bakery has 20 of PO-1@Shop available in book 'ordered', and needs 80",
+        "\nrefused\n",
+        "A lot cannot weigh more than its inputs",
+        "Mill has 180 of L-0042@Farm available in book 'stock', and needs 50000",
+        "Farm has 100 of L-0040@Farm available in book 'stock', and needs 480",
+        "Mill has 225.5 of F-1@Mill available in book 'stock', and needs 525.5",
+    ];
+    run_balances(MASS_BALANCE, "goods", afterwards, &expected);
 }
 
 #[test]

@@ -1,12 +1,11 @@
-//! Lists members, policies, record types and contracts, shows one, and shows who changed it. This is the same for each
-//! kind.
+//! Lists members, policies, record types, books and contracts, shows one, and shows who changed it.
 
 use std::io::Write as _;
 
 use minidlt_client::{ClientError, NodeClient, api::record_types::record_type, block_on, time::rfc3339};
 use minidlt_protocol::{
     contract::Contract,
-    registry::{EntryKey, KeyRules, Node, Organisation, PolicyEntry, User, default_policy, policies},
+    registry::{Book, EntryKey, KeyRules, Node, Organisation, PolicyEntry, User, default_policy, policies},
 };
 use minidlt_wire::{Changes, DisplayNames, HistoricChange, HistoryQuery, ListedRecordType, NamedEntry};
 use serde_json::{Value, json};
@@ -26,6 +25,7 @@ pub enum Kind {
     Organisation,
     Policy,
     RecordType,
+    Book,
     Contract,
 }
 
@@ -62,6 +62,7 @@ impl Kind {
             Self::Organisation => ("organisation", "NAME"),
             Self::Policy => ("policy", "NAME"),
             Self::RecordType => ("record-type", "NAME"),
+            Self::Book => ("book", "NAME"),
             Self::Contract => ("contract", "NAME"),
         };
         let wrong = |_| ClientError::Usage(format!("{name:?} names no {kind}; write {written}"));
@@ -80,6 +81,7 @@ async fn list(node: &NodeClient, kind: Kind) -> Result<Vec<String>, ClientError>
         Kind::Organisation => node.organisations().await?.iter().map(organisation_line).collect(),
         Kind::Policy => policy_lines(&node.policies().await?),
         Kind::RecordType => node.record_types().await?.iter().map(type_line).collect(),
+        Kind::Book => node.books().await?.books.iter().map(book_line).collect(),
         Kind::Contract => node.contracts().await?.iter().map(contract_line).collect(),
     })
 }
@@ -116,10 +118,11 @@ fn type_line(listed: &ListedRecordType) -> String {
     let ListedRecordType { name, policy, keyed, indexes, checks, tally_since, standing, revision } = listed;
     let policy = policy.as_ref().map_or("no policy".into(), |policy| json!(policy).to_string());
     let mut more = String::new();
-    if let Some(KeyRules { key, common, references, states, private, .. }) = keyed {
+    if let Some(KeyRules { key, common, references, states, private, moves, .. }) = keyed {
         more += &format!("  {}key {}", if *common { "common " } else { "" }, names(key));
         more.extend(references.iter().map(|(field, target)| format!("  {field} → {target}")));
         more.extend(states.iter().map(|states| format!("  states in {}", states.field)));
+        more.extend((!moves.is_empty()).then(|| format!("  moves in {}", names(moves.iter().map(|one| &one.book)))));
         more.extend(private.iter().map(|it| format!("  private to {}", names(&it.holders))));
         more.extend(private.iter().flat_map(|it| &it.readers).map(|reader| format!("  read by {reader}")));
     }
@@ -127,6 +130,13 @@ fn type_line(listed: &ListedRecordType) -> String {
     more.extend((!checks.is_empty()).then(|| format!("  checks {}", checks.len())));
     more.extend(tally_since.map(|_| "  tally"));
     format!("{name}  {standing}  {policy}  revision {revision}{more}")
+}
+
+fn book_line(NamedEntry { name, entry }: &NamedEntry<Book>) -> String {
+    let Book { decimals, issue, spend, assets, revision } = entry;
+    let issue = names(issue.iter().map(|policy| json!(policy)));
+    let assets = assets.as_ref().map(|of| format!("  assets {of}")).unwrap_or_default();
+    format!("{name}  decimals {decimals}  issue {issue}  spend {spend}{assets}  revision {revision}")
 }
 
 fn contract_line(NamedEntry { name, entry }: &NamedEntry<Contract>) -> String {

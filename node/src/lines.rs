@@ -2,13 +2,14 @@
 
 use minidlt_client::{
     api::blocks::BlockOutline,
-    keyed::{Keys, listed},
+    keyed::{self, Keys, listed},
     time::rfc3339,
 };
 use minidlt_protocol::{
+    draft::Draft,
     genesis::Recovery,
     keyed::Edit,
-    types::{Hash, Height, Identity, Timestamp},
+    types::{Hash, Height, Identity, Name, Timestamp},
 };
 use minidlt_wire::{AnyBlock, BlockIds, RevisionStatus, StateValue};
 use serde::{Deserialize as _, Serialize};
@@ -72,6 +73,19 @@ pub fn edits_told(
         keys.tell(edit, &author.organisation) + &since
     });
     Some(listed(lines, TOLD_EDITS))
+}
+
+/// What an organisation pays and receives by a transaction.
+pub fn payments(draft: &Draft, organisation: &Name, keys: &Keys) -> Vec<String> {
+    let edits = draft.body.operation.edits();
+    let is_known = |edit: &Edit| keys.types().get(&edit.record_type).is_some_and(|rules| !rules.moves.is_empty());
+    if let Some(edit) = edits.iter().find(|edit| edit.consent.is_some() && !is_known(edit)) {
+        return vec![format!("this moves amounts that cannot be shown: no node provided type {}", edit.record_type)];
+    }
+    match keyed::payments(edits, &draft.body.author.organisation, organisation, keys.types()) {
+        Ok(payments) => payments.into_iter().map(|payment| one_line(&payment.text)).collect(),
+        Err(error) => vec![one_line(&format!("this moves amounts that cannot be shown: {error}"))],
+    }
 }
 
 /// The public edits of a transaction, also in a batch.

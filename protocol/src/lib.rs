@@ -19,11 +19,13 @@ pub mod state;
 pub mod view;
 
 pub use minidlt_consensus::{consensus, sync};
-pub use minidlt_core::{calendar, canonical_text, codec, crypto, hiding, limits, merkle, types, verified, vote};
+pub use minidlt_core::{
+    calendar, canonical_text, codec, crypto, decimal, hiding, limits, merkle, types, verified, vote,
+};
 pub use minidlt_proofs::{membership, receipt, record_proof, state_proof, statement, validator_history};
 pub use minidlt_rules::{
-    block, detail, draft, evidence, failure, governance, keyed, load, record_type, registry, rows, tagged, tally,
-    transaction, values, withdrawal,
+    block, books, detail, draft, evidence, failure, governance, keyed, load, record_type, registry, rows, tagged,
+    tally, transaction, values, withdrawal,
 };
 
 /// Private records: their content, what the ledger holds of it, and the proof of single fields.

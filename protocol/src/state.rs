@@ -3,7 +3,7 @@
 //! Keys are readable: `network`, `organisation/Org01`, `node/node0@Org01`, `user/admin@Org01`, `policy/orderers`,
 //! `evidence/node3@Org04`; after a recovery also `predecessor`. Values
 //! are CBOR. A contract has its entry under `contract/NAME`, its module under `module/HASH`, and its own keys under
-//! `state/NAME/`. Modules and the values of contracts are stored as they are. Records with a key and tallies are
+//! `state/NAME/`. Modules and the values of contracts are stored as they are. Records with a key, tallies and balances are
 //! under `record/`.
 //!
 //! Only a block that changes something writes a new version, and a block reads only the entries that it needs. So
@@ -22,6 +22,7 @@ use minidlt_engine::Engine;
 use minidlt_proofs::genesis::{Genesis, PREDECESSOR_KEY};
 use minidlt_rules::{
     block::{Head, Header},
+    books,
     detail::ErrorDetail,
     evidence::{self, EvidenceRecord, UnverifiedEvidence},
     failure::Failure,
@@ -83,6 +84,7 @@ pub fn execute<'a, R: RecordReader + Send + Sync + 'static>(
         engine,
         head,
         writes: registry.unwritten.clone(),
+        books: books::Journal::default(),
         before: registry,
         registry: registry.clone(),
         created: header.created,
@@ -114,6 +116,7 @@ pub fn execute<'a, R: RecordReader + Send + Sync + 'static>(
     }
     let block = Moment { created: header.created, height: head.height.next() };
     journal.write(&**reader, block, &mut state.writes)?;
+    std::mem::take(&mut state.books).write(block, &mut state.writes)?;
     state.finish(block.height);
     if !registry.unwritten.is_empty() {
         Arc::make_mut(&mut state.registry).unwritten.clear();
@@ -132,6 +135,8 @@ struct PendingState<'a, R> {
     engine: &'a Engine,
     head: &'a Head,
     writes: Writes,
+    /// Balances join the writes at the end of the block.
+    books: books::Journal,
     before: &'a Arc<Registry>,
     registry: Arc<Registry>,
     created: Timestamp,
@@ -183,7 +188,7 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
     fn revise(&mut self, transaction: &Transaction) -> Result<ExecutionResult, StateError> {
         let edits = transaction.edits().map_err(|error| StateError(error.to_string()))?;
         let origin = origin(transaction, self.head, self.created, self.before);
-        Ok(match transaction.revise(&edits, &origin, &**self.reader, &mut self.writes)? {
+        Ok(match transaction.revise(&edits, &origin, &**self.reader, (&mut self.writes, &mut self.books))? {
             Ok(()) => ExecutionResult::Ok,
             Err(conflict) => self.failed(conflict.details()),
         })
@@ -268,7 +273,7 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
             validators = Arc::make_mut(&mut self.registry).update_validators(height);
             self.changed.extend(validators.last().cloned().map(|set| (set, position)));
         }
-        if self.changed.iter().any(|(key, _)| matches!(key, EntryKey::RecordType(_))) {
+        if self.changed.iter().any(|(key, _)| matches!(key, EntryKey::RecordType(_) | EntryKey::Book(_))) {
             self.writes.extend(tally::mark(&self.registry));
         }
         let changed = self.changed.iter().map(|(key, _)| key).chain(&validators);

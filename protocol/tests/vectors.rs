@@ -3,6 +3,10 @@
 //! A difference means that a format has changed. Nodes with the old and the new format would not understand each other,
 //! and one could not verify the ledger of the other. `protocol/docs/changing-a-format.md` says what to do then.
 
+#[path = "vectors/books.rs"]
+mod books;
+#[path = "common/cash.rs"]
+mod cash;
 mod common;
 #[path = "vectors/libraries.rs"]
 mod libraries;
@@ -87,6 +91,7 @@ fn formats_equal_the_pinned_vectors() {
     messages(&mut vectors);
     state_and_proofs(&mut vectors);
     successor(&mut vectors);
+    books::add(&mut vectors);
     libraries::add(&mut vectors);
 
     // Read at run time, because several checkouts may share compiled tests.
@@ -159,6 +164,7 @@ fn transactions(vectors: &mut Vectors) {
         keyed: None,
         indexes: vec![],
         checks: vec![],
+        terms: 0,
         compiled: Default::default(),
         tally_since: None,
     };

@@ -36,7 +36,7 @@ use minidlt_protocol::{
     mempool::Mempool as Pool,
     message::PoolContent,
     registry::Registry,
-    transaction::{Refusal, TransactionBytes},
+    transaction::{Refusal, TransactionBytes, id_of, open},
     types::{self, Hash, Identity, Name, Timestamp},
 };
 use minidlt_services::{
@@ -179,6 +179,22 @@ impl Mempool {
         }
     }
 
+    /// A pending transaction may yet be funded. Told of a shortfall, its author would sign the payment a second time.
+    fn recognise_resubmitted(&self, transactions: &[TransactionBytes], checked: &mut CheckResults) {
+        for (bytes, one) in transactions.iter().zip(checked) {
+            if one.as_ref().is_err_and(|refusal| refusal.kind() == "shortfall")
+                && let Ok((signed, body)) = open(bytes.as_slice())
+            {
+                let id = id_of(&body.network, &signed.body);
+                if self.links.reader.contain(&[id]).unwrap_or_else(|error| fatal::stop(error)) == [true] {
+                    *one = Err(Refusal::AlreadyCommitted);
+                } else if self.pool.get(&id).is_some() {
+                    *one = Err(Refusal::AlreadyPending);
+                }
+            }
+        }
+    }
+
     /// Refuses transactions with modules that do not compile.
     fn compile(
         &self,
@@ -254,8 +270,9 @@ impl Handler<Submit> for Mempool {
         };
         let checked = self.check(Owner::User(caller), &transactions);
         let checked = checked.then(|checked, actor, _| actor.compile(checked, ModuleOrigin::Submitted));
-        let checked = checked.map(move |checked, actor, ctx| {
+        let checked = checked.map(move |mut checked: CheckResults, actor, ctx| {
             drop((place, room));
+            actor.recognise_resubmitted(&transactions, &mut checked);
             actor.admit_submitted(checked, ctx)
         });
         Box::pin(checked)

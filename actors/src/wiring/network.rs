@@ -112,7 +112,7 @@ fn open_signer(
 
 fn start_verifiers(node: &Node, arbiters: &Arbiters) -> Verifiers {
     let checks = Verifier::new(node.me.clone(), node.network, node.members.clone(), are_committed(node.reader.clone()))
-        .with_state(node.reader.state());
+        .with_state(node.reader.state(), node.inbox.store.clone());
     let near = |arbiter: &Arbiter| {
         let verifier = NearVerifier(checks.clone());
         NearVerifier::start_in_arbiter(&arbiter.handle(), |_| verifier)

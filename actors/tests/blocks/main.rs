@@ -1,5 +1,7 @@
 //! The actors that bring transactions into blocks, each with a real ledger.
 
+#[path = "../../../protocol/tests/common/cash.rs"]
+mod cash;
 mod mempool;
 mod reporter;
 mod store;

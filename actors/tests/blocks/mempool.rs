@@ -552,3 +552,18 @@ async fn node_gets_one_answer_with_transactions_at_a_time() {
     let refused = world.metrics.messages_refused.get_or_create(&Reason { reason: "asked-too-soon".into() }).get();
     assert_eq!(refused, 1);
 }
+
+#[actix_rt::test]
+async fn resubmitted_payment_is_pending_or_committed_despite_a_shortfall() {
+    let network = Network::of(crate::cash::with_cash(genesis("test")).into());
+    let mut world = World::of(network, None, Compiler::new(Arc::default()));
+    let (now, edit) = (world.now(), crate::cash::moving("pay", "Org01/own", "EUR", "5"));
+    let payment = world.network.signed(&now, TRADER, Operation::Revise(vec![edit]));
+    assert_eq!(world.submit(&payment).await.unwrap_err().kind(), "shortfall");
+    let verified = Arc::new(payment.clone().verify(&world.reader.registry()).unwrap());
+    assert_eq!(world.mempool.send(SubmitEndorsed(vec![verified])).await.unwrap(), [Ok(payment.id)]);
+    assert_eq!(world.submit(&payment).await, Err(Refusal::AlreadyPending));
+    let block = Arc::new(world.network.decide(&now, vec![payment.clone()]));
+    world.writer.lock().unwrap().commit(&block).unwrap();
+    assert_eq!(world.submit(&payment).await, Err(Refusal::AlreadyCommitted));
+}

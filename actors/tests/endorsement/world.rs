@@ -103,6 +103,7 @@ fn genesis() -> Genesis {
         predecessor: None,
         policies: Default::default(),
         record_types: Default::default(),
+        books: Default::default(),
     }
 }
 

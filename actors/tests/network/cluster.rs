@@ -193,6 +193,7 @@ impl Network {
             policies: Default::default(),
             predecessor: None,
             record_types: Default::default(),
+            books: Default::default(),
         };
         Self { cas, genesis, sockets: sockets.into_iter().map(Some).collect(), reserved }
     }

@@ -20,6 +20,7 @@
 
 mod admin;
 mod blocks;
+mod books;
 pub mod conditions;
 mod contracts;
 mod display_names;
@@ -43,9 +44,9 @@ mod transactions;
 pub use minidlt_protocol::view::{BlockView as Block, TransactionView as Transaction};
 
 pub use self::{
-    admin::*, blocks::*, contracts::*, display_names::*, endpoint::*, events::*, history::*, node::*, problem::*,
-    problem_kind::*, proposals::*, query::*, record_lists::*, records::*, registry::*, sign_in::*, statements::*,
-    submission::*, transactions::*,
+    admin::*, blocks::*, books::*, contracts::*, display_names::*, endpoint::*, events::*, history::*, node::*,
+    problem::*, problem_kind::*, proposals::*, query::*, record_lists::*, records::*, registry::*, sign_in::*,
+    statements::*, submission::*, transactions::*,
 };
 
 /// The description of the API that a node serves, which is generated from this crate.
@@ -62,6 +63,7 @@ pub fn endpoints() -> Vec<Endpoint> {
         transactions::endpoints,
         records::endpoints,
         record_lists::endpoints,
+        books::endpoints,
         statements::endpoints,
         proposals::endpoints,
         registry::endpoints,

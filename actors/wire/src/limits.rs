@@ -138,6 +138,10 @@ pub const INDEX_WAIT: Duration = Duration::from_secs(1);
 pub const COMMITTED_WAIT: Duration = Duration::from_secs(1);
 /// Most revisions in a page of a record's history. A larger `limit` gets 400.
 pub const PAGE_REVISIONS: usize = 100;
+/// Most balances or movements in a page. A larger `limit` gets 400.
+pub const PAGE_BALANCES: usize = 1_000;
+/// Most balances that are read for one page. Then it ends early, with `next`.
+pub const SCANNED_BALANCES: usize = 5_000;
 /// Most keyed records in a page; by default [`DEFAULT_PAGE_RECORDS`]. A larger `limit` gets 400.
 pub const PAGE_RECORDS: usize = 1_000;
 pub const DEFAULT_PAGE_RECORDS: usize = 100;

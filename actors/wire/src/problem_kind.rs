@@ -192,6 +192,14 @@ kinds! {
     BadReference("bad-reference", 409, REFUSED) => "Correct it, or submit that record first.",
     /// The key, references, states or indexes of a record type are not accepted.
     BadRecordType("bad-record-type", 422, REFUSED) => "Correct it: the detail says how.",
+    /// The definition of a book is not accepted.
+    BadBook("bad-book", 422, REFUSED) => "Correct it: the detail says how.",
+    /// An amount, account or asset that a record moves is missing or invalid.
+    BadMove("bad-move", 422, REFUSED) => "Correct the record.",
+    /// The `consent` of an edit does not fit its moves, or its author is not a party.
+    BadConsent("bad-consent", 422, REFUSED) => "Compare the row, and copy `consent` from the answer.",
+    /// An account has less available than the transaction needs.
+    Shortfall("shortfall", 409, REFUSED) => "Lower the amount, or fund the account first.",
     /// The name is taken. Names cannot be reused.
     AlreadyThere("already-there", 409, REFUSED) => "Choose another one.",
     /// There is no such entry or record to change.

@@ -1,6 +1,9 @@
 //! Statements: proof that no record is left out.
 
-use minidlt_protocol::types::{Name, Timestamp};
+use minidlt_protocol::{
+    statement::BalanceSpan,
+    types::{Name, Timestamp},
+};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -27,8 +30,31 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .query::<RecordStatementQuery>()
             .problems([AmbiguousKey]),
     ];
-    let problems = [BadRequest, NotFound, NothingCertified];
-    tagged("records", endpoints.map(|one| one.answers_bytes(OCTETS, STATEMENT).problems(problems)))
+    let of_balance = Endpoint::new("getBalanceProof", "GET /v1/books/{book}/proof", "The proof of a balance")
+        .variable::<Name>("A book.")
+        .query::<BalanceProofQuery>();
+    let file = |one: Endpoint| one.answers_bytes(OCTETS, STATEMENT).problems([BadRequest, NotFound, NothingCertified]);
+    tagged("records", endpoints.map(file)).into_iter().chain(tagged("books", [file(of_balance)])).collect()
+}
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct BalanceProofQuery {
+    /// Exactly this account. If left out, the amount outstanding.
+    pub account: Option<String>,
+    /// A text, or the whole name of a record.
+    pub asset: String,
+    /// Also prove the opening balance, and all movements from this time on.
+    pub since: Option<Timestamp>,
+    /// Up to and including this time, which must be before that of the last block. By default the latest state.
+    pub at: Option<Timestamp>,
+}
+
+impl BalanceProofQuery {
+    pub fn span(self, book: &Name) -> BalanceSpan {
+        let Self { account, asset, since, at } = self;
+        BalanceSpan { book: book.clone(), account: account.unwrap_or_default(), asset, since, at }
+    }
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]

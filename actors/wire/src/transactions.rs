@@ -242,6 +242,6 @@ impl HeldContent {
             _ => (None, Some(self.content.record)),
         };
         let (owner, documents) = (self.owner, self.content.attachments);
-        Some(Edit { record_type, owner, replaces: keyed.replaces(), before, content, documents })
+        Some(Edit { record_type, owner, replaces: keyed.replaces(), before, content, documents, consent: None })
     }
 }

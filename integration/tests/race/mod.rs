@@ -3,6 +3,8 @@
 //!
 //! The seed decides the moves and the kills. Who wins depends on the machine, and later moves on that.
 
+mod balances;
+mod books;
 mod model;
 mod moves;
 mod racer;
@@ -32,7 +34,7 @@ const KILL_WITHIN_MILLIS: usize = 300;
 #[test]
 fn each_key_and_revision_has_one_winner_while_nodes_are_killed() {
     let (keys, mut random) = (figures::knob("TEST_RACE_KEYS", 180) as usize, Random::seeded());
-    let mut cluster = network();
+    let mut cluster = network(&moves::types(), json!({}));
     let mut model = Model::new(moves::types(), ORGANISATIONS.map(str::to_owned).into());
     let mut racers = [0, 1, 2, 3].map(|number| Racer::new(&cluster, number));
     let (step, mut kills) = (keys.div_ceil(ROUNDS).min(ROUND_KEYS), 0);
@@ -46,7 +48,7 @@ fn each_key_and_revision_has_one_winner_while_nodes_are_killed() {
                 kills += kill(&mut cluster, &mut random, round % 2 == 0);
             }
         });
-        follow(&cluster, &mut model);
+        follow(&cluster, model.height, |block| model.replay(block));
         // One that was killed alone has missed the rest of the round.
         start_missing(&mut cluster);
         if round % 10 == 9 {
@@ -55,7 +57,7 @@ fn each_key_and_revision_has_one_winner_while_nodes_are_killed() {
     }
     (0..NODES).for_each(|node| cluster.wait_ready(node));
     let head = cluster.wait_agreed();
-    follow(&cluster, &mut model);
+    follow(&cluster, model.height, |block| model.replay(block));
     assert_eq!(model.height, head);
 
     let attempts: Vec<Attempt> = racers.into_iter().flat_map(|racer| racer.attempts).collect();
@@ -78,11 +80,12 @@ fn each_key_and_revision_has_one_winner_while_nodes_are_killed() {
     figures::count("revisions", model.records.values().map(Vec::len).sum::<usize>());
 }
 
-/// A running network that begins with the types, in which each user may submit through any node.
-fn network() -> Cluster {
+/// A running network that begins with these types and books, in which each user may submit through any node.
+fn network(types: &Value, books: Value) -> Cluster {
     let mut cluster = Cluster::init(NODES, Mode::Bft);
     cluster.change_genesis(|genesis| {
-        for (name, keyed) in moves::types().as_object().expect("types") {
+        genesis.books = serde_json::from_value(books).expect("books");
+        for (name, keyed) in types.as_object().expect("types") {
             let definition = serde_json::from_value(json!({"schema": {"type": "object"}, "keyed": keyed}));
             genesis.record_types.insert(name.parse().expect("a name"), definition.expect("a type"));
         }
@@ -113,13 +116,14 @@ fn start_missing(cluster: &mut Cluster) {
     missing.iter().for_each(|node| cluster.wait_answers(*node));
 }
 
-/// Replays the new blocks of the node that has most.
-fn follow(cluster: &Cluster, model: &mut Model) {
+/// Replays the blocks after `height`, from the node that has most.
+fn follow(cluster: &Cluster, mut height: u64, mut replay: impl FnMut(&Value)) {
     let heads = cluster.running().into_iter().map(|node| (cluster.height(node), node));
     let (head, node) = heads.max().expect("a node runs");
-    while model.height < head {
-        let page = cluster.get(node, &format!("/v1/blocks?from={}&limit=100", model.height + 1));
-        items(&page["blocks"]).iter().for_each(|block| model.replay(block));
+    while height < head {
+        let page = cluster.get(node, &format!("/v1/blocks?from={}&limit=100", height + 1));
+        items(&page["blocks"]).iter().for_each(&mut replay);
+        height += items(&page["blocks"]).len() as u64;
     }
 }
 

@@ -6,8 +6,11 @@ use minidlt_integration::{Author, Cluster, Mode, commands::done, contracts::depl
 use minidlt_protocol::receipt::Receipt;
 use serde_json::{Value, json};
 
-use super::{Receiver, commit, configure, deliver, says};
-use crate::archive::follower::liar;
+use super::{Receiver, commit, commit_as, configure, deliver, says};
+use crate::{
+    archive::follower::liar,
+    mirror::books::{amend, create, definitions, shipment},
+};
 
 /// Commits something of each kind. Returns the id of a private record.
 fn fill(cluster: &Cluster) -> String {
@@ -180,4 +183,38 @@ fn webhooks_deliver_private_revisions_to_a_reader_only_on_request() {
     assert_eq!(json!([last["name"], last["revision"], last["holders"]]), json!(["B@Org01", 2, ["Org01"]]));
     assert_eq!(last["changes"], json!([{"field": "terms", "from": "confidential", "to": "net"}]));
     assert!(!plain.to_string().contains("confidential"));
+}
+
+#[test]
+fn webhooks_deliver_movements_only_on_request() {
+    let cluster = Cluster::start(1, Mode::Bft);
+    for change in definitions() {
+        commit_as(&cluster, "admin", &json!({ "change": change }));
+    }
+    let [lot, other] = ["A", "B"].map(|id| create("lot", json!({"id": id, "kg": 10})));
+    let (packed, empty) = (shipment("S1", 0.1, "Org01/mill", "packed"), shipment("S0", 0.0, "Org01/mill", "sent"));
+    let id = commit(&cluster, &json!({"revise": [lot, other, empty, packed]}));
+    commit(&cluster, &json!({"revise": [amend(&packed, Some(("lot", "B")))]}));
+    let mut receiver = Receiver::in_python(0);
+    let receivers = [
+        ("all", "events: [{event: balance, book: mass, account: Org01}]"),
+        ("some", "events: [{event: balance, book: cash}, {event: balance, account: Org01/mill, asset: B@Org01}]"),
+        ("records", "events: [{event: record}]"),
+    ];
+    configure(&cluster, &receivers.map(|(name, events)| (name, receiver.port, events)));
+    let _sender = deliver(&cluster, "trader", &[]);
+
+    let all = receiver.first(4, "all");
+    assert_eq!(each(&all[..3], "/id"), json!([4, 5, 7].map(|number| format!("{id}_{number}"))));
+    assert_eq!(each(&all, "/body/data/key"), json!(["A", "B", "S1", "S1"]));
+    let transfers = each(&all, "/body/data/transfers");
+    assert_eq!(
+        transfers[0],
+        json!([{"book": "mass", "asset": "A@Org01", "to": "Org01", "amount": "10", "reserved": "0"}])
+    );
+    let reserves = |asset: &str, kg: &str| json!({"book": "mass", "asset": asset, "from": "Org01", "to": "Org01/mill", "amount": "0", "reserved": kg});
+    assert_eq!(transfers[2], json!([reserves("A@Org01", "0.1")]));
+    assert_eq!(transfers[3], json!([reserves("A@Org01", "-0.1"), reserves("B@Org01", "0.1")]));
+    assert_eq!(receiver.first(1, "some")[0]["body"], all[3]["body"]);
+    assert_eq!(receiver.first(5, "records")[4]["body"]["type"], "minidlt.record.amended");
 }

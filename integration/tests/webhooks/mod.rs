@@ -93,11 +93,15 @@ fn says(sender: &mut Foreground, parts: &[&str]) {
 
 /// Commits an operation of the trader. Returns its id.
 fn commit(cluster: &Cluster, operation: &Value) -> String {
-    let trader = Author::of(cluster, "trader");
-    let body = trader.body_of(0, operation);
-    let answer = cluster.post(0, "trader", "?wait=committed&timeout=60s", CBOR, &trader.sign(&body));
+    commit_as(cluster, "trader", operation)
+}
+
+fn commit_as(cluster: &Cluster, user: &str, operation: &Value) -> String {
+    let author = Author::of(cluster, user);
+    let body = author.body_of(0, operation);
+    let answer = cluster.post(0, user, "?wait=committed&timeout=60s", CBOR, &author.sign(&body));
     assert_eq!(answer.status, 200, "{answer:?}");
-    trader.id(&body)
+    author.id(&body)
 }
 
 #[test]

@@ -15,6 +15,7 @@ import { ProposalCountsContext, useProposalPolling } from "./ledger/proposals.js
 import { type Session, SessionContext, hasRole } from "./ledger/session.js";
 import { StatusProvider } from "./ledger/status.js";
 import { RecordTypesProvider } from "./registry/record-types.js";
+import { Balances } from "./screens/balances/screen.js";
 import { Contracts } from "./screens/contracts/screen.js";
 import { Home } from "./screens/home/screen.js";
 import { Inbox } from "./screens/inbox/screen.js";
@@ -59,6 +60,7 @@ const SCREENS: Readonly<Record<string, Screen>> = {
   submit: { title: "Submit", screen: Submit, isFor: (session) => hasRole(session, "submitter") },
   inbox: { title: "Inbox", screen: Inbox, isFor: ({ me }) => me.roles.length > 0, isEarly: true },
   records: { title: "Records", screen: Records },
+  balances: { title: "Balances", screen: Balances },
   users: { title: "Members", screen: Members },
   nodes: { title: "Nodes", screen: Members, below: "users" },
   organisations: { title: "Organisations", screen: Members, below: "users" },
@@ -76,7 +78,7 @@ const SCREENS: Readonly<Record<string, Screen>> = {
 
 /** The links of the menu, in their order. It adds the record types itself. */
 const MENU: readonly (readonly [Section, readonly string[]])[] = [
-  ["work", ["home", "inbox", "submit"]],
+  ["work", ["home", "inbox", "submit", "balances"]],
   ["network", ["overview", "ledger", "users", "policies", "record-types", "contracts", "operation"]],
   ["person", ["key"]],
 ];

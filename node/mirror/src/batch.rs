@@ -19,11 +19,11 @@ use crate::{
     database::Database,
     error::MirrorError,
     layout::{
-        BLOCKS, COMMITMENTS, DOCUMENTS, ENDORSEMENTS, EVENTS, HOLDERS, PURGES, RECORDS, REFERENCES, REGISTRY,
+        BLOCKS, COMMITMENTS, DOCUMENTS, ENDORSEMENTS, EVENTS, HOLDERS, POSTINGS, PURGES, RECORDS, REFERENCES, REGISTRY,
         TRANSACTIONS,
     },
     links::{self, Referrer},
-    private, registry,
+    postings, private, registry,
     row::{Cells, Place, SqlRow, bytes_of, cells_at},
     table::Table,
 };
@@ -73,7 +73,8 @@ impl Batch {
     /// The rows of a table. The database must have this batch's rows of those before it in [`crate::layout::CHAIN`].
     pub async fn take(&mut self, table: Table, database: &Database) -> Result<Vec<SqlRow>, MirrorError> {
         match table {
-            REFERENCES => links::rows(database, &self.referrers).await,
+            REFERENCES => links::rows(database, &mut self.referrers).await,
+            POSTINGS => postings::rows(database, &self.referrers).await,
             PURGES => private::purges(database, &self.purges).await,
             _ => Ok(self.rows.remove(&table).unwrap_or_default()),
         }
@@ -205,9 +206,10 @@ impl Batch {
             let content = edit.content.as_ref().or(edit.before.as_ref());
             self.add(RECORDS, cells.flag(edit.content.is_none()).json("content", content).with_original());
             self.add_documents(place, item, &edit.documents);
-            if edit.content.is_none() || !rules.references.is_empty() {
+            if edit.content.is_none() || !rules.references.is_empty() || !rules.moves.is_empty() {
                 let source = (edit.record_type.clone(), key, owner.clone());
-                let referrer = Referrer { place, item, source, edit: edit.clone(), registry: registry.clone() };
+                let (edit, registry) = (edit.clone(), registry.clone());
+                let referrer = Referrer { place, item, source, edit, registry, transfers: Vec::new() };
                 self.bytes += referrer.bytes();
                 self.referrers.push(referrer);
             }

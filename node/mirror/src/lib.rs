@@ -12,7 +12,7 @@
 //! | module | holds |
 //! |---|---|
 //! | `table`, `layout` | the tables, their versions, and the position |
-//! | `row`, `batch`, `registry`, `links` | blocks as rows |
+//! | `row`, `batch`, `registry`, `links`, `postings` | blocks as rows |
 //! | `feed` | the task that reads blocks while rows are written |
 //! | `database` | PostgreSQL and SQLite behind one set of calls |
 //! | `views` | typed columns for each record type |
@@ -29,6 +29,7 @@ mod feed;
 mod layout;
 mod links;
 mod mirror;
+mod postings;
 mod private;
 mod private_keys;
 mod query;

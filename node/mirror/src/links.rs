@@ -7,6 +7,7 @@ use std::{
 };
 
 use minidlt_protocol::{
+    books::{Moves, RecordTransfers, Transfer},
     keyed::{EarlierLinks, Edit, RecordId, keyed_type, references, split_name},
     registry::{KeyRules, Registry},
     types::{Height, Name},
@@ -21,6 +22,8 @@ use crate::{
 
 /// What a link takes of memory until it is written, roughly.
 const LINK_BYTES: usize = 1_024;
+/// The same for a move, which makes two rows.
+const MOVE_BYTES: usize = 2_560;
 
 /// A record: its type, its key and its owner.
 type Record = (Name, String, Name);
@@ -29,7 +32,7 @@ type Links = BTreeSet<(String, Record)>;
 /// For a type and a key: the creations and cancellations, each with the owner, and whether it is a cancellation.
 type KeyHistories = BTreeMap<(Name, String), Vec<(Place, Name, bool)>>;
 
-/// An edit whose revision may have links.
+/// An edit whose revision may have links or moves.
 pub struct Referrer {
     pub place: Place,
     pub item: usize,
@@ -37,6 +40,8 @@ pub struct Referrer {
     pub edit: Edit,
     /// The one before its block.
     pub registry: Arc<Registry>,
+    /// Set by [`rows`], because an asset may be a linked record.
+    pub transfers: Vec<Transfer>,
 }
 
 /// A name in a content.
@@ -51,7 +56,10 @@ struct Mention<'a> {
 impl Referrer {
     pub fn bytes(&self) -> usize {
         let contents = self.edit.before.iter().chain(&self.edit.content);
-        contents.map(|content| content.as_bytes().len()).sum::<usize>() + LINK_BYTES * self.mentions().len()
+        let moves = self.rules(&self.source.0).filter(|rules| !rules.moves.is_empty());
+        let moves = moves.and_then(|rules| Moves::of_edit(rules, &self.edit, &self.source.2).ok());
+        let moves: usize = moves.iter().flatten().map(|moves| MOVE_BYTES * moves.transfers.len()).sum();
+        contents.map(|content| content.as_bytes().len()).sum::<usize>() + LINK_BYTES * self.mentions().len() + moves
     }
 
     fn rules(&self, record_type: &Name) -> Option<&KeyRules> {
@@ -69,14 +77,27 @@ impl Referrer {
         mentions.collect()
     }
 
+    /// Sorted.
+    fn ids(&self, links: &Links) -> Option<Vec<RecordId>> {
+        links.iter().map(|(_, record)| self.id(record)).collect::<Option<BTreeSet<_>>>().map(Vec::from_iter)
+    }
+
+    fn id(&self, (of, key, owner): &Record) -> Option<RecordId> {
+        Some(RecordId::new(of, self.rules(of)?, key.clone(), owner))
+    }
+
+    fn moved(&self, earlier: &Links, links: &Links) -> Option<Vec<Transfer>> {
+        let (id, rules) = (self.id(&self.source)?, self.rules(&self.source.0)?);
+        let links = [self.ids(earlier)?, self.ids(links)?];
+        Some(RecordTransfers::of((self.item, &self.edit), (&id, rules), &links, &self.registry).ok()?.transfers)
+    }
+
     /// As execution finds them. `None` if a record is missing that must be there.
-    fn links(&self, earlier: Links, namesakes: &KeyHistories) -> Option<Links> {
+    fn links(&self, earlier: &Links, namesakes: &KeyHistories) -> Option<Links> {
         if self.edit.content.is_none() {
-            return Some(earlier);
+            return Some(earlier.clone());
         }
-        let id =
-            |(_, (of, key, owner)): &(String, Record)| Some(RecordId::new(of, self.rules(of)?, key.clone(), owner));
-        let ids = Vec::from_iter(earlier.iter().map(id).collect::<Option<BTreeSet<_>>>()?);
+        let ids = self.ids(earlier)?;
         let kept = EarlierLinks::of(self.rules(&self.source.0)?, &self.edit, &ids);
         let link = |Mention { field, record_type, name, key, owner }| {
             let owner = match kept.link(record_type, &name, (&key, owner.clone())) {
@@ -101,19 +122,22 @@ impl Referrer {
 }
 
 /// The rows of `ledger_references`. The database must have the records of these revisions, and the references before them.
-pub async fn rows(database: &Database, referrers: &[Referrer]) -> Result<Vec<SqlRow>, MirrorError> {
+pub async fn rows(database: &Database, referrers: &mut [Referrer]) -> Result<Vec<SqlRow>, MirrorError> {
     let (namesakes, mut revisions) = (namesakes(database, referrers).await?, earlier(database, referrers).await?);
     let mut rows = Vec::new();
-    for referrer @ Referrer { place, item, source, edit, .. } in referrers {
+    for referrer in referrers {
+        let Referrer { place, item, source, edit, .. } = &*referrer;
         let replaced = edit.replaces.unwrap_or_default();
         let earlier = revisions.remove(&(source.clone(), replaced)).unwrap_or_default();
         let missing = || database.fault(Fault::Edited(format!("it lacks a record that block {} names", place.0)));
-        let links = referrer.links(earlier, &namesakes).ok_or_else(missing)?;
+        let links = referrer.links(&earlier, &namesakes).ok_or_else(missing)?;
         for (field, (record_type, key, owner)) in &links {
             let cells = cells_at(*place).plain(item).plain(field).plain(record_type).plain(key).plain(owner);
             rows.push(cells.plain(&source.0).plain(&source.1).plain(&source.2).plain(replaced + 1).row());
         }
+        let moved = edit.consent.as_ref().map(|_| referrer.moved(&earlier, &links).ok_or_else(missing)).transpose()?;
         revisions.insert((source.clone(), replaced + 1), links);
+        referrer.transfers = moved.unwrap_or_default();
     }
     Ok(rows)
 }

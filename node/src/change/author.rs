@@ -125,6 +125,11 @@ impl Delivery {
         self.propose || self.out.is_some()
     }
 
+    /// Whether signing an equal proposal that already waits does what was asked.
+    pub fn may_sign_equal(&self) -> bool {
+        self.propose && self.replaces.is_none()
+    }
+
     pub async fn carry_out(self, session: Session, node: &NodeClient, operation: Operation) -> Result<(), Failure> {
         check_ca(&operation, node).await?;
         // Who approves a contract has seen what is proposed: its id is given.

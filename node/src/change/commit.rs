@@ -52,10 +52,10 @@ enum NotDone {
 pub struct NeedsPeople(pub String);
 
 /// Refuses what the rules in force do not have yet.
-pub fn needs_third_rules(what: &str, in_force: RulesVersion) -> ClientError {
+pub fn needs_rules(what: &str, needed: RulesVersion, in_force: RulesVersion) -> ClientError {
     ClientError::Usage(format!(
-        "{what} requires version 3 of the rules, and version {in_force} is in force; the members can upgrade (minidlt \
-         rules adopt 3)"
+        "{what} requires version {needed} of the rules, and version {in_force} is in force; the members can upgrade \
+         (minidlt rules adopt {needed})"
     ))
 }
 
@@ -172,7 +172,7 @@ pub async fn propose(proposer: &Proposer<'_>, draft: &Draft) -> Result<(), Failu
     if replaces.is_some() {
         let rules = session.rules().await?;
         if rules < RulesVersion::THIRD {
-            return Err(needs_third_rules("--replaces", rules).into());
+            return Err(needs_rules("--replaces", RulesVersion::THIRD, rules).into());
         }
     } else {
         let PolicyReport { refusal, waits_for, .. } = node.explain(draft).await?;
@@ -195,6 +195,11 @@ pub async fn propose(proposer: &Proposer<'_>, draft: &Draft) -> Result<(), Failu
 /// Scripts take the id from the end of this.
 pub fn invitation(proposal: &Proposal) -> String {
     format!("waits for {}; to sign it: minidlt proposals sign {}", missing(proposal), proposal.id)
+}
+
+pub fn signed_equal(proposal: &Proposal) -> String {
+    let status = if proposal.complete { "is complete".into() } else { format!("waits for {}", missing(proposal)) };
+    format!("signed the equal proposal {} of {}; it {status}", proposal.id, proposal.author)
 }
 
 /// Waits until a proposal that has all signatures is committed, and prints what came of it.

@@ -19,7 +19,7 @@ use serde_json::{Value, json};
 use crate::say::{self, one_line};
 
 /// What an operation can set of an entry.
-const PARTS: [&str; 23] = [
+const PARTS: [&str; 28] = [
     "standing",
     "policy",
     "key",
@@ -29,6 +29,11 @@ const PARTS: [&str; 23] = [
     "fixed",
     "references",
     "states",
+    "moves",
+    "decimals",
+    "issue",
+    "spend",
+    "assets",
     "checks",
     "private",
     "indexes",
@@ -118,6 +123,7 @@ fn changed(operation: &Operation) -> Option<EntryKey> {
             Change::SetPolicy(set) if Agreement::of_policy(&set.name).is_some() => None,
             Change::SetPolicy(set) => Some(EntryKey::Policy(set.name.clone())),
             Change::SetRecordType(set) => Some(EntryKey::RecordType(set.name.clone())),
+            Change::SetBook(set) => Some(EntryKey::Book(set.name.clone())),
             Change::EnrolUser(_) | Change::EnrolNode(_) | Change::AddOrganisation(_) | Change::AcceptRecordType(_) => {
                 None
             }
@@ -306,6 +312,17 @@ mod tests {
         let expected =
             [r#"  check removed: {"rule":"x"}"#, r#"  check added: {"check":{"rule":"y"},"step":["a","b"]}"#];
         assert_eq!(differences(&now, &set_by(&operation, &now)), expected);
+    }
+
+    #[test]
+    fn new_issuer_of_a_book_is_named() {
+        let now = json!({"decimals": 0, "spend": "submitter", "assets": "lot", "revision": 0});
+        let set = json!({"name": "mass", "decimals": 0, "assets": "lot", "issue": {"majority": "admin"}});
+        let operation = serde_json::from_value(json!({"change": {"set_book": set}})).unwrap();
+        assert_eq!(
+            differences(&now, &set_by(&operation, &now)),
+            [r#"  issue: now none; afterwards {"majority":"admin"}"#]
+        );
     }
 
     #[test]

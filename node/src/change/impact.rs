@@ -1,18 +1,29 @@
-//! Tells signers which open records would no longer fit after a change of their type.
+//! Tells signers which open records would no longer fit a changed type, and which balances a removal freezes.
 
 use minidlt_client::{ClientError, Progress as _, Session, api::record_types::existing_type, time::now};
 use minidlt_client_core::impact::{Impact, Report};
 use minidlt_protocol::{
     governance::{Change, SetRecordType},
+    registry::Book,
     transaction::Operation,
+    types::Name,
 };
-use minidlt_wire::{RecordsQuery, limits::PAGE_RECORDS};
+use minidlt_wire::{AccountBalance, BalancesQuery, RecordsQuery, limits::PAGE_RECORDS};
 
 use crate::{progress::Meter, say};
 
-/// `connect` is called only if the operation changes a keyed type. Signing continues without a node.
+/// Most balances that are shown for each book.
+const SHOWN_BALANCES: usize = 10;
+
+/// `connect` is called only for such operations. Signing continues without a node.
 pub async fn show(operation: &Operation, connect: impl FnOnce() -> Result<Session, ClientError>) {
     let Operation::Change(change) = operation else { return };
+    if let Change::RemoveOrganisation(remove) = &**change {
+        let shown = async { warn_of_balances(&remove.organisation, connect()?).await }.await;
+        return shown.unwrap_or_else(|error| {
+            say::note(format_args!("balances, if any, will be frozen; they are unknown: {error}"))
+        });
+    }
     let Change::SetRecordType(set @ SetRecordType { keyed: Some(_), revision: Some(_), .. }) = &**change else {
         return;
     };
@@ -30,11 +41,38 @@ pub async fn show(operation: &Operation, connect: impl FnOnce() -> Result<Sessio
     }
 }
 
+async fn warn_of_balances(organisation: &Name, session: Session) -> Result<(), ClientError> {
+    let (node, status) = session.first_alive().await?;
+    let books = if status.rules.version < Book::SINCE { Vec::new() } else { node.books().await?.books };
+    for book in books.iter().map(|book| &book.name) {
+        let query = BalancesQuery { account: Some(organisation.to_string()), ..BalancesQuery::default() };
+        let mut page = node.balances(book, &query).await?;
+        while page.balances.is_empty() && page.next.is_some() {
+            page = node.balances(book, &BalancesQuery { after: page.next, ..query.clone() }).await?;
+        }
+        if !page.balances.is_empty() {
+            say::warn(format_args!(
+                "what {organisation} holds in book {book} will be frozen permanently, so transfer that first; for \
+                 the full list: minidlt balance list {book} --account {organisation}"
+            ));
+        }
+        for AccountBalance { account, asset, balance, .. } in page.balances.iter().take(SHOWN_BALANCES) {
+            say::note(format_args!("  {account}: {balance} of {asset}"));
+        }
+    }
+    Ok(())
+}
+
 async fn assess(set: &SetRecordType, session: Session, meter: &mut Meter) -> Result<Option<Report>, ClientError> {
     let (any, _) = session.first_alive().await?;
     let before = existing_type(&any, &set.name).await?;
-    let impact = set.compile().map_err(|error| error.to_string()).and_then(|after| Impact::new(&before, &after, now()));
-    let Some(mut impact) = impact.map_err(ClientError::Usage)? else { return Ok(None) };
+    let after = set.compile().map_err(|error| ClientError::Usage(error.to_string()))?;
+    if after.terms_after(&before) > before.terms {
+        say::warn(
+            "this changes the terms: the parties of each record must sign its next step, and pending proposals lapse",
+        );
+    }
+    let Some(mut impact) = Impact::new(&before, &after, now()).map_err(ClientError::Usage)? else { return Ok(None) };
     // `Session::own_node` would also bar the other nodes from the transaction that follows.
     let mut own = None;
     for node in [&any].into_iter().chain(&session.nodes) {

@@ -3,9 +3,12 @@
 use std::time::Duration;
 
 use minidlt_client::{ClientError, Session};
-use minidlt_protocol::limits::{MAX_LIFETIME_MILLIS, PROPOSAL_LIFETIME_MILLIS, max_lifetime_millis};
+use minidlt_protocol::{
+    limits::{MAX_LIFETIME_MILLIS, PROPOSAL_LIFETIME_MILLIS, max_lifetime_millis},
+    types::RulesVersion,
+};
 
-use super::commit::needs_third_rules;
+use super::commit::needs_rules;
 
 /// If the user gives no time, and no people have to sign.
 const LIFETIME_MILLIS: u64 = 3_600_000;
@@ -22,7 +25,9 @@ pub async fn lifetime_millis(
         None => Ok(PROPOSAL_LIFETIME_MILLIS.min(max_lifetime_millis(session.rules().await.unwrap_or_default()))),
         Some(millis) if millis <= MAX_LIFETIME_MILLIS => Ok(millis),
         Some(millis) => match session.rules().await {
-            Ok(rules) if millis > max_lifetime_millis(rules) => Err(needs_third_rules("a --lifetime above 24h", rules)),
+            Ok(rules) if millis > max_lifetime_millis(rules) => {
+                Err(needs_rules("a --lifetime above 24h", RulesVersion::THIRD, rules))
+            }
             _ => Ok(millis),
         },
     }

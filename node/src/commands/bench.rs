@@ -51,19 +51,29 @@ pub struct Bench {
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = record_count, help_heading = "Workload")]
     records_per_transaction: usize,
     /// Give each record a unique key, such as T1-00000123, and also measure lookups of records and links
-    #[arg(long, conflicts_with = "contract", help_heading = "Workload")]
+    #[arg(long, group = "series", conflicts_with = "contract", help_heading = "Workload")]
     keyed: bool,
+    /// Like --keyed, and each record moves an amount between two random accounts
+    #[arg(long, group = "series", conflicts_with = "contract", help_heading = "Workload")]
+    moves: bool,
+    /// Number of accounts to fund before the measurement, from 2 to 1000000
+    #[arg(long, value_name = "N", default_value_t = 1_000, value_parser = clap::value_parser!(u32).range(2..=1_000_000))]
+    #[arg(requires = "moves", conflicts_with_all = ["keyed", "contract"], help_heading = "Workload")]
+    accounts: u32,
+    /// Make one account pay or receive in every move
+    #[arg(long, requires = "moves", conflicts_with_all = ["keyed", "contract"], help_heading = "Workload")]
+    busy_account: bool,
     /// Number of keyed records to commit before the measurement
-    #[arg(long, value_name = "N", default_value_t = 0, requires = "keyed", help_heading = "Workload")]
+    #[arg(long, value_name = "N", default_value_t = 0, requires = "series", help_heading = "Workload")]
     fill: u32,
     /// Use random record keys instead of sequential ones
-    #[arg(long, requires = "keyed", help_heading = "Workload")]
+    #[arg(long, requires = "series", help_heading = "Workload")]
     random_keys: bool,
     /// Enable the tally for the record type
-    #[arg(long, requires = "keyed", conflicts_with = "network", help_heading = "Workload")]
+    #[arg(long, requires = "series", conflicts_with = "network", help_heading = "Workload")]
     tally: bool,
     /// Give the record type five ordinary checks
-    #[arg(long, requires = "keyed", help_heading = "Workload")]
+    #[arg(long, requires = "series", help_heading = "Workload")]
     checks: bool,
     /// Call this contract instead of submitting records; requires NAME.wasm and NAME.bench.json
     #[arg(long, value_name = "NAME", conflicts_with = "records_per_transaction", help_heading = "Workload")]
@@ -150,11 +160,13 @@ impl Bench {
             records_per_transaction: self.records_per_transaction,
             network: self.network,
             contract,
-            keyed: self.keyed.then_some(Keyed {
+            keyed: (self.keyed || self.moves).then_some(Keyed {
                 fill: self.fill as usize,
                 random_keys: self.random_keys,
                 tally: self.tally,
                 checks: self.checks,
+                accounts: self.moves.then_some(self.accounts as usize),
+                busy_account: self.busy_account,
             }),
         };
         let report = block_on(bench::run(plan, &say::notices()))?;

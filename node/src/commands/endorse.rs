@@ -17,7 +17,7 @@ use minidlt_protocol::{
     crypto::{PublicKey, Signature},
     draft::Draft,
     registry::EntryKey,
-    types::Identity,
+    types::{Identity, Name},
 };
 use thiserror::Error;
 
@@ -28,6 +28,7 @@ use crate::{
         keys::{public_key, signature, signing_key},
         user::UserFlag,
     },
+    lines::payments,
     output::{to_device, write_file},
     say,
 };
@@ -35,7 +36,7 @@ use crate::{
 /// Add your signature to a transaction file
 ///
 /// Shows and signs a transaction that was written with --out. Works offline. To show what a private amendment changes,
-/// or which records a type change would break, it tries to reach a node of your organisation.
+/// what you pay and receive, or which records or balances a change affects, it tries to reach a node.
 ///
 /// If your key is in a hardware token, use --message to export the bytes to sign, then --signature to add the result.
 /// This also works for your own transactions that --out wrote unsigned. The signature is verified first, with --key or
@@ -95,9 +96,13 @@ impl Endorse {
     }
 
     fn present(&self, draft: &Draft, user: &UserSettings) -> io::Result<()> {
-        show(draft, &Keys::of_genesis(&user.genesis))?;
         let open = || -> Result<_, ClientError> { Session::open(&self.user.directory()?, None, &[], say::notices()) };
         let connect = async || -> Result<_, ClientError> { open()?.own_node().await };
+        let mut keys = Keys::of_genesis(&user.genesis);
+        if draft.body.operation.edits().iter().any(|edit| edit.consent.is_some()) {
+            keys = block_on(async { open()?.first_alive().await?.0.keyed_types().await }).map_or(keys, Keys::from);
+        }
+        show(draft, &user.identity.organisation, &keys)?;
         block_on(impact::show(&draft.body.operation, open));
         block_on(amendments::describe(draft, connect)).iter().try_for_each(|line| writeln!(say::out(), "{line}"))
     }
@@ -163,7 +168,7 @@ pub fn unseen(reason: io::Error) -> Failure {
 }
 
 /// Prints what a transaction does, by whom and until when.
-pub fn show(draft: &Draft, keys: &Keys) -> io::Result<()> {
+pub fn show(draft: &Draft, signer: &Name, keys: &Keys) -> io::Result<()> {
     let mut out = say::lines();
     writeln!(out, "{:#}", draft.operation())?;
     if let Some(record) = draft.record() {
@@ -171,6 +176,7 @@ pub fn show(draft: &Draft, keys: &Keys) -> io::Result<()> {
     }
     let edits = draft.body.operation.edits().iter().map(|edit| keys.tell(edit, &draft.body.author.organisation));
     edits.chain(Audiences::of(&draft.body.operation).lines()).try_for_each(|line| writeln!(say::out(), "{line}"))?;
+    payments(draft, signer, keys).iter().try_for_each(|line| writeln!(out, "{line}"))?;
     writeln!(out, "author   {}", draft.body.author)?;
     writeln!(out, "expires  {}", rfc3339(draft.body.expires))?;
     advice(&draft.body.operation).map_or(Ok(()), |advice| writeln!(out, "{advice}"))

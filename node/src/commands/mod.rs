@@ -2,8 +2,11 @@
 //! command, add its file, its `mod` line, and its line in [`commands!`].
 
 mod archive;
+mod balance;
+mod balance_proof;
 mod bench;
 mod blocks;
+mod book;
 mod check_config;
 mod compare;
 mod console;
@@ -85,6 +88,7 @@ commands! {
         Send(send::Send),
     }
     "Queries and reports" {
+        Balance(balance::BalanceCommand),
         Sql(sql::SqlCommand),
         Transactions(transactions::Transactions),
         Export(export::ExportCommand),
@@ -101,6 +105,7 @@ commands! {
     }
     "Building applications" {
         RecordType(record_type::RecordTypeCommand),
+        Book(book::BookCommand),
         Contract(contract::ContractCommand),
         Mirror(mirror::MirrorCommand),
         Deliver(deliver::Deliver),

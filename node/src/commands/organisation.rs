@@ -34,7 +34,7 @@ enum Action {
     ChangeCa(ChangeCa),
     /// Stop trusting an organisation's former CA
     DropFormerCa(OfOne),
-    /// Remove an organisation permanently and revoke all its members
+    /// Remove an organisation permanently, revoke all its members and freeze its balances
     Remove(OfOne),
     #[command(flatten)]
     Entry(EntryAction),

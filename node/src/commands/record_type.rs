@@ -63,8 +63,8 @@ struct Set {
     /// The record type's name
     #[arg(value_name = "NAME")]
     name: Name,
-    /// Read the schema, key, policies, references, indexes, states and checks from this YAML file; see settings.md in
-    /// the manual
+    /// Read the schema, key, policies, references, indexes, states, moves and checks from this YAML file; see
+    /// settings.md in the manual
     #[arg(long, value_name = "FILE", conflicts_with_all = ["schema", "policy"])]
     from: Option<PathBuf>,
     /// The JSON Schema file (2020-12 or draft-07) that records must match
@@ -80,7 +80,7 @@ struct Set {
     /// Keep a tally of future records, which lets `minidlt statement` prove completeness; cannot be turned off
     #[arg(long)]
     tally: bool,
-    /// Keep the existing type's omitted settings: schema, policies, key, references, indexes, states, checks and
+    /// Keep the existing type's omitted settings: schema, policies, key, references, indexes, states, moves, checks and
     /// suspension
     #[arg(long)]
     keep: bool,
@@ -205,18 +205,25 @@ fn kept(given: Option<KeyRules>, now: Option<KeyRules>) -> Option<KeyRules> {
             references: if given.references.is_empty() { now.references } else { given.references },
             states: kept_states(given.states, now.states),
             private: given.private.or(now.private),
+            moves: if given.moves.is_empty() { now.moves } else { given.moves },
         }),
         (given, now) => given.or(now),
     }
 }
 
-/// A step that is given without checks keeps those that it has.
-fn kept_states(mut given: Option<States>, now: Option<States>) -> Option<States> {
-    for step in given.iter_mut().flat_map(|states| &mut states.steps).filter(|step| step.checks.is_empty()) {
-        let same = now.iter().flat_map(|states| &states.steps).find(|other| other.name() == step.name());
-        step.checks = same.map(|same| same.checks.clone()).unwrap_or_default();
+/// Keeps `pending` and `posted`, and each step's `checks` and `match`, unless they are given.
+fn kept_states(given: Option<States>, now: Option<States>) -> Option<States> {
+    let Some((mut given, now)) = given.clone().zip(now.clone()) else { return given.or(now) };
+    for step in &mut given.steps {
+        let Some(same) = now.steps.iter().find(|other| other.name() == step.name()) else { continue };
+        step.matches = step.matches.or(same.matches);
+        if step.checks.is_empty() {
+            step.checks.clone_from(&same.checks);
+        }
     }
-    given.or(now)
+    let pending = if given.pending.is_empty() { now.pending } else { given.pending };
+    let posted = if given.posted.is_empty() { now.posted } else { given.posted };
+    Some(States { pending, posted, ..given })
 }
 
 fn warn_of_removed_checks(set: &SetRecordType, now: Option<&ListedRecordType>) {
@@ -398,6 +405,15 @@ mod tests {
     #[test]
     fn generated_schema_of_type_files_is_up_to_date() {
         expect_test::expect_file!["../../docs/reference/type-file.schema.json"].assert_eq(&TypeFile::json_schema());
+    }
+
+    #[test]
+    fn meaning_of_states_is_kept() {
+        let given = json!({"field": "status", "first": ["a"], "steps": [{"from": "a", "to": "b"}]});
+        let mut now = given.clone();
+        (now["pending"], now["posted"], now["steps"][0]["match"]) = (json!(["a"]), json!(["b"]), json!(true));
+        let [given, now] = [given, now].map(|states| serde_json::from_value::<Option<States>>(states).unwrap());
+        assert_eq!(kept_states(given, now.clone()), now);
     }
 
     #[test]

@@ -101,7 +101,7 @@ impl StatementCommand {
 }
 
 /// As milliseconds, 20270101 would be in 1970, and "there were none" would be true.
-fn bound(text: &str) -> Result<Timestamp, String> {
+pub fn bound(text: &str) -> Result<Timestamp, String> {
     match text.parse::<u32>() {
         Ok(_) => Err("expected a date with its dashes, such as 2027-01-01".into()),
         Err(_) => parse_time(text),

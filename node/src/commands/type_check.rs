@@ -8,14 +8,17 @@ use std::{
 
 use minidlt_client::{ClientError, api::record_types::fields, counted, submission::input, time::now};
 use minidlt_client_core::sheet::InputRow;
-use minidlt_config::TypeFile;
+use minidlt_config::{TypeFile, load_book};
 use minidlt_import::{Layout, Options, Place, Record, RecordError};
 use minidlt_protocol::{
+    books::{Moves, organisation_of},
     keyed::{Edit, MAX_KEYED_RECORD_BYTES, demands, references},
     limits::MAX_TRANSACTION_BYTES,
     record_type::{Fit, RecordType, Schema},
+    registry::{DefinitionError, MemberStatus, Organisation, Registry},
     transaction::Content,
     types::{Name, RulesVersion},
+    vote::ConsensusMode,
 };
 
 use crate::{
@@ -29,8 +32,8 @@ const MAX_KEYS: usize = 10_000_000;
 
 /// Check a type file, and optionally records, without a network
 ///
-/// Rows are checked as new records, by the latest rules. A referenced type is read from NAME.yaml beside the type file.
-/// Organisations, roles and referenced records are not looked up.
+/// Rows are checked as new records, by the latest rules. Referenced types and books are read from NAME.yaml beside the
+/// type file. Organisations, roles, referenced records, and a book's balances and decimals are not checked for rows.
 #[derive(Debug, clap::Args)]
 pub struct TypeCheck {
     /// The type file, as for `record-type set --from`
@@ -49,6 +52,7 @@ impl TypeCheck {
         let (path, name) = (&self.definition, "unnamed".parse::<Name>().map_err(Failure::usage)?);
         let of = load(path)?;
         of.validate_checks(&name, &targets(path, &of)?).map_err(|error| invalid(path, error))?;
+        check_moves(path, &of, &name)?;
         writeln!(say::out(), "{} is a valid record type", path.display()).map_err(Failure::failed)?;
         let Some(file) = &self.file else { return Ok(()) };
         for (at, one) in of.compiled_checks().map_err(|error| invalid(path, error))?.iter().enumerate() {
@@ -119,6 +123,35 @@ fn targets(path: &Path, of: &RecordType) -> Result<BTreeMap<Name, RecordType>, C
     Ok(found)
 }
 
+/// Checks the moves against the books beside the file, assuming that the organisations exist.
+fn check_moves(path: &Path, of: &RecordType, name: &Name) -> Result<(), ClientError> {
+    let (mut registry, mut name) = (Registry::new(ConsensusMode::Bft, []), name.clone());
+    for one in of.moves() {
+        for name in one.from.iter().chain(&one.to).filter_map(|account| organisation_of(account)) {
+            let (ca, standing) = (String::new(), MemberStatus::Active);
+            registry
+                .organisations
+                .insert(name.clone(), Organisation { name, ca, former_ca: None, standing, revision: 0 });
+        }
+        match load_book(&path.with_file_name(format!("{}.yaml", one.book))) {
+            Ok(book) => {
+                // Only the type of a book's assets may leave the asset out.
+                name = book.assets.clone().filter(|_| one.asset.is_none()).unwrap_or(name);
+                registry.books.insert(one.book.clone(), book);
+            }
+            Err(error) => {
+                say::note(format_args!("the move in book {} and later ones are not checked: {error}", one.book))
+            }
+        }
+    }
+    match of.check_definition(&name, &registry) {
+        Ok(()) | Err(DefinitionError::UnknownBook(_) | DefinitionError::Target(_) | DefinitionError::Stranger(_)) => {
+            Ok(())
+        }
+        Err(error) => Err(invalid(path, error)),
+    }
+}
+
 fn check_record(
     record: &Record,
     (name, of): (&Name, &RecordType),
@@ -138,6 +171,7 @@ fn check_record(
     let Some(rules) = &of.keyed else { return Ok(()) };
     references(rules, &row.content).map_err(|error| here(&error))?;
     let (edit, owner) = (Edit::create(name.clone(), row.content), row.owner.as_ref().unwrap_or(name));
+    Moves::of_edit(rules, &edit, owner).map_err(|error| here(&error))?;
     let key = edit.id(rules, owner).map_err(|error| here(&error))?.name();
     if let Some(other) = keys.get(&key) {
         return Err(here(&format!("{other} has the same key")));
@@ -193,6 +227,20 @@ checks:
         {
             let failure = command(directory.path(), &INVOICE.replace(right, wrong)).run().unwrap_err();
             assert!(failure.code() == 2 && failure.to_string().contains(expected), "{failure}");
+        }
+    }
+
+    #[test]
+    fn moves_are_checked_with_the_books_beside_the_type() {
+        let directory = tempfile::tempdir().unwrap();
+        fs::write(directory.path().join("mass.yaml"), "{decimals: 0, assets: lot}").unwrap();
+        let lot = "{schema: {type: object}, key: [id], fixed: [kg], moves: [{book: mass, to: Farm, amount: /kg}]}";
+        let failure = command(directory.path(), &lot.replace("fixed: [kg], ", "")).run().unwrap_err();
+        assert!(failure.to_string().ends_with(&DefinitionError::OpenAmount.to_string()), "{failure}");
+        for (kg, fits) in [(480, true), (-1, false)] {
+            let file = directory.path().join("lots.jsonl");
+            fs::write(&file, format!(r#"{{"id": "L-1", "kg": {kg}}}"#)).unwrap();
+            assert_eq!(TypeCheck { file: Some(file), ..command(directory.path(), lot) }.run().is_ok(), fits);
         }
     }
 

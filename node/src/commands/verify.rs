@@ -32,8 +32,8 @@ use crate::{
 
 /// Verify the chain of a stopped node, a backup or an archive
 ///
-/// Checks all hashes, links, roots, signatures and the state. Exits with 1 if verification fails, and with 2 if the
-/// ledger is in use. A large state is recomputed on disk, in the checkpoint directory or else in TMPDIR.
+/// Checks all hashes, links, roots, signatures, balances and the state. Exits with 1 if verification fails, and with 2
+/// if the ledger is in use. A large state is recomputed on disk, in the checkpoint directory or else in TMPDIR.
 #[derive(Debug, clap::Args)]
 pub struct Verify {
     /// A node directory, such as network/node0, or an archive; no keys are needed

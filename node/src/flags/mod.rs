@@ -9,5 +9,6 @@ pub mod policy;
 pub mod privacy;
 pub mod proof;
 pub mod settings;
+pub mod table;
 pub mod user;
 pub mod values;

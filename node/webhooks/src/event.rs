@@ -21,9 +21,10 @@ pub const PRIVATE: &str = "private.committed";
 const SHARED: &str = "private.shared";
 const PURGED: &str = "private.purged";
 pub const EMITTED: &str = "contract.emitted";
+pub const MOVED: &str = "balance.moved";
 pub const PROPOSAL: &str = "proposal.waiting";
 pub const ENDED: &str = "proposal.ended";
-pub const KINDS: [&str; 9] = [CREATED, AMENDED, CANCELLED, PRIVATE, SHARED, PURGED, EMITTED, PROPOSAL, ENDED];
+pub const KINDS: [&str; 10] = [CREATED, AMENDED, CANCELLED, PRIVATE, SHARED, PURGED, EMITTED, MOVED, PROPOSAL, ENDED];
 
 /// One thing that a transaction did.
 #[derive(Clone, Copy)]
@@ -32,6 +33,8 @@ pub enum Fact<'a> {
     Record(Option<&'a Name>, &'a Content, &'a [Attachment]),
     /// With the id and the commitment of a private one.
     Edit(&'a Edit, Option<(Hash, &'a PrivateRecord)>),
+    /// An edit in a type with moves. It is an event only if it changes a balance.
+    Moves(&'a Edit),
     Private(Hash, &'a PrivateRecord),
     Share(&'a Share),
     Purge(&'a Purge),
@@ -53,6 +56,8 @@ impl<'a> Fact<'a> {
             private().map(|(id, one)| one.recipients().any(|name| name == own).then_some(Self::Private(id, one)));
         let edits = private().map(|(id, one)| Some(Self::Edit(revisions.get(&id)?, Some((id, one)))));
         let all = Self::public(body, result, own).into_iter().map(Some).chain(commitments).chain(edits);
+        let moves = body.operation.edits().iter().filter(|edit| result.is_ok() && edit.consent.is_some());
+        let all = all.chain(moves.map(Self::Moves).map(Some));
         all.zip(0..).filter_map(|(fact, number)| Some((fact?, number))).collect()
     }
 
@@ -80,6 +85,7 @@ impl<'a> Fact<'a> {
             Self::Record(..) | Self::Edit(Edit { replaces: None, .. }, _) => CREATED,
             Self::Edit(Edit { content: None, .. }, _) => CANCELLED,
             Self::Edit(..) => AMENDED,
+            Self::Moves(_) => MOVED,
             Self::Private(..) => PRIVATE,
             Self::Share(_) => SHARED,
             Self::Purge(_) => PURGED,
@@ -94,7 +100,7 @@ impl<'a> Fact<'a> {
             Self::Record(record_type, content, documents) => {
                 json!({ "type": record_type, "content": content, "documents": documents })
             }
-            Self::Edit(edit, _) => json!({ "type": edit.record_type }),
+            Self::Edit(edit, _) | Self::Moves(edit) => json!({ "type": edit.record_type }),
             Self::Private(id, PrivateRecord { record_type, holders, until, keyed, .. }) => {
                 json!({ "type": record_type, "holders": holders, "until": until, "keyed": keyed, "private_id": id })
             }

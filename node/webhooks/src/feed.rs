@@ -18,7 +18,7 @@ use minidlt_protocol::{
     genesis::Lineage,
     keyed::Edit,
     private::PrivateRecord,
-    registry::{EntryKey, KeyRules, RecordType},
+    registry::{EntryKey, KeyRules, RecordType, Registry},
     transaction::{Body, Operation},
     types::{Hash, Height, Name, Timestamp},
     values::Formats,
@@ -32,6 +32,7 @@ use super::{
     positions::{Cursor, Positions},
     receiver::Receiver,
     status::{TransientError, Work},
+    transfers,
 };
 
 /// Limit: how long an event waits for others to fill its batch.
@@ -54,8 +55,10 @@ pub struct Feed<'a> {
     /// How far the receiver has come when it has the batch, as a place and as a time.
     cursor: Cursor,
     reached: Timestamp,
-    /// Today's rules and formats. Of the rules, only `key` and `common` are used, which never change.
+    /// Today's rules and formats. Of the rules, only the parts that never change are used.
     types: BTreeMap<Name, (KeyRules, Formats)>,
+    /// Only for its books.
+    registry: Registry,
     /// The last block before each recovery.
     recoveries: Vec<Height>,
     /// The node that gave the last receipt.
@@ -77,6 +80,7 @@ impl<'a> Feed<'a> {
             cursor,
             reached,
             types,
+            registry: Lineage::of(&session.user.genesis).founding().registry(),
             recoveries,
             prover,
         }
@@ -160,6 +164,7 @@ impl<'a> Feed<'a> {
                 if receiver.skips(&id) {
                     continue;
                 }
+                let Some(data) = self.data(fact, &body.author.organisation).await else { continue };
                 if receiver.settings.receipt && receipt.is_none() {
                     receipt = Some(self.receipt(transaction).await);
                 }
@@ -170,8 +175,7 @@ impl<'a> Feed<'a> {
                     .map(|text| json!({ "receipt": text }))
                     .unwrap_or_default();
                 receipt.iter_mut().filter(|text| text.len() > REPEATED_RECEIPT_BYTES).for_each(String::clear);
-                let data =
-                    merged([fact.data(), self.revision(fact, (*transaction, position, body)).await, origin, proof]);
+                let data = merged([data, self.revision(fact, (*transaction, position, body)).await, origin, proof]);
                 let sequence = format!("{era:03}-{:020}-{position:05}-{index:05}", height.get());
                 self.add(Event::new(receiver.ledger, id, fact.kind(), created, Some(sequence), data), place).await;
             }
@@ -202,9 +206,24 @@ impl<'a> Feed<'a> {
         self.receiver.reporter.status.send_modify(|status| (status.height, status.reached) = (height, self.reached));
     }
 
+    /// `None` for moves of which no subscription wants a transfer.
+    async fn data(&mut self, fact: Fact<'_>, author: &Name) -> Option<Value> {
+        let (mut data, receiver) = (fact.data(), self.receiver);
+        let Fact::Moves(edit) = fact else { return Some(data) };
+        self.record_type(&edit.record_type).await;
+        let rules = &self.types[&edit.record_type].0;
+        let all = transfers::of((edit, rules, author), &mut self.registry, self.session, &receiver.reporter).await;
+        data["transfers"] = json!(all);
+        receiver.settings.events.iter().any(|one| all.iter().any(|it| one.wants_transfer(fact, it))).then_some(data)
+    }
+
     /// The revision that an edit made; null for other facts.
     async fn revision(&mut self, fact: Fact<'_>, origin: (Hash, u64, &Body)) -> Value {
-        let Fact::Edit(edit, private) = fact else { return Value::Null };
+        let (edit, private) = match fact {
+            Fact::Edit(edit, private) => (edit, private),
+            Fact::Moves(edit) => (edit, None),
+            _ => return Value::Null,
+        };
         let event = RecordEvent::of(edit, &self.record_type(&edit.record_type).await.0, origin);
         match private {
             Some((id, private)) => json!(event.map(|event| event.with_private(id, private))),

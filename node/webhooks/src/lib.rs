@@ -18,6 +18,7 @@ mod secrets;
 mod settings;
 mod status;
 mod subscription;
+mod transfers;
 
 use std::{
     convert::Infallible,

@@ -3,7 +3,14 @@
 use std::slice;
 
 use minidlt_import::Fields;
-use minidlt_protocol::{keyed::Edit, registry::EntryKey, transaction::Content, types::Name, values::Formats};
+use minidlt_protocol::{
+    books::{Transfer, organisation_of},
+    keyed::Edit,
+    registry::EntryKey,
+    transaction::Content,
+    types::Name,
+    values::Formats,
+};
 use minidlt_wire::{
     conditions::{ConditionError, Filter, apply_formats, field_name, meets},
     limits::CONDITIONS,
@@ -11,7 +18,7 @@ use minidlt_wire::{
 use serde::Deserialize;
 use serde_json::json;
 
-use super::event::{AMENDED, CREATED, EMITTED, Fact, KINDS, PRIVATE};
+use super::event::{AMENDED, CREATED, EMITTED, Fact, KINDS, MOVED, PRIVATE};
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, expecting = "an entry of `events`, such as {event: proposal}")]
@@ -24,6 +31,9 @@ struct Entry {
     changed: Option<String>,
     contract: Option<Name>,
     name: Option<Name>,
+    book: Option<Name>,
+    account: Option<String>,
+    asset: Option<String>,
     #[serde(default)]
     private: bool,
 }
@@ -46,6 +56,10 @@ pub struct Subscription {
     contract: Option<Name>,
     /// Of the contract's event.
     name: Option<Name>,
+    book: Option<Name>,
+    /// An organisation includes its sub-accounts.
+    account: Option<String>,
+    asset: Option<String>,
     /// Whether events of records include private ones, with their content.
     private: bool,
 }
@@ -54,7 +68,7 @@ impl TryFrom<Entry> for Subscription {
     type Error = String;
 
     fn try_from(
-        Entry { event, record_type, conditions, changed, contract, name, private }: Entry,
+        Entry { event, record_type, conditions, changed, contract, name, book, account, asset, private }: Entry,
     ) -> Result<Self, String> {
         if !KINDS.iter().any(|kind| covers(&event, kind)) {
             return Err(format!("event: one of {} is expected, or its part before the dot", KINDS.join(", ")));
@@ -66,15 +80,21 @@ impl TryFrom<Entry> for Subscription {
         };
         let is_like = |kind: &str| family(&event) == family(kind);
         let misplaced = [
-            ("type", record_type.is_some() && !is_like(CREATED) && !covers(&event, PRIVATE)),
+            ("type", record_type.is_some() && !is_like(CREATED) && !is_like(MOVED) && !covers(&event, PRIVATE)),
             ("where", !conditions.is_empty() && !is_like(CREATED)),
             ("private", private && !is_like(CREATED)),
             ("changed", changed.is_some() && event != AMENDED),
             ("contract", contract.is_some() && !is_like(EMITTED)),
             ("name", name.is_some() && !is_like(EMITTED)),
+            ("book", book.is_some() && !is_like(MOVED)),
+            ("account", account.is_some() && !is_like(MOVED)),
+            ("asset", asset.is_some() && !is_like(MOVED)),
         ];
         if let Some((setting, _)) = misplaced.iter().find(|(_, is_misplaced)| *is_misplaced) {
             return Err(format!("{setting} cannot be used with {event}; see node/docs/build/webhooks.md"));
+        }
+        if account.as_deref().is_some_and(|account| organisation_of(account).is_none()) {
+            return Err("account: write ORGANISATION or ORGANISATION/NAME".into());
         }
         if conditions.len() > CONDITIONS {
             return Err(format!("where: at most {CONDITIONS} conditions"));
@@ -82,7 +102,8 @@ impl TryFrom<Entry> for Subscription {
         let conditions = conditions.iter().map(|text| text.parse()).collect::<Result<_, _>>();
         let conditions = conditions.map_err(|ConditionError { part, why }| format!("where: {part}: {why}"))?;
         let changed = changed.as_deref().map(field_name).transpose().map_err(|error| format!("changed: {error}"))?;
-        Ok(Self { event, filter: Filter { record_type, conditions }, changed, contract, name, private })
+        let filter = Filter { record_type, conditions };
+        Ok(Self { event, filter, changed, contract, name, book, account, asset, private })
     }
 }
 
@@ -103,10 +124,10 @@ impl Subscription {
         self.private && self.filter.record_type.as_ref().is_none_or(|named| Some(named) == record_type)
     }
 
-    /// The type or contract that it names.
+    /// The type, contract or book that it names.
     pub fn entry(&self) -> Option<EntryKey> {
         let record_type = self.filter.record_type.clone().map(EntryKey::RecordType);
-        record_type.or_else(|| self.contract.clone().map(EntryKey::Contract))
+        record_type.or(self.contract.clone().map(EntryKey::Contract)).or(self.book.clone().map(EntryKey::Book))
     }
 
     /// Why it will probably bring no events, by the fields of its type.
@@ -137,6 +158,14 @@ impl Subscription {
         self.filter.record_type.as_ref().filter(|named| compares && *named == found)
     }
 
+    pub fn wants_transfer(&self, fact: Fact<'_>, Transfer { book, asset, from, to, .. }: &Transfer) -> bool {
+        let mut accounts = from.iter().chain(to).flat_map(|it| it.split('/').take(1).chain([it.as_str()]));
+        self.wants(fact, &Formats::default())
+            && self.book.as_ref().is_none_or(|wanted| wanted == book)
+            && self.asset.as_ref().is_none_or(|wanted| wanted == asset)
+            && self.account.as_deref().is_none_or(|wanted| accounts.any(|account| account == wanted))
+    }
+
     /// `formats` are those of [`Self::compared_type`].
     pub fn wants(&self, fact: Fact<'_>, formats: &Formats) -> bool {
         let mut filter = self.filter.clone();
@@ -150,6 +179,7 @@ impl Subscription {
                         && filter.passes(Some(&edit.record_type), edit.content.as_ref().or(edit.before.as_ref()))
                         && self.changed.as_deref().is_none_or(|field| changes(edit, field, formats))
                 }
+                Fact::Moves(edit) => filter.passes(Some(&edit.record_type), None),
                 Fact::Private(_, private) => filter.passes(private.record_type.as_ref(), None),
                 Fact::Share(_) | Fact::Purge(_) => true,
                 Fact::Emission(contract, event) => is(&self.contract, contract) && is(&self.name, &event.name),

@@ -1,8 +1,12 @@
 //! Times as people read them.
 
+use std::ops::Range;
+
 use crate::types::Timestamp;
 
 pub const DAY_MILLIS: u64 = 86_400_000;
+/// These were meant as seconds, of 2001 and later. As milliseconds they are before 1973, and so before any ledger.
+const SECONDS: Range<u64> = 1_000_000_000..100_000_000_000;
 
 /// RFC 3339 in UTC, such as `2026-03-01T12:00:00.250Z`.
 pub fn rfc3339(time: Timestamp) -> String {
@@ -10,6 +14,60 @@ pub fn rfc3339(time: Timestamp) -> String {
     let (year, month, day) = civil(days);
     let (hours, minutes, seconds) = (millis / 3_600_000, millis / 60_000 % 60, millis / 1000 % 60);
     format!("{year:04}-{month:02}-{day:02}T{hours:02}:{minutes:02}:{seconds:02}.{:03}Z", millis % 1000)
+}
+
+/// Parses a time in one of these forms: RFC 3339; a date alone, which is its midnight UTC; milliseconds since 1970.
+pub fn parse_time(text: &str) -> Result<Timestamp, String> {
+    let Ok(millis) = text.parse() else {
+        return read_rfc3339(text).map(Timestamp::from_millis).ok_or_else(|| {
+            "expected a date such as 2026-12-22, or a time with its zone such as 2026-12-22T10:00:00Z".into()
+        });
+    };
+    let time = Timestamp::from_millis(millis);
+    if !SECONDS.contains(&millis) {
+        return Ok(time);
+    }
+    let meant = rfc3339(time);
+    Err(format!(
+        "as milliseconds since 1970, this is {meant}; if it is in seconds, add 000, or write a date such as 2026-12-22"
+    ))
+}
+
+/// The same, but a date alone is its last millisecond.
+pub fn parse_end(text: &str) -> Result<Timestamp, String> {
+    Ok(parse_time(text)?.plus_millis(numbers(text, "0000-00-00").map_or(0, |_| DAY_MILLIS - 1)))
+}
+
+fn read_rfc3339(text: &str) -> Option<u64> {
+    let (date, time) = text.split_at_checked(10)?;
+    let [year, month, day] = numbers(date, "0000-00-00")?[..] else { return None };
+    let midnight = days(year, month, day)? * DAY_MILLIS;
+    if time.is_empty() {
+        return Some(midnight);
+    }
+    let (time, zone) = match time.strip_suffix('Z') {
+        Some(time) => (time, "+00:00"),
+        None => time.split_at_checked(time.len().checked_sub(6)?)?,
+    };
+    let time = time.strip_prefix(['T', ' '])?;
+    let time = match time.split_once('.') {
+        Some((_, fraction)) if fraction.is_empty() || fraction.contains(|sign: char| !sign.is_ascii_digit()) => {
+            return None;
+        }
+        Some((whole, fraction)) => numbers(&format!("{whole}.{fraction:0<3.3}"), "00:00:00.000")?,
+        None => numbers(time, "00:00").or_else(|| numbers(time, "00:00:00"))?,
+    };
+    let local = midnight + clock(&time)?;
+    match numbers(zone, "+00:00") {
+        Some(ahead) => local.checked_sub(clock(&ahead)?),
+        None => Some(local + clock(&numbers(zone, "-00:00")?)?),
+    }
+}
+
+/// The milliseconds of hours, minutes and, where they are given, seconds and milliseconds.
+fn clock(parts: &[u64]) -> Option<u64> {
+    let units = [(24, 3_600_000), (60, 60_000), (60, 1_000), (1_000, 1)];
+    parts.iter().zip(units).map(|(part, (below, unit))| (*part < below).then_some(part * unit)).sum()
 }
 
 /// Rewrites an RFC 3339 date and time, whose seconds may be left out, as `2026-03-01T12:00:00.25+00:00`. Such texts
@@ -72,6 +130,36 @@ pub fn days(year: u64, month: u64, day: u64) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn time_is_a_date_or_has_a_zone_or_is_in_milliseconds() {
+        let read = |text| parse_time(text).map(rfc3339);
+        for (text, expected) in [
+            ("2026-12-22", "2026-12-22T00:00:00.000Z"),
+            ("2000-02-29", "2000-02-29T00:00:00.000Z"),
+            ("2026-12-22T10:00Z", "2026-12-22T10:00:00.000Z"),
+            ("2026-12-22T10:00:01.250Z", "2026-12-22T10:00:01.250Z"),
+            ("2026-12-22 00:30:00+01:00", "2026-12-21T23:30:00.000Z"),
+            ("2026-12-22T23:30:00-05:30", "2026-12-23T05:00:00.000Z"),
+            ("2026-12-22T10:00:01.5Z", "2026-12-22T10:00:01.500Z"),
+            ("2026-12-22T10:00:01.123999+00:00", "2026-12-22T10:00:01.123Z"),
+            ("1798000000123", "2026-12-23T04:26:40.123Z"),
+            ("0", "1970-01-01T00:00:00.000Z"),
+            ("1", "1970-01-01T00:00:00.001Z"),
+        ] {
+            assert_eq!(read(text).as_deref(), Ok(expected), "{text}");
+        }
+        let ends = ["2026-12-22", "2026-12-22T00:00Z"].map(|text| rfc3339(parse_end(text).unwrap()));
+        assert_eq!(ends, ["2026-12-22T23:59:59.999Z", "2026-12-22T00:00:00.000Z"]);
+        let said = read("1797984000").unwrap_err();
+        assert!(said.contains("this is 1970-01-21T19:26:24.000Z; if it is in seconds, add 000"), "{said}");
+        let bad =
+            ["", "2026-02-29", "2026-00-10", "2026-12-00", "2026-12-22T10:00:00", "2026-12-22T24:00Z", "22.12.2026"];
+        for bad in bad.into_iter().chain(["2026-12-22T10:00:60Z", "2026-12-2é", "1970-01-01T00:00+01:00", "yesterday"])
+        {
+            assert!(read(bad).unwrap_err().starts_with("expected a date such as"), "{bad}");
+        }
+    }
 
     #[test]
     fn rfc3339_dates_follow_the_calendar() {

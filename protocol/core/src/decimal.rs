@@ -2,6 +2,8 @@
 
 use std::{cmp::Ordering, fmt, ops::Neg, str::FromStr};
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 use serde_json::{Number, Value};
 use thiserror::Error;
 
@@ -14,7 +16,8 @@ const QUOTIENT_PLACES: u32 = 18;
 const UNITS_END: u128 = 10u128.pow(MAX_DECIMAL_DIGITS);
 
 /// `units` / 10^`places`. The decimals end in no zero, so equal numbers have equal fields.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, JsonSchema)]
+#[schemars(inline, with = "String", description = "An exact decimal number.")]
 pub struct Decimal {
     units: i128,
     places: u32,
@@ -251,6 +254,19 @@ impl FromStr for Decimal {
         let places = length as i64 - whole.len() as i64 - exponent;
         let [zeros, places] = [-places, places].map(|count| count.clamp(0, u32::MAX.into()) as u32);
         Self::new(text.starts_with('-'), shifted(units, zeros)?, places)
+    }
+}
+
+/// As text, because programs read JSON numbers as floats.
+impl Serialize for Decimal {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
+}
+
+impl<'de> Deserialize<'de> for Decimal {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        String::deserialize(deserializer)?.parse().map_err(D::Error::custom)
     }
 }
 

@@ -70,6 +70,10 @@ impl Frontier {
         self.count
     }
 
+    pub fn peaks(&self) -> &[Hash] {
+        &self.peaks
+    }
+
     pub fn root(&self) -> Hash {
         let root = self.peaks.iter().rev().copied().reduce(|right, left| merkle::inner_hash(&left, &right));
         root.unwrap_or_else(|| merkle::root(&[]))

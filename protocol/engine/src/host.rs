@@ -18,13 +18,14 @@ use minidlt_core::{
     codec,
     content::Content,
     limits::contracts::{
-        BYTES_PER_FUEL, FUEL_PER_GET, FUEL_PER_HOST_CALL, FUEL_PER_KEPT_BYTE, FUEL_PER_KEYED_RECORD, FUEL_PER_RECORD,
-        FUEL_PER_RECORD_BYTE, FUEL_PER_WRITE, MAX_EVENT_BYTES, MAX_EVENTS, MAX_KEY_BYTES, MAX_OUTPUT_BYTES,
-        MAX_RECORD_LOOKS, MAX_TABLE_ELEMENTS, MAX_VALUE_BYTES, MAX_WRITES, MAX_WRITTEN_BYTES,
+        BYTES_PER_FUEL, FUEL_PER_BALANCE, FUEL_PER_GET, FUEL_PER_HOST_CALL, FUEL_PER_KEPT_BYTE, FUEL_PER_KEYED_RECORD,
+        FUEL_PER_RECORD, FUEL_PER_RECORD_BYTE, FUEL_PER_WRITE, MAX_EVENT_BYTES, MAX_EVENTS, MAX_KEY_BYTES,
+        MAX_OUTPUT_BYTES, MAX_RECORD_LOOKS, MAX_TABLE_ELEMENTS, MAX_VALUE_BYTES, MAX_WRITES, MAX_WRITTEN_BYTES,
     },
     types::{Hash, Height, MAX_NAME_CHARS, Name, Timestamp},
 };
 use minidlt_rules::{
+    books::BalanceId,
     contract::Stop,
     keyed::{MAX_RECORD_KEY_BYTES, Moment, RecordId, RecordTable},
     result::Event,
@@ -118,6 +119,7 @@ pub fn link(linker: &mut Linker<Host>) -> HostResult<()> {
     linker.func_wrap(INTERFACE, "range", range)?;
     linker.func_wrap(INTERFACE, "record", record)?;
     linker.func_wrap(INTERFACE, "keyed_record", keyed_record)?;
+    linker.func_wrap(INTERFACE, "balance", balance)?;
     linker.func_wrap(INTERFACE, "emit", emit)?;
     linker.func_wrap(INTERFACE, "fail", fail)?;
     Ok(())
@@ -320,6 +322,32 @@ fn keyed_record(
     }
     let found = call.data().keyed_record.as_ref().and_then(|(_, text)| text.clone());
     give_found(&mut call, found, ptr, cap)
+}
+
+#[expect(clippy::too_many_arguments, reason = "the interface has these")]
+fn balance(
+    mut call: Call<'_>,
+    book: u32,
+    book_len: u32,
+    account: u32,
+    account_len: u32,
+    asset: u32,
+    asset_len: u32,
+    ptr: u32,
+    cap: u32,
+) -> HostResult<i32> {
+    charge(&mut call, FUEL_PER_BALANCE)?;
+    let mut part = |ptr, len, most, what| text(take(&mut call, ptr, len, most, what)?, what);
+    let book = part(book, book_len, MAX_NAME_CHARS, "a book's name")?;
+    let account = part(account, account_len, MAX_RECORD_KEY_BYTES, "an account")?;
+    let asset = part(asset, asset_len, 2 * MAX_RECORD_KEY_BYTES, "an asset")?;
+    let Ok(book) = book.parse::<Name>() else { return give_found(&mut call, None, ptr, cap) };
+    let Host { overlay, context, .. } = call.data();
+    let found = overlay.balance(&BalanceId { book, account, asset }, context.head).map_err(unreadable)?;
+    let json = found.map(|it| {
+        format!(r#"{{"available":"{}","balance":"{}","reserved":"{}"}}"#, it.available(), it.balance, it.reserved)
+    });
+    give_found(&mut call, json.map(Arc::from), ptr, cap)
 }
 
 fn give_found(call: &mut Call<'_>, found: Option<Arc<str>>, ptr: u32, cap: u32) -> HostResult<i32> {

@@ -8,6 +8,11 @@ use minidlt_core::{
     limits::contracts::{BYTES_PER_FUEL, FUEL_PER_RANGE_KEY, MAX_KEY_BYTES, MAX_RANGE},
     types::Name,
 };
+use minidlt_rules::{
+    books::{Balance, BalanceId, BookTable, Journal, OUTSTANDING, organisation_of},
+    keyed::Moment,
+    registry::EntryKey,
+};
 use minidlt_state::{self as state, StateError, StateRow, Writes};
 
 /// Number of rows that are read at once, at first and at most. So little more is read than the call has paid for.
@@ -38,6 +43,8 @@ pub struct Overlay {
     pub version: u64,
     /// What earlier transactions of the block wrote.
     pub block: Writes,
+    /// The balances that they changed.
+    pub books: Journal,
     /// What this transaction wrote.
     pub own: Writes,
 }
@@ -62,7 +69,7 @@ pub struct PageLimits {
 impl Overlay {
     /// An overlay over a version of the stored state, without writes.
     pub fn new(reader: SharedReader, version: u64) -> Self {
-        Self { reader, version, block: Writes::new(), own: Writes::new() }
+        Self { reader, version, block: Writes::new(), books: Journal::default(), own: Writes::new() }
     }
 
     pub fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, StateError> {
@@ -70,6 +77,15 @@ impl Overlay {
             Some(written) => Ok(written.clone()),
             None => state::value(&*self.reader, self.version, key),
         }
+    }
+
+    /// `None` if the book did not exist at `head`, or if the account is malformed.
+    pub fn balance(&self, id: &BalanceId, head: Moment) -> Result<Option<Balance>, StateError> {
+        let is_account = id.account == OUTSTANDING || organisation_of(&id.account).is_some();
+        if !is_account || self.get(&EntryKey::Book(id.book.clone()).to_bytes())?.is_none() {
+            return Ok(None);
+        }
+        self.books.balance(id).map_or_else(|| BookTable::at(&*self.reader, head).balance(id), Ok).map(Some)
     }
 
     /// The entries of a contract from `from` (included) to `to` (excluded). These bounds have no prefix. If the fuel is

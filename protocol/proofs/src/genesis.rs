@@ -20,8 +20,8 @@ use minidlt_core::{
     vote::{ConsensusMode, Synchronise},
 };
 use minidlt_rules::registry::{
-    Entry, Node, OWN_ROLES_SINCE, Organisation, Policy, PolicyEntry, PolicyError, Registry, Role, UnfitRules, User,
-    policies,
+    Book, Entry, Node, OWN_ROLES_SINCE, Organisation, Policy, PolicyEntry, PolicyError, Registry, Role, UnfitRules,
+    User, policies,
 };
 
 pub use self::{
@@ -51,6 +51,9 @@ pub struct Genesis {
     /// The record types with which the network begins. From version 3 of the rules on.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub record_types: BTreeMap<Name, TypeDefinition>,
+    /// The books with which the network begins. From version 4 of the rules on.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub books: BTreeMap<Name, Book>,
     /// Only in a recovery genesis: the network that it carries on. The lists above are then as that one left them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "any_object")]
@@ -101,6 +104,8 @@ pub enum GenesisError {
     Policy { name: Name, reason: PolicyError },
     #[error("record_types: {name}: {reason}")]
     RecordType { name: Name, reason: String },
+    #[error("books: {name}: {reason}")]
+    Book { name: Name, reason: String },
     #[error(transparent)]
     Rules(UnfitRules),
     #[error("{list}: {name} has a key of {kind}, which takes 'rules: {}'", .kind.since())]
@@ -139,7 +144,8 @@ impl Genesis {
         // The check of a genesis refuses a type that does not compile.
         let types = self.record_types.iter();
         let types = types.filter_map(|(name, one)| Some(Entry::RecordType(name.clone(), one.compile().ok()?)));
-        let entries = organisations.chain(nodes).chain(users).chain(policies).chain(types);
+        let books = self.books.iter().map(|(name, book)| Entry::Book(name.clone(), book.clone()));
+        let entries = organisations.chain(nodes).chain(users).chain(policies).chain(types).chain(books);
         let mut registry = Registry::new(self.consensus, entries);
         registry.rules = self.rules;
         registry
@@ -185,6 +191,7 @@ impl Genesis {
     pub fn check_together(&self) -> Result<(), GenesisError> {
         let registry = self.registry();
         self.check_policies(&registry)?;
+        self.check_books(&registry)?;
         self.check_record_types(&registry)?;
         let admin = |name: &&Name| registry.holders(name, Role::Admin.into()) > 0;
         if let Some(name) = registry.active_organisations().find(|name| !admin(name)) {

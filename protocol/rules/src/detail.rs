@@ -90,6 +90,7 @@ pub(crate) const TERMS: &[(&str, &str)] = &[
     ("nodes", "nodes"),
     ("users", "users"),
     ("policies", "policies"),
+    ("books", "books"),
     ("orderers", "orderers"),
     ("contracts", "contracts"),
     ("policy", "policy"),

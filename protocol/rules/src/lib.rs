@@ -5,7 +5,7 @@
 //! ```text
 //! schema ◀─ registry ◀─ governance, contract, record_type, keyed, evidence ◀─ private ◀─ tagged ◀─ transaction
 //! registry ◀─ withdrawal ◀─ transaction ◀─ draft, load, rows, tally      load ◀─ block      registry ◀─ values ◀─ keyed
-//! detail ◀─ schema      private, result ◀─ failure
+//! detail ◀─ schema      private, result ◀─ failure      postings ◀─ keyed, tally
 //! ```
 
 #![forbid(unsafe_code)]
@@ -20,6 +20,7 @@ pub mod governance;
 pub mod keyed;
 pub mod load;
 pub mod optional;
+mod postings;
 pub mod private;
 pub mod record_type;
 pub mod registry;
@@ -31,3 +32,5 @@ pub mod tally;
 pub mod transaction;
 pub mod values;
 pub mod withdrawal;
+
+pub use self::keyed::books;

@@ -278,6 +278,9 @@ impl PrivateRecord {
         }
         self.endorsers(registry).iter().try_for_each(|holder| check_holder(holder, registry))?;
         let Some(name) = &self.record_type else { return Ok(()) };
+        if registry.record_types.get(name).is_some_and(|found| !found.moves().is_empty()) {
+            return Err(keyed::EditRefusal::PrivateMoves.into());
+        }
         let privacy = registry.privacy(name).filter(|_| !self.is_secret());
         if self.readers != privacy.map(|it| it.readers_for(&self.holders, registry)).unwrap_or_default() {
             return Err(PrivateRefused::Readers);

@@ -12,7 +12,10 @@ use serde::{Deserialize, Serialize};
 pub use crate::tagged::PrivateFields;
 use crate::{
     detail::ErrorDetail,
-    keyed::{Document, FieldChange, RecordId, Revision},
+    keyed::{
+        Document, EditConsent, FieldChange, Matching, RecordConsent, RecordId, Revision,
+        books::{Funds, Transfer},
+    },
     registry::SignerRole,
     tagged::{PrivateRevision, ViewedRecord},
     transaction::Refusal,
@@ -63,6 +66,9 @@ pub struct Record {
     /// The ledger's latest revision, if the caller's organisation does not get that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub superseded_by: Option<u64>,
+    /// Only in a type with moves.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub consent: Option<Box<RecordConsent>>,
 }
 
 impl Record {
@@ -78,6 +84,7 @@ impl Record {
             transaction,
             height,
             created,
+            consent,
             ..
         } = revision;
         let (name, RecordId { record_type, key, .. }) = (id.name(), id);
@@ -100,6 +107,7 @@ impl Record {
             readers: Vec::new(),
             private_id: None,
             superseded_by: None,
+            consent,
         }
     }
 }
@@ -165,6 +173,10 @@ pub struct Rows {
     /// Files will be attached, so a row that equals its record is `changed`.
     #[serde(default, skip_serializing_if = "is_false")]
     pub attach: bool,
+    /// In a type with a match step: ignore the state and the step fields of rows without `revision`, and let a party's
+    /// row take that step.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub matching: bool,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
@@ -230,6 +242,20 @@ pub struct ComparedRow {
     /// With `holders` or `private`, for `new` and `changed`: what the operation `private` must have for this row.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub private: Option<PrivateFields>,
+    /// In a type with moves, for `new` and `changed`: what the edit must have as `consent`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub consent: Option<Box<EditConsent>>,
+    /// What the edit would post or reserve.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub transfers: Vec<Transfer>,
+    /// The accounts that it would change.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub funds: Vec<Funds>,
+    /// Why it would fail unless another row funds it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shortfall: Option<Objection>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub matching: Option<Matching>,
 }
 
 /// `new`: there is no such record. `changed`: the record differs. `refused`: the row cannot be loaded. The others are

@@ -70,7 +70,7 @@ use crate::{
     governance::{self, Change, ChangeRefused},
     keyed::{self, Consent, EditRefused},
     record_type,
-    registry::{Check, EntryKey, Privacy, RecordType, Registry, User},
+    registry::{Book, Check, EntryKey, Privacy, RecordType, Registry, User},
 };
 use minidlt_core::{
     crypto::{self, Claim, Domain, PublicKey, Signature, Statement},
@@ -204,6 +204,9 @@ impl Transaction {
             Effect::Revise { .. } => {
                 self.permit_private(registry)?;
                 self.effect.edits().map_or(Ok(()), |edits| revise::permit(edits, registry))?;
+            }
+            Effect::Change(change) if registry.rules < Book::SINCE && change.uses_books() => {
+                return Err(EditRefused::Books(registry.rules).into());
             }
             Effect::Change(change) if registry.rules < Privacy::SINCE && change.is_of_private_type() => {
                 return Err(EditRefused::PrivateTypes(registry.rules).into());

@@ -19,6 +19,10 @@ declare function host_range(
 declare function host_keyed_record(
   kind: usize, kind_len: i32, key: usize, key_len: i32, owner: usize, owner_len: i32, ptr: usize, cap: i32,
 ): i32;
+@external("minidlt_v1", "balance")
+declare function host_balance(
+  book: usize, book_len: i32, account: usize, account_len: i32, asset: usize, asset_len: i32, ptr: usize, cap: i32,
+): i32;
 @external("minidlt_v1", "caller") declare function host_caller(ptr: usize, cap: i32): i32;
 @external("minidlt_v1", "transaction") declare function host_transaction(ptr: usize): void;
 @external("minidlt_v1", "emit")
@@ -132,6 +136,17 @@ export function keyedRecord(recordType: string, key: string, owner: string): str
   if (size < 0) return null;
   let room = new ArrayBuffer(size);
   host_keyed_record(at(kind), kind.byteLength, at(name), name.byteLength, at(whose), whose.byteLength, at(room), size);
+  return String.UTF8.decodeUnsafe(at(room), size);
+}
+
+/** A balance, as JSON text. `null` for an unknown book or a malformed account. From version 4 of the rules on. */
+export function balance(book: string, account: string, asset: string): string | null {
+  let name = utf8(book);
+  let who = utf8(account);
+  let what = utf8(asset);
+  let room = new ArrayBuffer(256); // An amount has at most 32 digits.
+  let size = host_balance(at(name), name.byteLength, at(who), who.byteLength, at(what), what.byteLength, at(room), 256);
+  if (size < 0) return null;
   return String.UTF8.decodeUnsafe(at(room), size);
 }
 

@@ -46,6 +46,11 @@ MINIDLT_HOST(keyed_record)
 int32_t minidlt_keyed_record(const void *type, size_t type_len, const void *key, size_t key_len, const void *owner,
                              size_t owner_len, void *ptr, size_t cap);
 
+/* A balance; an empty account means the amount outstanding. From version 4 of the rules on. */
+MINIDLT_HOST(balance)
+int32_t minidlt_balance(const void *book, size_t book_len, const void *account, size_t account_len, const void *asset,
+                        size_t asset_len, void *ptr, size_t cap);
+
 /* Events. */
 MINIDLT_HOST(emit) void minidlt_emit(const void *name, size_t name_len, const void *data, size_t data_len);
 

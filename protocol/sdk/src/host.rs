@@ -29,6 +29,16 @@ mod raw {
             ptr: *mut u8,
             cap: usize,
         ) -> i32;
+        pub fn balance(
+            book: *const u8,
+            book_len: usize,
+            account: *const u8,
+            account_len: usize,
+            asset: *const u8,
+            asset_len: usize,
+            ptr: *mut u8,
+            cap: usize,
+        ) -> i32;
         pub fn caller(ptr: *mut u8, cap: usize) -> i32;
         pub fn transaction(ptr: *mut u8);
         pub fn height() -> u64;
@@ -69,6 +79,11 @@ pub fn record(id: &[u8; 32], room: &mut [u8]) -> i32 {
 pub fn keyed_record(of: &[u8], key: &[u8], owner: &[u8], room: &mut [u8]) -> i32 {
     let (ptr, cap) = (room.as_mut_ptr(), room.len());
     unsafe { raw::keyed_record(of.as_ptr(), of.len(), key.as_ptr(), key.len(), owner.as_ptr(), owner.len(), ptr, cap) }
+}
+
+pub fn balance(book: &[u8], of: &[u8], asset: &[u8], room: &mut [u8]) -> i32 {
+    let (ptr, cap) = (room.as_mut_ptr(), room.len());
+    unsafe { raw::balance(book.as_ptr(), book.len(), of.as_ptr(), of.len(), asset.as_ptr(), asset.len(), ptr, cap) }
 }
 
 pub fn caller(room: &mut [u8]) -> i32 {

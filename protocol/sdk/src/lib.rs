@@ -36,6 +36,7 @@
 //! |---|---|
 //! | `ledger` | caller, time, records, events |
 //! | `keyed` | records with a key |
+//! | `books` | balances |
 //! | `state` | the contract's own keys and values |
 //! | `json` | arguments and results. Numbers are kept as they are written, and never rounded |
 //! | `amount` | exact amounts of money and goods |
@@ -55,6 +56,7 @@
 pub extern crate alloc;
 
 pub mod amount;
+pub mod books;
 mod export;
 pub mod failure;
 #[cfg(not(target_arch = "wasm32"))]
@@ -89,7 +91,7 @@ pub mod prelude {
     pub use crate::fake::{Ledger, Signers};
     pub use crate::{
         amount::Amount,
-        ensure, export, fail,
+        books, ensure, export, fail,
         failure::{Failure, Result},
         json::{FromJson, Json, ToJson},
         key::{key, prefix},

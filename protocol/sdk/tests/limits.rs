@@ -9,7 +9,7 @@ object! {
     struct Span { from: String, to: String, limit: u32, after: Option<String> }
 }
 
-export!(write, write_many, remove, emit_many, emit_as, answer, give_reason, overflow, look, sizes, who, count_up);
+export!(write, write_many, remove, emit_many, emit_as, answer, give_reason, overflow, look, sizes, who, count_up, free);
 
 fn write(what: Write) -> Result<()> {
     state::put(&what.key, &vec![b'x'; what.bytes as usize]);
@@ -66,6 +66,10 @@ fn look(count: u64) -> Result<()> {
 fn sizes(span: Span) -> Result<Vec<String>> {
     let entries = state::range(&span.from, &span.to).after(&span.after.unwrap_or_default()).limit(span.limit);
     Ok(entries.map(|(key, value)| format!("{key} {}", value.len())).collect())
+}
+
+fn free(account: String) -> Result<Amount<2>> {
+    Ok(books::balance("cash", &account, "EUR")?.available)
 }
 
 fn who(_: ()) -> Result<Json> {
@@ -224,4 +228,15 @@ fn contract_continues_with_the_state_that_is_put() {
 #[should_panic(expected = "an empty value, which could not be proven; delete the key instead")]
 fn state_that_the_ledger_cannot_have_is_not_put() {
     Ledger::new(FUNCTIONS).put("count", "");
+}
+
+#[test]
+fn balance_is_read_from_a_known_book() {
+    let mut ledger = Ledger::new(FUNCTIONS);
+    let free = |ledger: &Ledger, account: &str| ledger.query(&Signers::of("ada@Bank"), "free", &format!("{account:?}"));
+    assert!(free(&ledger, "Bank").unwrap_err().contains("no book 'cash'"));
+    ledger.set_balance("cash", "Bank", "EUR", "100.5", "30");
+    assert_eq!(free(&ledger, "Bank").unwrap().result, r#""70.50""#);
+    assert_eq!(free(&ledger, "Bank/desk").unwrap().result, r#""0.00""#);
+    assert!(free(&ledger, "Bank/").unwrap_err().contains("not an account"));
 }

@@ -30,6 +30,7 @@ pub(super) fn successor(
         users: registry.users.into_values().collect(),
         policies: registry.policies.into_iter().map(policy).collect(),
         record_types: BTreeMap::new(),
+        books: BTreeMap::new(),
         predecessor: Some(predecessor.into()),
     };
     match super::check_unsigned(&successor) {

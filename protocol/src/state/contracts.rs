@@ -139,11 +139,13 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
             reader: self.reader.clone(),
             version: self.head.state_version,
             block: std::mem::take(&mut self.writes),
+            books: std::mem::take(&mut self.books),
             own: Default::default(),
         };
         let call = Call { contract: name.clone(), function, context, fuel, overlay };
-        let CallResult { outcome, fuel, overlay: Overlay { block, own, .. } } = self.engine.run(&compiled, call)?;
-        self.writes = block;
+        let CallResult { outcome, fuel, overlay: Overlay { block, books, own, .. } } =
+            self.engine.run(&compiled, call)?;
+        (self.writes, self.books) = (block, books);
         Ok(match outcome {
             Ok(returned) => {
                 let (keys, has_events) = (own.keys().cloned().collect(), !returned.events.is_empty());

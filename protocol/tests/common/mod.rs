@@ -101,6 +101,7 @@ pub fn genesis(consensus: ConsensusMode) -> Genesis {
         policies: BTreeMap::from([(name("orderers"), Policy::AtLeast { at_least: 3, of: admins.collect() })]),
         predecessor: None,
         record_types: Default::default(),
+        books: Default::default(),
     }
 }
 

@@ -77,6 +77,7 @@ fn keyed_records(engine: &Engine, vectors: &mut Vectors) {
         height: Height::new(1),
         created: NOW,
         previous: Some(Hash::ZERO),
+        consent: None,
     };
     let written = Writes::from([(id("L-1", Some("Org01")).state_key(), Some(codec::encode(&revision)))]);
     let text = r#"(module

@@ -13,6 +13,7 @@ const I64: ValType = ValType::I64;
 type Types = &'static [ValType];
 
 const KEYED_RECORD: &str = "keyed_record";
+const BALANCE: &str = "balance";
 
 const FUNCTIONS: &[(&str, Types, Types)] = &[
     ("input", &[I32, I32], &[I32]),
@@ -23,6 +24,7 @@ const FUNCTIONS: &[(&str, Types, Types)] = &[
     ("range", &[I32, I32, I32, I32, I32, I32, I32], &[I32]),
     ("record", &[I32, I32, I32], &[I32]),
     (KEYED_RECORD, &[I32; 8], &[I32]),
+    (BALANCE, &[I32; 8], &[I32]),
     ("caller", &[I32, I32], &[I32]),
     ("transaction", &[I32], &[]),
     ("height", &[], &[I64]),
@@ -36,7 +38,11 @@ pub const MAX_IMPORTS: u64 = 64;
 
 /// The first version of the rules that has a function of the interface.
 pub fn since(name: &str) -> RulesVersion {
-    if name == KEYED_RECORD { RulesVersion::THIRD } else { RulesVersion::FIRST }
+    match name {
+        KEYED_RECORD => RulesVersion::THIRD,
+        BALANCE => RulesVersion::FOURTH,
+        _ => RulesVersion::FIRST,
+    }
 }
 
 /// The parameters and results of a function of the interface.

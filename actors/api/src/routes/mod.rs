@@ -5,6 +5,7 @@ mod admin;
 mod attachments;
 mod backup;
 mod blocks;
+mod books;
 mod catch_up;
 mod contents;
 mod contracts;
@@ -71,6 +72,7 @@ fn handler(id: &str) -> Route {
         "getRecordHistory" => web::to(records::history::get),
         "getRecordProof" => web::to(records::proof),
         "getStatement" => web::to(statements::of_period),
+        "getBalanceProof" => web::to(statements::of_balance),
         "getRecordStatement" => web::to(statements::of_record),
         "compareRecords" => web::to(records::compare::post),
         "getProposals" => web::to(proposals::list::get),
@@ -84,12 +86,15 @@ fn handler(id: &str) -> Route {
         "listOrganisations" => web::to(registry::organisations),
         "listPolicies" => web::to(registry::policies),
         "listRecordTypes" => web::to(registry::record_types),
+        "listBooks" => web::to(registry::books),
+        "listBalances" => web::to(books::balances),
+        "listMovements" => web::to(books::movements),
         "listContracts" => web::to(registry::contracts),
-        "getUser" | "getNode" | "getOrganisation" | "getPolicy" | "getRecordType" | "getContract" => {
+        "getUser" | "getNode" | "getOrganisation" | "getPolicy" | "getRecordType" | "getBook" | "getContract" => {
             web::to(registry::entry)
         }
         "getUserHistory" | "getNodeHistory" | "getOrganisationHistory" => web::to(history::get),
-        "getPolicyHistory" | "getRecordTypeHistory" | "getContractHistory" => web::to(history::get),
+        "getPolicyHistory" | "getRecordTypeHistory" | "getBookHistory" | "getContractHistory" => web::to(history::get),
         "listDisplayNames" => web::to(display_names::list),
         "setDisplayName" => web::to(display_names::put),
         "getSignIn" => web::to(sign_in::get),

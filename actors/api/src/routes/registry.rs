@@ -8,7 +8,8 @@ use std::future::{Ready, ready};
 use actix_web::{FromRequest, HttpRequest, HttpResponse, dev::Payload, http::header, web};
 use minidlt_protocol::{record_type::RecordType, registry::EntryKey, types::Name};
 use minidlt_wire::{
-    AtHeight, Contracts, EntryQuery, ListedRecordType, NamedEntry, Nodes, Organisations, Policies, RecordTypes, Users,
+    AtHeight, Books, Contracts, EntryQuery, ListedRecordType, NamedEntry, Nodes, Organisations, Policies, RecordTypes,
+    Users,
 };
 
 use super::wait;
@@ -40,6 +41,10 @@ pub async fn policies(state: web::Data<State>) -> HttpResponse {
 
 pub async fn contracts(state: web::Data<State>) -> HttpResponse {
     HttpResponse::Ok().json(Contracts { contracts: named(&state.api.members.registry().contracts) })
+}
+
+pub async fn books(state: web::Data<State>) -> HttpResponse {
+    HttpResponse::Ok().json(Books { books: named(&state.api.members.registry().books) })
 }
 
 fn named<'a, T: Clone + 'a>(entries: impl IntoIterator<Item = (&'a Name, &'a T)>) -> Vec<NamedEntry<T>> {
@@ -85,6 +90,7 @@ fn key(collection: &str, name: &str) -> Result<EntryKey, Problem> {
         "organisations" => part("organisation", name).map(EntryKey::Organisation),
         "policies" => part("policy", name).map(EntryKey::Policy),
         "record-types" => part("record_type", name).map(EntryKey::RecordType),
+        "books" => part("book", name).map(EntryKey::Book),
         "contracts" => part("contract", name).map(EntryKey::Contract),
         _ => Err(Problem::internal("the path names no entry")),
     }

@@ -24,7 +24,7 @@ use minidlt_storage::{
     ledger::{ChangePosition, reader::ReadError},
     vault::Visibility,
 };
-use minidlt_wire::{OCTETS, ProblemKind, RecordStatementQuery, StatementQuery};
+use minidlt_wire::{BalanceProofQuery, OCTETS, ProblemKind, RecordStatementQuery, StatementQuery};
 
 use super::{records::Target, wait};
 use crate::{
@@ -79,10 +79,21 @@ pub async fn of_record(
     .await
 }
 
+pub async fn of_balance(
+    state: web::Data<State>,
+    By(caller): By,
+    book: web::Path<String>,
+    Query(query): Query<BalanceProofQuery>,
+) -> Result<HttpResponse, Problem> {
+    let (book, caller): (Name, _) = (part("book", &book)?, &caller.identity);
+    let (view, span) = (View::new(&state, caller, false)?, query.span(&book));
+    respond(view, caller, &book, move |view| Ok(Writer::balance(&*view, span)?)).await
+}
+
 async fn respond(
     mut view: View,
     caller: &Identity,
-    record_type: &Name,
+    name: &Name,
     begin: impl FnOnce(&mut View) -> Result<Writer, Problem> + Send + 'static,
 ) -> Result<HttpResponse, Problem> {
     let turn = view.node.transfers.wait(caller).await?;
@@ -97,7 +108,7 @@ async fn respond(
     });
     Ok(HttpResponse::Ok()
         .content_type(OCTETS)
-        .insert_header((header::CONTENT_DISPOSITION, format!("attachment; filename=\"{record_type}.statement\"")))
+        .insert_header((header::CONTENT_DISPOSITION, format!("attachment; filename=\"{name}.statement\"")))
         .streaming(pieces))
 }
 
@@ -146,7 +157,9 @@ impl From<WriteError> for Problem {
             WriteError::State(error) => return ReadError::from(error).into(),
             WriteError::NoBlock | WriteError::AfterHead(_) => ProblemKind::NothingCertified,
             WriteError::Unknown(_) | WriteError::NoTally(_) => ProblemKind::NotFound,
-            WriteError::BeforeTally(..) | WriteError::Empty | WriteError::Fields => ProblemKind::BadRequest,
+            WriteError::BeforeTally(..) | WriteError::Empty | WriteError::Fields | WriteError::Span(_) => {
+                ProblemKind::BadRequest
+            }
         };
         Self::new(kind, error.to_string())
     }

@@ -9,6 +9,7 @@ use actix_web::{
 };
 use minidlt_protocol::{
     private::PrivateRefused,
+    state::StateError,
     tagged::HoldingsError,
     transaction::Refusal,
     types::{Hash, Height, Identity},
@@ -270,6 +271,12 @@ impl From<VaultError> for Problem {
     fn from(error: VaultError) -> Self {
         log::error!(error:%; "a private record: {error}");
         Self::internal("private records cannot be read or written; the node's log says why")
+    }
+}
+
+impl From<StateError> for Problem {
+    fn from(error: StateError) -> Self {
+        ReadError::from(error).into()
     }
 }
 

@@ -1,7 +1,10 @@
 //! Tests the API over real TLS connections, with a chain in memory and a fake actor for the rest of the node.
 
 mod batches;
+mod books;
 mod bounds;
+#[path = "../../../../protocol/tests/common/cash.rs"]
+mod cash;
 mod changes;
 mod contracts;
 mod events;

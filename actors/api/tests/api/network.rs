@@ -174,6 +174,7 @@ impl Network {
             )]),
             predecessor: None,
             record_types: Default::default(),
+            books: Default::default(),
         };
         genesis::check(&genesis).unwrap();
         Self { genesis, authorities }

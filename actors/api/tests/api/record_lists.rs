@@ -31,7 +31,7 @@ fn revise(ledger: &mut Ledger, transactions: &[&[&Edit]]) {
 }
 
 /// One value of each item in a list, from all pages.
-async fn all(ledger: &Ledger, path: &str, list: &str, pointer: &str) -> Value {
+pub async fn all(ledger: &Ledger, path: &str, list: &str, pointer: &str) -> Value {
     let (mut found, mut after) = (Vec::new(), String::new());
     loop {
         let page = ledger.found(&format!("{path}&limit=1{after}")).await;

@@ -1,5 +1,7 @@
 //! Tests of the storage from outside. They are one binary, so that RocksDB is linked only once.
 
+#[path = "../../../../protocol/tests/common/cash.rs"]
+mod cash;
 mod contracts;
 mod damage;
 mod evidence;

@@ -13,7 +13,9 @@ use std::{
 
 use minidlt_protocol::{
     block::{CertifiedBlock, DecidedBlock, Head},
+    books::{BalanceId, BookTable},
     crypto::Signature,
+    keyed::Moment,
     state::ExecutionResult,
     transaction::{Content, Operation, SignedTransaction, Transaction, open},
     types::Height,
@@ -36,8 +38,9 @@ use serde_json::json;
 use tempfile::{TempDir, tempdir};
 
 use crate::{
+    cash::{moving, with_cash},
     contracts::{deploy, invoke},
-    support::{BROKER, LAST, Ledger, Network, TRADER, first_bad, identity, key},
+    support::{self, BROKER, LAST, Ledger, Network, TRADER, first_bad, identity, key},
 };
 
 /// The height of [`varied`].
@@ -70,7 +73,7 @@ impl Ledger {
 
     fn summary(&self) -> Summary {
         let transactions = self.blocks.iter().map(|block| block.transactions.len() as u64).sum();
-        Summary { head: self.reader.head(), transactions, rules: self.registry().rules }
+        Summary { head: self.reader.head(), transactions, rules: self.registry().rules, balances: 0 }
     }
 }
 
@@ -323,6 +326,32 @@ fn blocks_from_elsewhere_are_verified_with_their_results() {
 }
 
 /// Checks that the data directory has the ledger and nothing else, and that its node can start on it.
+#[test]
+fn balances_are_recomputed_and_survive_restore_and_recovery() {
+    let mut ledger = Ledger::of(Network::of(with_cash(support::genesis("test")).into()));
+    let revise = |ledger: &mut Ledger, edits| {
+        ledger.add(|network, head| vec![network.signed(head, TRADER, Operation::Revise(edits))]);
+    };
+    revise(&mut ledger, vec![moving("issue", "Org01", "EUR", "100.5"), moving("hold", "Org01/x", "EUR", "30")]);
+    // More than are read at once.
+    revise(&mut ledger, (0..70).map(|n| moving("pay", &format!("Org01/{n}"), "EUR", "1")).collect());
+    revise(&mut ledger, vec![moving("pay", "Org01/uncovered", "EUR", "0.51")]);
+    let expected = Summary { balances: 71, ..ledger.summary() };
+    assert_eq!(verify(&ledger.reader).unwrap(), expected);
+    assert!(expected.to_string().ends_with("; 71 balances recomputed from their records"));
+
+    let (data, blocks) = (tempdir().unwrap(), BlockList::of(&ledger.reader));
+    let restored = restore_blocks(data.path(), &ledger.network.genesis, &identity(1), &blocks, &Options::default());
+    assert_eq!(restored.unwrap().summary, expected);
+
+    let mut recovered = ledger.recovered(&[2, 3]);
+    revise(&mut recovered, vec![moving("pay", "Org01/later", "EUR", "0.5")]);
+    let id = BalanceId::new(&"cash".parse().unwrap(), "Org01", "EUR");
+    let left = BookTable::at(&*recovered.reader.state(), Moment::LATEST).balance(&id).unwrap();
+    assert_eq!(json!(left), json!({"balance": "30", "reserved": "30"}));
+    assert_eq!(verify(&recovered.reader).unwrap().balances, 72);
+}
+
 fn assert_restored(data: &Path, ledger: &Ledger) {
     assert_eq!(names(data), ["ledger"]);
     let settings = Settings::new(data.join("ledger"), ledger.network.genesis.clone(), identity(1));

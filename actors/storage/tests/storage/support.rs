@@ -96,6 +96,7 @@ pub fn genesis(network: &str) -> Genesis {
         policies: [(name("orderers"), orderers)].into(),
         predecessor: None,
         record_types: Default::default(),
+        books: Default::default(),
     };
     genesis::check(&genesis).unwrap();
     genesis

@@ -12,11 +12,11 @@ use serde_json::Value;
 
 use crate::one_of_three;
 
-fn bench(name: &str, duration: &str, extra: &[&str]) -> Value {
+pub fn bench(name: &str, duration: &str, extra: &[&str]) -> Value {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let file = directory.path().join("bench.json");
     run(Command::new(binary())
-        .args(["bench", "--nodes", "4", "--duration", duration, "--json"])
+        .args(["bench", "--duration", duration, "--json"])
         .arg(&file)
         .args(extra)
         .current_dir(directory.path()));

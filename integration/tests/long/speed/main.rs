@@ -11,6 +11,7 @@ mod inbox;
 mod large_state;
 mod loading;
 mod mirror;
+mod moves;
 mod private;
 mod questions;
 

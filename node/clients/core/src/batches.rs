@@ -33,19 +33,23 @@ pub fn waits_for(changes: &[Change]) -> Option<&str> {
 }
 
 /// Puts changes with the same holders and signers together, so that no party holds up another's rows. Each change comes
-/// after those that it refers to.
+/// after those that it refers to or that fund it. Each break is alone.
 pub fn by_parties(changes: Vec<Change>) -> Vec<Vec<Change>> {
     let targets: BTreeSet<_> = changes.iter().flat_map(|change| &change.targets).collect();
     let places = changes.iter().enumerate().filter_map(|(at, one)| Some((*targets.get(one.name.as_ref()?)?, at)));
     let places: BTreeMap<_, _> = places.collect();
-    let named = |change: &Change| change.targets.iter().filter_map(|name| places.get(name).copied()).collect();
+    let rows = BTreeMap::from_iter(changes.iter().enumerate().map(|(at, change)| (change.row, at)));
+    let named = |change: &Change| {
+        let targets = change.targets.iter().filter_map(|name| places.get(name));
+        targets.chain(change.after.iter().filter_map(|row| rows.get(row))).copied().collect()
+    };
     let named: Vec<Vec<usize>> = changes.iter().map(named).collect();
     let (mut batches, mut batch_of, mut latest) = (Vec::new(), vec![0; changes.len()], BTreeMap::new());
     for group in groups(&named) {
         let signers: BTreeSet<_> = group
             .iter()
             .map(|at| &changes[*at])
-            .map(|one| (&one.private.holders, &one.needs, &one.waits_for))
+            .map(|one| (&one.private.holders, &one.needs, &one.waits_for, one.is_break().then_some(one.row)))
             .collect();
         let earliest = group.iter().flat_map(|at| &named[*at]).map(|at| batch_of[*at]).max().unwrap_or(0);
         let batch = latest.get(&signers).copied().filter(|batch| *batch >= earliest).unwrap_or(batches.len());

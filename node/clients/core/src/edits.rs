@@ -10,6 +10,7 @@ use serde::Deserialize;
 
 use crate::{
     error::{Error, Result},
+    funding::Funding,
     host::{Host, KeyedTypes, compare_all},
     private::{agree_on_secret, check_holders, content_of},
     sheet::{Change, fields_of, replaced},
@@ -27,6 +28,11 @@ pub struct HeldEdit {
 impl HeldEdit {
     fn has_private_type(&self, types: &KeyedTypes) -> bool {
         types.get(&self.edit.record_type).is_some_and(|rules| rules.private.is_some())
+    }
+
+    /// An edit that states its consent is left as it is.
+    fn lacks_consent(&self, types: &KeyedTypes) -> bool {
+        self.edit.consent.is_none() && types.get(&self.edit.record_type).is_some_and(|rules| !rules.moves.is_empty())
     }
 
     /// Whether only nodes of the user's organisation may see it.
@@ -55,7 +61,7 @@ impl HeldEdit {
         let mut verdict = compare_all(host, &edit.record_type, asked.clone()).await?.remove(0);
         let reads_refs = |error: &ErrorDetail| error.values.get("rule").is_some_and(|rule| rule.contains("refs"));
         if let Some(refusal) = &verdict.refusal
-            && ((private && refusal.kind == "bad-reference")
+            && (((private || (all.len() > 1 && self.lacks_consent(types))) && refusal.kind == "bad-reference")
                 || (all.len() > 1 && refusal.errors.iter().any(reads_refs)))
         {
             verdict = compare_all(host, &edit.record_type, Rows { skip_references: true, ..asked }).await?.remove(0);
@@ -72,14 +78,16 @@ impl HeldEdit {
         }
         Err(verdict.refusal.map(Error::Refused).unwrap_or_else(|| match verdict.status {
             RowStatus::Cancelled => Error::refused("record-cancelled", "it was cancelled"),
-            _ if private && edit.replaces.is_none() => Error::refused("record-exists", "it exists already"),
+            _ if (private || self.lacks_consent(types)) && edit.replaces.is_none() => {
+                Error::refused("record-exists", "it exists already")
+            }
             RowStatus::Unchanged => Error::refused("no-change", "it already has this content"),
             _ => Error::refused("stale-revision", "it has changed meanwhile; read it again"),
         }))
     }
 }
 
-/// The changes of one transaction. The node checks the private ones, and `commit` gets the secrets that these lack.
+/// The changes of one transaction. The node checks private ones and those with moves. `commit` gets missing secrets.
 pub async fn prepare<H: Host, T>(
     (host, types): (&H, &KeyedTypes),
     edits: &[HeldEdit],
@@ -93,7 +101,7 @@ pub async fn prepare<H: Host, T>(
             && one.edit.before == one.edit.content
             && !one.edit.documents.is_empty()
             && types.get(&one.edit.record_type).is_none_or(|rules| !rules.is_all_private());
-        let mut checked = match one.may_be_private(types) && !only_attaches {
+        let mut checked = match (one.may_be_private(types) && !only_attaches) || one.lacks_consent(types) {
             true => one.compare(host, types, accept_keys, edits).await,
             false => Ok(Change::new(row, one.edit.clone(), ComparedRow::default())),
         };
@@ -104,6 +112,14 @@ pub async fn prepare<H: Host, T>(
         changes.push(Change { row, ..checked? });
     }
     check_holders::<H::Error>(&changes)?;
+    let mut funding = Funding::default();
+    changes.iter().for_each(|change| funding.add(change.row, &change.name, &change.funds));
+    // What an edit with its own consent pays is not known.
+    if let Some(short) = funding.cover(|_, _| ()).pop().filter(|_| edits.iter().all(|one| one.edit.consent.is_none())) {
+        let mut refusal = short.reason.into_objection();
+        refusal.detail = format!("{}: {}", short.name.unwrap_or_default(), refusal.detail);
+        return Err(Error::Refused(refusal));
+    }
     for change in changes.iter_mut().filter(|change| change.is_private() && change.private.keyed.is_none()) {
         agree_on_secret(host, (&change.edit.record_type, &change.private.holders), &commit).await?;
         change.private = edits[change.row].compare(host, types, accept_keys, edits).await?.private;

@@ -9,8 +9,8 @@ use serde::Serialize;
 /// The kind that a host gives a transaction that was committed as failed.
 pub const FAILED: &str = "failed";
 /// The kinds of errors after which rows are compared again.
-const CONFLICTS: [&str; 6] =
-    [FAILED, "record-exists", "stale-revision", "record-cancelled", "not-there", "bad-reference"];
+const CONFLICTS: [&str; 7] =
+    [FAILED, "record-exists", "stale-revision", "record-cancelled", "not-there", "bad-reference", "shortfall"];
 
 pub type Result<T, E> = std::result::Result<T, Error<E>>;
 
@@ -96,6 +96,31 @@ pub enum Reason {
 impl Reason {
     pub fn at(self, row: usize, verdict: &ComparedRow) -> RowError {
         RowError { row, name: verdict.name.clone(), changes: verdict.changes.clone(), reason: self }
+    }
+
+    /// In the words of the client libraries.
+    pub fn into_objection(self) -> Objection {
+        let kind = self.kind().into();
+        let detail = match self {
+            Self::Refused(refusal) => return refusal,
+            Self::DuplicateKey { other } => format!("rows[{other}] has the same key"),
+            Self::SimilarKey { other } => {
+                format!("rows[{other}] has a key that looks the same; correct or accept it")
+            }
+            Self::MissingReference { target } => {
+                format!("it names {target}, which is neither on the ledger nor in a row")
+            }
+            Self::LongCycle { rows, .. } => format!("{rows} rows form a cycle; load them without references first"),
+            Self::Differs {} => "the record differs; to amend it, give amend".into(),
+            Self::NeedsSignatures { people } => format!("it needs {people}; give propose or endorsers"),
+            Self::NoKey {} => "its type has no key; use submit".into(),
+            Self::Overtaken { .. } => "somebody has changed it meanwhile".into(),
+        };
+        Objection { kind, detail, errors: vec![] }
+    }
+
+    pub(crate) fn refused(kind: &str, detail: impl ToString) -> Self {
+        Self::Refused(Objection { kind: kind.into(), detail: detail.to_string(), errors: vec![] })
     }
 
     /// The kind of problem that the API has for it.

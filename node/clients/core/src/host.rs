@@ -15,6 +15,9 @@ use crate::error::{Error, Result};
 /// Time for a node to get the block that another node already has.
 pub const PAUSE_MILLIS: u64 = 300;
 
+/// Limit: most pages of a list. A longer list is an error.
+pub const MAX_PAGES: usize = 4_096;
+
 pub trait Host {
     type Error;
     /// Most private records of a page that wait for their commit at one time.
@@ -50,4 +53,24 @@ pub async fn compare_all<H: Host>(host: &H, record_type: &Name, mut asked: Rows)
         }
     }
     Ok(verdicts)
+}
+
+/// Reads all pages of a list, whose items are in `member`.
+pub(crate) async fn for_each_item<H: Host>(
+    host: &H,
+    (path, member): (&str, &str),
+    mut each: impl FnMut(&Value) -> Result<(), H::Error>,
+) -> Result<(), H::Error> {
+    let (mut after, separator) = (String::new(), if path.contains('?') { '&' } else { '?' });
+    for _ in 0..MAX_PAGES {
+        let page = host.get(&format!("{path}{after}")).await?;
+        page[member].as_array().ok_or(Error::Node("no list"))?.iter().try_for_each(&mut each)?;
+        let Some(next) = page["next"].as_str() else { return Ok(()) };
+        after = format!("{separator}after={}", escaped(next));
+    }
+    Err(Error::Node("a list that does not end"))
+}
+
+pub(crate) fn escaped(text: &str) -> String {
+    text.bytes().fold(String::new(), |query, byte| format!("{query}%{byte:02X}"))
 }

@@ -7,14 +7,18 @@ pub mod batches;
 pub mod differences;
 pub mod edits;
 pub mod error;
+mod funding;
 pub mod host;
 pub mod impact;
+pub mod inbox;
 pub mod load;
 pub mod merge;
 pub mod order;
+pub mod payments;
 pub mod private;
 pub mod proposals;
 pub mod sheet;
+pub mod steps;
 pub mod survey;
 pub mod tasks;
 #[cfg(test)]

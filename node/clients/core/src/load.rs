@@ -15,26 +15,34 @@ use std::{
 
 use futures_util::{StreamExt as _, stream};
 use minidlt_core::types::Name;
-use minidlt_rules::rows::{ComparedRow, Objection, RowStatus};
+use minidlt_rules::{
+    keyed::Matching,
+    rows::{ComparedRow, RowStatus},
+};
 
 use crate::{
     batches::{by_parties, cut, send_all, waits_for},
     error::{Error, Reason, Result},
     host::Host,
+    inbox::Offer,
     order::groups,
     private::agree_on_secret,
-    sheet::{Change, InputRow, Sheet, pages, replaced},
+    sheet::{Change, InputRow, Sheet, pages, replaced, takes_step, waits_for_party},
     survey::{Counts, Plan},
 };
 
 /// Limit: most pages of rows that are being compared or wait for their commit at one time.
 const PAGES_UNDER_WAY: usize = 4;
 /// Limit: rounds in a row in which conflicts let no row be committed. Then the load fails.
-const IDLE_ROUNDS: u32 = 3;
+pub(crate) const IDLE_ROUNDS: u32 = 3;
 /// Limit: bytes of the rows that are in memory to be reordered. A longer file is read several times.
 const REORDERED_BYTES: usize = 16 << 20;
 
 pub type InputRows<'a, E> = Box<dyn Iterator<Item = Result<InputRow, E>> + 'a>;
+
+pub(crate) fn in_memory<'a, E: 'a>(rows: &'a [InputRow]) -> InputRows<'a, E> {
+    Box::new(rows.iter().cloned().map(Ok))
+}
 
 pub struct Load<'a, H: Host> {
     host: &'a H,
@@ -44,6 +52,8 @@ pub struct Load<'a, H: Host> {
     plan: RefCell<Plan>,
     /// The rows that were taken out to be proposed.
     waiting: RefCell<BTreeSet<usize>>,
+    /// The breaks, and the matches that need more people. The caller must propose these after a run.
+    pub breaks: RefCell<Vec<Change>>,
     /// The caller must report these at the end.
     pub unsent: RefCell<Vec<Unsent<H::Error>>>,
     /// The survey's verdicts on the first rows, if the caller kept them. They save a second comparison.
@@ -71,9 +81,9 @@ pub struct Sending {
 
 impl<'a, H: Host> Load<'a, H> {
     pub fn new(host: &'a H, sheet: Sheet, rows: impl Fn() -> InputRows<'a, H::Error> + 'a, mut plan: Plan) -> Self {
-        (plan.counts.new, plan.counts.amended) = (0, 0);
-        let (waiting, unsent, verdicts) = Default::default();
-        Self { host, sheet, rows: Box::new(rows), plan: plan.into(), waiting, unsent, verdicts }
+        plan.counts = plan.skipped;
+        let (waiting, breaks, unsent, verdicts) = Default::default();
+        Self { host, sheet, rows: Box::new(rows), plan: plan.into(), waiting, breaks, unsent, verdicts }
     }
 
     /// The rows that are committed or skipped.
@@ -84,6 +94,18 @@ impl<'a, H: Host> Load<'a, H> {
     /// How many rows are still to be committed.
     pub fn left(&self) -> u64 {
         self.plan.borrow().open.iter().flatten().count() as u64
+    }
+
+    /// Has the proposals signed that equal rows, which are then done.
+    pub async fn sign_waiting<T>(&self, sign: impl AsyncFn(&Offer) -> Result<T, H::Error>) -> Result<Vec<T>, H::Error> {
+        let (offers, mut signed) = (mem::take(&mut self.plan.borrow_mut().offers), Vec::new());
+        for offer in offers {
+            signed.push(sign(&offer).await?);
+            let mut plan = self.plan.borrow_mut();
+            offer.rows.iter().for_each(|row| plan.open[*row] = None);
+            plan.counts.signed += offer.rows.len() as u64;
+        }
+        Ok(signed)
     }
 
     /// Commits the secrets that the holders of new rows lack.
@@ -176,13 +198,16 @@ impl<'a, H: Host> Load<'a, H> {
         for (row, verdict) in rows.into_iter().zip(verdicts) {
             // The user has not seen such a revision, and would undo it.
             let unseen = replaced(&verdict).filter(|revision| Some(*revision) != self.plan.borrow().open[row.number]);
+            // If both parties report at once, the slower one matches.
+            let unseen = unseen.filter(|_| !takes_step(verdict.matching));
             match self.sheet.objection(&row, &verdict).or(unseen.map(|revision| Reason::Overtaken { revision })) {
                 Some(reason) => return Err(Error::Row(reason.at(row.number, &verdict).into())),
                 None if replaced(&verdict).is_some() => {
                     self.check_audience(row.number, &verdict)?;
-                    changes.push(self.sheet.change(row, verdict)?);
+                    let after = self.plan.borrow().links.get(row.number).cloned().unwrap_or_default();
+                    changes.push(Change { after, ..self.sheet.change(row, verdict)? });
                 }
-                None => self.close(row.number, verdict.status),
+                None => self.close(row.number, verdict.status, verdict.matching),
             }
         }
         Ok(changes)
@@ -194,14 +219,13 @@ impl<'a, H: Host> Load<'a, H> {
             return Ok(());
         }
         let detail = "its holders or readers changed during the load; review them, and load it again";
-        let refusal = Objection { kind: "wrong-holders".into(), detail: detail.into(), ..Objection::default() };
-        Err(Error::Row(Reason::Refused(refusal).at(row, verdict).into()))
+        Err(Error::Row(Reason::refused("wrong-holders", detail).at(row, verdict).into()))
     }
 
-    fn close(&self, row: usize, status: RowStatus) {
+    fn close(&self, row: usize, status: RowStatus, matching: Option<Matching>) {
         let mut plan = self.plan.borrow_mut();
         plan.open[row] = None;
-        plan.counts.add(status);
+        plan.counts.add(status, matching, "");
         // It may have been under way when its holders were set aside.
         self.unsent.borrow_mut().retain_mut(|unsent| !unsent.rows.remove(&row) || !unsent.rows.is_empty());
     }
@@ -211,11 +235,15 @@ impl<'a, H: Host> Load<'a, H> {
         let changes = self.changes(page).await?;
         let waits = |batch: &Vec<Change>| waits_for(batch).is_some();
         let taken = if all { changes } else { by_parties(changes).into_iter().filter(waits).flatten().collect() };
-        for change in &taken {
-            self.plan.borrow_mut().open[change.row] = None;
-            self.waiting.borrow_mut().insert(change.row);
-        }
+        taken.iter().for_each(|change| self.take_out(change));
         Ok(taken)
+    }
+
+    fn take_out(&self, change: &Change) {
+        let mut plan = self.plan.borrow_mut();
+        plan.open[change.row] = None;
+        plan.counts.breaks += u64::from(change.is_break());
+        self.waiting.borrow_mut().insert(change.row);
     }
 
     /// Whether a row that is to be proposed refers to one that is still to be committed.
@@ -258,8 +286,12 @@ impl<'a, H: Host> Load<'a, H> {
         let fail = |error| failure.replace(failure.take().into_iter().chain([error]).min_by_key(Error::is_conflict));
         let settle = |part: &[Change], outcome| match outcome {
             Ok(committed) => {
-                for Change { row, edit, .. } in part {
-                    self.close(*row, if edit.replaces.is_some() { RowStatus::Changed } else { RowStatus::New });
+                for Change { row, edit, matching, .. } in part {
+                    self.close(
+                        *row,
+                        if edit.replaces.is_some() { RowStatus::Changed } else { RowStatus::New },
+                        *matching,
+                    );
                 }
                 (*report.borrow_mut())(part, committed);
             }
@@ -270,6 +302,8 @@ impl<'a, H: Host> Load<'a, H> {
         };
         let send = async |page: Result<Vec<InputRow>, H::Error>| match async { self.changes(page?).await }.await {
             Ok(mut changes) => {
+                let breaks = changes.extract_if(.., |change| waits_for_party(change.matching, &change.waits_for));
+                self.breaks.borrow_mut().extend(breaks.inspect(|change| self.take_out(change)));
                 changes.retain(|change| !blocked.contains(&change.row));
                 let (batches, most) = (by_parties(changes), self.sheet.rows_per_transaction(most));
                 send_all(cut(&batches, most), (at_once, true), &continues, &commit, &settle).await;

@@ -12,15 +12,13 @@ use crate::{
     batches::send_all,
     differences::fingerprint,
     error::{Error, Result},
-    host::Host,
+    host::{Host, for_each_item},
     private::attachments,
     sheet::{Change, Sheet},
 };
 
 /// Limit: most proposals about which one command asks a node at one time.
 pub const UNDER_WAY: usize = 4;
-/// Limit: most pages of a list of proposals. A longer list is an error.
-pub const MAX_PAGES: usize = 4_096;
 
 /// Makes a proposal of each part, until one fails. A replacement must stay a single proposal.
 pub async fn propose<E>(
@@ -42,16 +40,18 @@ pub async fn skip_proposed<H: Host>(
     changes: &mut Vec<Change>,
     reveal: impl Fn(&Value) -> Value,
 ) -> Result<Vec<(Value, Vec<usize>)>, H::Error> {
-    let mut own = folder(host, "yours", author).await?;
+    let author = json!(author);
+    let mut own = list(host, "/v1/proposals?folder=yours", |one| one["author"] == author).await?;
     if !sheet.options.force {
         // The ledger itself knows committed keyed records. A file with a single record is never half done.
         let may_be_half_done = changes.len() > 1 && !is_keyed;
         let counts = |outcome: &Value| outcome == "declined" || (outcome == "committed" && may_be_half_done);
+        // Records without a key may have signed another's proposal instead.
+        let is_own =
+            |one: &Value| one["author"] == author || (!is_keyed && items(&one["endorsers"]).any(|it| *it == author));
+        let ended = list(host, "/v1/proposals?folder=ended", |one| is_own(one) && counts(&one["ended"]["outcome"]));
         // The last ones are matched first.
-        own.splice(
-            ..0,
-            folder(host, "ended", author).await?.into_iter().filter(|one| counts(&one["ended"]["outcome"])),
-        );
+        own.splice(..0, ended.await?);
     }
     let held = stream::iter(&own).map(|listed| held_by(host, listed, &reveal)).buffered(UNDER_WAY);
     let (mut proposed, mut found) = (BTreeMap::<_, Vec<usize>>::new(), vec![Vec::new(); own.len()]);
@@ -73,16 +73,18 @@ pub async fn skip_proposed<H: Host>(
     Ok(own.into_iter().zip(found).filter(|(_, rows)| !rows.is_empty()).collect())
 }
 
-async fn folder<H: Host>(host: &H, name: &str, author: &Identity) -> Result<Vec<Value>, H::Error> {
-    let (mut all, mut after, author) = (Vec::new(), String::new(), json!(author));
-    for _ in 0..MAX_PAGES {
-        let page = host.get(&format!("/v1/proposals?folder={name}{after}")).await?;
-        let listed = page["proposals"].as_array().ok_or(Error::Node("no list of proposals"))?;
-        all.extend(listed.iter().filter(|proposal| proposal["author"] == author).cloned());
-        let Some(next) = page["next"].as_str() else { return Ok(all) };
-        after = next.bytes().fold("&after=".into(), |query, byte| format!("{query}%{byte:02X}"));
-    }
-    Err(Error::Node("a list of proposals that does not end"))
+pub(crate) async fn list<H: Host>(
+    host: &H,
+    path: &str,
+    is_wanted: impl Fn(&Value) -> bool,
+) -> Result<Vec<Value>, H::Error> {
+    let mut all = Vec::new();
+    let add = |one: &Value| {
+        all.extend(is_wanted(one).then(|| one.clone()));
+        Ok(())
+    };
+    for_each_item(host, (path, "proposals"), add).await?;
+    Ok(all)
 }
 
 /// The fingerprint of each row of a proposal.
@@ -124,6 +126,6 @@ pub fn private_rows(proposal: &Value) -> impl Iterator<Item = (&Value, &Value)> 
     records.zip(items(&proposal["contents"]).chain(proposal.get("content").filter(|content| !content.is_null())))
 }
 
-fn items(list: &Value) -> impl Iterator<Item = &Value> {
+pub(crate) fn items(list: &Value) -> impl Iterator<Item = &Value> {
     list.as_array().into_iter().flatten()
 }

@@ -4,16 +4,18 @@ use std::{collections::BTreeSet, iter};
 
 use minidlt_core::{content::Content, limits::MAX_BATCH_RECORDS, private::Attachment, types::Name};
 use minidlt_rules::{
-    keyed::{Edit, FieldChange},
+    books::{Funds, Moves},
+    keyed::{Edit, FieldChange, Matching, matching_row},
     registry::KeyRules,
     rows::{COMPARED_ROWS, ComparedRow, NeededSigner, PrivateFields, Record, RowStatus, Rows, SheetRow},
+    values::Formats,
 };
 use serde::Deserialize;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::{
     error::{Error, Reason, Result},
-    host::{Host, compare_all},
+    host::{Host, KeyedTypes, compare_all},
     merge::{Column, OWNER, REVISION, complete, merge},
 };
 
@@ -48,6 +50,12 @@ pub struct Options {
     pub amend: Amend,
     /// The files that belong to the only record.
     pub attachments: Vec<Attachment>,
+    /// The user's organisation, if rows may sign equal proposals.
+    #[serde(skip)]
+    pub signer: Option<Name>,
+    /// Whether rows that need other people are refused.
+    #[serde(skip)]
+    pub is_alone: bool,
 }
 
 /// Which rows may amend their records.
@@ -85,6 +93,10 @@ pub struct Change {
     pub private: PrivateFields,
     /// Whether it may share a transaction even if it is private.
     pub is_batched: bool,
+    pub matching: Option<Matching>,
+    pub(crate) funds: Vec<Funds>,
+    /// The rows that it must not precede.
+    pub(crate) after: Vec<usize>,
     /// The names of the records that other rows may have to create first.
     pub(crate) targets: Vec<String>,
     /// Whether it must share a transaction with the next change.
@@ -93,9 +105,29 @@ pub struct Change {
 
 impl Change {
     pub fn new(row: usize, edit: Edit, verdict: ComparedRow) -> Self {
-        let ComparedRow { name, changes: fields, needs, waits_for, awaits, follows, private, .. } = verdict;
+        let ComparedRow { name, changes: fields, needs, waits_for, awaits, follows, private, matching, funds, .. } =
+            verdict;
+        let edit = Edit { consent: edit.consent.or(verdict.consent), ..edit };
         let (private, targets) = (private.unwrap_or_default(), [awaits, follows].concat());
-        Self { row, edit, name, fields, needs, waits_for, private, targets, is_batched: false, is_tied: false }
+        Self {
+            row,
+            edit,
+            name,
+            fields,
+            needs,
+            waits_for,
+            private,
+            targets,
+            matching,
+            funds,
+            after: vec![],
+            is_batched: false,
+            is_tied: false,
+        }
+    }
+
+    pub fn is_break(&self) -> bool {
+        self.matching == Some(Matching::Break) && !self.waits_for.is_empty()
     }
 
     pub fn is_private(&self) -> bool {
@@ -145,6 +177,14 @@ impl Sheet {
             false if self.options.holders.is_some() => 1,
             false => wanted,
         }
+    }
+
+    pub(crate) fn types(&self) -> KeyedTypes {
+        [(self.record_type.clone(), self.options.rules.clone())].into()
+    }
+
+    pub(crate) fn is_matching(&self) -> bool {
+        self.options.rules.match_steps().next().is_some()
     }
 
     pub(crate) fn is_batched(&self) -> bool {
@@ -202,7 +242,16 @@ impl Sheet {
     fn question(&self, rows: Vec<SheetRow>, private: bool) -> Rows {
         let Options { holders, fields, force, accept_keys, .. } = self.options.clone();
         let (holders, fields) = (holders.unwrap_or_default(), fields.map(Vec::from_iter));
-        Rows { rows, fields, insist: force, accept_keys, holders, private, ..Rows::default() }
+        Rows {
+            rows,
+            fields,
+            insist: force,
+            accept_keys,
+            holders,
+            private,
+            matching: self.is_matching(),
+            ..Rows::default()
+        }
     }
 
     fn completed(&self, row: &SheetRow, verdict: &ComparedRow) -> Option<SheetRow> {
@@ -224,28 +273,55 @@ impl Sheet {
     pub(crate) fn objection(&self, row: &InputRow, verdict: &ComparedRow) -> Option<Reason> {
         let amend = self.options.amend;
         let may_amend = amend == Amend::All || (amend == Amend::Named && row.given.revision.is_some());
+        let is_report =
+            verdict.matching == Some(Matching::Match) || waits_for_party(verdict.matching, &verdict.waits_for);
         match verdict.status {
             RowStatus::Refused => Some(Reason::Refused(verdict.refusal.clone().unwrap_or_default())),
             _ if verdict.name.is_none() => Some(Reason::NoKey {}),
-            RowStatus::Changed if !may_amend => Some(Reason::Differs {}),
+            RowStatus::Changed if !may_amend && !is_report => Some(Reason::Differs {}),
+            RowStatus::Changed if takes_step(verdict.matching) && self.states_moves(row, verdict) != Some(true) => {
+                Some(Reason::refused("bad-move", "the record has moves that the row does not state; add their fields"))
+            }
+            _ if self.options.is_alone && !verdict.waits_for.is_empty() => {
+                Some(Reason::refused("policy-not-met", format!("it needs {}; propose it", verdict.waits_for)))
+            }
             _ => None,
         }
     }
 
+    /// A match must not consent to amounts that only the other party wrote, in fields that the table lacks.
+    fn states_moves(&self, row: &InputRow, verdict: &ComparedRow) -> Option<bool> {
+        let (rules, edit) = (&self.options.rules, self.change::<()>(row.clone(), verdict.clone()).ok()?.edit);
+        let id = edit.id(rules, edit.owner.as_ref()?).ok()?;
+        let [given, signed] = [&row.given.content, &edit.content?].map(|content| Moves::of(rules, &id, content).ok());
+        Some(given?.transfers == signed?.transfers)
+    }
+
     /// The change of a row that is new or changed. All new values come from the row, and none from the node.
     pub(crate) fn change<E>(&self, row: InputRow, verdict: ComparedRow) -> Result<Change, E> {
-        let Options { fields, columns, attachments, .. } = &self.options;
+        let Options { fields, columns, attachments, rules, .. } = &self.options;
+        let is_matching = self.is_matching() && row.given.revision.is_none();
         if row.given.revision.is_some_and(|named| Some(named) != replaced(&verdict)) {
             return Err(Error::Node("another revision"));
         }
         let edit = match (verdict.status, &verdict.current) {
+            (RowStatus::New, _) if is_matching => {
+                let content = matching_row(rules, None, row.given.content.to_json().map_err(Error::unfit)?, false);
+                Edit::create(self.record_type.clone(), Content::from_json(&content))
+            }
             (RowStatus::New, _) => Edit::create(self.record_type.clone(), row.given.content),
             (_, Some(current)) if current.record_type == self.record_type => {
                 let both = current.content.to_json().ok().zip(row.given.content.to_json().ok());
                 let (before, given) = both.ok_or(Error::Node("a record that cannot be read"))?;
                 let mut content = merge(&before, given, columns, fields.as_ref());
+                if is_matching {
+                    content = matching_row(rules, Some(&before), content, takes_step(verdict.matching));
+                }
                 for field in &verdict.kept {
                     if let Some((new, old)) = content.get_mut(field).zip(before.get(field)) {
+                        if !is_respelled(old, new) {
+                            return Err(Error::Node("a value that differs from the row's"));
+                        }
                         new.clone_from(old);
                     }
                 }
@@ -258,12 +334,35 @@ impl Sheet {
     }
 }
 
+/// Whether any schema could make two values equal.
+fn is_respelled(old: &Value, new: &Value) -> bool {
+    match (old, new) {
+        (Value::Array(old), Value::Array(new)) => {
+            old.len() == new.len() && old.iter().zip(new).all(|(old, new)| is_respelled(old, new))
+        }
+        (Value::Object(old), Value::Object(new)) => {
+            old.len() == new.len()
+                && old.iter().all(|(name, old)| new.get(name).is_some_and(|new| is_respelled(old, new)))
+        }
+        _ => ["decimal", "date-time"].iter().any(|it| Formats::of(&json!({ "format": it })).are_equal("", old, new)),
+    }
+}
+
+pub(crate) fn takes_step(matching: Option<Matching>) -> bool {
+    matches!(matching, Some(Matching::Match | Matching::Break))
+}
+
+/// Whether a row is a break, or a match that needs more people. These are proposed without being asked for.
+pub(crate) fn waits_for_party(matching: Option<Matching>, waits_for: &str) -> bool {
+    takes_step(matching) && !waits_for.is_empty()
+}
+
 /// The edit that gives a record this content, or cancels it.
 pub fn replacement(current: &Record, content: Option<&Value>) -> Edit {
     let (owner, replaces, before) =
         (Some(current.owner.clone()), Some(current.revision), Some(current.content.clone()));
     let (record_type, content) = (current.record_type.clone(), content.map(Content::from_json));
-    Edit { record_type, owner, replaces, before, content, documents: vec![] }
+    Edit { record_type, owner, replaces, before, content, documents: vec![], consent: None }
 }
 
 /// The revision that a row would replace: 0 for a new one, and `None` if there is nothing to do.

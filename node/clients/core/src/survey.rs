@@ -4,16 +4,21 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use minidlt_core::types::Name;
-use minidlt_rules::rows::{COMPARED_ROWS, ComparedRow, Objection, RowStatus};
+use minidlt_rules::{
+    keyed::Matching,
+    rows::{COMPARED_ROWS, ComparedRow, RowStatus},
+};
 use serde::Serialize;
 use sha2::{Digest as _, Sha256};
 
 use crate::{
     audience::{Audience, Audiences, outsiders},
     error::{Reason, Result, RowError},
+    funding::Funding,
     host::Host,
+    inbox::{Inbox, Offer},
     order::groups,
-    sheet::{InputRow, Sheet, pages, replaced},
+    sheet::{InputRow, Sheet, pages, replaced, waits_for_party},
 };
 
 /// How many rows are of each kind.
@@ -27,11 +32,28 @@ pub struct Counts {
     pub outdated: u64,
     /// Their records had this content, and are cancelled.
     pub cancelled: u64,
+    #[serde(skip_serializing_if = "is_zero")]
+    pub matched: u64,
+    #[serde(skip_serializing_if = "is_zero")]
+    pub breaks: u64,
+    /// They sign proposals of others.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub signed: u64,
+    /// Those of the new and unchanged rows that wait for another party's.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub unmatched: u64,
+}
+
+fn is_zero(count: &u64) -> bool {
+    *count == 0
 }
 
 impl Counts {
-    pub(crate) fn add(&mut self, status: RowStatus) {
+    pub(crate) fn add(&mut self, status: RowStatus, matching: Option<Matching>, waits_for: &str) {
+        self.unmatched += u64::from(matching == Some(Matching::Unmatched));
         match status {
+            _ if matching == Some(Matching::Match) => self.matched += 1,
+            _ if waits_for_party(matching, waits_for) => self.breaks += 1,
             RowStatus::New => self.new += 1,
             RowStatus::Changed => self.amended += 1,
             RowStatus::Unchanged => self.unchanged += 1,
@@ -42,7 +64,14 @@ impl Counts {
     }
 
     pub fn total(&self) -> u64 {
-        self.new + self.amended + self.unchanged + self.outdated + self.cancelled
+        self.new
+            + self.amended
+            + self.unchanged
+            + self.outdated
+            + self.cancelled
+            + self.matched
+            + self.breaks
+            + self.signed
     }
 }
 
@@ -50,7 +79,10 @@ impl std::fmt::Display for Counts {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let any = |count: u64, what: &str| if count == 0 { String::new() } else { format!(", {count} {what}") };
         write!(f, "{} new{}, {} unchanged", self.new, any(self.amended, "amended"), self.unchanged)?;
-        write!(f, "{}{}", any(self.outdated, "amended since the export"), any(self.cancelled, "cancelled before"))
+        write!(f, "{}{}", any(self.outdated, "amended since the export"), any(self.cancelled, "cancelled before"))?;
+        let breaks = any(self.breaks, if self.breaks == 1 { "break" } else { "breaks" });
+        let unmatched = any(self.unmatched, "unmatched").replace(',', ";");
+        write!(f, "{}{breaks}{}{unmatched}", any(self.matched, "matched"), any(self.signed, "signed"))
     }
 }
 
@@ -58,6 +90,12 @@ impl std::fmt::Display for Counts {
 #[derive(Debug, Default)]
 pub struct Plan {
     pub counts: Counts,
+    /// Only of the rows that need nothing.
+    pub(crate) skipped: Counts,
+    /// The waiting proposals that rows sign.
+    pub offers: Vec<Offer>,
+    /// The first row that is proposed only on request, with the people whom it needs.
+    pub waits_for: Option<(usize, String)>,
     /// Of the private rows that are new or changed.
     pub audiences: Audiences,
     /// The parties that private rows newly name, and that will not hold them.
@@ -67,11 +105,34 @@ pub struct Plan {
     /// For each row that is new or changed, the revision of its record: 0 if there is none.
     pub(crate) open: Vec<Option<u64>>,
     pub(crate) sizes: Vec<usize>,
-    /// The rows that each row refers to. Empty if no row refers to another.
+    /// The rows that each row refers to, or follows for its funds. Empty if there are none.
     pub(crate) links: Vec<Vec<usize>>,
 }
 
 impl Plan {
+    pub(crate) fn offered(&self) -> BTreeSet<usize> {
+        self.offers.iter().flat_map(|offer| &offer.rows).copied().collect()
+    }
+
+    fn link(&mut self, row: usize, to: usize) {
+        self.links.resize(self.open.len(), Vec::new());
+        self.links[row].push(to);
+    }
+
+    /// Counts an acceptable row that signs no proposal.
+    fn add(&mut self, row: usize, verdict: &ComparedRow, funding: &mut Funding) {
+        let &ComparedRow { status, matching, ref waits_for, .. } = verdict;
+        self.counts.add(status, matching, waits_for);
+        if self.open[row].is_none() {
+            self.skipped.add(status, matching, waits_for);
+        } else if !waits_for_party(matching, waits_for) {
+            funding.add(row, &verdict.name, &verdict.funds);
+            if !waits_for.is_empty() && self.waits_for.as_ref().is_none_or(|(first, _)| row < *first) {
+                self.waits_for = Some((row, waits_for.clone()));
+            }
+        }
+    }
+
     /// The holders of each row that is private, and new or changed.
     pub(crate) fn holders(&self) -> Vec<Option<&Vec<Name>>> {
         let mut all = vec![None; self.open.len()];
@@ -110,13 +171,21 @@ pub async fn survey<H: Host>(
 ) -> Result<Plan, H::Error> {
     let (mut plan, mut references, mut held) = (Plan::default(), Vec::new(), Vec::new());
     let (mut names, mut plain_names) = (BTreeMap::new(), BTreeMap::new());
+    let types = sheet.types();
+    let (mut funding, mut inbox, mut candidates) = (Funding::default(), None::<Inbox>, Vec::new());
     let compare = async |page: Result<Vec<InputRow>, H::Error>| -> Result<_, H::Error> {
         let rows = page?;
-        Ok(sheet.compare(host, &rows).await?.into_iter().zip(rows))
+        Ok(sheet.compare(host, &rows).await?.into_iter().zip(rows).collect::<Vec<_>>())
     };
     // The node compares one page while the next is read.
     let mut compared = stream::iter(pages(rows, usize::MAX)).map(compare).buffered(2);
     while let Some(page) = compared.try_next().await? {
+        let may_wait = |it: &ComparedRow| !it.waits_for.is_empty() || (sheet.is_matching() && it.current.is_some());
+        if let (Some(own), None) = (&sheet.options.signer, &inbox)
+            && page.iter().any(|(verdict, _)| may_wait(verdict))
+        {
+            inbox = Some(Inbox::read(host, &sheet.record_type, &types, own).await?);
+        }
         for (verdict, row) in page {
             plan.open.push(replaced(&verdict));
             plan.sizes.push(row.bytes());
@@ -134,24 +203,41 @@ pub async fn survey<H: Host>(
                 (_, Some(other)) => Some(Reason::SimilarKey { other }),
                 _ => sheet.objection(&row, &verdict),
             };
-            let is_acceptable = reason.is_none();
-            match reason {
-                Some(reason) => refuse(reason.at(row.number, &verdict)),
-                None => plan.counts.add(verdict.status),
-            }
-            if is_acceptable && replaced(&verdict).is_some() {
+            let may_accept_break = sheet.is_matching() && matches!(reason, Some(Reason::Differs {}));
+            let may_sign = (reason.is_none() || may_accept_break) && replaced(&verdict).is_some();
+            let is_candidate = match &mut inbox {
+                Some(inbox) if may_sign => inbox.add(&sheet.change(row.clone(), verdict.clone())?),
+                _ => false,
+            };
+            let is_acceptable = reason.is_none() && !is_candidate;
+            if (is_acceptable || is_candidate) && replaced(&verdict).is_some() {
                 plan.add_private::<H::Error>(sheet, row.number, &verdict)?;
             }
-            if is_acceptable && !sheet.is_private() && verdict.private.is_some() {
+            match reason {
+                _ if is_candidate => candidates.push((row.number, verdict.clone(), reason)),
+                Some(reason) => refuse(reason.at(row.number, &verdict)),
+                None => plan.add(row.number, &verdict, &mut funding),
+            }
+            if (is_acceptable || is_candidate) && !sheet.is_private() && verdict.private.is_some() {
                 held.push((row.number, verdict.name.clone()));
             }
             each(row, verdict, is_acceptable);
         }
     }
+    plan.offers = inbox.map(Inbox::offers).unwrap_or_default();
+    let offered = plan.offered();
+    plan.counts.signed = offered.len() as u64;
+    for (row, verdict, reason) in candidates {
+        match reason {
+            _ if offered.contains(&row) => funding.add(row, &verdict.name, &verdict.funds),
+            Some(reason) => refuse(reason.at(row, &verdict)),
+            None => plan.add(row, &verdict, &mut funding),
+        }
+    }
+    funding.cover(|row, to| plan.link(row, to)).into_iter().for_each(&mut refuse);
     for (row, name, target, is_needed) in references {
         if let Some(target) = names.get(&digest(&target)) {
-            plan.links.resize(plan.open.len(), Vec::new());
-            plan.links[row].push(*target);
+            plan.link(row, *target);
         } else if is_needed {
             refuse(RowError { row, name, changes: vec![], reason: Reason::MissingReference { target } });
         }
@@ -159,8 +245,7 @@ pub async fn survey<H: Host>(
     // Most likely the holders of the new rows were forgotten.
     for (row, name) in held.into_iter().filter(|_| plan.counts.new > 0 && !sheet.options.force) {
         let detail = "it is private, and the new rows would be public; name their holders, or load them separately";
-        let refusal = Objection { kind: "held-privately".into(), detail: detail.into(), ..Objection::default() };
-        refuse(RowError { row, name, changes: vec![], reason: Reason::Refused(refusal) });
+        refuse(RowError { row, name, changes: vec![], reason: Reason::refused("held-privately", detail) });
     }
     let holders = plan.holders();
     for cycle in groups(&plan.links) {

@@ -1,5 +1,7 @@
 //! The vectors and the failures of a load, against a small model of a node.
 
+mod books;
+
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
@@ -48,23 +50,32 @@ struct Node {
     rival: Option<Value>,
 }
 
+fn run(
+    mut sheet: Value,
+    task: Value,
+    rows: &Value,
+    mut answer: impl FnMut(&Value) -> Result<Value, &'static str>,
+) -> Value {
+    (sheet["type"], sheet["author"]) = ("lot".into(), author());
+    let start = json!({"sheet": sheet, "task": task, "rows": rows, "seed": Hash::ZERO, "now": 0});
+    let mut machine = read::<Start>(&start).machine();
+    let (mut step, mut open) = (machine.step(), Vec::new());
+    while step["done"].is_null() && step["failed"].is_null() {
+        open.extend(read::<Vec<Value>>(&step["requests"]));
+        // The latest first: replies may come in any order.
+        let request = open.pop().expect("a task that has not ended waits for a reply");
+        let reply = match answer(&request) {
+            Ok(answer) => json!({"id": request["id"], "ok": answer.to_string()}),
+            Err(kind) => json!({"id": request["id"], "error": kind}),
+        };
+        step = machine.resume(read(&json!({"replies": [reply], "now": 0})));
+    }
+    step
+}
+
 impl Node {
-    fn run(&mut self, mut sheet: Value, task: Value, rows: &Value) -> Value {
-        (sheet["type"], sheet["author"]) = ("lot".into(), author());
-        let start = json!({"sheet": sheet, "task": task, "rows": rows, "seed": Hash::ZERO, "now": 0});
-        let mut machine = read::<Start>(&start).machine();
-        let (mut step, mut open) = (machine.step(), Vec::new());
-        while step["done"].is_null() && step["failed"].is_null() {
-            open.extend(read::<Vec<Value>>(&step["requests"]));
-            // The latest first: replies may come in any order.
-            let request = open.pop().expect("a task that has not ended waits for a reply");
-            let reply = match self.answer(&request) {
-                Ok(answer) => json!({"id": request["id"], "ok": answer.to_string()}),
-                Err(kind) => json!({"id": request["id"], "error": kind}),
-            };
-            step = machine.resume(read(&json!({"replies": [reply], "now": 0})));
-        }
-        step
+    fn run(&mut self, sheet: Value, task: Value, rows: &Value) -> Value {
+        run(sheet, task, rows, |request| self.answer(request))
     }
 
     fn load(&mut self, sheet: Value, rows: &Value) -> Value {

@@ -119,6 +119,20 @@ class Fetching(InFolder):
         self.assertEqual((self.path.read_bytes(), self.path.stat().st_mode & 0o777), (TRADES, 0o600))
         self.assertEqual([path for _, path, _ in foreign.requests], ["/v1/status"])
 
+    def test_balance_is_proven_only_as_it_was_asked_for(self):
+        vectors = json.loads((Path(__file__).parents[4] / "protocol/tests/balances.json").read_bytes())
+        node = self.node(b64decode(vectors["files"]["statement"]))
+        asked = {"book": "cash", "path": self.path, "account": "Org01", "asset": "EUR"}
+        asked |= {"since": "2023-11-14T22:13:22Z", "at": moment(1_700_000_004_000)}
+        with Ledger(replace(user(node), genesis=vectors["genesis"])) as ledger:
+            proof = ledger.balance_proof(**asked)
+            for other in {"book": "gold"}, {"account": ""}, {"asset": "USD"}, {"since": None}, {"at": "2023-11-14"}:
+                with self.assertRaisesRegex(BadProof, "not the one that was asked for", msg=other):
+                    ledger.balance_proof(**asked | other)
+        self.assertEqual(proof.details["closing"], {"balance": "1800", "reserved": "50"})
+        self.assertEqual((sum(one["amount"] for one in proof.movements()), list(proof.records())), (-200, []))
+        self.assertNotIn("type", proof.details)
+
     def test_answer_to_another_question_is_not_kept(self):
         later = {name: self.question[name] + timedelta(milliseconds=1) for name in ("since", "until")}
         others = [{"since": later["since"]}, {"until": later["until"]}, {"since": None}, {"organisation": None}]

@@ -153,7 +153,7 @@ async function verifyProof(text: string, { text: from, network }: Genesis): Prom
 async function verifyStatement(file: File, { text, network }: Genesis): Promise<Finding> {
   const [statement, sheet] = await checkStatement(file, await verifier, text);
   const shown = showStatement(statement, sheet, network.name);
-  return { shown, statement, ...(sheet.hasDocuments && { evidence: statement }) };
+  return "follows" in statement ? { shown, statement, ...(sheet.hasDocuments && { evidence: statement }) } : { shown };
 }
 
 async function showDocuments(evidence: readonly Evidence[]): Promise<HTMLElement[]> {

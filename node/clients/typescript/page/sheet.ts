@@ -1,6 +1,6 @@
-/** The records of a statement as a table. */
+/** The records or movements of a statement as a table. */
 
-import type { StatementEntry, StatementRecord } from "../src/proofs/statement.js";
+import type { ProvenMovement, StatementEntry, StatementRecord } from "../src/proofs/statement.js";
 import { type Numbers, Totals } from "./totals.js";
 
 /** Limit: most records that are kept to be shown. The export has all. */
@@ -11,19 +11,26 @@ export const MAX_FIELDS = 100;
 const CURRENCIES = new Set<unknown>(Intl.supportedValuesOf("currency"));
 const BEFORE = ["time", "action", "name", "revision"];
 const AFTER = ["other", "documents", "holders", "destroyed", "author", "block", "transaction"];
+const MOVEMENT = ["time", "type", "key", "owner", "revision", "counterparty", "amount", "balance", "reserved"];
 
 export class Sheet {
   count = 0;
   hasDocuments = false;
   hasMoreFields = false;
-  readonly first: (readonly [StatementEntry, StatementRecord])[] = [];
+  title: "Records" | "Movements" = "Records";
+  readonly first: (StatementEntry | ProvenMovement)[] = [];
   readonly totals = new Totals();
   readonly #fields = new Set<string>();
 
-  add(entry: StatementEntry): void {
+  add(entry: StatementEntry | ProvenMovement): void {
+    if ("amount" in entry) {
+      this.title = "Movements";
+      if (this.count++ < MAX_ROWS) this.first.push(entry);
+      return;
+    }
     this.hasDocuments ||= entry.documents.length > 0;
     for (const record of entry.records) {
-      if (this.count++ < MAX_ROWS) this.first.push([entry, record]);
+      if (this.count++ < MAX_ROWS) this.first.push({ ...entry, records: [record] });
       const fields = fieldsOf(record.content) ?? [];
       for (const [field] of fields) {
         if (this.#fields.size < MAX_FIELDS) this.#fields.add(field);
@@ -38,12 +45,20 @@ export class Sheet {
   }
 
   get columns(): string[] {
+    if (this.title === "Movements") return [...MOVEMENT, "block", "transaction"];
     const isTaken = (field: string) => BEFORE.includes(field) || AFTER.includes(field);
     return [...BEFORE, ...[...this.#fields].map((field) => (isTaken(field) ? `content.${field}` : field)), ...AFTER];
   }
 
-  /** Returns a value for each of the columns. */
-  row(entry: StatementEntry, { action, name, revision, content }: StatementRecord): unknown[] {
+  /** Each has a value for each of the columns. */
+  rows(entry: StatementEntry | ProvenMovement): unknown[][] {
+    if ("records" in entry) return entry.records.map((record) => this.#row(entry, record));
+    const { created, after, height } = entry;
+    const cells: Record<string, unknown> = { ...entry, ...after, time: created.toISOString(), block: height };
+    return [this.columns.map((column) => cells[column])];
+  }
+
+  #row(entry: StatementEntry, { action, name, revision, content }: StatementRecord): unknown[] {
     const { created, documents, private: privacy, author, height, transaction } = entry;
     const fields = fieldsOf(content);
     const [values, others] = [new Map(fields), fields?.filter(([field]) => !this.#fields.has(field))];

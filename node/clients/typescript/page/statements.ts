@@ -2,7 +2,7 @@
 
 import { cellOf, headingOf, lineOf } from "../src/encoding/csv.js";
 import { visible } from "../src/proofs/explanation.js";
-import { type PeriodSummary, Statement, beginPass, piecesOf } from "../src/proofs/statement.js";
+import { type PeriodSummary, type Statement, beginPass, piecesOf, verifiedFile } from "../src/proofs/statement.js";
 import type { Verifier } from "../src/proofs/verifier.js";
 import { create, element } from "./dom.js";
 import { MAX_FIELDS, Sheet } from "./sheet.js";
@@ -13,6 +13,8 @@ const BEGINNING = "minidlt statement ";
 const CELL_CHARACTERS = 200;
 const LINES_AT_ONCE = 1000;
 
+type Verified = ReturnType<typeof verifiedFile<File>>;
+
 const number = (count: number) => count.toLocaleString("en");
 
 export async function isStatement(file: File): Promise<boolean> {
@@ -20,15 +22,11 @@ export async function isStatement(file: File): Promise<boolean> {
 }
 
 /** Reads it once. What is gathered on the way is returned only if all of it holds. */
-export async function checkStatement(
-  file: File,
-  verifier: Verifier,
-  genesis: string,
-): Promise<[Statement<File>, Sheet]> {
+export async function checkStatement(file: File, verifier: Verifier, genesis: string): Promise<[Verified, Sheet]> {
   const begin = () => beginPass(verifier, genesis);
   const [pass, sheet] = [await begin(), new Sheet()];
   for await (const piece of withProgress(file)) for (const entry of pass.read(piece, true)) sheet.add(entry);
-  return [new Statement(pass.end(), file, begin, () => withProgress(file)), sheet];
+  return [verifiedFile(pass.end(), file, begin, () => withProgress(file)), sheet];
 }
 
 /** The browser draws the page while it reads the next piece. */
@@ -47,7 +45,7 @@ async function* withProgress(file: File): AsyncGenerator<Uint8Array, void> {
   }
 }
 
-export function showStatement(statement: Statement<File>, sheet: Sheet, network: string): HTMLElement[] {
+export function showStatement(statement: Verified, sheet: Sheet, network: string): HTMLElement[] {
   const { says, caveats, network: id } = statement.summary;
   const limits = [...caveats, "It is not proven that what the records say is true."];
   const facts = create("dl", [
@@ -59,7 +57,8 @@ export function showStatement(statement: Statement<File>, sheet: Sheet, network:
       limits.map((sentence) => create("p", visible(sentence))),
     ),
   ]);
-  const proven = create("p", visible(`${says.charAt(0).toUpperCase()}${says.slice(1)}.`));
+  // The name of an account keeps its case.
+  const proven = create("p", visible(`${says.replace(/^all /, "All ").replace(/^there /, "There ")}.`));
   return [proven, facts, ...(sheet.count > 0 ? [...showTotals(sheet), ...showRecords(statement, sheet)] : [])];
 }
 
@@ -78,9 +77,9 @@ function showTotals({ totals, hasMoreFields }: Sheet): HTMLElement[] {
   return [heading, table("Totals", columns, rows), create("p", how + more, "hint")];
 }
 
-function showRecords(statement: Statement<File>, sheet: Sheet): HTMLElement[] {
+function showRecords(statement: Verified, sheet: Sheet): HTMLElement[] {
   const clipped = (text: string) => (text.length > CELL_CHARACTERS ? `${text.slice(0, CELL_CHARACTERS)} …` : text);
-  const rows = sheet.first.map(([entry, record]) => sheet.row(entry, record).map((value) => clipped(cellOf(value))));
+  const rows = sheet.first.flatMap((entry) => sheet.rows(entry)).map((row) => row.map(cellOf).map(clipped));
   const isUsed = (_: unknown, at: number) => rows.some((row) => row[at] !== "");
   const shown = rows.map((row) => row.filter(isUsed));
   const part = `Showing the first ${rows.length} of ${number(sheet.count)}. The export contains all of them.`;
@@ -94,8 +93,8 @@ function showRecords(statement: Statement<File>, sheet: Sheet): HTMLElement[] {
       .catch((error: unknown) => `An error occurred: ${String(error)}`)
       .then((text) => ([button.ariaDisabled, outcome.textContent] = ["false", text]));
   });
-  const records = table("Records", sheet.columns.filter(isUsed), shown);
-  return [create("h4", "Records"), records, said, create("p", [button, outcome])];
+  const records = table(sheet.title, sheet.columns.filter(isUsed), shown);
+  return [create("h4", sheet.title), records, said, create("p", [button, outcome])];
 }
 
 function table(label: string, columns: readonly string[], rows: readonly (readonly string[])[]): HTMLElement {
@@ -110,19 +109,19 @@ function table(label: string, columns: readonly string[], rows: readonly (readon
 }
 
 /** The file is given only after the statement has held once more. Returns what to say of it. */
-async function save(statement: Statement<File>, sheet: Sheet): Promise<string> {
+async function save(statement: Verified, sheet: Sheet): Promise<string> {
   // A browser may move these to its disk.
   const parts: Blob[] = [];
   const lines = [headingOf(sheet.columns)];
   for await (const entry of statement.entries()) {
-    for (const record of entry.records) lines.push(lineOf(sheet.row(entry, record)));
+    for (const row of sheet.rows(entry)) lines.push(lineOf(row));
     if (lines.length >= LINES_AT_ONCE) parts.push(new Blob([lines.splice(0).join("")]));
   }
   const [download, href] = [`${statement.file.name}.csv`, URL.createObjectURL(new Blob([...parts, ...lines]))];
   Object.assign(document.createElement("a"), { download, href }).click();
   // The browser has begun to read it by then.
   setTimeout(() => URL.revokeObjectURL(href), 60_000);
-  return `${download} contains all records. Text that a spreadsheet would run as a formula is prefixed with an apostrophe.`;
+  return `${download} contains all ${sheet.title.toLowerCase()}. Text that a spreadsheet would run as a formula is prefixed with an apostrophe.`;
 }
 
 /** Tells of each two periods of one tally that stand next to each other whether they fit. */

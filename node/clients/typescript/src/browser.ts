@@ -29,16 +29,20 @@ export {
   Unreachable,
   Untrusted,
 } from "./errors.js";
+export type { BalancesOptions, Book } from "./keyed/book.js";
 export * as edits from "./keyed/edits.js";
-export type { CompareOptions, LoadOptions, LoadReport, Preview } from "./keyed/load.js";
+export type { CompareOptions, LoadOptions, LoadReport, Payment, Preview } from "./keyed/load.js";
 export type { Edit, Fields, KeyedRecord } from "./keyed/record.js";
 export type {
   AsOf,
+  Break,
   LinksOptions,
   KeyedRecords,
   ListOptions,
   PrivateOption,
   RevisionEvent,
+  StepOptions,
+  StepReport,
   TypeDefinition,
 } from "./keyed/records.js";
 export { FUEL, Ledger } from "./ledger.js";
@@ -58,14 +62,17 @@ export { type Hidden, type HideOptions, type Keep, type Opening, hide, verifyOpe
 export { Proof, networkOf, verify } from "./proofs/proof.js";
 export { type RecordProof, verifyRecord } from "./proofs/record-proof.js";
 export type {
+  BalanceProof,
+  BalanceSummary,
   HistorySummary,
   PeriodSummary,
+  ProvenMovement,
   Statement,
   StatementEntry,
   StatementRecord,
   StatementSummary,
 } from "./proofs/statement.js";
-export { type ReadOptions, findDocuments, verifyStatement } from "./proofs/statement-file.js";
+export { type ReadOptions, findDocuments, verifyBalance, verifyStatement } from "./proofs/statement-file.js";
 export type { Proven, ProvenEntry, ProvenFields, ProvenRecord, ProvenTransaction } from "./proofs/verifier.js";
 export { type DraftChange, changesOf } from "./proposals/changes.js";
 export { verifyNote } from "./proposals/note.js";
@@ -73,7 +80,7 @@ export type { Parties, Per, ProposeAllOptions, RowsResult } from "./proposals/pa
 export type { Folder, ProposalResult, ProposalsQuery, ProposeOptions } from "./proposals/proposals.js";
 export type { Block, ContractEvent, Found, Kinds, Outcome, PrivateRecord, Transaction } from "./queries/model.js";
 export type { Condition, Search } from "./queries/search.js";
-export type { PeriodOptions, StatementOptions } from "./queries/statements.js";
+export type { BalanceProofOptions, PeriodOptions, StatementOptions } from "./queries/statements.js";
 export * as refusals from "./refusals.js";
 export type { SubmitAllOptions } from "./submissions/bulk.js";
 export type { Custody, Kept } from "./submissions/checkpoint.js";

@@ -3,7 +3,7 @@
 import { platform } from "#platform";
 
 import type * as api from "./api.js";
-import { fromBase64, fromHex, toHex } from "./encoding/bytes.js";
+import { fromBase64, fromHex, toBase64, toHex } from "./encoding/bytes.js";
 import { Encoded, compareNames, encode } from "./encoding/cbor.js";
 import { checked, documentsIn, withDocuments } from "./encoding/documents.js";
 import { askedJson, memberAsWritten, parseJson, parseWithFloats, writeJson } from "./encoding/json.js";
@@ -12,7 +12,9 @@ import { contentToSend, copyOf, rootOf } from "./encoding/private-content.js";
 import { privateIdsOf, privateRecordsIn } from "./encoding/rows.js";
 import { type Member, type Signer, sign, signAny } from "./encoding/transaction.js";
 import { isBytes } from "./encoding/values.js";
-import { LedgerError, type Refused, Untrusted } from "./errors.js";
+import { BadDraft, LedgerError, type Refused, Untrusted } from "./errors.js";
+import { Book } from "./keyed/book.js";
+import type { Payment } from "./keyed/load.js";
 import { Privacy } from "./keyed/privacy.js";
 import type { Edit, Fields } from "./keyed/record.js";
 import { KeyedRecords } from "./keyed/records.js";
@@ -35,8 +37,8 @@ import {
   type SubmitOptions,
 } from "./options.js";
 import type { Node, User } from "./platform.js";
-import { Proof, disclose, networkOf } from "./proofs/proof.js";
-import type { Statement } from "./proofs/statement.js";
+import { Proof, ask, disclose, networkOf } from "./proofs/proof.js";
+import type { BalanceProof, Statement } from "./proofs/statement.js";
 import {
   PROPOSE_ALL_OPTIONS,
   type Parties,
@@ -68,14 +70,14 @@ import {
 } from "./queries/model.js";
 import { networkCheck } from "./queries/network-check.js";
 import { type Search, conditionsOf, find } from "./queries/search.js";
-import { type PeriodOptions, fetchPeriod } from "./queries/statements.js";
+import { type BalanceProofOptions, type PeriodOptions, fetchBalance, fetchPeriod } from "./queries/statements.js";
 import { type StreamOptions, follow } from "./queries/stream.js";
 import { NotFound, ReceiptNotReady } from "./refusals.js";
 import { Bulk, type SubmitAllOptions } from "./submissions/bulk.js";
 import { type Custody, type Kept, readCheckpoint } from "./submissions/checkpoint.js";
 import { Draft } from "./submissions/draft.js";
 import { type Committed, Submission, neverCommitted } from "./submissions/submission.js";
-import { type Files, readAttachments } from "./submissions/upload.js";
+import { readAttachments } from "./submissions/upload.js";
 import type { BatchOptions } from "./support/batch.js";
 import { known } from "./support/option-names.js";
 import { pause } from "./support/pause.js";
@@ -94,6 +96,7 @@ const KEYS: Readonly<Record<keyof Kinds, string>> = {
   policies: "policy",
   "record-types": "record-type",
   contracts: "contract",
+  books: "book",
 };
 
 /** In milliseconds. A node may still be asked for it. */
@@ -159,27 +162,26 @@ export class Ledger {
     const { recordType, privateTo, keepForMs } = options;
     if (privateTo !== undefined) return this.#signPrivateRecord(record, { ...options, privateTo }, lifetimeMs);
     if (keepForMs !== undefined) throw new TypeError("only private records have a retention period: give privateTo");
-    const signed = await this.#signPublic(recordOf(record, recordType), record, options, lifetimeMs);
-    await this.#privacy.checkPublic(recordType);
-    return signed;
+    const check = this.#privacy.recordCheck(recordType);
+    return this.#signPublic(recordOf(record, recordType), record, options, lifetimeMs, check);
   }
 
-  /** Signs an operation, with its attachments as documents. */
+  /** Signs an operation, with its attachments as documents, if its record passes `check`. */
   async #signPublic(
     operation: Operation,
     record: unknown,
     { attachments = [], endorsers }: Pick<SubmitOptions, "attachments" | "endorsers">,
-    lifetimeMs: Lifetime = this.#lifetimeMs,
+    lifetimeMs: Lifetime,
+    check?: (record: unknown) => Promise<void>,
   ): Promise<Submission> {
-    if (attachments.length === 0) return this.#sign(operation, record, endorsers, lifetimeMs);
-    let files: Files = new Map();
-    const documents = async () => {
-      const read = await readAttachments(attachments);
-      files = read.files;
+    let custody: Custody | undefined;
+    const prepare = async () => {
+      const [read] = await Promise.all([readAttachments(attachments), check?.(record)]);
+      if (read.attachments.length > 0) custody = { holders: [], files: read.files };
       return read.attachments;
     };
-    const signed = await sign(this.#theSigner(), operation, lifetimeMs, endorsers, documents);
-    return new Submission(signed, this.#connection, this.#receipts, record, { holders: [], files });
+    const signed = await sign(this.#theSigner(), operation, lifetimeMs, endorsers, prepare);
+    return new Submission(signed, this.#connection, this.#receipts, record, custody);
   }
 
   /**
@@ -195,12 +197,8 @@ export class Ledger {
     const { recordType } = known(options, SUBMIT_ALL_OPTIONS);
     // Each character or byte would be a record.
     if (typeof records === "string" || isBytes(records)) throw new TypeError("a list of records is expected: parse it");
-    let check: Promise<void> | undefined;
-    const signed = async (record: unknown) => {
-      const submission = await this.#sign(recordOf(record, recordType), record);
-      await (check ??= this.#privacy.checkPublic(recordType));
-      return submission;
-    };
+    const check = this.#privacy.recordCheck(recordType, Array.isArray(records) ? (records as unknown[]) : []);
+    const signed = (one: unknown) => this.#signPublic(recordOf(one, recordType), one, {}, this.#lifetimeMs, check);
     return new Bulk(this.#connection, signed, options).start(records);
   }
 
@@ -234,19 +232,9 @@ export class Ledger {
     return new Submission(signed, this.#connection, this.#receipts, record, custody);
   }
 
-  async #sign(
-    operation: Operation,
-    record: unknown,
-    endorsers?: readonly Member[],
-    lifetimeMs: Lifetime = this.#lifetimeMs,
-  ): Promise<Submission> {
-    const signed = await sign(this.#theSigner(), operation, lifetimeMs, endorsers);
-    return new Submission(signed, this.#connection, this.#receipts, record);
-  }
-
   // Proposals
 
-  /** Signs a record as `submit` does, and sends nothing of it. `propose` takes the result. */
+  /** Signs a record as `submit` does, and submits nothing. `propose` takes the result. */
   async draft(record: unknown, options: RecordDraftOptions = {}): Promise<Draft> {
     const lifetimeMs = this.#proposals.lifetimeOr(known(options, RECORD_DRAFT_OPTIONS).lifetimeMs);
     return Draft.ofKept((await this.#signRecord(record, options, lifetimeMs)).kept, this.user.genesis);
@@ -257,6 +245,7 @@ export class Ledger {
    * submit it. A private one stays with its holders.
    *
    * An operation, such as `{ revise: [edits.cancel(lot)] }`, is signed first, with `attachments` as its documents.
+   * If the same edits already wait for the user's signature, that proposal is signed instead.
    */
   async propose(
     what: Draft | Operation,
@@ -269,8 +258,21 @@ export class Ledger {
       what,
       { attachments: attachments ?? [] },
       this.#proposals.lifetimeOr(lifetimeMs),
+      others.replaces === undefined ? (id) => this.#proposals.sign(id) : undefined,
     );
+    if (!(signed instanceof Submission)) return signed;
     return this.#proposals.propose(await Draft.ofKept(signed.kept, this.user.genesis), others);
+  }
+
+  /** Returns what the user's organisation pays and receives by a draft, now or upon a later step. Show this to signers. */
+  async payments({ network, signed }: Draft): Promise<Payment[]> {
+    const { record_types } = await this.#privacy.types();
+    const types = Object.fromEntries(
+      record_types.flatMap(({ name, keyed }) => (keyed ? [[name, keyed] as const] : [])),
+    );
+    const { organisation } = this.user.identity;
+    const payments = { network, transaction: toBase64(signed.item), organisation, types };
+    return ((await ask({ payments }, BadDraft)) as { payments: Payment[] }).payments;
   }
 
   /** Returns how long a proposal waits by default: 14 days, or one before version 3 of the rules. */
@@ -439,6 +441,8 @@ export class Ledger {
         this.#signer = undefined;
         throw error;
       });
+    // A check may fail before anybody waits for it.
+    this.#signer.catch(() => undefined);
     return this.#signer;
   }
 
@@ -447,6 +451,11 @@ export class Ledger {
   /** Returns the records of a type with a key, to load, read and amend them. */
   records<Content extends object = Fields>(type: string, options: RecordsOptions = {}): KeyedRecords<Content> {
     return new KeyedRecords(this.#table(type, known(options, { privateTo: true })));
+  }
+
+  /** Returns a book, to set it and to read its balances. */
+  book(name: string): Book {
+    return new Book({ connection: this.#connection, send: this.send.bind(this) }, name);
   }
 
   #table(type: string, { privateTo }: RecordsOptions): Table {
@@ -494,12 +503,13 @@ export class Ledger {
     return Draft.ofKept((await this.#signOperation({ revise: edits }, options, lifetimeMs)).kept, this.user.genesis);
   }
 
-  /** Signs any operation. Edits that may be private go through the client core. */
-  async #signOperation(
+  /** Signs any operation. Edits that may be private or have moves go through the client core. */
+  async #signOperation<Other = never>(
     operation: Operation,
     options: Pick<SubmitOptions, "attachments" | "endorsers">,
     lifetime: Lifetime = this.#lifetimeMs,
-  ): Promise<Submission> {
+    signInstead?: (proposal: string) => Promise<Other>,
+  ): Promise<Submission | NoInfer<Other>> {
     const edits = (operation.revise ?? []) as readonly Edit[];
     const first = edits[0];
     if (!first) return this.#signPublic(operation, operation, options, lifetime);
@@ -508,12 +518,14 @@ export class Ledger {
     const [text, types, isHeld] = [writeJson(edits), edits.map(({ type }) => type), edits.some((one) => one.holders)];
     const { endorsers = [] } = options;
     const { attachments, files } = await readAttachments(options.attachments);
-    if (isHeld || (await this.#privacy.hasAny(types))) {
+    const isCompared = isHeld || (await this.#privacy.needComparing(types));
+    if (isCompared || signInstead) {
       const table = this.#table(first.type, {});
-      const prepared = await table.prepare(parseWithFloats(text) as Edit[], attachments);
-      return table.session.sign(prepared, { endorsers, files, lifetimeMs: await lifetime });
+      const prepared = await table.prepare(parseWithFloats(text) as Edit[], attachments, signInstead !== undefined);
+      if (prepared.waiting && signInstead) return signInstead(prepared.waiting);
+      if (isCompared) return table.session.sign(prepared, { endorsers, files, lifetimeMs: await lifetime });
     }
-    await this.#privacy.runChecks(types, text);
+    await this.#privacy.runChecks(types, `{"revise":${text}}`);
     const encoded = new Encoded(encode(withDocuments(published, attachments)));
     const signed = await signAny(this.#theSigner(), encoded, lifetime, endorsers);
     const custody = files.size > 0 ? { holders: [], files } : undefined;
@@ -669,6 +681,13 @@ export class Ledger {
   statement(type: string, options: PeriodOptions): Promise<Statement<Blob | string>>;
   statement(type: string, options: PeriodOptions = {}): Promise<Statement<Blob | string>> {
     return fetchPeriod({ user: this.user, connection: this.#connection }, type, options);
+  }
+
+  /** Like `statement`, for a balance in a book, and with `since` for all its movements. */
+  balanceProof(book: string, options: BalanceProofOptions & { readonly out?: never }): Promise<BalanceProof<Blob>>;
+  balanceProof(book: string, options: BalanceProofOptions): Promise<BalanceProof<Blob | string>>;
+  balanceProof(book: string, options: BalanceProofOptions): Promise<BalanceProof<Blob | string>> {
+    return fetchBalance({ user: this.user, connection: this.#connection }, book, options);
   }
 
   /** Returns all entries of a kind. */

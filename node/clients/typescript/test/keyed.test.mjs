@@ -80,6 +80,66 @@ describe("records with a key", () => {
     const content = { number: "1", kg: 12 };
     await assert.rejects(ledger.draftEdits([{ type, content }]), /Too heavy: kg is 12/);
     assert.match((await refusalOf(ledger.records(type).load([content]))).text, /Too heavy: kg is 12/);
+
+    const [recordType, signed] = [`plain-${MEMO}`, []];
+    await admin.records(recordType).define({ schema: {}, checks }, { endorsers: [second.user, third.user] });
+    await assert.rejects(ledger.draft(content, { recordType }), /Too heavy/);
+    const beforeSending = (some) => void signed.push(...some.map(({ record }) => record.kg));
+    await assert.rejects(
+      all(ledger.submitAll([{ kg: 1 }, content], { recordType, beforeSending })),
+      /records\[1\].*Too heavy/,
+    );
+    assert.deepEqual(signed, [1]);
+  });
+
+  test("move balances: they are matched, settled as far as covered, and cancelled by both", async () => {
+    const [book, ISSUE, PAY] = ["cash", "issue", "pay"].map((name) => `${name}-${Date.now()}`);
+    const [cash, ours, theirs] = [ledger.book(book), ledger.records(PAY), third.records(PAY)];
+    const [how, policy] = [{ endorsers: [second.user, third.user] }, { organisation: "Org01", role: "submitter" }];
+    await admin.book(book).define({ decimals: 2, issue: policy }, how);
+    const define = (type, keyed) => admin.records(type).define({ schema: {}, keyed: { key: ["id"], ...keyed } }, how);
+    await define(ISSUE, { moves: [{ book, asset: "EUR", to: "Org01", amount: 10 }] });
+    const steps = [
+      { from: "new", to: "matched", match: true },
+      { from: "matched", to: "settled", policy },
+    ];
+    const states = { field: "status", first: ["new"], pending: [], posted: ["settled"], steps };
+    await define(PAY, {
+      common: true,
+      states,
+      moves: [{ book, asset: "EUR", from: "Org01", to: "/to", amount: "/sum" }],
+    });
+    const { id } = await ledger.revise([edits.create(ISSUE, { id: "1" })], {
+      attachments: [new File(["x"], "deed.txt")],
+    });
+    assert.equal((await ledger.documents(id)).length, 1);
+
+    const rows = [0.1, 50, 2].map((sum, at) => ({ id: `P-${at}`, to: "Org03", sum }));
+    assert.equal((await ours.load(rows)).unmatched, 3);
+    await catchUp(third);
+    rows[2].sum = 3;
+    const { matched, breaks } = await theirs.load(rows);
+    assert.deepEqual([matched, breaks], [2, 1]);
+    const [{ proposal }] = await theirs.breaks();
+    const draft = await third.proposal(proposal);
+    const payments = (await ledger.payments(draft)).map(({ kind, amount, upon }) => [kind, amount, upon]);
+    assert.deepEqual(payments, [["pay", "3", "settled"]]);
+    await all(ledger.blocks({ start: (await third.status()).height }), 1);
+    let page = await ledger.proposalPage();
+    while (!page.proposals.some(({ id }) => id === proposal))
+      page = await ledger.proposalPage({ changes: page.changes });
+    assert.equal((await ours.load(rows)).signed, 1);
+
+    const { stepped, errors } = await ours.step("settled");
+    assert.deepEqual([stepped, errors.map(({ name, kind }) => `${name} ${kind}`)], [2, ["P-1 shortfall"]]);
+    await ours.cancel("P-1", { endorsers: [third.user] });
+    assert.equal((await cash.balance("Org01", "EUR")).available, "6.9");
+    assert.equal((await all(cash.balances({ outstanding: true })))[0].balance, "10");
+    const { closing, movements } = await cash.movements("Org03", "EUR", { since: "2020-01-01" });
+    assert.deepEqual(
+      [closing.balance, (await all(movements)).map(({ amount }) => amount).sort()],
+      ["3.1", ["0.1", "3"]],
+    );
   });
 
   test("are loaded as the shared vectors say", async () => {

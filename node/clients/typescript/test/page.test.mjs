@@ -8,7 +8,7 @@ import { join, resolve } from "node:path";
 import { after, before, beforeEach, describe, test } from "node:test";
 
 import { launch, skip } from "./browser.mjs";
-import { forged, genesis, sound } from "./statement-vectors.mjs";
+import { balances, forged, genesis, sound } from "./statement-vectors.mjs";
 
 const vectors = JSON.parse(readFileSync(new URL("../../../../protocol/tests/vectors.json", import.meta.url), "utf8"));
 const files = {
@@ -24,6 +24,7 @@ const files = {
   "<img src=x onerror=alert(1)>.txt": "hello",
   "books.yaml": genesis,
   ...Object.fromEntries(sound.map(({ file }, at) => [`${at}.statement`, file])),
+  ...Object.fromEntries(Object.entries(balances).map(([name, file]) => [`cash.${name}`, file])),
   "deal.pdf": "abc",
 };
 const { TEST_STATEMENT, TEST_GENESIS } = process.env;
@@ -130,6 +131,21 @@ describe("the page", { skip }, () => {
     await drop("books.yaml", ...names);
     assert.equal(await text("#status"), `0 of ${forged.length / 10} proofs are valid.`);
     assert.equal(await page.locator("table").count(), 0);
+  });
+
+  test("shows a past balance and its movements, and refuses a statement that lacks one", async () => {
+    await drop("cash.genesis", "cash.balance", "cash.statement", "cash.incomplete");
+    assert.equal(await text("#status"), "2 of 3 proofs are valid.");
+    const [balance, statement] = await page.locator("#results .good").allInnerTexts();
+    assert.match(balance, /Org01 had 1,899\.5 of EUR in book cash at 2023-11-14T22:13:22\.000Z\./);
+    assert.match(statement, /opening balance 2,000 at .*, then 3 movements; none is missing\./);
+    assert.match(await text("#results .bad"), /^cash.incomplete/);
+    const rows = await page.getByRole("group", { name: "Movements" }).locator("tbody tr").allInnerTexts();
+    assert.equal(rows.length, 3);
+    assert.match(rows[0], /\tpayment\tP1\tOrg01\t1\tOrg02\t-100\.5\t1899\.5\t0\t2\t/);
+    const saving = page.waitForEvent("download");
+    await page.getByRole("button", { name: "Export as CSV" }).click();
+    assert.match(readFileSync(await (await saving).path(), "utf8"), /,P1,Org01,1,Org02,-100\.5,1899\.5,0,2,/);
   });
 
   const untimed = !TEST_STATEMENT && "TEST_STATEMENT and TEST_GENESIS must name a large statement and its genesis";

@@ -12,3 +12,10 @@ export const sound = vectors.sound.map((one) => ({ ...one, file: fileOf(one.part
 // The Rust tests give all of them to the same verifier.
 const sample = vectors.false.filter((_, at) => process.env.TEST_LONG || at % 10 === 0);
 export const forged = sample.map((line) => ({ line, file: fileOf(line.split(": ")[1]) }));
+
+const ofBooks = JSON.parse(readFileSync(new URL("../../../../protocol/tests/balances.json", import.meta.url), "utf8"));
+/** Their `genesis`, and the files `balance`, `statement` and `incomplete`. */
+export const balances = {
+  genesis: ofBooks.genesis,
+  ...Object.fromEntries(Object.entries(ofBooks.files).map(([name, file]) => [name, Buffer.from(file, "base64")])),
+};

@@ -6,11 +6,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, afterEach, beforeEach, describe, test } from "node:test";
 
-import { BadProof, Ledger, findDocuments, refusals, verifyStatement } from "minidlt";
+import { BadProof, Ledger, findDocuments, refusals, verifyBalance, verifyStatement } from "minidlt";
 
 import { structure } from "../dist/encoding/operation.js";
 import { closeAll, node, open, problem, status } from "./nodes.mjs";
-import { forged, genesis, sound } from "./statement-vectors.mjs";
+import { balances, forged, genesis, sound } from "./statement-vectors.mjs";
 
 const [trades, lots, , within, later, , lot, privateLot] = sound;
 
@@ -78,7 +78,8 @@ test("a tally is signed only as true", () => {
 describe("what a node gives", () => {
   const ledgers = [];
   after(() => Promise.all(ledgers.map((ledger) => ledger.close())));
-  function at(...nodes) {
+  const at = (...nodes) => inNetwork(genesis, ...nodes);
+  function inNetwork(genesis, ...nodes) {
     ledgers.push(new Ledger({ ...open(nodes).user, genesis }, { patienceMs: 0 }));
     return ledgers.at(-1);
   }
@@ -113,6 +114,25 @@ describe("what a node gives", () => {
     const records = at(await giving(lot.file)).records("lot");
     for (const name of ["L-1", "L-1@Org01"]) assert.equal((await records.statement(name)).summary.says, lot.says);
     for (const name of ["L-2", "L-1@Org02"]) await assert.rejects(records.statement(name), /about something other/);
+  });
+
+  test("proves a balance only for the account, asset and times that were asked", async () => {
+    const asked = { account: "Org01", asset: "EUR", since: "2023-11-14T22:13:22Z", at: new Date(1_700_000_004_000) };
+    const ledger = inNetwork(balances.genesis, await giving(balances.statement));
+    await ledger.balanceProof("cash", { ...asked, out });
+    const proof = await verifyBalance(out, balances.genesis);
+    assert.deepEqual(proof.summary.closing, { balance: "1800", reserved: "50" });
+    assert.deepEqual(
+      (await entriesOf(proof)).map(({ amount }) => amount),
+      ["-100.5", "-99.5", "0"],
+    );
+    for (const other of [{ account: undefined }, { asset: "USD" }, { since: undefined }, { at: "2023-11-14" }]) {
+      await assert.rejects(ledger.balanceProof("cash", { ...asked, ...other }), /about something other/);
+    }
+    await assert.rejects(ledger.balanceProof("gold", asked), /about something other/);
+    await assert.rejects(ledger.balanceProof("cash", { ...asked, at: "2023-02-30" }), /at: the date is invalid/);
+    await assert.rejects(verifyBalance(balances.incomplete, balances.genesis), BadProof);
+    await assert.rejects(verifyStatement(out, balances.genesis), /use verifyBalance/);
   });
 
   test("begins anew at another node if it breaks off", async () => {

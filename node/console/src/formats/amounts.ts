@@ -9,6 +9,9 @@ import type { FieldContent, RecordField } from "./record-fields.js";
 const MOST_PLACES = 6;
 const LONGEST_UNIT = 64;
 
+/** Only for the scales of charts. */
+export const ROUNDED = new Intl.NumberFormat(undefined, { notation: "compact", maximumSignificantDigits: 3 });
+
 export const CURRENCIES: ReadonlySet<unknown> = new Set(Intl.supportedValuesOf("currency"));
 const currencyPlaces = new Map<string, number | undefined>();
 
@@ -50,6 +53,10 @@ export function writeAmount(field: RecordField | undefined, amount: Decimal, uni
   const digits = writeDecimal(amount, field?.places ?? currencyPlaces.get(unit) ?? places);
   // A unit such as "000 EUR" must not read as more digits.
   return unit === "" ? digits : `${digits} ${/^[\p{L}\p{S}%]/u.test(unit) ? unit : `(${unit})`}`;
+}
+
+export function bookAmount(text: string, decimals: number): string {
+  return writeDecimal(amountOf(text)!, decimals);
 }
 
 /** Such as `1,250.00 EUR`, if the field is an amount and holds one. */

@@ -1,10 +1,12 @@
 import { type Identity, visible } from "minidlt/browser";
+import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 
 import { type Path, href } from "../browser/router.js";
 import { nameOf } from "../formats/words.js";
 import { useDisplayNames } from "../ledger/display-names.js";
 import { useProposalCounts } from "../ledger/proposals.js";
+import { useEntries } from "../registry/entries.js";
 import { useKnownTypes } from "../registry/record-types.js";
 import { SignOut } from "../sign-in/sign-out.js";
 import "./frame.css";
@@ -67,12 +69,15 @@ export function Menu({ links, type, title, who }: MenuProps) {
   const linksOf = (wanted: Section) =>
     links
       .filter(({ section }) => section === wanted)
-      .map(({ name, title, isCurrent }) => (
-        <a key={name} {...leadsTo(isCurrent, name)}>
-          {title}
-          {name === "inbox" && <Waiting count={waiting} />}
-        </a>
-      ));
+      .map(({ name, title, isCurrent }) => {
+        const Link = name === "balances" ? BalancesLink : "a";
+        return (
+          <Link key={name} {...leadsTo(isCurrent, name)}>
+            {title}
+            {name === "inbox" && <Waiting count={waiting} />}
+          </Link>
+        );
+      });
   return (
     <nav class={`side ${isOpen ? "open" : ""}`} aria-label="Main menu" ref={place}>
       <div class="bar">
@@ -135,6 +140,10 @@ export function Menu({ links, type, title, who }: MenuProps) {
       </div>
     </nav>
   );
+}
+
+function BalancesLink(link: { readonly href: string; readonly children: ComponentChildren }) {
+  return useEntries("books").length > 0 ? <a {...link} /> : null;
 }
 
 function Waiting({ count }: { readonly count: number }) {

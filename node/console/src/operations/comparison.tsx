@@ -16,7 +16,7 @@ import { TypeImpact } from "./impact.js";
 import { addedRows, memberRows, removedRows, replacedCaRows } from "./members.js";
 import { Records } from "./records.js";
 import { type FieldComparison, RowTable } from "./rows.js";
-import { KeptKeyRules, policyRow, recordTypeRows } from "./rules.js";
+import { KeptKeyRules, bookRows, policyRow, recordTypeRows } from "./rules.js";
 
 /** What people are shown of an operation. In the place of a module stand its hash and its size. */
 type DraftOperation = Draft["operation"];
@@ -67,7 +67,15 @@ function Rows({ operation, isComplete = false }: ComparisonProps) {
   );
 }
 
-const NOTHING: Registry = { users: [], nodes: [], organisations: [], policies: [], recordTypes: [], contracts: [] };
+const NOTHING: Registry = {
+  users: [],
+  nodes: [],
+  organisations: [],
+  policies: [],
+  recordTypes: [],
+  contracts: [],
+  books: [],
+};
 
 /** What a change set that is on the ledger. What there is now may have come later, so it says nothing of that. */
 export function ChangeView({ change }: { readonly change: api.Change }) {
@@ -110,7 +118,7 @@ function custodyRows({ share, purge }: api.CustodyChange): readonly FieldCompari
 
 function compareChange(change: api.Change, registry: Registry): Difference {
   const { enrol_user, change_user, enrol_node, change_node, add_organisation, change_organisation } = change;
-  const { remove_organisation, set_policy, set_record_type, accept_record_type } = change;
+  const { remove_organisation, set_policy, set_book, set_record_type, accept_record_type } = change;
   if (accept_record_type) return acceptance(accept_record_type);
   if (enrol_user) return { rows: memberRows(enrol_user) };
   if (enrol_node) return { rows: memberRows(enrol_node) };
@@ -130,6 +138,11 @@ function compareChange(change: api.Change, registry: Registry): Difference {
       rows: rulesVersion(set_policy.name) === undefined ? [policyRow(set_policy.policy, entry?.policy)] : [],
       revisions: [set_policy.revision, entry?.revision],
     };
+  }
+  if (set_book) {
+    const entry = registry.books.find(({ name }) => name === set_book.name);
+    const note = "Once a book exists, only the signers of an issue can be changed.";
+    return { note, rows: bookRows(set_book, entry), revisions: [set_book.revision, entry?.revision] };
   }
   if (set_record_type === undefined) return { rows: [] };
   const { name, schema, revision } = set_record_type;

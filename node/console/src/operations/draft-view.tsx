@@ -13,6 +13,7 @@ import { Time } from "../ui/time.js";
 import { audienceOf } from "./audience.js";
 import { Comparison } from "./comparison.js";
 import { Edits } from "./edits.js";
+import { DraftPayments } from "./payments.js";
 import { PrivateChanges } from "./private-changes.js";
 import { Records } from "./records.js";
 import { titleOf } from "./titles.js";
@@ -29,6 +30,7 @@ export function DraftView({ draft, isSettled = false }: DraftViewProps) {
   return (
     <>
       {(operation.record ?? editsIn(operation)[0]) && <p class="quiet">{audienceOf()}</p>}
+      {!isSettled && <DraftPayments of={[draft]} />}
       {operation.batch?.edits && <Edits of={operation.batch.edits} />}
       {privateRecordsIn(operation).length > 0 ? (
         <PrivateRecords draft={draft} isSettled={isSettled} />

@@ -67,6 +67,12 @@ export function replacedCaRows({ ca }: api.ChangeOrganisation, now?: api.Organis
   return [present, { what: "Former CA, still trusted", ...former }];
 }
 
+const FROZEN =
+  "Any that it has are frozen permanently: it can neither pay nor receive. Transfer them and settle its records first.";
+
 export function removedRows(organisation: string, registry: Registry): readonly FieldComparison[] {
-  return [{ what: "Members", now: lostMembers(registry, organisation), then: "all revoked permanently" }];
+  return [
+    { what: "Members", now: lostMembers(registry, organisation), then: "all revoked permanently" },
+    ...(registry.books.length > 0 ? [{ what: "Balances", then: FROZEN }] : []),
+  ];
 }

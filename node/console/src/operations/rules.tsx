@@ -1,4 +1,4 @@
-/** What changes of policies and record types set. */
+/** What changes of policies, books and record types set. */
 
 import { type api, writeJson } from "minidlt/browser";
 
@@ -6,6 +6,7 @@ import { counted } from "../formats/words.js";
 import { type KeyedType, KeyFacts, keyFacts } from "../registry/key-rules.js";
 import { PolicyTree } from "../registry/policy-tree.js";
 import { hasTally } from "../registry/record-type.js";
+import { aRole } from "../registry/roles.js";
 import { SchemaTable } from "../registry/schema-table.js";
 import { More } from "../ui/more.js";
 import type { FieldComparison } from "./rows.js";
@@ -22,6 +23,19 @@ export function policyRow(
     then: <PolicyTree policy={then} label={`${what}, afterwards`} />,
     ...(now && { now: <PolicyTree policy={now} label={`${what}, now`} /> }),
   };
+}
+
+export function bookRows(set: api.SetBook | api.Book, now?: api.Book): readonly FieldComparison[] {
+  const issuer = "Who has to sign an issue";
+  const factsOf = ({ decimals, assets, spend = "submitter", issue }: typeof set, when: string) =>
+    Object.entries({
+      Decimals: decimals,
+      Assets: assets ? `the records of type ${assets}` : "any text",
+      "Who has to sign a payment": `${aRole(spend)} of the payer`,
+      [issuer]: issue ? <PolicyTree policy={issue} label={issuer + when} /> : "the signers of the asset’s record",
+    });
+  const before = now && factsOf(now, ", now");
+  return factsOf(set, "").map(([what, then], at) => ({ what, then, now: before?.[at]?.[1] }));
 }
 
 /** What is set of a record type besides the fields of one that is there. */

@@ -108,7 +108,7 @@ const STANDINGS: Readonly<Record<api.Standing, string>> = {
 
 function changeTitle(change: api.Change): string {
   const { enrol_user, change_user, enrol_node, change_node, add_organisation, change_organisation } = change;
-  const { remove_organisation, set_policy, accept_record_type: accept } = change;
+  const { remove_organisation, set_policy, set_book, accept_record_type: accept } = change;
   if (accept) return `Accept the added holders and readers of record type ${accept.name} for ${accept.organisation}`;
   if (enrol_user) return `Enrol user ${nameOf(enrol_user.user)} as ${rolesText(enrol_user.roles)}`;
   if (change_user) return memberTitle(`user ${nameOf(change_user.user)}`, change_user);
@@ -120,6 +120,7 @@ function changeTitle(change: api.Change): string {
     const { ca, organisation } = change_organisation;
     return ca === undefined ? `Drop the former CA of ${organisation}` : `Replace the CA of ${organisation}`;
   }
+  if (set_book) return `${set_book.revision === undefined ? "Create" : "Change"} book ${set_book.name}`;
   if (set_policy) {
     const version = rulesVersion(set_policy.name);
     if (version === undefined) return `Set policy ${set_policy.name}`;

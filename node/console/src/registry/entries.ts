@@ -21,10 +21,14 @@ export function entriesAt<K extends Kind>(ledger: Ledger, kind: K, changed: numb
   return list;
 }
 
-/** Names to choose from. Empty until they are loaded. */
-export function useEntryNames(kind: Kind): readonly string[] {
+/** Empty until they are loaded. */
+export function useEntries<K extends Kind>(kind: K) {
   const { ledger } = useSession();
   const { changed } = useBlockFeed();
   const [loaded] = useResource(() => entriesAt(ledger, kind, changed), [kind, changed]);
-  return loaded.state === "ready" ? loaded.value.map(({ name = "" }) => name) : [];
+  return loaded.state === "ready" ? loaded.value : [];
+}
+
+export function useEntryNames(kind: Kind): readonly string[] {
+  return useEntries(kind).map(({ name = "" }) => name);
 }

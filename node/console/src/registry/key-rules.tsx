@@ -25,7 +25,7 @@ export interface KeyFact {
 
 /** The same facts for each type, in the same order. Checks that `other` lacks are marked. */
 export function keyFacts({ keyed, indexes = [], checks = [] }: KeyedType, other?: KeyedType): readonly KeyFact[] {
-  const { key, common = false, amend, cancel, fixed = [], references = {}, states } = keyed ?? {};
+  const { key, common = false, amend, cancel, fixed = [], references = {}, states, moves = [] } = keyed ?? {};
   const { holders = [], readers = [] } = keyed?.private ?? {};
   const fact = (
     [what, topic]: readonly [string, string],
@@ -52,6 +52,7 @@ export function keyFacts({ keyed, indexes = [], checks = [] }: KeyedType, other?
     fact(["Fixed fields", "fixed fields"], fixed, listed(fixed), fixed.length > 0),
     fact(["References", "references"], references, <References of={named} />, named.length > 0),
     fact(["States", "states"], states, states && <States of={states} other={other} />, Boolean(states)),
+    fact(["Moves", "moves"], moves, <ol>{moves.map(moveItem)}</ol>, moves.length > 0),
     fact(["Checks", "checks"], checks, checkList(checks, other), checks.length > 0),
     fact(["Indexes", "indexes"], indexes, listed(indexes), indexes.length > 0),
   ];
@@ -105,6 +106,19 @@ function References({ of }: { readonly of: readonly (readonly [field: string, ty
   );
 }
 
+function moveItem({ book, asset, from, to, amount, each }: api.Move) {
+  const value = (text: string) => (text.startsWith("/") ? <code>{visible(text)}</code> : <bdi>{quoted(text)}</bdi>);
+  return (
+    <li>
+      {from ? (to ? "Transfers" : "Consumes") : "Issues"} {value(amount)} of{" "}
+      {asset ? value(asset) : "the record itself"}
+      {from && [" from ", value(from)]}
+      {to && [" to ", value(to)]} in book <a href={href("balances", book)}>{book}</a>
+      {each && [", for each item of ", value(each)]}
+    </li>
+  );
+}
+
 function checkList(checks: readonly api.Check[], other: Pick<KeyedType, "checks"> | undefined) {
   const others = other && new Set(other.checks?.map((check) => writeJson(ordered(check))));
   return (
@@ -121,7 +135,7 @@ function checkList(checks: readonly api.Check[], other: Pick<KeyedType, "checks"
 }
 
 function States({ of, other }: { readonly of: api.States; readonly other: KeyedType | undefined }) {
-  const { field, first, steps } = of;
+  const { field, first, steps, pending = [], posted = [] } = of;
   const otherStep = (from: string, to: string) =>
     other && (other.keyed?.states?.steps.find((step) => step.from === from && step.to === to) ?? {});
   return (
@@ -129,17 +143,21 @@ function States({ of, other }: { readonly of: api.States; readonly other: KeyedT
       <li>
         <bdi>{quoted(field)}</bdi> starts as <bdi>{listed(first, "or")}</bdi> and changes only through these steps:
       </li>
-      {steps.map(({ from, to, policy, fields = [], documents, checks }, at) => (
+      {steps.map(({ from, to, policy, fields = [], documents, checks, match }, at) => (
         <li key={at}>
           <strong>
             <bdi>{quoted(from)}</bdi> → <bdi>{quoted(to)}</bdi>
           </strong>
           {fields.length > 0 && `, which may also change ${listed(fields)}`}
-          {documents && ", which may add documents"}, signed {policy ? "by" : "like an amendment"}
+          {documents && ", which may add documents"}, signed{" "}
+          {match && `by the parties that have not consented${policy ? ", and " : ""}`}
+          {policy ? "by" : !match && "like an amendment"}
           {policy && <PolicyTree policy={policy} label={`Who has to sign the step from ${from} to ${to}`} />}
           {checks?.[0] && <div>Only if: {checkList(checks, otherStep(from, to))}</div>}
         </li>
       ))}
+      {pending.length > 0 && <li>Its moves reserve their amounts in state {listed(pending, "or")}.</li>}
+      {posted.length > 0 && <li>Its moves are posted in state {listed(posted, "or")}.</li>}
     </ul>
   );
 }

@@ -18,6 +18,7 @@ export interface Registry {
   readonly policies: readonly api.PolicyEntry[];
   readonly recordTypes: readonly api.ListedRecordType[];
   readonly contracts: readonly api.Contract[];
+  readonly books: readonly api.Book[];
 }
 
 const RegistryContext = createContext<Registry | undefined>(undefined);
@@ -43,15 +44,16 @@ export function WithRegistry({ children }: { readonly children: ComponentChildre
 }
 
 async function load(ledger: Ledger, changed: number | undefined): Promise<Registry> {
-  const [users, nodes, organisations, policies, recordTypes, contracts] = await Promise.all([
+  const [users, nodes, organisations, policies, recordTypes, contracts, books] = await Promise.all([
     entriesAt(ledger, "users", changed),
     entriesAt(ledger, "nodes", changed),
     entriesAt(ledger, "organisations", changed),
     entriesAt(ledger, "policies", changed),
     entriesAt(ledger, "record-types", changed),
     entriesAt(ledger, "contracts", changed),
+    entriesAt(ledger, "books", changed),
   ]);
-  return { users, nodes, organisations, policies, recordTypes, contracts };
+  return { users, nodes, organisations, policies, recordTypes, contracts, books };
 }
 
 export function isActive({ standing = "active" }: { readonly standing?: string }): boolean {

@@ -1,6 +1,6 @@
 /** What all statements have: a button, a dialog, a choice of fields, and a file. */
 
-import { type Statement, type StatementOptions, visible } from "minidlt/browser";
+import { type BalanceProof, type Statement, type StatementOptions, visible } from "minidlt/browser";
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 
@@ -38,12 +38,15 @@ export function StatementButton({ label = "Statement", title, children }: Button
   );
 }
 
+type Options = Required<Pick<StatementOptions, "disclose" | "onProgress" | "signal">>;
+type Result = Statement<Blob> | BalanceProof<Blob>;
+
 interface FormProps {
   /** Of the file, without its ending. */
   readonly name: string;
   /** What can be disclosed. Left out if nothing is private. */
   readonly fields?: readonly string[] | undefined;
-  readonly fetch: (options: Omit<StatementOptions, "out">, given: FormData) => Promise<Statement<Blob>>;
+  readonly fetch: (options: Options, given: FormData) => Promise<Result>;
   /** Inputs, whose values `fetch` is given. */
   readonly children?: ComponentChildren;
 }
@@ -53,7 +56,7 @@ export function StatementForm({ name, fields, fetch, children }: FormProps) {
   const form = useRef<HTMLFormElement>(null);
   const [end] = useState(() => new AbortController());
   const [bytes, onProgress] = useState(0);
-  const [made, setMade] = useState<Statement<Blob>>();
+  const [made, setMade] = useState<Result>();
   useLayoutEffect(() => () => end.abort(), []);
   const download = async () => {
     setMade(undefined);

@@ -5,7 +5,7 @@ import { fieldsOf } from "../formats/schema.js";
 import { useSession } from "../ledger/session.js";
 import { hasTally } from "../registry/record-type.js";
 import { useRecordType } from "../registry/record-types.js";
-import { InputField } from "../ui/inputs.js";
+import { DAY_INPUT, InputField } from "../ui/inputs.js";
 import { Notice, ResourceView } from "../ui/notice.js";
 import { StatementButton, StatementForm } from "./dialog.js";
 
@@ -53,8 +53,8 @@ function Period({ type }: { readonly type: string }) {
         is missing. Anyone with the genesis file can verify it.
       </p>
       <div class="row">
-        <InputField label="First day, in UTC" name="first" type="date" min="1970-01-01" max="9999-12-31" />
-        <InputField label="Last day, in UTC" name="last" type="date" min="1970-01-01" max="9999-12-31" />
+        <InputField label="First day, in UTC" name="first" {...DAY_INPUT} />
+        <InputField label="Last day, in UTC" name="last" {...DAY_INPUT} />
       </div>
       <p class="quiet small">By default, the period runs from the start of the tally to the latest block.</p>
     </StatementForm>

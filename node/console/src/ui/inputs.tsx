@@ -18,6 +18,8 @@ export function Checkbox({ label, set, ...attributes }: CheckboxProps) {
   );
 }
 
+export const DAY_INPUT = { type: "date", min: "1970-01-01", max: "9999-12-31" } as const;
+
 type InputFieldProps = ComponentProps<"input"> & {
   readonly label: ComponentChildren;
   readonly set?: (text: string) => void;

@@ -4,6 +4,8 @@ import "./table.css";
 
 interface TableProps {
   readonly columns: readonly string[];
+  /** More columns, which are aligned to the right. */
+  readonly amounts?: readonly string[];
   readonly rows: readonly {
     readonly key: string;
     /** One for each column. The first one names the row. */
@@ -12,15 +14,17 @@ interface TableProps {
 }
 
 /** A table that also fits on a narrow screen. */
-export function Table({ columns, rows }: TableProps) {
+export function Table({ columns: texts, amounts = [], rows }: TableProps) {
+  const columns = [...texts, ...amounts];
+  const classAt = (at: number) => (at < texts.length ? undefined : "amount");
   return (
     // A wide table is scrolled, also by keyboard.
     <div class="table" tabIndex={0}>
       <table class="stacked">
         <thead>
           <tr>
-            {columns.map((column) => (
-              <th key={column} scope="col">
+            {columns.map((column, at) => (
+              <th key={column} scope="col" class={classAt(at)}>
                 {column}
               </th>
             ))}
@@ -30,8 +34,8 @@ export function Table({ columns, rows }: TableProps) {
           {rows.map(({ key, cells }) => (
             <tr key={key}>
               {cells.map((cell, at) => (
-                <td key={at} data-column={at === 0 ? undefined : columns[at]}>
-                  {cell}
+                <td key={at} class={classAt(at)} data-column={at === 0 ? undefined : columns[at]}>
+                  {classAt(at) ? <span class="amount">{cell}</span> : cell}
                 </td>
               ))}
             </tr>

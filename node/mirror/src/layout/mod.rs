@@ -36,6 +36,12 @@ pub const REFERENCES: Table = Table::new(
     7,
     "height, position, item, field, target_type, target_key, target_owner, type, key, owner, revision",
 );
+pub const POSTINGS: Table = Table::new(
+    "ledger_postings",
+    4,
+    "height, position, item, ordinal, book, account, asset, counterparty, amount, reserved, balance_after, \
+     reserved_after, available_after",
+);
 pub const EVENTS: Table = Table::new("ledger_events", 3, "height, position, item, contract, name, data, original");
 pub const REGISTRY: Table =
     Table::new("ledger_registry", 4, "height, position, kind, name, organisation, standing, entry, encoded, original");
@@ -50,8 +56,8 @@ pub const VIEWS: Table = Table::new("ledger_views", 1, "type, name, initial, not
 pub const COLUMNS: Table = Table::new("ledger_columns", 2, "type, ordinal, field, name, kind, note");
 pub const PRIVATE: Table = Table::new("ledger_private", 1, "id, until, content, attachments, key, mentions, original");
 
-/// Those whose rows follow from the blocks. The last two are found among those before them.
-pub const CHAIN: [Table; 11] = [
+/// Those whose rows follow from the blocks. The last three are found among those before them.
+pub const CHAIN: [Table; 12] = [
     BLOCKS,
     TRANSACTIONS,
     ENDORSEMENTS,
@@ -62,6 +68,7 @@ pub const CHAIN: [Table; 11] = [
     COMMITMENTS,
     HOLDERS,
     REFERENCES,
+    POSTINGS,
     PURGES,
 ];
 

@@ -28,6 +28,10 @@ const DECIMALS: &str = "
     select c.name, quote('$.' || json_quote(c.field)) from main.ledger_columns c join main.ledger_views v using (type)
     where c.format = 'decimal' and c.name in (select name from pragma_table_info(?1))
         and ?1 in (v.name, v.name || '_history', v.name || '_private', v.name || '_private_history')";
+/// The views of books, each with a definition that keeps its amounts as text.
+const BOOK_VIEWS: &str = "
+    select name, replace(substr(sql, instr(sql, 'select ')), ' as numeric)', ' as text) collate decimal')
+    from main.sqlite_schema where name in ('ledger_movements', 'ledger_balances')";
 /// A time in the stored form. An offset may lack its minutes.
 const STORED_TIME: &str = "
     select coalesce(strftime('%Y-%m-%d %H:%M:%f', upper(?1)), strftime('%Y-%m-%d %H:%M:%f', upper(?1) || ':00'))
@@ -56,7 +60,7 @@ pub fn add_to(connection: &Connection, query: &str) -> Result<bool, Error> {
     };
     let selects_all =
         query.split('*').any(|part| ["select", "distinct", ",", "."].iter().any(|end| part.trim_end().ends_with(end)));
-    let mut has_text = false;
+    let mut has_text = long_balances(connection, &words)?;
     for (name, sql) in pairs(connection, SOURCES, [])?.iter().filter(|(name, _)| words.contains(name.as_str())) {
         let (view, columns) = (identifier(name), pairs(connection, COLUMNS, [name])?);
         let long = long_decimals(connection, name, |column| selects_all || words.contains(column))?;
@@ -95,6 +99,19 @@ fn long_decimals(
         }
     }
     Ok(long)
+}
+
+/// Does the same for the views of books among `words`. Returns whether that was needed.
+fn long_balances(connection: &Connection, words: &BTreeSet<&str>) -> Result<bool, Error> {
+    let mut views = pairs(connection, BOOK_VIEWS, [])?;
+    views.retain(|(name, _)| words.contains(name.as_str()));
+    let is_long = ["amount", "reserved", "balance_after", "reserved_after", "available_after"].map(is_long_text);
+    let long = format!("select 1 from ledger_postings where {}", is_long.join(" or "));
+    let is_needed = !views.is_empty() && connection.prepare(&long)?.exists([])?;
+    for (name, select) in views.into_iter().filter(|_| is_needed) {
+        connection.execute_batch(&format!("create temp view {name} as {}", select.unwrap_or_default()))?;
+    }
+    Ok(is_needed)
 }
 
 fn pairs(

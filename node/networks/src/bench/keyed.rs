@@ -1,4 +1,4 @@
-//! Records with a key as the load of the bench: `--keyed`.
+//! Records with a key as the load of the bench: `--keyed` and `--moves`.
 //!
 //! Each record is new. Its key is made from its number and from a series that no earlier run on the network has used.
 
@@ -12,9 +12,9 @@ use std::{
 use futures_util::{StreamExt as _, stream};
 use minidlt_client_base::{NodeClient, Notices, time::now};
 use minidlt_protocol::{
-    governance::{Change, SetRecordType},
-    keyed::Edit,
-    registry::{Check, KeyRules},
+    governance::{Change, SetBook, SetRecordType},
+    keyed::{Edit, EditConsent, RecordConsent},
+    registry::{Check, EntryKey, KeyRules, Move, Policy, Role},
     transaction::{Content, Operation},
     types::{Height, Name},
 };
@@ -42,6 +42,11 @@ const READS: usize = 2_000;
 const BASKET_TYPE: &str = "bench-basket";
 const BASKET_FIELD: &str = "trades";
 const BASKET_TRADES: usize = 5;
+/// Also the name of its only asset.
+const BOOK: &str = "bench-bonds";
+const ISSUE_TYPE: &str = "bench-issue";
+/// What each account is issued: more than any run can spend.
+const FUNDS: u64 = 100_000_000_000;
 
 /// How long each request took.
 #[derive(Debug, Default)]
@@ -55,35 +60,30 @@ pub struct Reads {
 pub struct Series {
     record_type: Name,
     basket_type: Name,
+    /// The trader's. It has all accounts, so a move needs one signature, as other records do.
+    organisation: Name,
     id: usize,
     keyed: Keyed,
 }
 
 impl Series {
-    /// Sets the record types, unless an earlier run on this network did, and finds a series that is free.
+    /// Sets the book and the record types, unless an earlier run on this network did, and finds a series that is free.
     pub async fn begin(
         keyed: Keyed,
         directory: &Path,
         node: &NodeClient,
         notices: &Notices,
     ) -> Result<Self, BenchError> {
-        // Separate types, so that runs with and without checks can share a network.
-        let suffix = if keyed.checks { "-checked" } else { "" };
-        let name = |stem: &str| format!("{stem}{suffix}").parse::<Name>().expect("it is a name");
-        let mut series = Self { record_type: name(TYPE), basket_type: name(BASKET_TYPE), id: 1, keyed };
-        let check = |rule: &str| Check { rule: rule.into(), message: None, field: None };
-        let (checks, tally) = (if keyed.checks { CHECKS.map(check).to_vec() } else { vec![] }, keyed.tally);
-        let trades = KeyRules { key: vec![KEY_FIELD.into()], ..KeyRules::default() };
-        let baskets =
-            KeyRules { references: [(BASKET_FIELD.into(), series.record_type.clone())].into(), ..trades.clone() };
-        for (name, keyed, checks) in [(&series.record_type, trades, checks), (&series.basket_type, baskets, vec![])] {
-            if node.listed_type(name).await?.is_none() {
-                let (what, schema) = (format!("setting type {name}"), Content::from_json(&json!({"type": "object"})));
-                let set =
-                    SetRecordType { keyed: Some(keyed), tally, checks, ..SetRecordType::new(name.clone(), schema) };
-                let change = Operation::Change(Change::SetRecordType(set).into());
-                commit(&mut Users::of(directory.to_owned(), notices.clone()), &admins(directory)?, change, &what)
-                    .await?;
+        // Separate types, so that different runs can share a network.
+        let suffix = [if keyed.checks { "-checked" } else { "" }, keyed.accounts.map_or("", |_| "-moves")].concat();
+        let [record_type, basket_type] = [TYPE, BASKET_TYPE].map(|stem| name(&format!("{stem}{suffix}")));
+        let mut users = Users::of(directory.to_owned(), notices.clone());
+        let organisation = users.settings(TRADER)?.identity.organisation.clone();
+        let mut series = Self { record_type, basket_type, organisation, id: 1, keyed };
+        for (key, change) in series.definitions() {
+            if node.revision(&key).await?.is_none() {
+                let change = Operation::Change(change.into());
+                commit(&mut users, &admins(directory)?, change, &format!("setting {key}")).await?;
             }
         }
         while series.find(node, &series.key(0)).await?.is_some() {
@@ -92,12 +92,52 @@ impl Series {
         Ok(series)
     }
 
-    /// Commits the records that the ledger is to have before the load.
+    fn definitions(&self) -> Vec<(EntryKey, Change)> {
+        let record_type = |name: &Name, keyed, checks| {
+            let set = SetRecordType::new(name.clone(), Content::from_json(&json!({"type": "object"})));
+            let set = SetRecordType { keyed: Some(keyed), tally: self.keyed.tally, checks, ..set };
+            (EntryKey::RecordType(name.clone()), Change::SetRecordType(set))
+        };
+        let check = |rule: &str| Check { rule: rule.into(), message: None, field: None };
+        let checks = if self.keyed.checks { CHECKS.map(check).to_vec() } else { vec![] };
+        let (mut trades, mut all) = (KeyRules { key: vec![KEY_FIELD.into()], ..KeyRules::default() }, Vec::new());
+        let baskets =
+            KeyRules { references: [(BASKET_FIELD.into(), self.record_type.clone())].into(), ..trades.clone() };
+        if self.keyed.accounts.is_some() {
+            let (spend, asset, to) = (Role::Submitter, Some(BOOK.into()), Some("/buyer".into()));
+            let issue = Some(Policy::Leaf { organisation: self.organisation.clone(), role: spend.into() });
+            let book = SetBook { name: name(BOOK), revision: None, decimals: 0, issue, spend, assets: None };
+            all.push((EntryKey::Book(name(BOOK)), Change::SetBook(book)));
+            trades.moves = vec![Move { book: name(BOOK), asset, from: None, to, amount: "/volume".into(), each: None }];
+            all.push(record_type(&name(ISSUE_TYPE), trades.clone(), vec![]));
+            trades.moves[0].from = Some("/seller".into());
+        }
+        all.extend([record_type(&self.record_type, trades, checks), record_type(&self.basket_type, baskets, vec![])]);
+        all
+    }
+
+    /// Funds the accounts, and commits the records that the ledger is to have before the load.
     pub async fn fill(&self, directory: &Path, nodes: &[NodeClient], notices: &Notices) -> Result<(), BenchError> {
-        let (mut users, total) = (Users::of(directory.to_owned(), notices.clone()), self.keyed.fill);
+        // An interrupted run may have funded accounts and left its series free, so these keys have the time.
+        let (issue_type, time) = (name(ISSUE_TYPE), now().millis());
+        let issue = |number: usize| {
+            let content =
+                json!({KEY_FIELD: format!("{time}-{number:07}"), "buyer": self.account(number), "volume": FUNDS});
+            self.create(&issue_type, &content)
+        };
+        Self::commit_all(self.keyed.accounts.unwrap_or(0), issue, (directory, nodes, notices)).await?;
+        Self::commit_all(self.keyed.fill, |number| self.trade(number), (directory, nodes, notices)).await
+    }
+
+    async fn commit_all(
+        total: usize,
+        edit: impl Fn(usize) -> Edit,
+        (directory, nodes, notices): (&Path, &[NodeClient], &Notices),
+    ) -> Result<(), BenchError> {
+        let mut users = Users::of(directory.to_owned(), notices.clone());
         let send = |first: usize| {
             let numbers = first..(first + FILL_RECORDS).min(total);
-            let signed = users.sign(&[TRADER.into()], self.create(numbers.clone()), now());
+            let signed = users.sign(&[TRADER.into()], Operation::Revise(numbers.clone().map(&edit).collect()), now());
             async move {
                 let (id, bytes) = signed?;
                 Ok::<_, BenchError>((numbers.len(), succeed(nodes, &id, &bytes, "filling the ledger").await?))
@@ -123,7 +163,7 @@ impl Series {
     /// The operation of the load's transaction with this number.
     pub fn operation(&self, number: usize, records: usize) -> Operation {
         let first = self.keyed.fill + number * records;
-        self.create(first..first + records)
+        Operation::Revise((first..first + records).map(|number| self.trade(number)).collect())
     }
 
     /// Reads records from all over the series, one after another and from each node in turn, and checks their contents.
@@ -201,14 +241,30 @@ impl Series {
         }
     }
 
-    fn create(&self, numbers: impl Iterator<Item = usize>) -> Operation {
-        let edit = |number| Edit::create(self.record_type.clone(), Content::from_json(&self.content(number)));
-        Operation::Revise(numbers.map(edit).collect())
+    fn create(&self, record_type: &Name, content: &Value) -> Edit {
+        let after = self.keyed.accounts.map(|_| RecordConsent { terms: 0, parties: vec![self.organisation.clone()] });
+        let consent = after.map(|after| Box::new(EditConsent { before: None, after }));
+        Edit { consent, ..Edit::create(record_type.clone(), Content::from_json(content)) }
+    }
+
+    fn trade(&self, number: usize) -> Edit {
+        self.create(&self.record_type, &self.content(number))
+    }
+
+    fn account(&self, number: usize) -> String {
+        format!("{}/{number:07}", self.organisation)
     }
 
     fn content(&self, number: usize) -> Value {
         let mut content = trade(number);
         content[KEY_FIELD] = self.key(number).into();
+        if let Some(count) = self.keyed.accounts {
+            let [one, distance] = [0, 1].map(|side| (scattered(2 * number + side) >> 32) as usize);
+            let one = if self.keyed.busy_account { 0 } else { one % count };
+            let pair = [one, (one + 1 + distance % (count - 1)) % count];
+            content["seller"] = self.account(pair[number % 2]).into();
+            content["buyer"] = self.account(pair[1 - number % 2]).into();
+        }
         content
     }
 
@@ -218,6 +274,10 @@ impl Series {
             false => format!("T{}-{number:08}", self.id),
         }
     }
+}
+
+fn name(text: &str) -> Name {
+    text.parse().expect("it is a name")
 }
 
 /// A number that looks random. Each step can be undone, so no two numbers give the same.

@@ -11,7 +11,7 @@
 //! | `delay` | relays that put its nodes far apart |
 //! | `workload`, `trade`, `users` | transactions signed beforehand, so that signing is not measured |
 //! | `calls` | calls of a contract as the load |
-//! | `keyed` | records with a key as the load, and reading them |
+//! | `keyed` | records with a key as the load, perhaps with moves, and reading them |
 //! | `commit` | commits what the load needs to be there |
 //! | `pace` | when each transaction is due |
 //! | `load` | sends what is due, and notes when it was committed |

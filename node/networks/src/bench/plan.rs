@@ -45,4 +45,8 @@ pub struct Keyed {
     pub random_keys: bool,
     pub tally: bool,
     pub checks: bool,
+    /// With this, each record moves an amount between two of so many accounts. At least 2.
+    pub accounts: Option<usize>,
+    /// Whether the first account is in every move.
+    pub busy_account: bool,
 }

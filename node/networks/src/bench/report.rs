@@ -52,6 +52,8 @@ impl Report {
         report.add("record_keys", json!(keyed.map(|keyed| if keyed.random_keys { "random" } else { "counted" })));
         report.add("filled_records", json!(keyed.map_or(0, |keyed| keyed.fill)));
         report.add("checks", json!(keyed.is_some_and(|keyed| keyed.checks)));
+        report.add("accounts", json!(keyed.and_then(|keyed| keyed.accounts)));
+        report.add("busy_account", json!(keyed.is_some_and(|keyed| keyed.busy_account)));
         report.add("keys", json!(facts.plan.keys.to_string()));
         report.add("signatures_per_transaction", rounded(facts.signatures));
         report.add("verify_us", rounded(facts.verify_time.as_secs_f64() * 1e6));

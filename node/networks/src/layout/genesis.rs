@@ -57,6 +57,7 @@ pub fn assemble(
         policies: policies()?,
         predecessor: None,
         record_types: network.record_types.iter().map(|(name, file)| (name.clone(), file.under(rules))).collect(),
+        books: network.books.clone(),
     })
 }
 

@@ -25,6 +25,10 @@ pub enum Example {
     Food,
     /// A supplier, a buyer and two banks, with private orders and invoices
     Invoices,
+    /// A depository and seven firms, who match and settle the sample trades
+    Securities,
+    /// The food chain with balances: nobody ships, mills or delivers more than they have
+    MassBalance,
 }
 
 pub struct Folder {
@@ -38,6 +42,8 @@ pub struct Folder {
 #[derive(serde::Deserialize)]
 struct Commands {
     run: Vec<[String; 3]>,
+    /// The key of a record that is meant to stay unsettled. A command that lists it may exit with 1.
+    shortfall: Option<String>,
     suggest: Vec<[String; 3]>,
 }
 
@@ -59,6 +65,12 @@ impl Example {
                 "bakery-lots.csv", "bakery-shipments.csv"),
             Self::Invoices => folder!("invoices": "network.yaml", "order.yaml", "invoice.yaml", "en16931.yaml",
                 "orders.csv", "invoices.csv", "approvals.csv", "payments.csv", "wrong-total.csv"),
+            Self::Securities => folder!("securities": "network.yaml", "shares.yaml", "cash.yaml", "issue.yaml",
+                "deposit.yaml", "trade.yaml", "issues.csv", "deposits.csv", "top-up.csv", "baltic.csv", "fjord.csv",
+                "harbour.csv", "larkspur.csv", "meridian.csv", "northwind.csv", "quayside.csv"),
+            Self::MassBalance => folder!("mass-balance": "network.yaml", "stock.yaml", "ordered.yaml", "lot.yaml",
+                "shipment.yaml", "order.yaml", "delivery.yaml", "harvest.csv", "farm-shipments.csv", "milling.csv",
+                "mill-shipments.csv", "baking.csv", "orders.csv", "deliveries.csv"),
         }
     }
 }
@@ -100,6 +112,9 @@ impl Folder {
             let what = format!("{} {label}", session.user.identity);
             match execute(&arguments, &users.join(&user), &files).await? {
                 (Some(0), output) => writeln!(say::out(), "{what}: {}", output.lines().last().unwrap_or_default())?,
+                (Some(1), output) if commands.shortfall.as_ref().is_some_and(|key| output.contains(key)) => {
+                    writeln!(say::out(), "{what}:\n  {}", output.trim_end().replace('\n', "\n  "))?;
+                }
                 (Some(2), _) if is_repeated => say::note(format_args!("{what}: skipped; it no longer fits the ledger")),
                 (_, output) => {
                     output.lines().for_each(say::note);

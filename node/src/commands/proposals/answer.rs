@@ -170,11 +170,12 @@ async fn sign_all(choices: &[Choice], session: &Session, node: &NodeClient) -> R
             return Ok(Some("signed before".into()));
         }
         check_asked(&review.proposal, &user.identity)?;
-        choice.check(&review, &keys)?;
+        choice.check(&review, &user.identity.organisation, &keys)?;
         impact::show(&review.draft.body.operation, || Ok(session.clone())).await;
         let proposal = patiently(async || review.sign(node, &user.identity, &key).await).await?;
         complete.borrow_mut().extend(proposal.complete.then(|| Choice::of(choice.id)));
-        let unread = choice.text.is_none().then(|| format!(": {}", review_text(&review, &keys)));
+        let unread =
+            choice.text.is_none().then(|| format!(": {}", review_text(&review, &user.identity.organisation, &keys)));
         Ok(Some(format!("signed; it waits for {}{}", missing(&proposal), unread.unwrap_or_default())))
     };
     let (signed, complete) = (each(choices, "signed", sign).await?, complete.take());
@@ -207,7 +208,7 @@ impl Decline {
                 return Ok("declined before".into());
             }
             check_asked(&review.proposal, &user.identity)?;
-            choice.check(&review, &keys)?;
+            choice.check(&review, &user.identity.organisation, &keys)?;
             let proposal = add_note(&node, (user, &key), &choice.id, (NoteKind::Decline, &self.reason, None)).await?;
             Ok(match proposal.ended {
                 Some(_) => "declined; it has ended".into(),
@@ -261,7 +262,7 @@ impl Withdraw {
                 let has_ended =
                     review.proposal.ended.as_ref().is_some_and(|ending| ending.outcome == Outcome::Withdrawn);
                 if !has_ended {
-                    choice.check(&review, &keys)?;
+                    choice.check(&review, &session.user.identity.organisation, &keys)?;
                 }
                 // Also if it has ended: an older client may have withdrawn it at the nodes only.
                 if binds {

@@ -9,7 +9,7 @@ use std::{
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use minidlt_client::{
-    ClientError, NodeClient, Progress as _,
+    ClientError, NodeClient, Progress as _, Session,
     api::proposals::{Proposal, missing},
     counted,
     files::write_private,
@@ -18,9 +18,10 @@ use minidlt_client::{
     time::rfc3339,
 };
 use minidlt_protocol::{
+    keyed::{Edit, Matching, matching_of},
     proposals::NoteKind,
     transaction::Operation,
-    types::{Hash, Identity, Name},
+    types::{Identity, Name},
 };
 use minidlt_wire::{DisplayNames, Folder, ProblemKind, WaitingProposals};
 use serde::Deserialize as _;
@@ -61,6 +62,9 @@ pub struct List {
     /// List only proposals with records of this type
     #[arg(long = "type", value_name = "NAME")]
     record_type: Option<Name>,
+    /// List only breaks: rows that differ from what the other party reported
+    #[arg(long)]
+    breaks: bool,
     /// Keep running, and list proposals as they arrive, change or end
     #[arg(long)]
     follow: bool,
@@ -72,7 +76,7 @@ pub struct List {
 impl List {
     pub async fn run(self) -> Result<(), Failure> {
         let session = self.connect.session()?;
-        let (network, node) = (session.user.network, session.into_node().await?);
+        let node = session.clone().into_node().await?;
         let folder = if self.ended { Some(Folder::Ended) } else { self.mine.then_some(Folder::AsksYou) };
         let (mut known, mut before) = (None, BTreeMap::new());
         loop {
@@ -80,9 +84,11 @@ impl List {
                 found = node.proposals_in(folder, known) => found?,
                 () = nobody_reads() => return Ok(()),
             };
-            let (proposals, keys) = (self.chosen(proposals, &node).await?, Keys::of_node(&node).await);
+            let keys = if self.breaks { node.keyed_types().await?.into() } else { Keys::of_node(&node).await };
+            let mut proposals = self.chosen(proposals, &node).await?;
+            proposals.retain(|one| !self.breaks || !breaks(one, &keys).is_empty());
             if let Some(path) = &self.out {
-                return write_review(&proposals, path, (&node, &network), &keys).await;
+                return write_review(&proposals, path, (&node, &session), &keys).await;
             }
             let names = node.display_names().await?;
             let (mut out, mut now) = (say::lines(), BTreeMap::new());
@@ -105,6 +111,7 @@ impl List {
             if !self.follow {
                 match (self.ended, self.mine) {
                     _ if !proposals.is_empty() => {}
+                    _ if self.breaks => say::note("there are no breaks"),
                     (true, _) => say::note("no proposal has ended lately"),
                     (_, true) => say::note("nothing waits for your signature"),
                     _ => say::note("nothing waits for signatures"),
@@ -120,10 +127,11 @@ impl List {
     async fn chosen(&self, mut proposals: Vec<Proposal>, node: &NodeClient) -> Result<Vec<Proposal>, ClientError> {
         proposals.retain(|one| (one.asks_you || !self.mine) && one.ended.is_some() == self.ended);
         proposals.retain(|one| self.author.as_ref().is_none_or(|author| *author == one.author));
-        let Some(name) = &self.record_type else { return Ok(proposals) };
-        for large in proposals.iter_mut().filter(|one| one.operation.is_none()) {
+        let needs_operation = self.breaks || self.record_type.is_some();
+        for large in proposals.iter_mut().filter(|one| needs_operation && one.operation.is_none()) {
             large.operation = node.proposal_or_ended(&large.id).await?.proposal.operation;
         }
+        let Some(name) = &self.record_type else { return Ok(proposals) };
         proposals.retain(|one| match one.operation.as_ref().map(Operation::deserialize) {
             Some(Ok(Operation::Record { record_type, .. })) => record_type.as_ref() == Some(name),
             Some(Ok(operation)) => {
@@ -140,17 +148,21 @@ impl List {
 async fn write_review(
     proposals: &[Proposal],
     path: &Path,
-    (node, network): (&NodeClient, &Hash),
+    (node, session): (&NodeClient, &Session),
     keys: &Keys,
 ) -> Result<(), Failure> {
     let fetch = |proposal: &Proposal| {
         let choice = Choice::of(proposal.id);
-        async move { choice.fetch(node, network).await }
+        async move { choice.fetch(node, &session.user.network).await }
     };
     let (mut reviews, mut progress) = (stream::iter(proposals).map(fetch).buffered(UNDER_WAY), Meter::new("proposals"));
     let mut lines = Vec::new();
     while let Some(review) = reviews.try_next().await? {
-        lines.push(format!("{}  {}\n", review.draft.id, review_text(&review, keys)));
+        lines.push(format!(
+            "{}  {}\n",
+            review.draft.id,
+            review_text(&review, &session.user.identity.organisation, keys)
+        ));
         progress.update(lines.len() as u64, proposals.len() as u64, "read");
     }
     progress.finish();
@@ -158,6 +170,14 @@ async fn write_review(
     let (count, path) = (counted(lines.len(), "proposal"), path.display());
     say::note(format_args!("{count} in {path}; delete the lines of those that you leave out, and give it as --from"));
     Ok(())
+}
+
+/// A line for each break in a proposal, with all fields that differ.
+fn breaks(proposal: &Proposal, keys: &Keys) -> Vec<String> {
+    let operation = proposal.operation.as_ref().and_then(|operation| Operation::deserialize(operation).ok());
+    let matching = |edit: &Edit| matching_of(keys.types().get(&edit.record_type)?, edit);
+    let edits = operation.iter().flat_map(Operation::edits).filter(|edit| matching(edit) == Some(Matching::Break));
+    edits.map(|edit| format!("break: {}", one_line(&keys.tell(edit, &proposal.author.organisation)))).collect()
 }
 
 /// The lines about one proposal.
@@ -174,6 +194,7 @@ fn entry(proposal: &Proposal, keys: &Keys, names: &DisplayNames) -> String {
     lines.push(
         what.char_indices().nth(LISTED_CHARS).map_or_else(|| what.clone(), |(end, _)| format!("{}…", &what[..end])),
     );
+    lines.extend(breaks(proposal, keys));
     lines.extend(proposal.replaces.map(|former| format!("replaces {former}")));
     let notes = proposal.notes.iter().map(|signed| &signed.note);
     lines.extend(notes.filter(|note| note.kind != NoteKind::Replace).map(|note| said(note, names)));

@@ -12,7 +12,7 @@ use minidlt_client::{
     proposals::{Review, UNDER_WAY},
 };
 use minidlt_networks::interrupt::Interrupts;
-use minidlt_protocol::types::Hash;
+use minidlt_protocol::types::{Hash, Name};
 use minidlt_wire::Folder;
 use thiserror::Error;
 
@@ -39,8 +39,8 @@ impl Choice {
     }
 
     /// Refuses a line that was edited: who deletes one of its records must not believe that he leaves that out.
-    pub fn check(&self, review: &Review, keys: &Keys) -> Result<(), ClientError> {
-        if self.text.as_ref().is_some_and(|text| text != review_text(review, keys).trim()) {
+    pub fn check(&self, review: &Review, signer: &Name, keys: &Keys) -> Result<(), ClientError> {
+        if self.text.as_ref().is_some_and(|text| text != review_text(review, signer, keys).trim()) {
             return Err(ClientError::Usage(
                 "its line does not say what it does; delete whole lines, and edit none".into(),
             ));

@@ -128,7 +128,7 @@ pub async fn present(review: &Review, session: &Session, node: &NodeClient) -> R
         let doubt = if signers.have_signed(signed, draft) { "" } else { "NOT SIGNED with the key on the ledger: " };
         lines.push(format!("{}  {doubt}{}", rfc3339(signed.note.created), said(&signed.note, &names)));
     }
-    let mut printed = endorse::show(draft, &keys);
+    let mut printed = endorse::show(draft, &session.user.identity.organisation, &keys);
     if printed.is_ok() && proposal.ended.is_none() {
         printed = comparison::show(node, &draft.body.operation).await;
         impact::show(&draft.body.operation, || Ok(session.clone())).await;

@@ -17,7 +17,7 @@ use minidlt_protocol::{
 use minidlt_wire::DisplayNames;
 use serde_json::json;
 
-use crate::say::one_line;
+use crate::{lines::payments, say::one_line};
 
 /// All that an operation does.
 pub fn does<'a>(
@@ -55,10 +55,11 @@ pub fn does<'a>(
     one_line(&parts.join("; "))
 }
 
-/// What stands after a proposal's id in a file for review. All of it comes from the signed bytes.
-pub fn review_text(Review { draft, .. }: &Review, keys: &Keys) -> String {
+/// What stands after a proposal's id in a file for review. It comes from the signed bytes and their types.
+pub fn review_text(Review { draft, .. }: &Review, signer: &Name, keys: &Keys) -> String {
     let body = &draft.body;
-    format!("{}  {}", body.author, does(&body.operation, draft.contents(), &body.author, keys))
+    let what = format!("{}  {}", body.author, does(&body.operation, draft.contents(), &body.author, keys));
+    [vec![what], payments(draft, signer, keys)].concat().join("; ")
 }
 
 /// Such as `anna@Retailer declined: the price is wrong`.

@@ -9,6 +9,7 @@ use minidlt_client::{
     block_on,
     files::read_text,
     keyed::{Audiences, HeldEdit, Keys, Request, changes_of, first_refused, held_privately},
+    proposals::sign_equal,
 };
 use minidlt_client_core::audience::outsiders;
 use minidlt_import::exact;
@@ -26,9 +27,10 @@ use super::{Privacy, Target, warn_if_superseded, warn_of_other_owners};
 use crate::{
     change::{
         author::{Author, Delivery},
-        commit::{NeedsPeople, warn_of_outsider},
+        commit::{NeedsPeople, signed_equal, warn_of_outsider},
     },
     failure::Failure,
+    lines::payments,
     say,
 };
 
@@ -101,7 +103,7 @@ pub struct Apply {
     accept_keys: bool,
 }
 
-fn assignment(text: &str) -> Result<(String, String), String> {
+pub fn assignment(text: &str) -> Result<(String, String), String> {
     let parts = text.split_once('=').filter(|(field, _)| !field.is_empty());
     parts.map(|(field, value)| (field.into(), value.into())).ok_or_else(|| "expected FIELD=VALUE".into())
 }
@@ -237,6 +239,12 @@ fn revise(
         let signed = how.signer(&session).await?.sign_changes(&all)?;
         let draft = Draft::of(signed.bytes, &session.user.network).map_err(Failure::usage)?;
         Audiences::of(&draft.body.operation).lines().iter().for_each(say::note);
+        payments(&draft, own, &keys).iter().for_each(say::note);
+        if how.may_sign_equal()
+            && let Some(equal) = sign_equal(&session, &node, &all).await?
+        {
+            return Ok(writeln!(say::out(), "{}", signed_equal(&equal))?);
+        }
         if !how.asks_others() {
             let people = match &all[..] {
                 [only] if only.is_private() => only.waits_for.clone(),

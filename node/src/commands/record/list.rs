@@ -12,6 +12,7 @@ use minidlt_client::{
     api::record_types::{existing_type, fields_with_lines},
     block_on, counted,
     export::{Format, TableFile},
+    keyed::unmatched,
 };
 use minidlt_import::{Fields, Kind, OWNER, REVISION, RowWriter};
 use minidlt_networks::interrupt::Interrupts;
@@ -46,6 +47,9 @@ pub struct List {
     /// Filter by a condition, where OP is eq, ge, gt, le or lt; if repeated, all must match
     #[arg(long = "where", value_name = "FIELD:OP:VALUE")]
     conditions: Vec<String>,
+    /// List only records that wait for another party's matching row; see also `minidlt proposals list --breaks`
+    #[arg(long)]
+    unmatched: bool,
     /// List only records created by this organisation
     #[arg(long, value_name = "ORGANISATION")]
     owner: Option<Name>,
@@ -77,15 +81,15 @@ pub struct List {
 struct Pages {
     node: NodeClient,
     record_type: Name,
-    /// `None` after the last one.
-    query: Option<RecordsQuery>,
+    /// The last one is next.
+    queries: Vec<RecordsQuery>,
     left: usize,
 }
 
 impl Pages {
     /// The next records. None only at the end.
     async fn next(&mut self) -> Result<Vec<Record>, ClientError> {
-        while let Some(query) = self.query.take() {
+        while let Some(query) = self.queries.pop().filter(|_| self.left > 0) {
             let query = RecordsQuery { limit: Some(self.left.min(PAGE_RECORDS)), ..query };
             let RecordPage { mut records, next, lacking, private_omitted, .. } =
                 self.node.records(&self.record_type, &query).await?;
@@ -95,7 +99,7 @@ impl Pages {
             }
             records.truncate(self.left);
             self.left = self.left.saturating_sub(records.len());
-            self.query = (next.is_some() && self.left > 0).then_some(RecordsQuery { after: next, ..query });
+            self.queries.extend(next.is_some().then_some(RecordsQuery { after: next, ..query }));
             if !records.is_empty() {
                 return Ok(records);
             }
@@ -105,7 +109,7 @@ impl Pages {
 }
 
 /// Why a condition will probably not find what is meant. `known` are the fields of the schema.
-fn doubt(condition: &str, known: &[String]) -> Option<String> {
+pub fn doubt(condition: &str, known: &[String]) -> Option<String> {
     let (field, value) = (condition.split(':').next()?, condition.rsplit(':').next()?);
     let is_known = |name: &String| condition.strip_prefix(name).is_some_and(|rest| rest.starts_with([':', '.']));
     let digits = |part: &str| part.bytes().all(|byte| byte.is_ascii_digit()).then_some(part.len());
@@ -143,13 +147,23 @@ impl List {
                 || query.holders.is_some()
                 || node.keyed_types().await?.get(&record_type).is_some_and(|rules| rules.is_all_private());
             let query = RecordsQuery { private: Some(wants_private), ..query };
-            let pages = Pages { node, record_type, query: Some(query), left: self.limit.unwrap_or(usize::MAX) };
+            let queries = if self.unmatched { self.only_unmatched(query, &node).await? } else { vec![query] };
+            let pages = Pages { node, record_type, queries, left: self.limit.unwrap_or(usize::MAX) };
             match format {
                 Some(format) => self.export(pages, fields, format).await,
                 None if self.lines.is_some() => print_lines(pages, &fields).await,
                 None => self.print(pages).await,
             }
         })
+    }
+
+    async fn only_unmatched(&self, query: RecordsQuery, node: &NodeClient) -> Result<Vec<RecordsQuery>, ClientError> {
+        let states = unmatched(&existing_type(node, &self.record_type).await?.keyed.unwrap_or_default());
+        if states.is_empty() {
+            return Err(ClientError::Usage(format!("--unmatched: type {} has no step with `match`", self.record_type)));
+        }
+        let conditions = states.into_iter().map(|state| Some([self.conditions.clone(), vec![state]].concat()));
+        Ok(conditions.map(|conditions| RecordsQuery { conditions, ..query.clone() }).collect())
     }
 
     async fn print(&self, mut pages: Pages) -> Result<(), Failure> {

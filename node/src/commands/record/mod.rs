@@ -4,6 +4,7 @@ mod edit;
 mod links;
 mod list;
 mod read;
+mod step;
 
 use minidlt_client_core::audience::listed;
 use minidlt_protocol::{keyed::check_key, types::Name};
@@ -33,6 +34,7 @@ enum Action {
     Attach(edit::Attach),
     Cancel(edit::Cancel),
     Apply(edit::Apply),
+    Step(step::Step),
 }
 
 /// One record.
@@ -88,6 +90,7 @@ impl RecordCommand {
             Action::Attach(attach) => attach.run(),
             Action::Cancel(cancel) => cancel.run(),
             Action::Apply(apply) => apply.run(),
+            Action::Step(step) => minidlt_client::block_on(step.run()),
         }
     }
 }

@@ -40,6 +40,9 @@ use crate::{
 /// are listed, and nothing is submitted unless every row is acceptable. Such a load is safe to repeat, with any file
 /// and from any machine, and implies --wait. Fields without a column keep their values.
 ///
+/// With --propose, rows that equal a proposal waiting for you sign it. If the type has a `match` step,
+/// a row that equals the other party's record matches it. A different row is a break, and is proposed to that party.
+///
 /// Transactions carry the time of signing. Commands warn if the local clock differs from the node's by more than 30 s,
 /// and refuse to sign if it is more than 90 s ahead.
 #[derive(Debug, clap::Args)]

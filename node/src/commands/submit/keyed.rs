@@ -24,6 +24,7 @@ use super::{
     check::check_holders,
     flags::Submit,
     outcome::{MAX_IDS_PRINTED, RECEIPT_PATIENCE},
+    propose::line_of,
 };
 use crate::{
     change::{
@@ -94,7 +95,9 @@ impl Submit {
             documents: if holders.is_none() { attached } else { &[] },
         };
         let mut progress = Meter::new("records");
-        let survey = sheet.survey_with((self.accept_keys, batch), &mut progress).await;
+        let is_matching = record_type.keyed.as_ref().is_some_and(|rules| rules.match_steps().next().is_some());
+        let may_sign = (self.propose || is_matching) && self.out.is_none() && self.replaces.is_none();
+        let survey = sheet.survey_with((self.accept_keys, batch, may_sign), &mut progress).await;
         progress.finish();
         let survey = survey.map_err(|error| match error {
             ClientError::Record(error) => list_faults(error),
@@ -115,13 +118,16 @@ impl Submit {
             let what = format!("--attach: {} holds {rows} records; attachments belong to a single one", file.name());
             return Err(ClientError::Usage(what).into());
         }
-        if !attached.is_empty() && counts.new + counts.amended == 0 {
+        if !attached.is_empty() && counts.new + counts.amended + counts.matched + counts.breaks + counts.signed == 0 {
             let what = "--attach: the record is unchanged, and only a new revision can have new attachments; \
                         minidlt record attach adds them";
             return Err(ClientError::Usage(what.into()).into());
         }
         if self.check || asks_others {
             print_amendments(&survey)?;
+        }
+        for (place, what) in survey.breaks.iter().filter(|_| self.check || self.out.is_some()) {
+            writeln!(say::out(), "{place}: break in {what}")?;
         }
         let people = survey.waits_for.clone().map(NeedsPeople);
         if self.check {
@@ -136,8 +142,13 @@ impl Submit {
         if asks_others || people.is_none() {
             load.agree_on_secrets(session).await?;
         }
+        if self.propose || people.is_none() {
+            for group in load.sign_waiting(session).await? {
+                writeln!(say::out(), "{}", line_of(&group, 0)).map_err(Failure::failed)?;
+            }
+        }
         match (people, &self.out) {
-            _ if load.left() == 0 => return Ok(writeln!(say::out(), "{counts}")?),
+            _ if load.left() == 0 => return Ok(writeln!(say::out(), "{}", load.counts)?),
             (_, Some(out)) => return self.write_edits(&load, (out, counts), session).await,
             (Some(people), ..) if !self.propose => return Err(Failure::failed(people)),
             (None, ..) if self.replaces.is_none() => {}
@@ -148,7 +159,7 @@ impl Submit {
                 }
             }
         }
-        self.commit(load, session).await
+        self.commit(load, &sheet, session).await
     }
 
     fn check_flags(&self, name: &Name) -> Result<(), ClientError> {
@@ -161,7 +172,7 @@ impl Submit {
         Err(ClientError::Usage(format!("records of type {name} have a key: {why}")))
     }
 
-    async fn commit(&self, mut load: Load<'_>, session: &Session) -> Result<(), Failure> {
+    async fn commit(&self, mut load: Load<'_>, sheet: &Sheet<'_>, session: &Session) -> Result<(), Failure> {
         self.make_receipts_directory()?;
         let (first, _) = session.first_to_sign_for().await?;
         let mut nodes = session.nodes.clone();
@@ -184,6 +195,10 @@ impl Submit {
             say::note(format_args!("{} receipts in {}", receipts.good, directory.display()));
         }
         ended?;
+        let breaks = load.take_breaks();
+        if !breaks.is_empty() {
+            self.propose_changes((breaks, &load.places), sheet.record_type, sheet.documents, session).await?;
+        }
         if receipts.missing + receipts.bad > 0 {
             return Err(Failure::failed(NotLoaded::Receipts { receipts, counts }));
         }
@@ -242,7 +257,7 @@ fn refuse(objections: &Objections, path: &Path, file: &str) -> Result<(), Client
 fn print_amendments(survey: &Survey) -> io::Result<()> {
     let mut out = say::out();
     survey.amendments.iter().try_for_each(|(place, what)| writeln!(out, "{place}: amends {what}"))?;
-    match survey.counts.amended - survey.amendments.len() as u64 {
+    match survey.counts.amended.saturating_sub(survey.amendments.len() as u64) {
         0 => Ok(()),
         more => writeln!(out, "… and {more} more"),
     }

@@ -1,13 +1,13 @@
 //! `minidlt submit --propose`: proposes the records that people must sign. The others are left to be submitted.
 
-use std::{collections::BTreeSet, slice};
+use std::{collections::BTreeSet, io::Write as _, slice};
 
 use minidlt_client::{
     ClientError, NodeClient, Progress as _, Session,
     api::attachments::AttachmentFile,
     changes::Summary,
     counted,
-    keyed::{Load, Sheet, WaitingRows},
+    keyed::{Load, Sheet, WaitingRows, differences},
     proposals::{Batch, Group, Proposer, check_public},
     signer::{Envelope, Private},
     submission::Openings,
@@ -33,7 +33,7 @@ use super::{
     flags::{Per, Submit},
 };
 use crate::{
-    change::commit::{invitation, needs_third_rules},
+    change::commit::{invitation, needs_rules, signed_equal},
     failure::Failure,
     flags::input::list_faults,
     progress::Meter,
@@ -62,7 +62,7 @@ impl Submit {
         ];
         match (session.rules().await?, later.iter().find(|(is_given, _)| *is_given)) {
             (rules, _) if rules >= RulesVersion::THIRD => Ok(false),
-            (rules, Some((_, what))) => Err(needs_third_rules(what, rules)),
+            (rules, Some((_, what))) => Err(needs_rules(what, RulesVersion::THIRD, rules)),
             (_, None) => Ok(true),
         }
     }
@@ -187,9 +187,25 @@ impl Submit {
         let first = Sending { most, in_order: true, before_proposals: true };
         let signer = self.signer(session, false).await?;
         load.send(slice::from_ref(&node), signer, first, &mut ()).await.map_err(Failure::failed)?;
-        let (mut signer, proposer) = (self.signer(session, true).await?, self.proposer(session, &node, attached));
+        let rows = rows.into_iter().chain(load.take_breaks()).collect();
+        self.propose_changes((rows, &load.places), sheet.record_type, attached, session).await
+    }
+
+    pub async fn propose_changes(
+        &self,
+        (rows, places): (Vec<Change>, &[Place]),
+        record_type: &Name,
+        attached: &[AttachmentFile],
+        session: &Session,
+    ) -> Result<(), Failure> {
+        for Change { row, name, fields, .. } in rows.iter().filter(|row| row.is_break()) {
+            let (name, fields) = (name.as_deref().unwrap_or_default(), differences(fields));
+            writeln!(say::out(), "{}: break in {record_type} {name}: {fields}", places[*row])
+                .map_err(Failure::failed)?;
+        }
+        let ((node, _), mut signer) = (session.first_to_sign_for().await?, self.signer(session, true).await?);
         let sign = |rows: &[Change]| signer.sign_changes(rows);
-        self.propose_rows((rows, &load.places), (sheet.record_type, true), proposer, sign).await
+        self.propose_rows((rows, places), (record_type, true), self.proposer(session, &node, attached), sign).await
     }
 
     fn proposer<'a>(&self, session: &'a Session, node: &'a NodeClient, attached: &'a [AttachmentFile]) -> Proposer<'a> {
@@ -209,13 +225,14 @@ impl Submit {
         let openings = Openings::read(&self.openings()).unwrap_or_default();
         let batch = Batch { proposer, record_type, is_keyed, holders: &holders, most, openings, insist: self.insist };
         let (total, mut done, mut proposals, mut progress) = (rows.0.len(), 0, 0, Meter::new("records"));
-        let mut waiting = 0;
+        let (mut waiting, mut has_signed) = (0, false);
         let tell = |group: Group| {
             progress.print(&line_of(&group, total));
             if let Some(refusal) = &group.proposal.refusal {
                 progress.note(&format!("minidlt: warning: it would be refused now: {}", refusal.detail));
             }
-            if !group.is_new && group.rows > most && group.proposal.ended.is_none() {
+            has_signed |= group.is_signed;
+            if !group.is_new && !group.is_signed && group.rows > most && group.proposal.ended.is_none() {
                 progress.note("to group its rows otherwise, withdraw it first");
             }
             done += group.rows;
@@ -230,6 +247,7 @@ impl Submit {
         match ended.map_err(|signal| Failure::interrupted(signal, left(format!("interrupted by {signal}"))))? {
             Err(error) if done == 0 => return Err(error.into()),
             Err(error) => return Err(Failure::failed(left(error.to_string()))),
+            Ok(()) if has_signed => {}
             Ok(()) if waiting < total => say::note(format_args!(
                 "{waiting} of {total} records wait in {}; the others were declined or committed, and --force proposes them again",
                 counted(proposals, "proposal")
@@ -248,14 +266,17 @@ fn record_of(row: &Change, places: &[Place]) -> Record {
     Record { place: places[row.row], value: value.unwrap_or(Value::Null) }
 }
 
-fn line_of(Group { proposal, first, rows, is_new }: &Group, total: usize) -> String {
+pub fn line_of(Group { proposal, first, rows, is_new, is_signed }: &Group, total: usize) -> String {
+    let place = if *rows > 1 { format!("{first} and {} more", rows - 1) } else { first.to_string() };
+    if *is_signed {
+        return format!("{place}: {}", signed_equal(proposal));
+    }
     let operation =
         proposal.operation.as_ref().filter(|_| total == 1).and_then(|does| Operation::deserialize(does).ok());
     let before = if *is_new { "" } else { " before" };
     let done = match operation.as_ref().map(Summary::from) {
         Some(Summary { whom, what }) => format!("{whom}: proposed{before} to be {what}"),
-        None if *rows == 1 => format!("{first}: proposed{before}"),
-        None => format!("{first} and {} more: proposed{before}", rows - 1),
+        None => format!("{place}: proposed{before}"),
     };
     match &proposal.ended {
         Some(ending) => format!("{done}, and {}: {}", ending.reason, proposal.id),

@@ -7,8 +7,9 @@ use std::{
 
 use minidlt_client::{proofs::statements, time::rfc3339};
 use minidlt_protocol::{
+    books::Movement,
     genesis::Genesis,
-    statement::{Action, Entry, Record, Subject, Summary},
+    statement::{AccountMovement, Action, Entry, Line, Record, Subject, Summary},
 };
 use serde_json::json;
 
@@ -24,13 +25,24 @@ pub fn verify(file: &Path, genesis: &Genesis, documents: &mut Documents) -> Resu
 pub fn show(file: &Path, genesis: &Genesis, summary: &Summary) -> Result<io::Result<()>, Flaw> {
     let mut out = say::out();
     let mut printed = writeln!(out, "    network {}", summary.network);
-    let again = statements::verify(file, genesis, |entry| {
+    let again = statements::verify_lines(file, genesis, |line| {
         if printed.is_ok() {
-            printed = lines(&entry).try_for_each(|line| writeln!(out, "    {line}"));
+            printed = match &line {
+                Line::Entry(entry) => lines(entry).try_for_each(|line| writeln!(out, "    {line}")),
+                Line::Movement(movement) => writeln!(out, "    {}", movement_line(movement)),
+            };
         }
     });
     let changed = || Flaw::Bad(format!("{}: it has changed while it was read", file.display()));
     again.is_ok_and(|again| again == *summary).then_some(printed).ok_or_else(changed)
+}
+
+fn movement_line(AccountMovement { movement, created, after, .. }: &AccountMovement) -> String {
+    let Movement { record_type, key, owner, revision, transaction, counterparty, amount, reserved } = movement;
+    let (time, owner) = (rfc3339(*created), owner.as_ref().map(|owner| format!("@{owner}")).unwrap_or_default());
+    let other = counterparty.as_ref().map(|other| format!(", with {other}")).unwrap_or_default();
+    let change = format!("{amount:+} = {}, reserved {reserved:+} = {}", after.balance, after.reserved);
+    format!("{time}  {change}  {record_type} {key}{owner}, revision {revision}{other}  {transaction}")
 }
 
 fn lines(
@@ -57,7 +69,7 @@ pub fn seams(mut all: Vec<(PathBuf, Summary)>) -> Vec<Result<String, String>> {
         Subject::Period { organisation, since, until, .. } => {
             Some((summary.record_type.clone(), organisation.clone(), *since, *until))
         }
-        Subject::Record { .. } => None,
+        Subject::Record { .. } | Subject::Balance(_) => None,
     });
     let seam = |pair: &[(PathBuf, Summary)]| {
         let [(one, earlier), (other, later)] = pair else { return None };

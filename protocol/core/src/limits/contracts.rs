@@ -110,6 +110,8 @@ pub const FUEL_PER_RECORD_BYTE: u64 = 100;
 /// names [`FUEL_PER_LINK`].
 pub const FUEL_PER_KEYED_RECORD: u64 = 20_000;
 pub const FUEL_PER_LINK: u64 = 1_000;
+/// Fuel to read a balance.
+pub const FUEL_PER_BALANCE: u64 = 20_000;
 /// Fuel for a write, and [`FUEL_PER_KEPT_BYTE`] for each byte that the ledger keeps for ever.
 pub const FUEL_PER_WRITE: u64 = 20_000;
 pub const FUEL_PER_KEPT_BYTE: u64 = 100;

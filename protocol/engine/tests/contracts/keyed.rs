@@ -31,8 +31,8 @@ const READS: [(&str, [&str; 3]); 10] = [
     ("too_long", ["lot", "L-1", "0123456789012345678901234567890123456789012345678901234567890123456789"]),
 ];
 
-/// Each function first asks for the length, and then for the record, which it returns. It returns nothing for -1.
-fn module() -> Vec<u8> {
+/// Each function first asks for the length, and then for the text, which it returns. It returns nothing for -1.
+pub fn module(import: &str, reads: &[(&str, [&str; 3])]) -> Vec<u8> {
     let function = |(at, (function, texts)): (usize, (&str, [&str; 3]))| {
         let places = [0, 1, 2].map(|part| (at * 300 + part * 100, texts[part]));
         let data = places.map(|(place, text)| format!(r#"(data (i32.const {place}) "{text}")"#)).concat();
@@ -44,17 +44,21 @@ fn module() -> Vec<u8> {
             (call $output (i32.const 4096) (call $read {name} (i32.const 4096) (local.get $n))))"#
         )
     };
-    let functions: String = READS.into_iter().enumerate().map(function).collect();
+    let functions: String = reads.iter().copied().enumerate().map(function).collect();
     wat(&format!(
         r#"(module
-        (import "minidlt_v1" "keyed_record" (func $read (param i32 i32 i32 i32 i32 i32 i32 i32) (result i32)))
+        (import "minidlt_v1" "{import}" (func $read (param i32 i32 i32 i32 i32 i32 i32 i32) (result i32)))
         (import "minidlt_v1" "output" (func $output (param i32 i32)))
         (memory (export "memory") 1) {functions})"#
     ))
 }
 
 fn deploy(world: &mut World) -> SignedTransaction {
-    world.deploy("reader", &module(), Policy::Leaf { organisation: name("Org01"), role: Role::Submitter.into() })
+    world.deploy(
+        "reader",
+        &module("keyed_record", &READS),
+        Policy::Leaf { organisation: name("Org01"), role: Role::Submitter.into() },
+    )
 }
 
 /// A ledger with the contract, and two types: lots, and shipments with common keys that name lots.
@@ -82,12 +86,19 @@ fn world() -> World {
 /// Makes the lot `L-1` go from one weight to another. The weight is its revision.
 fn lot(world: &mut World, before: Option<u64>, kg: Option<u64>) -> SignedTransaction {
     let [old, content] = [before, kg].map(|kg| kg.map(|kg| Content::from_json(&json!({"id": "L-1", "kg": kg}))));
-    let edit =
-        Edit { record_type: name("lot"), owner: None, replaces: before, before: old, content, documents: vec![] };
+    let edit = Edit {
+        record_type: name("lot"),
+        owner: None,
+        replaces: before,
+        before: old,
+        content,
+        documents: vec![],
+        consent: None,
+    };
     world.sign(TRADER, Operation::Revise(vec![edit]))
 }
 
-fn read(world: &mut World, function: &str) -> SignedTransaction {
+pub fn read(world: &mut World, function: &str) -> SignedTransaction {
     world.invoke(TRADER, "reader", function, json!(null))
 }
 

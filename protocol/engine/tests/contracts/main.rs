@@ -5,6 +5,9 @@
 mod common;
 
 mod blocks;
+mod books;
+#[path = "../../../tests/common/cash.rs"]
+mod cash;
 mod compiling;
 mod consent;
 mod depth;

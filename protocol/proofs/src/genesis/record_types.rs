@@ -1,4 +1,4 @@
-//! The record types with which a network begins.
+//! The record types and books with which a network begins.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -7,7 +7,7 @@ use super::{Genesis, GenesisError};
 use minidlt_core::{content::Content, limits::MAX_RECORD_TYPES, private::is_false, types::Timestamp};
 use minidlt_rules::{
     keyed,
-    registry::{Check, KeyRules, Policy, Privacy, RecordType, Registry},
+    registry::{Book, Check, KeyRules, MAX_BOOKS, Policy, Privacy, RecordType, Registry},
     schema::{Schema, SchemaError},
 };
 
@@ -38,6 +38,20 @@ impl TypeDefinition {
 }
 
 impl Genesis {
+    pub(super) fn check_books(&self, registry: &Registry) -> Result<(), GenesisError> {
+        if self.books.len() > MAX_BOOKS {
+            return Err(GenesisError::TooMany { list: "books", count: self.books.len(), limit: MAX_BOOKS });
+        }
+        self.books.iter().try_for_each(|(name, book)| {
+            let wrong = |reason: &dyn ToString| GenesisError::Book { name: name.clone(), reason: reason.to_string() };
+            if self.rules < Book::SINCE || self.predecessor.is_some() || book.revision > 0 {
+                return Err(wrong(&"a genesis lists only the new books of a new network, from 'rules: 4' on"));
+            }
+            book.check_definition(name, registry).map_err(|error| wrong(&error))?;
+            book.check_policy(registry).map_err(|error| wrong(&format_args!("issue: {error}")))
+        })
+    }
+
     pub(super) fn check_record_types(&self, registry: &Registry) -> Result<(), GenesisError> {
         let count = self.record_types.len();
         if count > MAX_RECORD_TYPES {
@@ -59,6 +73,9 @@ impl Genesis {
             }
             if self.rules < Check::SINCE && registry.record_types.get(name).is_some_and(RecordType::has_checks) {
                 return Err(wrong(&format_args!("a type has 'checks' from 'rules: {}' on", Check::SINCE)));
+            }
+            if self.rules < Book::SINCE && definition.keyed.as_ref().is_some_and(KeyRules::uses_books) {
+                return Err(wrong(&format_args!("a type has 'moves' from 'rules: {}' on", Book::SINCE)));
             }
             if let Some(since) = definition.keyed.as_ref().map(KeyRules::since).filter(|since| *since > self.rules) {
                 return Err(wrong(&format_args!("a step has 'documents' from 'rules: {since}' on")));

@@ -166,6 +166,7 @@ impl RecordProof {
             height: entry.height,
             created: entry.created,
             previous: None,
+            consent: None,
         };
         Ok((id, revision, ProvenPrivacy { holders, readers: entry.readers, private_id }))
     }

@@ -1,6 +1,7 @@
 //! What a statement says of one transaction. Each private record of a batch has an entry of its own.
 
-use serde::Serialize;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 
 use super::{StatementError, ensure};
 use crate::disclosure::{DisclosedField, check_fields, shown};
@@ -9,6 +10,33 @@ use minidlt_core::{
     private::Attachment,
     types::{Hash, Height, Identity, Name, Timestamp},
 };
+use minidlt_rules::{books::{Balance, Movement}, keyed::RecordId};
+
+/// What a statement lists: entries, or the movements of a balance.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[serde(untagged)]
+pub enum Line {
+    Entry(Entry),
+    Movement(AccountMovement),
+}
+
+impl Line {
+    pub fn entry(self) -> Option<Entry> {
+        if let Self::Entry(entry) = self { Some(entry) } else { None }
+    }
+}
+
+/// A line of an account's statement.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct AccountMovement {
+    #[serde(flatten)]
+    pub movement: Movement,
+    pub height: Height,
+    /// The time of its block.
+    pub created: Timestamp,
+    /// The balance after it.
+    pub after: Balance,
+}
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Entry {
@@ -23,6 +51,9 @@ pub struct Entry {
     /// Of a private record, the attachments that are disclosed.
     pub documents: Vec<Attachment>,
     pub private: Option<Privacy>,
+    /// Only in the history of a public record: the records that this revision names.
+    #[serde(skip)]
+    pub links: Vec<RecordId>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

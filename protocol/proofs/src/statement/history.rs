@@ -101,12 +101,13 @@ impl HistoryCheck {
 }
 
 fn public(id: &RecordId, revision: Revision) -> Result<Entry, StatementError> {
-    let Revision { revision, cancelled, content, documents, author, transaction, height, created, .. } = revision;
+    let Revision { revision, cancelled, content, links, documents, author, transaction, height, created, .. } =
+        revision;
     content.in_place()?;
     let documents = documents.iter().filter(|one| one.transaction == transaction).map(Document::attachment).collect();
     let action = Action::of(revision, cancelled);
     let records = vec![Record { action, name: Some(id.name()), revision: Some(revision), content, before: None }];
-    Ok(Entry { transaction, height, created, author, endorsers: None, records, documents, private: None })
+    Ok(Entry { transaction, height, created, author, endorsers: None, records, documents, private: None, links })
 }
 
 fn private(
@@ -128,5 +129,5 @@ fn private(
     let name = Some(scope.record(tag).to_string());
     let records = vec![Record { action, name, revision: Some(revision), content, before: None }];
     let private = Some(Privacy { holders, readers, joining, leaving, destroyed, lacks });
-    Ok(Entry { transaction, height, created, author, endorsers: None, records, documents, private })
+    Ok(Entry { transaction, height, created, author, endorsers: None, records, documents, private, links: vec![] })
 }

@@ -1,5 +1,5 @@
-//! Statements: proof that these are *all* records of a type that concern an organisation in a period, or all revisions of
-//! one record. `protocol/docs/statements.md` has the format.
+//! Statements: proof that these are *all* records of a type that concern an organisation in a period, all revisions of
+//! one record, or all movements of a balance. `protocol/docs/statements.md` has the format.
 //!
 //! ```text
 //! excerpts → postings → tally ─┐
@@ -12,13 +12,16 @@
 //! |---|---|
 //! | `writer` | makes one from a ledger |
 //! | `verifier` | divides one into parts, and checks its headers |
-//! | `period`, `history` | check the parts of each kind |
+//! | `period`, `history`, `balance` | check the parts of each kind |
 //! | `entry`, `summary` | what one says of each transaction, and as a whole |
 
+mod balance;
 mod entry;
 mod history;
+mod neighbours;
 mod period;
 mod roots;
+mod span;
 mod summary;
 mod verifier;
 mod writer;
@@ -28,8 +31,9 @@ use serde_bytes::ByteBuf;
 use thiserror::Error;
 
 pub use self::{
-    entry::{Action, Entry, Privacy, Record},
-    summary::{Counts, RecoveryGap, Subject, Summary},
+    entry::{AccountMovement, Action, Entry, Line, Privacy, Record},
+    span::BalanceSpan,
+    summary::{BalanceSummary, Counts, RecoveryGap, Subject, Summary},
     verifier::Verifier,
     writer::{Source, WriteError, Writer},
 };
@@ -47,6 +51,7 @@ use minidlt_core::{
     types::{Hash, Height, Name, Timestamp},
 };
 use minidlt_rules::{
+    books::{BalanceEntry, Movement},
     keyed::RecordId,
     tally::{Posting, Tally},
 };
@@ -66,9 +71,16 @@ pub const MAX_DISCLOSED_NAMES_BYTES: usize = 4 << 10;
 pub enum Part {
     /// The first part. It comes again if the node has meanwhile pruned the state that it certifies.
     Anchor(Box<Anchor>),
-    /// The second part is one of these two.
+    /// The second part is one of these three.
     Period(Box<Period>),
     History(Box<History>),
+    Balance(Box<BalanceProof>),
+    /// A posting of a balance.
+    Movements {
+        height: Height,
+        created: Timestamp,
+        movements: Vec<Movement>,
+    },
     /// Begins a posting.
     Block {
         height: Height,
@@ -135,6 +147,21 @@ pub struct Period {
     pub tally: Tally,
     pub path: RecordPath,
     /// The last posting before the period, and the first one after it.
+    pub previous: Option<Neighbour>,
+    pub next: Option<Neighbour>,
+}
+
+/// Like a [`Period`], for the postings of a balance.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct BalanceProof {
+    pub span: BalanceSpan,
+    /// The book.
+    pub definition: ProvenEntry,
+    /// The organisation, only of an account without an entry: a removed one keeps its balances.
+    pub member: Option<ProvenEntry>,
+    pub entry: Option<BalanceEntry>,
+    pub path: RecordPath,
     pub previous: Option<Neighbour>,
     pub next: Option<Neighbour>,
 }

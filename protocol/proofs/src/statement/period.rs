@@ -7,7 +7,7 @@ use serde::Deserialize;
 
 use super::{
     Action, Entry, Neighbour, OUT_OF_PLACE, Part, Period, Privacy, Record, StatementError, Subject, ensure,
-    entry::Selection, roots::Roots,
+    entry::Selection, neighbours, roots::Roots,
 };
 use crate::{disclosure::DisclosedField, proven::ProvenEntry};
 use minidlt_core::{
@@ -76,11 +76,7 @@ impl PeriodCheck {
             || next.as_ref().is_some_and(|one| one.posting.created < until);
         ensure(!is_left_out, "records of the period are left out")?;
 
-        let mut frontier = Frontier::default();
-        if let Some(Neighbour { number, posting, beyond }) = previous {
-            frontier = frontier.extended(number, &beyond).ok_or(StatementError::Records)?;
-            frontier.push(posting.leaf());
-        }
+        let frontier = neighbours::open(previous)?;
         let opening = frontier.root();
         let pointers = policy.iter().chain(keyed.iter().flat_map(KeyRules::policies)).flat_map(Policy::pointers);
         let parties = BTreeSet::from_iter(pointers).into_iter().map(String::from).collect();
@@ -128,6 +124,7 @@ impl PeriodCheck {
                     records: vec![],
                     documents: operation.documents(),
                     private: None,
+                    links: vec![],
                 };
                 match operation {
                     Operation::Private(private) => {
@@ -172,7 +169,7 @@ impl PeriodCheck {
 
     fn end_block(&mut self) {
         if let Some((height, created, digest)) = self.block.take() {
-            self.frontier.push(Posting { height, created, digest: digest.finish() }.leaf());
+            self.frontier.push(Posting { height, created, digest: digest.finish(), balance: None }.leaf());
         }
     }
 
@@ -183,16 +180,9 @@ impl PeriodCheck {
         let privacy = self.keyed.as_ref().and_then(|keyed| keyed.private.as_ref());
         let reader = privacy.is_some_and(|privacy| privacy.readers.contains(&self.organisation));
         self.end_block();
-        let Self { organisation, since, until, tally_since, parties, tally, next, opening, mut frontier, .. } = self;
+        let Self { organisation, since, until, tally_since, parties, tally, next, opening, frontier, .. } = self;
         let closing = frontier.root();
-        if let Some(Neighbour { number, posting, beyond }) = next {
-            let is_next = number == frontier.count();
-            frontier.push(posting.leaf());
-            frontier = frontier.extended(tally.count, &beyond).filter(|_| is_next).ok_or(StatementError::Records)?;
-        }
-        if Tally::of(&frontier) != tally {
-            return Err(StatementError::Records);
-        }
+        neighbours::close(frontier, next, tally)?;
         Ok(Subject::Period { organisation, since, until, tally_since, parties, reader, opening, closing })
     }
 }

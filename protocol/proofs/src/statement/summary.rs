@@ -4,13 +4,14 @@ use std::fmt;
 
 use serde::Serialize;
 
-use super::{Action, Entry};
+use super::{Action, BalanceSpan, Entry};
 use crate::genesis::Genesis;
 use minidlt_core::{
     calendar::rfc3339,
     private::is_false,
     types::{Hash, Height, Name, Timestamp},
 };
+use minidlt_rules::books::{Balance, OUTSTANDING};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Summary {
@@ -19,6 +20,7 @@ pub struct Summary {
     pub height: Height,
     /// The time of the next block, until which it stayed so.
     pub created: Timestamp,
+    /// For a balance, the book.
     #[serde(rename = "type")]
     pub record_type: Name,
     #[serde(flatten)]
@@ -50,6 +52,7 @@ impl RecoveryGap {
         let touches = |gap: &Self| match subject {
             Subject::Period { since, until, .. } => gap.since < *until && *since <= gap.until,
             Subject::Record { .. } => gap.since < created,
+            Subject::Balance(of) => gap.since < created && !of.span.is_late(gap.since),
         };
         gaps.filter(touches).collect()
     }
@@ -85,6 +88,21 @@ pub enum Subject {
         #[serde(skip_serializing_if = "Vec::is_empty")]
         first_holders: Vec<Name>,
     },
+    Balance(Box<BalanceSummary>),
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct BalanceSummary {
+    #[serde(flatten)]
+    pub span: BalanceSpan,
+    /// Those of the book.
+    pub decimals: u32,
+    /// Equals `closing` if the span has no `since`.
+    pub opening: Balance,
+    pub closing: Balance,
+    pub movements: u64,
+    /// Whether the account ever had a movement of the asset, as of the statement.
+    pub used: bool,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
@@ -198,6 +216,15 @@ impl Summary {
                 });
                 begun.into_iter().chain(reader).chain([concern, parties, times, unknown]).collect()
             }
+            Subject::Balance(of) => {
+                // Escaped, because a name that only looks like the real one always has a balance of zero.
+                let [account, asset] = [&of.span.account, &of.span.asset].map(|name| name.escape_default());
+                let unused = format!("\"{account}\" never had a movement of \"{asset}\": check the spelling of both.");
+                let others = "Sub-accounts and other accounts of the same organisation are not included.".into();
+                let times = "Times are those of blocks, in UTC. Later movements and corrections are not included.";
+                let others = (of.span.account != OUTSTANDING).then_some(others);
+                (!of.used).then_some(unused).into_iter().chain(others).chain([times.into()]).collect()
+            }
             Subject::Record { holders, .. } => {
                 let others = "Later revisions, and other records with the same key, are not in it.";
                 let which = holders.first().map(|_| "Only a key that is shown tells which private record this is.");
@@ -221,7 +248,7 @@ impl fmt::Display for Summary {
         let (Counts { records, amendments, cancellations, .. }, of) = (self.counts, &self.record_type);
         match &self.subject {
             Subject::Period { organisation, since, until, .. } => {
-                let since = if since.millis() == 0 { "the beginning".into() } else { time(*since) };
+                let since = start(*since);
                 let which = format!("of type {of} that concern {organisation} from {since} to {}", time(*until));
                 let kinds = [(records, "record"), (amendments, "amendment"), (cancellations, "cancellation")];
                 let kinds: Vec<_> = kinds.into_iter().filter(|(count, _)| *count > 0).map(counted).collect();
@@ -234,17 +261,42 @@ impl fmt::Display for Summary {
             Subject::Record { name, owner, holders, .. } => {
                 let holders: Vec<&str> = holders.iter().map(Name::as_str).collect();
                 let record = match holders.as_slice() {
-                    [] if name.bytes().all(|byte| byte.is_ascii_graphic()) => format!("{of} {name}"),
-                    // A key may have characters that cannot be seen, or words like these.
-                    [] => format!("{of} {name:?}"),
+                    [] => format!("{of} {}", legible(name)),
                     holders => format!("a private {of} of {owner}, held by {},", holders.join(", ")),
                 };
                 let (all, until) = (counted((records + amendments + cancellations, "revision")), time(self.created));
                 write!(f, "all {all} of {record} before {until}; none is missing")
             }
+            Subject::Balance(balance) => {
+                let BalanceSpan { account, asset, since, at, .. } = &balance.span;
+                let who = if account == OUTSTANDING { "all accounts together".into() } else { legible(account) };
+                let [opening, closing, reserved] =
+                    [balance.opening.balance, balance.closing.balance, balance.closing.reserved].map(|it| it.grouped());
+                let latest = format!("after block {}, as of {}", self.height, rfc3339(self.created));
+                let when = at.map_or(latest, |at| format!("at {}", rfc3339(at)));
+                write!(f, "{who} had {closing} of {} in book {of} {when}", legible(asset))?;
+                if reserved != "0" {
+                    write!(f, ", of which {reserved} reserved")?;
+                }
+                let all = counted((balance.movements, "movement"));
+                match since.map(start) {
+                    Some(since) => write!(f, "; opening balance {opening} at {since}, then {all}; none is missing"),
+                    None if self.recoveries.is_empty() => Ok(()),
+                    None => f.write_str(", counting all movements"),
+                }
+            }
         }?;
         f.write_str(if self.recoveries.is_empty() { "" } else { ", except any that were lost in a recovery" })
     }
+}
+
+/// A name may have characters that cannot be seen, or words like those around it.
+fn legible(name: &str) -> String {
+    if name.bytes().all(|byte| byte.is_ascii_graphic()) { name.into() } else { format!("{name:?}") }
+}
+
+fn start(since: Timestamp) -> String {
+    if since.millis() == 0 { "the beginning".into() } else { time(since) }
 }
 
 fn quoted(names: &[String]) -> String {

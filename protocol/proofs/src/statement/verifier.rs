@@ -3,8 +3,8 @@
 use std::mem;
 
 use super::{
-    Counts, Entry, MAGIC, MAX_STATEMENT_PART_BYTES, OUT_OF_PLACE, Part, RecoveryGap, StatementError, Subject, Summary,
-    ensure, history::HistoryCheck, may_disclose, period::PeriodCheck, roots::Roots,
+    Counts, Entry, Line, MAGIC, MAX_STATEMENT_PART_BYTES, OUT_OF_PLACE, Part, RecoveryGap, StatementError, Subject,
+    Summary, balance::BalanceCheck, ensure, history::HistoryCheck, may_disclose, period::PeriodCheck, roots::Roots,
 };
 use crate::genesis::Genesis;
 use minidlt_core::{
@@ -15,6 +15,7 @@ use minidlt_core::{
 enum Check {
     Period(Box<PeriodCheck>),
     History(Box<HistoryCheck>),
+    Balance(Box<BalanceCheck>),
 }
 
 struct Body {
@@ -51,6 +52,11 @@ impl Verifier {
     /// Reads the next bytes, and gives `take` the entries in them. **These are proven only once [`Self::finish`] has
     /// succeeded.** Who cannot keep them until then reads the statement twice.
     pub fn read(&mut self, bytes: &[u8], mut take: impl FnMut(Entry)) -> Result<(), StatementError> {
+        self.read_lines(bytes, |line| line.entry().into_iter().for_each(&mut take))
+    }
+
+    /// The same, with the movements of a balance.
+    pub fn read_lines(&mut self, bytes: &[u8], mut take: impl FnMut(Line)) -> Result<(), StatementError> {
         let mut all = mem::take(&mut self.rest);
         all.extend_from_slice(bytes);
         let mut rest = all.as_slice();
@@ -69,7 +75,7 @@ impl Verifier {
     }
 
     /// Takes all whole parts from `rest`.
-    fn parts(&mut self, rest: &mut &[u8], take: &mut impl FnMut(Entry)) -> Result<(), StatementError> {
+    fn parts(&mut self, rest: &mut &[u8], take: &mut impl FnMut(Line)) -> Result<(), StatementError> {
         loop {
             match &self.stage {
                 Stage::Refused(error) => return Err(error.clone()),
@@ -93,7 +99,7 @@ impl Verifier {
         }
     }
 
-    fn next(&self, stage: Stage, part: Part, take: &mut impl FnMut(Entry)) -> Result<Stage, StatementError> {
+    fn next(&self, stage: Stage, part: Part, take: &mut impl FnMut(Line)) -> Result<Stage, StatementError> {
         Ok(match (stage, part) {
             (Stage::Anchor, Part::Anchor(anchor)) => Stage::Subject(Roots::of(*anchor, &self.genesis)?),
             (Stage::Subject(roots), part) => Stage::Body(Body::new(roots, part)?.into()),
@@ -101,7 +107,7 @@ impl Verifier {
             (Stage::Body(mut body), part) => {
                 match part {
                     Part::Anchor(anchor) => body.last = Roots::of(*anchor, &self.genesis)?,
-                    part => body.add(part)?.into_iter().for_each(take),
+                    part => body.add(part, take)?,
                 }
                 Stage::Body(body)
             }
@@ -117,6 +123,9 @@ impl Body {
                 let (record_type, disclosed) = (period.record_type.clone(), mem::take(&mut period.disclosed));
                 (record_type, disclosed, Check::Period(PeriodCheck::new(*period, &roots)?.into()))
             }
+            Part::Balance(proof) => {
+                (proof.span.book.clone(), vec![], Check::Balance(BalanceCheck::new(*proof, &roots)?.into()))
+            }
             Part::History(mut history) => {
                 let disclosed = mem::take(&mut history.disclosed);
                 let check = HistoryCheck::new(*history, roots)?;
@@ -129,14 +138,16 @@ impl Body {
         Ok(Self { first: roots, last: roots, record_type, disclosed, counts: Counts::default(), check })
     }
 
-    fn add(&mut self, part: Part) -> Result<Option<Entry>, StatementError> {
+    fn add(&mut self, part: Part, take: &mut impl FnMut(Line)) -> Result<(), StatementError> {
         self.counts.transactions += u64::from(matches!(part, Part::Excerpt { .. } | Part::Revision { .. }));
         let entry = match &mut self.check {
             Check::Period(check) => check.add(part, &self.disclosed, &self.last)?,
             Check::History(check) => Some(check.add(part, &self.disclosed, &self.last)?),
+            Check::Balance(check) => return check.add(part, |movement| take(Line::Movement(movement))),
         };
         entry.iter().for_each(|entry| self.counts.add(entry, self.disclosed.len()));
-        Ok(entry)
+        entry.map(Line::Entry).into_iter().for_each(take);
+        Ok(())
     }
 
     fn end(self, genesis: &Genesis) -> Result<Summary, StatementError> {
@@ -144,6 +155,7 @@ impl Body {
         let subject: Subject = match check {
             Check::Period(check) => check.end()?,
             Check::History(check) => check.end()?,
+            Check::Balance(check) => check.end()?,
         };
         let recoveries = RecoveryGap::all(genesis, &subject, moment.created);
         Ok(Summary {

@@ -5,8 +5,8 @@ use std::{collections::BTreeSet, mem, ops::Range, vec};
 use thiserror::Error;
 
 use super::{
-    Anchor, CertifiedHead, History, MAGIC, MAX_DISCLOSED_FIELDS, MAX_DISCLOSED_NAMES_BYTES, Neighbour, Part, Period,
-    RecordName, certified_by, may_disclose, period::Definition,
+    Anchor, BalanceProof, BalanceSpan, CertifiedHead, History, MAGIC, MAX_DISCLOSED_FIELDS, MAX_DISCLOSED_NAMES_BYTES,
+    Part, Period, RecordName, certified_by, may_disclose, neighbours, period::Definition,
 };
 use crate::{disclosure::DisclosedField, proven::ProvenEntry};
 use minidlt_core::{
@@ -17,11 +17,12 @@ use minidlt_core::{
     types::{Hash, Height, Name, Timestamp},
 };
 use minidlt_rules::{
+    books::{BalanceId, BookTable, OUTSTANDING, organisation_of},
     keyed::{Moment, RecordId, RecordTable, Revision},
     private::PrivateRecord,
     registry::EntryKey,
     tagged::{Scope, TagTable},
-    tally::{Account, Excerpt, Place, Tally, purge_key},
+    tally::{Account, Excerpt, Place, PostingLog as _, Tally, purge_key},
     transaction::{Operation, TransactionBytes, id_of, open},
 };
 use minidlt_state::{self as state, RECORDS_ROOT, RecordPath, StateError, StateReader};
@@ -50,8 +51,8 @@ pub enum WriteError {
     #[error("the tally of record type '{0}' began at {time}; ask for a later period", time = rfc3339(*.1))]
     BeforeTally(Name, Timestamp),
     #[error(
-        "the last block is of {time}, and nothing can be proven of the time after it; end the period there, or ask \
-         again when any later transaction is committed",
+        "the last block is of {time}, and nothing can be proven of the time after it; leave out the date to end \
+         there, or ask again when any later transaction is committed",
         time = rfc3339(*.0)
     )]
     AfterHead(Timestamp),
@@ -59,6 +60,8 @@ pub enum WriteError {
     Empty,
     #[error("at most {MAX_DISCLOSED_FIELDS} fields can be disclosed, with {MAX_DISCLOSED_NAMES_BYTES} bytes of names")]
     Fields,
+    #[error("{0}")]
+    Span(&'static str),
 }
 
 enum Work {
@@ -67,6 +70,7 @@ enum Work {
     /// The numbers of the replaced revisions that are left, and the last revision.
     Public(RecordId, Range<u64>, Option<Box<Revision>>),
     Private(Scope, Hash, Range<u64>),
+    Balance(BalanceId, Range<u64>),
     Done,
 }
 
@@ -102,13 +106,8 @@ impl Writer {
     ) -> Result<Self, WriteError> {
         let (mut writer, Moment { created: latest, height }) = Self::new(source, disclose)?;
         let (reader, Account { record_type, organisation }) = (source.state(), account.clone());
-        let present = |key: EntryKey| {
-            let proven = ProvenEntry::of(reader, writer.version, &key.to_string())?;
-            let value = proven.value.clone().ok_or_else(|| WriteError::Unknown(key.to_string().replace('/', " ")))?;
-            Ok::<_, WriteError>((proven, value.0))
-        };
-        let (definition, value) = present(EntryKey::RecordType(record_type.clone()))?;
-        let (member, _) = present(EntryKey::Organisation(organisation.clone()))?;
+        let (definition, value) = writer.present(reader, EntryKey::RecordType(record_type.clone()))?;
+        let (member, _) = writer.present(reader, EntryKey::Organisation(organisation.clone()))?;
         let begun = codec::decode::<Definition>(&value, MAX_FRAME_BYTES).ok().and_then(|found| found.tally_since);
         let begun = begun.ok_or_else(|| WriteError::NoTally(record_type.clone()))?;
         let (since, until) = match (since.map_or(begun, |since| since.max(begun)), until) {
@@ -121,12 +120,7 @@ impl Writer {
         let (count, path) = (tally.count, RecordPath::of(reader, writer.version, &account.key())?);
         let before = |time| account.count_while(reader, count, |posting| posting.created < time);
         let postings = before(since)?..before(until)?;
-        let neighbour = |number, from, to| {
-            let (posting, beyond) = (account.posting(reader, number)?, account.roots(reader, from, to)?);
-            Ok::<_, StateError>(Neighbour { number, posting, beyond })
-        };
-        let previous = postings.start.checked_sub(1).map(|number| neighbour(number, 0, number)).transpose()?;
-        let next = (postings.end < count).then(|| neighbour(postings.end, postings.end + 1, count)).transpose()?;
+        let [previous, next] = neighbours::around(&account, reader, &postings, count)?;
         let disclosed = writer.disclosed.clone();
         let period = Period {
             record_type,
@@ -166,6 +160,35 @@ impl Writer {
         };
         writer.write(&Part::History(history.into()));
         Ok(Self { work, ..writer })
+    }
+
+    pub fn balance(source: &impl Source, span: BalanceSpan) -> Result<Self, WriteError> {
+        span.check().map_err(WriteError::Span)?;
+        let ((mut writer, moment), reader, id) = (Self::new(source, &[])?, source.state(), span.id());
+        let present = |key| writer.present(reader, key).map(|(proven, _)| proven);
+        let (definition, table) = (present(EntryKey::Book(id.book.clone()))?, BookTable::at(reader, moment));
+        // A misspelt asset would prove a balance of zero.
+        let unknown = || format!("asset {:?} in book '{}'; write it as `minidlt balance list` does", id.asset, id.book);
+        table
+            .entry(&BalanceId::new(&id.book, OUTSTANDING, &id.asset))?
+            .ok_or_else(|| WriteError::Unknown(unknown()))?;
+        if !span.is_covered(moment.created) {
+            return Err(WriteError::AfterHead(moment.created));
+        }
+        let (entry, path) = (table.entry(&id)?, RecordPath::of(reader, writer.version, &id.key())?);
+        let member = organisation_of(&id.account).filter(|_| entry.is_none()).map(EntryKey::Organisation);
+        let (member, count) = (member.map(present).transpose()?, entry.as_ref().map_or(0, |entry| entry.count));
+        let first = id.count_while(reader, count, |posting| span.is_early(posting.created))?;
+        let postings = first..id.count_while(reader, count, |posting| !span.is_late(posting.created))?;
+        let [previous, next] = neighbours::around(&id, reader, &postings, count)?;
+        writer.write(&Part::Balance(BalanceProof { span, definition, member, entry, path, previous, next }.into()));
+        Ok(Self { work: Work::Balance(id, postings), ..writer })
+    }
+
+    fn present(&self, reader: &dyn StateReader, key: EntryKey) -> Result<(ProvenEntry, Vec<u8>), WriteError> {
+        let proven = ProvenEntry::of(reader, self.version, &key.to_string())?;
+        let value = proven.value.clone().ok_or_else(|| WriteError::Unknown(key.to_string().replace('/', " ")))?;
+        Ok((proven, value.0))
     }
 
     /// The next piece: whole parts, until they have so many bytes. Empty after the last one.
@@ -213,6 +236,11 @@ impl Writer {
                 let private = PrivateRecord::new(entry.root, entry.holders_in(scope).to_vec());
                 let fields = self.fields(source, &entry.content().record, &private)?;
                 Some(Part::Revision { bytes: codec::encode(&entry).into(), fields, path })
+            }
+            Work::Balance(id, postings) => {
+                let Some(number) = postings.next() else { return Ok(None) };
+                let (posting, movements) = id.movements(reader, number)?;
+                Some(Part::Movements { height: posting.height, created: posting.created, movements })
             }
             Work::Done => None,
         })

@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
 
 use crate::{
-    registry::{Check, KeyRules, MemberStatus, NodeRole, Policy, Privacy, RecordType, Role, TypeChecks},
+    registry::{Book, Check, KeyRules, MemberStatus, NodeRole, Policy, Privacy, RecordType, Role, TypeChecks},
     schema::{Schema, SchemaError},
 };
 use minidlt_core::{
@@ -30,6 +30,7 @@ pub enum Change {
     SetPolicy(SetPolicy),
     SetRecordType(SetRecordType),
     AcceptRecordType(AcceptRecordType),
+    SetBook(SetBook),
 }
 
 impl Change {
@@ -37,6 +38,13 @@ impl Change {
         match self {
             Self::SetRecordType(set) => set.keyed.as_ref().is_some_and(|rules| rules.private.is_some()),
             other => matches!(other, Self::AcceptRecordType(_)),
+        }
+    }
+
+    pub(crate) fn uses_books(&self) -> bool {
+        match self {
+            Self::SetRecordType(set) => set.keyed.as_ref().is_some_and(KeyRules::uses_books),
+            other => matches!(other, Self::SetBook(_)),
         }
     }
 
@@ -52,6 +60,7 @@ impl Change {
             | Self::RemoveOrganisation(_)
             | Self::SetPolicy(_)
             | Self::SetRecordType(_)
+            | Self::SetBook(_)
             | Self::AcceptRecordType(_) => None,
         }
     }
@@ -215,7 +224,7 @@ impl SetRecordType {
 
     /// The change that would leave a type as it is.
     pub fn of(name: Name, found: RecordType) -> Self {
-        let RecordType { schema, policy, keyed, indexes, tally_since, standing, revision, checks, compiled: _ } = found;
+        let RecordType { schema, policy, keyed, indexes, tally_since, standing, revision, checks, .. } = found;
         let standing = Some(standing).filter(|standing| !standing.is_active());
         let (schema, tally) = (schema.content().clone(), tally_since.is_some());
         Self { name, revision: Some(revision), schema, policy, standing, keyed, indexes, tally, checks }
@@ -254,6 +263,29 @@ impl AcceptRecordType {
         holders.retain(|entry| privacy.awaits(entry, &organisation));
         readers.retain(|reader| privacy.awaits(reader.as_str(), &organisation));
         (!holders.is_empty() || !readers.is_empty()).then_some(Self { name, organisation, holders, readers })
+    }
+}
+
+/// A new book, or another `issue` for an existing one. From version 4 of the rules on.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SetBook {
+    pub name: Name,
+    /// The current revision of the book. Left out if the book is new.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub revision: Option<u64>,
+    pub decimals: u32,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub issue: Option<Policy>,
+    #[serde(default = "Book::default_spend")]
+    pub spend: Role,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub assets: Option<Name>,
+}
+
+impl SetBook {
+    pub fn new(name: Name, revision: Option<u64>, Book { decimals, issue, spend, assets, .. }: Book) -> Self {
+        Self { name, revision, decimals, issue, spend, assets }
     }
 }
 

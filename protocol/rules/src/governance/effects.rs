@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 
 use super::{
     AcceptRecordType, AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeRefused, ChangeUser, EnrolNode,
-    EnrolUser, RemoveOrganisation, SetPolicy, SetRecordType, ca, invariants,
+    EnrolUser, RemoveOrganisation, SetBook, SetPolicy, SetRecordType, ca, invariants,
 };
 use crate::{
     record_type::{RecordType, Schema},
     registry::{
-        DefinitionError, Entry, EntryKey, FormerKey, KeyRules, MemberStatus, Node, Organisation, PolicyEntry, Privacy,
-        Registry, Role, User,
+        Book, DefinitionError, Entry, EntryKey, FormerKey, KeyRules, MemberStatus, Node, Organisation, PolicyEntry,
+        Privacy, Registry, Role, User,
     },
 };
 use minidlt_core::{
@@ -49,6 +49,7 @@ pub fn entries(change: &Change, registry: &Registry, created: Timestamp) -> Resu
         Change::SetPolicy(set) => vec![set_policy(set, registry)?],
         Change::SetRecordType(set) => vec![set_record_type(set, registry, created)?],
         Change::AcceptRecordType(accept) => vec![accept_record_type(accept, registry)?],
+        Change::SetBook(set) => vec![set_book(set, registry)?],
     })
 }
 
@@ -187,33 +188,17 @@ fn remove_organisation(remove: &RemoveOrganisation, registry: &Registry) -> Resu
 fn set_policy(set: &SetPolicy, registry: &Registry) -> Result<Entry, ChangeRefused> {
     let key = || EntryKey::Policy(set.name.clone());
     let before = registry.policies.get(&set.name);
-    let revision = match (set.revision, before) {
-        (None, None) => 0,
-        (None, Some(_)) => return Err(ChangeRefused::Exists(key())),
-        (Some(_), None) => return Err(ChangeRefused::Missing(key())),
-        (Some(named), Some(before)) => {
-            check_changeable(key, MemberStatus::Active, (named, before.revision))?;
-            if before.policy == set.policy {
-                return Err(ChangeRefused::Nothing(key()));
-            }
-            before.revision + 1
-        }
-    };
+    let revision = next_revision(key, set.revision, before.map(|it| (MemberStatus::Active, it.revision)))?;
+    if before.is_some_and(|before| before.policy == set.policy) {
+        return Err(ChangeRefused::Nothing(key()));
+    }
     Ok(Entry::Policy(set.name.clone(), PolicyEntry { policy: set.policy.clone(), revision }))
 }
 
 fn set_record_type(set: &SetRecordType, registry: &Registry, created: Timestamp) -> Result<Entry, ChangeRefused> {
     let key = || EntryKey::RecordType(set.name.clone());
     let before = registry.record_types.get(&set.name);
-    let revision = match (set.revision, before) {
-        (None, None) => 0,
-        (None, Some(_)) => return Err(ChangeRefused::Exists(key())),
-        (Some(_), None) => return Err(ChangeRefused::Missing(key())),
-        (Some(named), Some(before)) => {
-            check_changeable(key, before.standing, (named, before.revision))?;
-            before.revision + 1
-        }
-    };
+    let revision = next_revision(key, set.revision, before.map(|it| (it.standing, it.revision)))?;
     // Compiling is slow, so an unchanged schema is not compiled again. Clones share the compiled one.
     let schema = match before.filter(|before| *before.schema.content() == set.schema) {
         Some(before) => before.schema.clone(),
@@ -230,8 +215,9 @@ fn set_record_type(set: &SetRecordType, registry: &Registry, created: Timestamp)
     if let Some(privacy) = keyed.as_mut().and_then(|rules| rules.private.as_mut()) {
         *privacy = before.map_or_else(|| privacy.as_written(), |before| privacy.replacing(before.privacy()));
     }
-    let after =
+    let mut after =
         RecordType { policy, keyed, indexes, tally_since, standing, revision, checks, ..RecordType::new(schema) };
+    after.terms = before.map_or(0, |before| after.terms_after(before));
     if before.is_some_and(|before| after == RecordType { revision, ..before.clone() }) {
         return Err(ChangeRefused::Nothing(key()));
     }
@@ -262,6 +248,33 @@ fn accept_record_type(accept: &AcceptRecordType, registry: &Registry) -> Result<
     }
     after.revision += 1;
     Ok(Entry::RecordType(name.clone(), after))
+}
+
+fn set_book(set: &SetBook, registry: &Registry) -> Result<Entry, ChangeRefused> {
+    let SetBook { name, revision, decimals, issue, spend, assets } = set.clone();
+    let (before, key) = (registry.books.get(&name), || EntryKey::Book(set.name.clone()));
+    let revision = next_revision(key, revision, before.map(|it| (MemberStatus::Active, it.revision)))?;
+    let after = Book { decimals, issue, spend, assets, revision };
+    after.check_definition(&name, registry).map_err(|reason| ChangeRefused::BadBook { name: name.clone(), reason })?;
+    if before.is_some_and(|before| before.issue == after.issue) {
+        return Err(ChangeRefused::Nothing(key()));
+    }
+    after.check_policy(registry).map_err(|reason| ChangeRefused::BadIssuer { name: name.clone(), reason })?;
+    Ok(Entry::Book(name, after))
+}
+
+/// The revision that an entry gets when it is set. `found` has the status and revision of the existing one.
+fn next_revision(
+    key: impl Fn() -> EntryKey,
+    named: Option<u64>,
+    found: Option<(MemberStatus, u64)>,
+) -> Result<u64, ChangeRefused> {
+    match (named, found) {
+        (None, None) => Ok(0),
+        (None, Some(_)) => Err(ChangeRefused::Exists(key())),
+        (Some(_), None) => Err(ChangeRefused::Missing(key())),
+        (Some(named), Some((status, found))) => check_changeable(key, status, (named, found)).map(|()| found + 1),
+    }
 }
 
 fn check_changeable(

@@ -6,7 +6,7 @@
 //! more is disabled at the end of the block.
 
 use super::ChangeRefused;
-use crate::registry::{Entry, EntryKey, MemberStatus, Node, Registry, Role, User, policies};
+use crate::registry::{Entry, EntryKey, MAX_BOOKS, MemberStatus, Node, Registry, Role, User, policies};
 use minidlt_core::{
     limits::{
         MAX_MEMBERS, MAX_NODES_PER_ORGANISATION, MAX_OWN_ROLES, MAX_POLICIES, MAX_RECORD_TYPES,
@@ -39,7 +39,11 @@ pub fn check(registry: &Registry, keys: &[EntryKey], before: &[Option<Entry>]) -
                 let of_it = registry.nodes.keys().filter(|other| other.organisation == node.organisation).count();
                 at_most("nodes of this organisation", of_it, MAX_NODES_PER_ORGANISATION)?;
             }
-            EntryKey::Node(_) | EntryKey::Contract(_) | EntryKey::ValidatorSet(_) | EntryKey::Rules => {}
+            EntryKey::Node(_)
+            | EntryKey::Contract(_)
+            | EntryKey::Book(_)
+            | EntryKey::ValidatorSet(_)
+            | EntryKey::Rules => {}
         }
     }
     let orderers = before.iter().flatten().any(|entry| matches!(entry, Entry::Node(node) if node.votes()));
@@ -62,7 +66,7 @@ fn may_lack(key: &EntryKey, before: Option<&Entry>) -> bool {
     match key {
         EntryKey::Organisation(_) => true,
         EntryKey::User(_) | EntryKey::Node(_) => before.is_some(),
-        EntryKey::Policy(_) | EntryKey::RecordType(_) | EntryKey::Contract(_) => false,
+        EntryKey::Policy(_) | EntryKey::RecordType(_) | EntryKey::Contract(_) | EntryKey::Book(_) => false,
         EntryKey::ValidatorSet(_) | EntryKey::Rules => false,
     }
 }
@@ -80,6 +84,7 @@ fn bounds(registry: &Registry) -> Result<(), ChangeRefused> {
         ("users", users, MAX_MEMBERS),
         ("policies", registry.policies.len(), MAX_POLICIES),
         ("record types", registry.record_types.len(), MAX_RECORD_TYPES),
+        ("books", registry.books.len(), MAX_BOOKS),
         ("orderers", registry.nodes.values().filter(|node| Node::votes(node)).count(), MAX_VALIDATORS),
     ];
     counts.into_iter().try_for_each(|(what, count, limit)| at_most(what, count, limit))

@@ -17,7 +17,7 @@ mod rules;
 pub use self::{
     change::{
         AcceptRecordType, AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeUser, EnrolNode, EnrolUser,
-        FirstAdmin, FormerKeyFor, RemoveOrganisation, SetPolicy, SetRecordType,
+        FirstAdmin, FormerKeyFor, RemoveOrganisation, SetBook, SetPolicy, SetRecordType,
     },
     effects::{apply, entries},
     refusal::ChangeRefused,

@@ -79,6 +79,14 @@ pub enum ChangeRefused {
     },
     Schema(#[from] SchemaError),
     BadCheck(CheckError),
+    BadBook {
+        name: Name,
+        reason: DefinitionError,
+    },
+    BadIssuer {
+        name: Name,
+        reason: PolicyError,
+    },
 }
 
 coded! { ChangeRefused:
@@ -116,6 +124,8 @@ coded! { ChangeRefused:
         since = kind.since();
     Schema(reason) => "bad-schema", "the schema: {reason}";
     BadCheck(reason) => "bad-check", "{reason}";
+    BadBook { name, reason } => "bad-book", "book '{name}': {reason}";
+    BadIssuer { name, reason } => "bad-issuer", "'issue' of book '{name}': {reason}";
 }
 
 fn list(roles: &[Role]) -> String {
@@ -145,7 +155,8 @@ impl ChangeRefused {
             Self::NoAdmin(_) => "no-admin-left",
             Self::NoOrderer => "no-orderer-left",
             Self::TooMany { .. } => "too-many",
-            Self::BadPolicy { .. } | Self::BadTypePolicy { .. } => "bad-policy",
+            Self::BadPolicy { .. } | Self::BadIssuer { .. } | Self::BadTypePolicy { .. } => "bad-policy",
+            Self::BadBook { .. } => "bad-book",
             Self::BadType { .. } | Self::BadCheck(_) => "bad-record-type",
             Self::Ca(_) | Self::BadCa { .. } => "bad-ca",
             Self::KeyKind { .. } => "key-kind",

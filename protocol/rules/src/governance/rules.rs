@@ -49,6 +49,7 @@ const REVISIONS: &str = "for each record, what [its type](../govern/record-types
 const HOLDERS: &str =
     "a peer of each holder; a record of a type: also the type's policy, and a submitter of each joining holder";
 const BATCH: &str = "as for `private` and `revise`, for each of its records";
+const BOOKS: &str = "policy `policies`; for an existing book, also its `issue`";
 const NEW_HOLDER: &str = "a peer of the new holder";
 const PURGE: &str = "a peer of each holder; and policy `private.purge`, or an admin of each holder where there is none";
 const OR_MANY_KEYS: &str = "policy `orderers`, where the node becomes or ceases to be an active orderer. From version 2 of the rules on, also where an \
@@ -94,6 +95,7 @@ pub const RULES: &[Rule] = &[
     Rule { operation: "set_policy", roles: POLICIES, same_organisation: false, endorsed_by: "policy `policies`" },
     Rule { operation: "set_record_type", roles: POLICIES, same_organisation: false, endorsed_by: "policy `policies`" },
     Rule { operation: "accept_record_type", roles: ADMIN, same_organisation: true, endorsed_by: "nobody" },
+    Rule { operation: "set_book", roles: POLICIES, same_organisation: false, endorsed_by: BOOKS },
     Rule { operation: "contract.deploy", roles: CONTRACTS, same_organisation: false, endorsed_by: OR_PROPOSED },
     Rule { operation: "contract.update", roles: CONTRACTS, same_organisation: false, endorsed_by: OR_PROPOSED },
     Rule { operation: "contract.approve", roles: CONTRACTS, same_organisation: false, endorsed_by: OF_CONTRACT },
@@ -131,6 +133,7 @@ impl Change {
             Self::SetPolicy(_) => "set_policy",
             Self::SetRecordType(_) => "set_record_type",
             Self::AcceptRecordType(_) => "accept_record_type",
+            Self::SetBook(_) => "set_book",
         }
     }
 
@@ -161,9 +164,11 @@ impl Change {
             }
             Self::ChangeOrganisation(change) => Some(&change.organisation),
             Self::AcceptRecordType(accept) => Some(&accept.organisation),
-            Self::AddOrganisation(_) | Self::RemoveOrganisation(_) | Self::SetPolicy(_) | Self::SetRecordType(_) => {
-                None
-            }
+            Self::AddOrganisation(_)
+            | Self::RemoveOrganisation(_)
+            | Self::SetPolicy(_)
+            | Self::SetBook(_)
+            | Self::SetRecordType(_) => None,
         }
     }
 
@@ -205,7 +210,7 @@ impl Change {
                 let orderers = registry.nodes.values().any(votes).then_some(policies::ORDERERS);
                 [policies::ORGANISATIONS].into_iter().chain(orderers).collect()
             }
-            Self::SetPolicy(_) | Self::SetRecordType(_) => vec![policies::POLICIES],
+            Self::SetPolicy(_) | Self::SetBook(_) | Self::SetRecordType(_) => vec![policies::POLICIES],
         }
     }
 }
@@ -250,7 +255,13 @@ pub fn permit(change: &Change, signers: &[Identity], registry: &Registry) -> Res
 pub fn explain(change: &Change, signers: &[Identity], registry: &Registry) -> Vec<(&'static str, Explanation)> {
     let case = PolicyContext { registry, signers, contents: &[] };
     let needed = change.policies(registry).into_iter();
-    needed.filter_map(|name| Some((name, registry.policy(name)?.explain(&case)))).collect()
+    // A change that names no revision is refused if the book exists, so its issuer is not asked.
+    let issuer = match change {
+        Change::SetBook(set) => set.revision.and_then(|_| registry.books.get(&set.name)?.issue.as_ref()),
+        _ => None,
+    };
+    let issuer = issuer.map(|policy| ("issue", policy.explain(&case)));
+    needed.filter_map(|name| Some((name, registry.policy(name)?.explain(&case)))).chain(issuer).collect()
 }
 
 #[cfg(test)]

@@ -1,8 +1,9 @@
 //! Executes edits: all of a transaction, or none. The rule of blocks has checked them against their types.
 
-use std::borrow::Cow;
+use std::{borrow::Cow, collections::BTreeMap};
 
 use super::{
+    books::{self, BookTable, RecordTransfers},
     candidate::{Candidate, needs_ledger},
     changes::is_same,
     edit::{Edit, keyed_type},
@@ -42,12 +43,12 @@ pub struct Origin<'a> {
 }
 
 /// The state cannot be read, or the edits conflict with it.
-enum Failure {
+pub(super) enum Failure<E = EditRefused> {
     State(StateError),
-    Edit(EditRefused),
+    Edit(E),
 }
 
-impl From<StateError> for Failure {
+impl<E> From<StateError> for Failure<E> {
     fn from(error: StateError) -> Self {
         Self::State(error)
     }
@@ -60,16 +61,16 @@ impl From<EditRefused> for Failure {
 }
 
 /// Adds what the edits write to `writes`, which has that of earlier transactions of the block. If they conflict with the
-/// state, `writes` stays as it was. `fuel` is for their checks.
+/// state, `writes` and `books` stay as they were. `fuel` is for their checks.
 pub fn apply(
     edits: &[Edit],
     fuel: u64,
     origin: &Origin<'_>,
     reader: &(impl StateReader + ?Sized),
-    writes: &mut Writes,
+    (writes, books): (&mut Writes, &mut books::Journal),
 ) -> Result<Result<(), EditRefused>, StateError> {
     let mut journal = Journal { origin, reader, writes, undo: Vec::new() };
-    match journal.apply(edits, fuel) {
+    match journal.apply(edits, fuel, books) {
         Ok(()) => Ok(Ok(())),
         Err(Failure::State(error)) => Err(error),
         Err(Failure::Edit(refused)) => {
@@ -89,7 +90,8 @@ struct Journal<'a, R: ?Sized> {
 }
 
 impl<R: StateReader + ?Sized> Journal<'_, R> {
-    fn apply(&mut self, edits: &[Edit], mut fuel: u64) -> Result<(), Failure> {
+    fn apply(&mut self, edits: &[Edit], mut fuel: u64, books: &mut books::Journal) -> Result<(), Failure> {
+        let (mut moving, mut moved) = (BTreeMap::new(), Vec::new());
         let (mut referring, mut unchecked, registry) = (Vec::new(), Vec::new(), self.origin.registry);
         for (at, edit) in edits.iter().enumerate() {
             let name = &edit.record_type;
@@ -102,13 +104,17 @@ impl<R: StateReader + ?Sized> Journal<'_, R> {
             if record_type.has_check(needs_ledger) {
                 unchecked.push((at, id.clone(), next.links.clone()));
             }
+            if !rules.moves.is_empty() {
+                moving.insert(at, (id.clone(), rules, [next.links.clone(), Vec::new()]));
+            }
             if next.cancelled || (rules.references.is_empty() && next.links.is_empty()) {
                 self.put_current(&id, &next);
             } else {
                 // Until its links are known, only its standing counts.
                 let (owner, author, content) =
                     (next.owner.clone(), next.author.clone(), Content::from_json(&().into()));
-                self.put_current(&id, &Revision { owner, author, content, links: vec![], documents: vec![], ..next });
+                let (links, documents, consent) = (vec![], vec![], None);
+                self.put_current(&id, &Revision { owner, author, content, links, documents, consent, ..next });
                 referring.push((at, id, rules, next));
             }
         }
@@ -120,7 +126,9 @@ impl<R: StateReader + ?Sized> Journal<'_, R> {
             let named = references(rules, &revision.content).map_err(|error| error.of(at, &id))?;
             let kept = EarlierLinks::of(rules, &edits[at], &revision.links);
             let links = resolve(&self.table(), named, &revision.owner, &kept, is_recent, registry)?;
-            self.put_current(&id, &Revision { links: links.map_err(|error| error.of(at, &id))?, ..revision });
+            let links = links.map_err(|error| error.of(at, &id))?;
+            moving.entry(at).and_modify(|(_, _, [_, new])| new.clone_from(&links));
+            self.put_current(&id, &Revision { links, ..revision });
         }
         // Checks see the records as the whole transaction leaves them.
         for (at, id, links) in unchecked {
@@ -132,7 +140,13 @@ impl<R: StateReader + ?Sized> Journal<'_, R> {
             let held = candidate.run(needs_ledger, &targets, self.origin.block.created, &mut fuel);
             held.map_err(|error| EditRefusal::Schema(error).of(at, &id))?;
         }
-        Ok(())
+        for (at, (id, rules, links)) in moving {
+            let transfers = RecordTransfers::of((at, &edits[at]), (&id, rules), &links, registry);
+            moved.push(transfers.map_err(|error| error.of(at, &id))?);
+        }
+        // This comes last, because it is not undone.
+        let table = BookTable::at(self.reader, self.origin.head);
+        Ok(books.post((self.origin.transaction, moved.as_slice()), &table, registry)??)
     }
 
     /// Keeps the current revision under its number. Returns it with its digest.
@@ -154,9 +168,12 @@ impl<R: StateReader + ?Sized> Journal<'_, R> {
         let (current, previous) = current.unzip();
         let Origin { author, transaction, block: Moment { created, height }, .. } = *self.origin;
         let owner = edit.owner(&author.organisation);
+        let consented = edit.consent.as_ref().and_then(|consent| consent.before.as_ref());
         // The signatures were judged by what the edit says of these.
         if let Some((current, before)) = current.as_ref().zip(edit.before.as_ref())
-            && !(*owner == current.owner && are_same(before, &current.content))
+            && !(*owner == current.owner
+                && consented == current.consent.as_deref()
+                && are_same(before, &current.content))
         {
             return Err(EditRefusal::OtherContent(current.revision));
         }
@@ -178,6 +195,7 @@ impl<R: StateReader + ?Sized> Journal<'_, R> {
             height,
             created,
             previous,
+            consent: edit.consent.as_ref().map(|consent| consent.after.clone().into()),
         })
     }
 

@@ -5,6 +5,7 @@
 //! | creation | `policy` |
 //! | amendment | `amend`; without it, `policy` and a submitter of the owner |
 //! | step of `states` | the step's `policy`; without it, or if other fields than the step's change, as an amendment |
+//! | step with `match` | the same, but without a `policy` only by the parties of its moves |
 //! | cancellation | `cancel`; without it, as an amendment |
 //!
 //! A policy that looks into records must be met for the old content and for the new one.
@@ -24,11 +25,15 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use super::{
+    books::Approval,
     changes::{changes, is_same},
-    edit::{Edit, Edits, in_place, key, keyed_type},
+    edit::{Edit, EditConsent, Edits, in_place, key, keyed_type},
+    id::RecordId,
     refusal::{EditRefusal, EditRefused},
 };
-use crate::registry::{Explanation, KeyRules, Policy, PolicyContext, RecordType, Registry, Role, States, Step};
+use crate::registry::{
+    Explanation, KeyRules, Policy, PolicyContext, RecordType, Registry, Role, States, Step, party_at,
+};
 use minidlt_core::{
     codec::{Json, clip},
     content::Content,
@@ -49,6 +54,10 @@ pub struct Demand {
 }
 
 impl Demand {
+    pub(super) fn of(edit: &Edit, (rule, policy): (String, Policy)) -> Self {
+        Self { record_type: edit.record_type.clone(), rule, policy }
+    }
+
     /// The name of the policy, for people.
     pub fn name(&self) -> String {
         let between = if self.rule.is_empty() { "" } else { ", " };
@@ -75,7 +84,7 @@ impl Demand {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Consent {
     pub demands: BTreeSet<Demand>,
-    /// The revisions of the types.
+    /// The revisions of the types, and of what their moves depend on.
     revisions: Vec<Option<u64>>,
     version: RulesVersion,
 }
@@ -88,7 +97,8 @@ impl Consent {
             let name = &edit.record_type;
             let (record_type, rules) = keyed_type(name, registry)?;
             let id = edit.id(rules, author).map_err(|error| error.of(at, name))?;
-            all.extend(demands(edit, record_type, rules, author, registry.rules).map_err(|error| error.of(at, &id))?);
+            let needed = all_demands((edit, &id), (record_type, rules), author, registry);
+            all.extend(needed.map_err(|error| error.of(at, &id))?);
             if all.len() > MAX_DEMANDS {
                 return Err(EditRefused::TooMany("its records need the consent of too many different parties"));
             }
@@ -106,10 +116,36 @@ impl Consent {
 }
 
 fn revisions(sizes: &Edits, registry: &Registry) -> impl Iterator<Item = Option<u64>> {
-    sizes.types().map(|name| registry.record_types.get(name).map(|found| found.revision))
+    sizes.types().map(|name| {
+        let found = registry.record_types.get(name)?;
+        // Revisions only rise and entries stay, so any change raises the sum.
+        let books = found.moves().iter().filter_map(|one| registry.books.get(&one.book)).map(|book| book.revision);
+        let members = registry.organisations.values().take_while(|_| !found.moves().is_empty());
+        Some(found.revision + books.chain(members.map(|one| one.revision + 1)).sum::<u64>())
+    })
 }
 
-/// Checks one edit against all of its type but the schema and the references. Returns the policies that it must meet.
+/// The [`demands`] of an edit, and those of its moves.
+pub(super) fn all_demands(
+    (edit, id): (&Edit, &RecordId),
+    (of, rules): (&RecordType, &KeyRules),
+    author: &Name,
+    registry: &Registry,
+) -> Result<Vec<Demand>, EditRefusal> {
+    let mut all = demands(edit, of, rules, author, registry.rules)?;
+    match edit.consent.as_deref() {
+        None if rules.moves.is_empty() => {}
+        Some(_) if rules.moves.is_empty() => return Err(EditRefusal::ConsentForm),
+        Some(EditConsent { before, after }) if before.is_some() == edit.before.is_some() => {
+            let approval = Approval::of((edit, id), before.as_ref(), (of, rules), author, registry)?;
+            all.extend(approval.with_consent(after)?.into_iter().map(|needed| Demand::of(edit, needed)));
+        }
+        _ => return Err(EditRefusal::ConsentForm),
+    }
+    Ok(all)
+}
+
+/// Checks one edit against all of its type but the schema, references and moves. Returns the policies that it must meet.
 pub fn demands(
     edit: &Edit,
     of: &RecordType,
@@ -135,10 +171,10 @@ pub fn demands(
             rules.amend.as_ref().map_or_else(|| of.policy.iter().chain([&of_owner]).collect(), |one| vec![one]);
         policies.into_iter().map(|policy| (rule.to_owned(), policy)).collect()
     };
-    let is_fourth = version >= RulesVersion::FOURTH;
+    let (is_fourth, has_moves) = (version >= RulesVersion::FOURTH, !rules.moves.is_empty());
     let (adds_documents, mut again) = (is_fourth && !edit.documents.is_empty(), vec![]);
-    let with_amendment = |own, is_needed: bool| {
-        [own].into_iter().chain(if is_needed { to_amend("amend") } else { vec![] }).collect::<Vec<_>>()
+    let with_amendment = |own: Option<_>, is_needed: bool| {
+        own.into_iter().chain(if is_needed { to_amend("amend") } else { vec![] }).collect::<Vec<_>>()
     };
     let policies = match contents.as_slice() {
         [before, content] => {
@@ -148,14 +184,15 @@ pub fn demands(
                 step.fields.contains(field) || rules.states.as_ref().is_some_and(|states| states.field == *field)
             };
             if let Some(states) = rules.states.as_ref().filter(|_| is_fourth) {
-                again = steps_with_other_parties(states, before, content);
+                again = steps_with_other_parties(states, before, content, has_moves);
             }
-            match step.and_then(|step| Some((step, step.policy.as_ref()?))) {
+            match step.filter(|step| step.policy.is_some() || step.is_match()) {
                 _ if changed.is_empty() && edit.documents.is_empty() => return Err(EditRefusal::Nothing),
                 None => to_amend("amend"),
-                Some((step, policy)) => {
+                Some(step) => {
                     let is_all = changed.iter().all(|change| is_of_step(&change.field, step));
-                    with_amendment((step.name(), policy), !is_all || (adds_documents && step.documents != Some(true)))
+                    let own = step.policy.as_ref().map(|policy| (step.name(), policy));
+                    with_amendment(own, !is_all || (adds_documents && step.documents != Some(true)))
                 }
             }
         }
@@ -164,7 +201,7 @@ pub fn demands(
             of.policy.iter().map(|policy| (String::new(), policy)).collect()
         }
         _ => match &rules.cancel {
-            Some(policy) => with_amendment(("cancel".into(), policy), adds_documents),
+            Some(policy) => with_amendment(Some(("cancel".into(), policy)), adds_documents),
             None => to_amend("cancel"),
         },
     };
@@ -175,13 +212,13 @@ pub fn demands(
     };
     let mut all = Vec::new();
     for (rule, policy) in &policies {
-        let names_all = |content: &Value| !policy.for_content(content).looks_into_records();
+        let names_all = |content: &Value| !policy.with_parties(content, has_moves).looks_into_records();
         let may_be_empty = rules.private.is_some()
             && edit.before.is_some()
             && (rule == "amend" || contents.first().is_some_and(names_all));
         for (at, content) in contents.iter().enumerate() {
             let is_old = at == 0 && edit.before.is_some();
-            all.push(demand(rule, policy.for_content(content), is_fourth && (is_old || may_be_empty)));
+            all.push(demand(rule, policy.with_parties(content, has_moves), is_fourth && (is_old || may_be_empty)));
         }
     }
     all.extend(again.into_iter().map(|(rule, policy)| demand(&rule, policy, true)));
@@ -190,15 +227,20 @@ pub fn demands(
 
 /// The steps behind a record whose policies name other organisations in its new content, each with that policy. None if
 /// it starts over.
-fn steps_with_other_parties(states: &States, before: &Value, content: &Value) -> Vec<(String, Policy)> {
+fn steps_with_other_parties(
+    states: &States,
+    before: &Value,
+    content: &Value,
+    has_moves: bool,
+) -> Vec<(String, Policy)> {
     if check_first(states, content).is_ok() {
         return vec![];
     }
     let state = before.get(&states.field).and_then(Value::as_str).unwrap_or_default();
     let changed = |step: &Step| {
         let policy = step.policy.as_ref().filter(|policy| policy.looks_into_records())?;
-        let new = policy.for_content(content);
-        (new != policy.for_content(before)).then(|| (format!("a new party to {}", step.name()), new))
+        let new = policy.with_parties(content, has_moves);
+        (new != policy.with_parties(before, has_moves)).then(|| (format!("a new party to {}", step.name()), new))
     };
     states.steps_to(state).into_iter().filter_map(changed).collect()
 }
@@ -208,9 +250,10 @@ fn steps_with_other_parties(states: &States, before: &Value, content: &Value) ->
 pub fn check_parties(rules: &KeyRules, content: &Content, registry: &Registry) -> Result<(), EditRefusal> {
     let mut pointers = rules.policies().flat_map(Policy::pointers).peekable();
     let Some(content) = pointers.peek().and_then(|_| content.to_json().ok()) else { return Ok(()) };
-    let is_member = |name: &str| name.parse().is_ok_and(|name: Name| registry.organisations.contains_key(&name));
     let stranger = |pointer: &str| {
-        let name = content.pointer(pointer)?.as_str().filter(|name| !name.is_empty() && !is_member(name))?;
+        let party = party_at(&content, pointer, !rules.moves.is_empty());
+        let is_member = party.is_some_and(|name| registry.organisations.contains_key(&name));
+        let name = content.pointer(pointer)?.as_str().filter(|name| !name.is_empty() && !is_member)?;
         Some(EditRefusal::Stranger { pointer: clip(pointer), name: clip(name) })
     };
     pointers.find_map(stranger).map_or(Ok(()), Err)

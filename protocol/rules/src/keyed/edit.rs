@@ -45,11 +45,35 @@ pub struct Edit {
     /// Files that it adds to the record, which all members get.
     #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::optional::filled")]
     pub documents: Vec<Attachment>,
+    /// Only in a type with moves, which requires it. Comparing a row gives it.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
+    #[schemars(with = "EditConsent")]
+    pub consent: Option<Box<EditConsent>>,
+}
+
+/// Who has agreed to the terms of a record with moves.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RecordConsent {
+    /// The `terms` that its type had then.
+    pub terms: u64,
+    /// Sorted.
+    pub parties: Vec<Name>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct EditConsent {
+    /// That of the revision that the edit replaces.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub before: Option<RecordConsent>,
+    pub after: RecordConsent,
 }
 
 impl Edit {
     pub fn create(record_type: Name, content: Content) -> Self {
-        Self { record_type, owner: None, replaces: None, before: None, content: Some(content), documents: vec![] }
+        let (content, documents) = (Some(content), vec![]);
+        Self { record_type, owner: None, replaces: None, before: None, content, documents, consent: None }
     }
 
     /// The owner, if the author is of this organisation.

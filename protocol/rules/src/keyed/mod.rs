@@ -19,11 +19,14 @@
 //! | `links` | the records that references name |
 //! | `signing` | which of these the signers can have seen |
 //! | `targets`, `candidate` | the records that checks read, and which checks a content must pass |
+//! | `books` | the balances that records move |
 //! | `apply` | the execution of edits |
 //! | `compare` | what would become of the rows of a sheet |
+//! | `matching`, `preview` | the same for types with moves |
 //! | `refusal` | why an edit is refused, or fails |
 
 mod apply;
+pub mod books;
 mod candidate;
 mod changes;
 mod compare;
@@ -32,6 +35,8 @@ mod edit;
 mod entry;
 mod id;
 mod links;
+mod matching;
+mod preview;
 mod refusal;
 mod revision;
 mod signing;
@@ -56,10 +61,12 @@ pub use self::{
     changes::{FieldChange, changes, is_same, whole},
     compare::{Comparison, MAX_COMPARED_BYTES, Revisions, RowToCompare, Sheet, Verdict, merged},
     consent::{Consent, Demand, MAX_DEMANDS, check_parties, demands},
-    edit::{Edit, Edits, MAX_KEYED_RECORD_BYTES, SINCE, keyed_type},
+    edit::{Edit, EditConsent, Edits, MAX_KEYED_RECORD_BYTES, RecordConsent, SINCE, keyed_type},
     entry::{digest, entry_of},
     id::{KeyError, MAX_RECORD_KEY_BYTES, RecordId, check_key, key_of},
     links::{EarlierLinks, MAX_LINKS, Reference, references},
+    matching::{Matching, matching_of, matching_row},
+    preview::Preview,
     refusal::{EditRefusal, EditRefused},
     revision::{Document, Moment, Revision},
     spelling::{Misspelling, check_spelling},

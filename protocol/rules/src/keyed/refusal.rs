@@ -33,6 +33,8 @@ pub enum EditRefused {
          members agree on newer rules (minidlt rules adopt 4)"
     )]
     Checks(RulesVersion),
+    #[error("books and moves need version 4 of the rules, and version {0} is in force; run `minidlt rules adopt 4`")]
+    Books(RulesVersion),
     #[error("records of type '{0}' have a key: submit them with the operation `revise`, as `minidlt submit` does")]
     HasKey(Name),
     #[error("records of type '{0}' have no key, so they cannot be amended or cancelled; submit them as plain records")]
@@ -77,6 +79,23 @@ pub enum EditRefusal {
     AmbiguousTarget { field: String, target: String, names: String },
     RecentTarget { field: String, target: String, name: String },
     UnreadableTarget { field: String, target: String },
+
+    MoveField(String),
+    MoveList(String),
+    Amount(String),
+    Account(String),
+    Asset(String),
+    UnclearAsset(String),
+    Decimals { amount: String, book: Name, limit: u32 },
+    Overflow(Name),
+    TooManyMoves(usize),
+    PrivateMoves,
+    NotAMember(String),
+    ConsentForm,
+    ConsentMissing(Name),
+    NotAParty(Name),
+    StaleTerms { named: u64, found: u64 },
+    Shortfall { book: Name, account: Box<str>, asset: Box<str>, available: Box<str>, needed: Box<str> },
 
     Earlier { earlier: u64 },
     Irreversible { earlier: u64, reason: Box<Self> },
@@ -125,6 +144,28 @@ coded! { EditRefusal:
          meant it; write the key with its owner, or sign anew in a minute";
     UnreadableTarget { field, target } => "target-not-held",
         "a check reads {target}, which '{field}' names, and your organisation does not hold it; have a holder submit this";
+    MoveField(pointer) => "move-field-missing", "a move needs {pointer}, which is missing or empty; fill it in";
+    MoveList(pointer) => "bad-move-list", "{pointer} must be a list of objects, each of which makes a move";
+    Amount(pointer) => "bad-amount", "{pointer} must be an exact amount of zero or more; write a long one as text";
+    Account(pointer) => "bad-account", "{pointer} is not an account; write ORGANISATION or ORGANISATION/NAME";
+    Asset(pointer) => "bad-asset", "{pointer} is not an asset; write a short text without spaces around it";
+    UnclearAsset(asset) => "unclear-asset",
+        "the asset {asset} is not exactly one of the records that it refers to; write it as KEY@OWNER";
+    Decimals { amount, book, limit } => "too-many-decimals",
+        "book '{book}' allows {limit} decimals, and {amount} has more; round it";
+    Overflow(book) => "amount-overflow", "an amount would be too large for book '{book}'; use a smaller one";
+    TooManyMoves(limit) => "too-many-moves", "it makes more than {limit} moves; split it";
+    PrivateMoves => "private-moves", "its type moves public books, so it cannot be private; leave the holders out";
+    NotAMember(account) => "account-not-member",
+        "the account {account} belongs to no current member of the network; check the organisation's name";
+    ConsentForm => "bad-consent", "its `consent` does not fit its moves; submit it with a current client";
+    ConsentMissing(party) => "consent-missing", "its `consent` must include {party}; compare it and sign again";
+    NotAParty(author) => "not-a-party", "only a party can create it, and it names no account of {author}";
+    StaleTerms { named, found } => "stale-terms",
+        "it was signed under terms {named} of its type, which now has terms {found}; review the type and sign again";
+    Shortfall { book, account, asset, available, needed } => "shortfall",
+        "{account} has {available} of {asset} available in book '{book}', and needs {needed}; lower the amount, or \
+         fund the account first";
     Earlier { earlier } => "earlier-revision",
         "it would bring back revision {earlier}, which revision {next} replaced; insist if you mean that",
         next = earlier + 1;
@@ -147,7 +188,9 @@ impl EditRefused {
     /// A stable name for problem types and counters.
     pub fn kind(&self) -> &'static str {
         match self {
-            Self::Rules(_) | Self::StepDocuments(_) | Self::PrivateTypes(_) | Self::Checks(_) => "rules-too-old",
+            Self::Rules(_) | Self::StepDocuments(_) | Self::PrivateTypes(_) | Self::Checks(_) | Self::Books(_) => {
+                "rules-too-old"
+            }
             Self::HasKey(_) | Self::NoKey(_) => "wrong-operation",
             Self::TooMany(_) => "oversized-transaction",
             Self::Unmeetable { .. } => "unknown-organisation",
@@ -169,7 +212,19 @@ impl EditRefusal {
             Self::Key { .. } | Self::OtherKey(_) | Self::Repeated => "bad-record-key",
             Self::OtherOwner(_) => "other-organisation",
             Self::Misfit(_) | Self::Schema(_) | Self::Shadowed(_) => "record-does-not-fit",
-            Self::Stranger { .. } => "unknown-organisation",
+            Self::NotAMember(_) | Self::Stranger { .. } => "unknown-organisation",
+            Self::MoveField(_)
+            | Self::MoveList(_)
+            | Self::Amount(_)
+            | Self::Account(_)
+            | Self::Asset(_)
+            | Self::UnclearAsset(_)
+            | Self::Decimals { .. }
+            | Self::Overflow(_)
+            | Self::TooManyMoves(_)
+            | Self::PrivateMoves => "bad-move",
+            Self::ConsentForm | Self::ConsentMissing(_) | Self::NotAParty(_) => "bad-consent",
+            Self::Shortfall { .. } => "shortfall",
             Self::PrivateType => "type-is-private",
             Self::Nothing => "no-change",
             Self::Fixed(_) => "fixed-field",
@@ -177,7 +232,9 @@ impl EditRefusal {
             Self::Taken(_) => "record-exists",
             Self::Missing => "not-there",
             Self::Cancelled | Self::Purged => "record-cancelled",
-            Self::Stale { .. } | Self::OtherContent(_) | Self::OtherHolders => "stale-revision",
+            Self::Stale { .. } | Self::StaleTerms { .. } | Self::OtherContent(_) | Self::OtherHolders => {
+                "stale-revision"
+            }
             Self::Earlier { .. } | Self::LongHistory => "earlier-revision",
             Self::Irreversible { reason, .. } | Self::Namesake { reason, .. } => reason.kind(),
             Self::ReferenceKey { .. }

@@ -3,7 +3,10 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{edit::Edit, id::RecordId};
+use super::{
+    edit::{Edit, RecordConsent},
+    id::RecordId,
+};
 use minidlt_core::{
     codec::{self, CodecError},
     content::Content,
@@ -54,6 +57,9 @@ pub struct Revision {
     /// The SHA-256 of the encoded revision before it. So the current one vouches for the whole history.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub previous: Option<Hash>,
+    /// Only in a type with moves.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub consent: Option<Box<RecordConsent>>,
 }
 
 /// A file that belongs to a record with a key.
@@ -87,6 +93,6 @@ impl Revision {
     /// The edit that replaces it by this content, or cancels the record.
     pub fn edit(&self, record_type: Name, content: Option<Content>) -> Edit {
         let (owner, before) = (Some(self.owner.clone()), Some(self.content.clone()));
-        Edit { record_type, owner, replaces: Some(self.revision), before, content, documents: vec![] }
+        Edit { record_type, owner, replaces: Some(self.revision), before, content, documents: vec![], consent: None }
     }
 }

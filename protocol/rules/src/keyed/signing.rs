@@ -7,7 +7,7 @@
 use std::{cell::OnceCell, collections::BTreeSet};
 
 use super::{
-    consent::{Demand, demands},
+    consent::{Demand, all_demands},
     edit::{Edit, keyed_type},
     id::RecordId,
 };
@@ -55,7 +55,8 @@ impl<'a> Signing<'a> {
     fn needs_no_other_user(&self) -> bool {
         let of_edit = |edit: &Edit| {
             let (record_type, rules) = keyed_type(&edit.record_type, self.registry).ok()?;
-            demands(edit, record_type, rules, &self.author.organisation, self.registry.rules).ok()
+            let author = &self.author.organisation;
+            all_demands((edit, &edit.id(rules, author).ok()?), (record_type, rules), author, self.registry).ok()
         };
         let all: BTreeSet<Demand> = self.edits.iter().filter_map(of_edit).flatten().collect();
         let nodes = self.registry.nodes.keys().filter(|_| !all.is_empty());

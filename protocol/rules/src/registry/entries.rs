@@ -7,6 +7,7 @@
 //! | `user/trader@Org01` | [`User`] |
 //! | `policy/orderers` | [`PolicyEntry`] |
 //! | `record-type/trade` | [`RecordType`] |
+//! | `book/bonds` | [`Book`] |
 //! | `contract/settlement` | [`Contract`] |
 //! | `voters/00000000000000000042` | the validators from height 42 on: a list of [`ValidatorEntry`] |
 //! | `rules/version` | the version of the rules that is in force. Missing in the first version |
@@ -16,8 +17,8 @@ use std::{collections::BTreeMap, fmt, str::FromStr};
 use thiserror::Error;
 
 use super::{
-    Contract, MemberStatus, Node, Organisation, PolicyEntry, RecordType, Registry, SignerRole, User, ValidatorEntry,
-    ValidatorEpoch, ValidatorEpochs,
+    Book, Contract, MemberStatus, Node, Organisation, PolicyEntry, RecordType, Registry, SignerRole, User,
+    ValidatorEntry, ValidatorEpoch, ValidatorEpochs,
 };
 use minidlt_core::{
     codec::{self, CodecError},
@@ -35,6 +36,7 @@ pub enum EntryKey {
     User(Identity),
     Policy(Name),
     RecordType(Name),
+    Book(Name),
     Contract(Name),
     /// The first height of the validator set.
     ValidatorSet(Height),
@@ -49,6 +51,7 @@ impl fmt::Display for EntryKey {
             Self::User(identity) => write!(f, "user/{identity}"),
             Self::Policy(name) => write!(f, "policy/{name}"),
             Self::RecordType(name) => write!(f, "record-type/{name}"),
+            Self::Book(name) => write!(f, "book/{name}"),
             Self::Contract(name) => write!(f, "contract/{name}"),
             Self::ValidatorSet(from) => write!(f, "voters/{:020}", from.get()),
             Self::Rules => f.write_str("rules/version"),
@@ -58,8 +61,8 @@ impl fmt::Display for EntryKey {
 
 impl EntryKey {
     /// The prefixes of keys, without the slash.
-    pub const KINDS: [&str; 8] =
-        ["contract", "node", "organisation", "policy", "record-type", "rules", "user", "voters"];
+    pub const KINDS: [&str; 9] =
+        ["book", "contract", "node", "organisation", "policy", "record-type", "rules", "user", "voters"];
 
     /// The key in the state.
     pub fn to_bytes(&self) -> Vec<u8> {
@@ -92,6 +95,7 @@ impl EntryKey {
             Self::Organisation(_) => "organisations",
             Self::Policy(_) => "policies",
             Self::RecordType(_) => "record-types",
+            Self::Book(_) => "books",
             Self::Contract(_) => "contracts",
             Self::ValidatorSet(_) => "voters",
             Self::Rules => "rules",
@@ -108,7 +112,7 @@ impl EntryKey {
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[error(
     "{0:?} names no entry; write user/NAME@ORGANISATION, node/NAME@ORGANISATION, organisation/NAME, policy/NAME, \
-     record-type/NAME or contract/NAME"
+     book/NAME, record-type/NAME or contract/NAME"
 )]
 pub struct InvalidEntryKey(String);
 
@@ -122,6 +126,7 @@ impl FromStr for EntryKey {
             Some(("organisation", name)) => name.parse().ok().map(Self::Organisation),
             Some(("policy", name)) => name.parse().ok().map(Self::Policy),
             Some(("record-type", name)) => name.parse().ok().map(Self::RecordType),
+            Some(("book", name)) => name.parse().ok().map(Self::Book),
             Some(("contract", name)) => name.parse().ok().map(Self::Contract),
             Some(("voters", from)) if from.len() == 20 => from.parse().ok().map(Height::new).map(Self::ValidatorSet),
             Some(("rules", "version")) => Some(Self::Rules),
@@ -140,6 +145,7 @@ pub enum Entry {
     User(User),
     Policy(Name, PolicyEntry),
     RecordType(Name, RecordType),
+    Book(Name, Book),
     Contract(Name, Contract),
 }
 
@@ -151,6 +157,7 @@ impl Entry {
             Self::User(user) => EntryKey::User(user.identity()),
             Self::Policy(name, _) => EntryKey::Policy(name.clone()),
             Self::RecordType(name, _) => EntryKey::RecordType(name.clone()),
+            Self::Book(name, _) => EntryKey::Book(name.clone()),
             Self::Contract(name, _) => EntryKey::Contract(name.clone()),
         }
     }
@@ -172,7 +179,9 @@ impl Entry {
         match self {
             Self::Node(node) => Some((node.public_key, node.identity())),
             Self::User(user) => Some((user.public_key, user.identity())),
-            Self::Organisation(_) | Self::Policy(..) | Self::RecordType(..) | Self::Contract(..) => None,
+            Self::Organisation(_) | Self::Policy(..) | Self::RecordType(..) | Self::Book(..) | Self::Contract(..) => {
+                None
+            }
         }
     }
 }
@@ -188,6 +197,7 @@ impl Registry {
             users: BTreeMap::new(),
             policies: BTreeMap::new(),
             record_types: BTreeMap::new(),
+            books: BTreeMap::new(),
             contracts: BTreeMap::new(),
             validator_epochs: ValidatorEpochs::new(none),
             rules: RulesVersion::FIRST,
@@ -217,6 +227,7 @@ impl Registry {
                 Some(EntryKey::User(_)) => members.push(Entry::User(decode(&value)?)),
                 Some(EntryKey::Policy(name)) => members.push(Entry::Policy(name, decode(&value)?)),
                 Some(EntryKey::RecordType(name)) => members.push(Entry::RecordType(name, decode(&value)?)),
+                Some(EntryKey::Book(name)) => members.push(Entry::Book(name, decode(&value)?)),
                 Some(EntryKey::Contract(name)) => members.push(Entry::Contract(name, decode(&value)?)),
                 Some(EntryKey::ValidatorSet(from)) => {
                     sets.insert(from, ValidatorEpoch::of_entries(mode, from, decode::<Vec<ValidatorEntry>>(&value)?));
@@ -276,6 +287,9 @@ impl Registry {
             Entry::RecordType(name, record_type) => {
                 self.record_types.insert(name, record_type);
             }
+            Entry::Book(name, book) => {
+                self.books.insert(name, book);
+            }
             Entry::Contract(name, contract) => {
                 self.contracts.insert(name, contract);
             }
@@ -293,6 +307,7 @@ impl Registry {
             EntryKey::RecordType(name) => {
                 self.record_types.remove(name).map(|one| Entry::RecordType(name.clone(), one))
             }
+            EntryKey::Book(name) => self.books.remove(name).map(|one| Entry::Book(name.clone(), one)),
             EntryKey::Contract(name) => self.contracts.remove(name).map(|one| Entry::Contract(name.clone(), one)),
             EntryKey::ValidatorSet(_) | EntryKey::Rules => None,
         }?;
@@ -323,6 +338,7 @@ impl Registry {
             EntryKey::User(identity) => self.users.get(identity).map(codec::encode),
             EntryKey::Policy(name) => self.policies.get(name).map(codec::encode),
             EntryKey::RecordType(name) => self.record_types.get(name).map(codec::encode),
+            EntryKey::Book(name) => self.books.get(name).map(codec::encode),
             EntryKey::Contract(name) => self.contracts.get(name).map(codec::encode),
             EntryKey::ValidatorSet(from) => {
                 self.validator_epochs.iter().find(|set| set.from == *from).map(|set| codec::encode(&set.entries()))
@@ -338,11 +354,12 @@ impl Registry {
         let users = self.users.keys().cloned().map(EntryKey::User);
         let policies = self.policies.keys().cloned().map(EntryKey::Policy);
         let record_types = self.record_types.keys().cloned().map(EntryKey::RecordType);
+        let books = self.books.keys().cloned().map(EntryKey::Book);
         let contracts = self.contracts.keys().cloned().map(EntryKey::Contract);
         let validators = self.validator_epochs.iter().map(|set| EntryKey::ValidatorSet(set.from));
         let rules = (!self.rules.is_first()).then_some(EntryKey::Rules);
         let members = organisations.chain(nodes).chain(users);
-        members.chain(policies).chain(record_types).chain(contracts).chain(validators).chain(rules)
+        members.chain(policies).chain(record_types).chain(books).chain(contracts).chain(validators).chain(rules)
     }
 }
 

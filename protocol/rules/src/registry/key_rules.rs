@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use super::{Check, Policy, Privacy};
+use super::{Check, Move, Phase, Policy, Privacy};
 use crate::detail::coded;
 use minidlt_core::{
     codec::clip,
@@ -51,6 +51,9 @@ pub struct KeyRules {
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
     #[schemars(with = "Privacy")]
     pub private: Option<Privacy>,
+    /// What its records move in books. Never changes. From version 4 of the rules on.
+    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::optional::filled_if_signed")]
+    pub moves: Vec<Move>,
 }
 
 /// The values that a field goes through.
@@ -62,6 +65,12 @@ pub struct States {
     /// The values that a new record may have.
     pub first: Vec<String>,
     pub steps: Vec<Step>,
+    /// The states in which moves reserve the payer's amount.
+    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::optional::filled_if_signed")]
+    pub pending: Vec<String>,
+    /// The states in which moves count.
+    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::optional::filled_if_signed")]
+    pub posted: Vec<String>,
 }
 
 /// A change of state that is allowed.
@@ -82,6 +91,10 @@ pub struct Step {
     /// Conditions for taking it. From version 4 of the rules on.
     #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::optional::filled_if_signed")]
     pub checks: Vec<Check>,
+    /// Whether it is signed by the parties of the moves that have not consented yet.
+    #[serde(rename = "match")]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
+    pub matches: Option<bool>,
 }
 
 /// Why the key, the references, the states or the indexes of a type are refused. The texts are in results of blocks.
@@ -98,6 +111,22 @@ pub enum DefinitionError {
     PointerRemoved(String),
     Stranger(String),
     NotAdded(String),
+    OtherMoves,
+    NoMoves,
+    PrivateMoves,
+    MatchKey,
+    NothingPosted,
+    UnknownState(String),
+    UnknownBook(Name),
+    MoveValue { list: &'static str, entry: String },
+    MoveForm,
+    NoAsset(Name),
+    RecordAsset(Name),
+    OpenAmount,
+    Decimals(u32),
+    OtherBook,
+    NoIssuer,
+    AssetType(Name),
 }
 
 coded! { DefinitionError:
@@ -120,6 +149,29 @@ coded! { DefinitionError:
     Stranger(entry) => "unknown-party",
         "'private' has {entry:?}, which is no organisation; write its exact name, or a field as /field";
     NotAdded(entry) => "not-added", "{entry:?} is not a holder or reader that was added to it; look at the type again";
+    OtherMoves => "moves-changed",
+        "only a new type can get 'moves', and they, their references and the meaning of existing states never change; \
+         keep them, or make a type with another name";
+    NoMoves => "no-moves", "'pending', 'posted' and 'match' need 'moves'; add moves, or leave these out";
+    PrivateMoves => "private-moves", "a private type cannot have 'moves', because books are public; leave one out";
+    MatchKey => "match-key", "a step with 'match' needs 'common: true', so that all parties mean the same record";
+    NothingPosted => "nothing-posted", "its moves would never count; list the states in which they do as 'posted'";
+    UnknownState(entry) => "unknown-state", "{entry:?} is pending or posted, but not in 'first' or a step; correct it";
+    UnknownBook(name) => "unknown-book", "'moves' names the book '{name}', which does not exist; set that book first";
+    MoveValue { list, entry } => "bad-move-value",
+        "a move has {entry:?} as '{list}'; write a field as /field, or a constant that is valid there";
+    MoveForm => "bad-move-form", "a move needs 'from' or 'to', and cannot read the field of 'states'";
+    NoAsset(name) => "no-asset", "a move in book '{name}' needs 'asset', unless the book has this type as 'assets'";
+    RecordAsset(name) => "record-asset",
+        "a record of type '{name}' is issued only by its own move, without 'asset'; any other move needs 'from', and \
+         a field from 'references' as 'asset'";
+    OpenAmount => "open-amount",
+        "an owner could raise the amount that its record issues; list that field in 'fixed', or require a person of \
+         another party in 'amend'";
+    Decimals(limit) => "book-decimals", "'decimals' must be from 0 to {limit}";
+    OtherBook => "book-changed", "'decimals', 'spend' and 'assets' never change; make a book with another name";
+    NoIssuer => "no-issuer", "it needs 'issue', the policy for new amounts; only a new book with 'assets' can lack it";
+    AssetType(name) => "asset-type", "the type '{name}' has no move in it; set the book first, and then a new type";
 }
 
 impl KeyRules {
@@ -132,13 +184,17 @@ impl KeyRules {
             check_names("holders", &privacy.holders, (1, MAX_HOLDERS))?;
             check_distinct("private", privacy.names().map(Into::into).collect(), (0, MAX_HOLDERS))?;
         }
-        let Some(States { field, first, steps }) = &self.states else { return Ok(()) };
+        let Some(states @ States { field, first, steps, pending, posted }) = &self.states else { return Ok(()) };
         check_fields("field", [field], (1, 1))?;
         if self.key.contains(field) || self.fixed.contains(field) {
             return Err(DefinitionError::FixedState);
         }
         check_names("first", first, (1, MAX_TYPE_LIST))?;
         check_distinct("steps", steps.iter().map(Step::name).collect(), (1, MAX_TYPE_LIST))?;
+        check_names("pending and posted", pending.iter().chain(posted), (0, MAX_TYPE_LIST))?;
+        if let Some(unknown) = pending.iter().chain(posted).find(|state| !states.names().any(|it| it == *state)) {
+            return Err(DefinitionError::UnknownState(unknown.clone()));
+        }
         steps.iter().try_for_each(|step| {
             check_names("steps", [&step.from, &step.to], (2, 2))?;
             check_fields("fields", &step.fields, (0, MAX_TYPE_LIST))
@@ -147,12 +203,32 @@ impl KeyRules {
 
     /// The first version of the rules whose programs can read it.
     pub fn since(&self) -> RulesVersion {
-        let mut steps = self.states.iter().flat_map(|states| &states.steps);
-        if self.private.is_some() || steps.any(|step| step.documents.is_some() || !step.checks.is_empty()) {
+        let is_new = |step: &Step| step.documents.is_some() || !step.checks.is_empty();
+        if self.private.is_some() || self.uses_books() || self.steps().any(is_new) {
             RulesVersion::FOURTH
         } else {
             RulesVersion::THIRD
         }
+    }
+
+    /// Whether it has moves, or anything that only they give a meaning.
+    pub fn uses_books(&self) -> bool {
+        let has_phases = self.states.iter().any(|states| !states.pending.is_empty() || !states.posted.is_empty());
+        !self.moves.is_empty() || has_phases || self.steps().any(|step| step.matches.is_some())
+    }
+
+    pub fn steps(&self) -> impl Iterator<Item = &Step> {
+        self.states.iter().flat_map(|states| &states.steps)
+    }
+
+    pub fn match_steps(&self) -> impl Iterator<Item = &Step> {
+        self.steps().filter(|step| step.is_match())
+    }
+
+    /// Whether the parties must consent again if this top-level field changes with this step.
+    pub fn is_term(&self, field: &str, step: &Step) -> bool {
+        let is_of_step = step.fields.iter().chain(self.states.iter().map(|states| &states.field)).any(|it| it == field);
+        !is_of_step || self.moves.iter().any(|one| one.reads(field))
     }
 
     /// Whether its records go to readers, who need a tally to prove that they miss none.
@@ -167,12 +243,21 @@ impl KeyRules {
 
     /// All its policies.
     pub fn policies(&self) -> impl Iterator<Item = &Policy> {
-        let steps = self.states.iter().flat_map(|states| &states.steps);
-        self.amend.iter().chain(&self.cancel).chain(steps.flat_map(|step| &step.policy))
+        self.amend.iter().chain(&self.cancel).chain(self.steps().flat_map(|step| &step.policy))
     }
 }
 
 impl States {
+    pub fn phase(&self, state: &str) -> Phase {
+        let mut lists = [(&self.posted, Phase::Posted), (&self.pending, Phase::Pending)].into_iter();
+        lists.find(|(list, _)| list.iter().any(|it| it == state)).map_or(Phase::Idle, |(_, phase)| phase)
+    }
+
+    /// All states, some of them several times.
+    pub(super) fn names(&self) -> impl Iterator<Item = &String> {
+        self.first.iter().chain(self.steps.iter().flat_map(|step| [&step.from, &step.to]))
+    }
+
     /// The steps by which a record may have come to this state, since it last had one that new records have.
     pub fn steps_to<'a>(&'a self, state: &'a str) -> Vec<&'a Step> {
         let mut into: BTreeMap<&str, Vec<&Step>> = BTreeMap::new();
@@ -190,6 +275,10 @@ impl States {
 }
 
 impl Step {
+    pub fn is_match(&self) -> bool {
+        self.matches == Some(true)
+    }
+
     /// Such as `packed → received`.
     pub fn name(&self) -> String {
         format!("{} → {}", self.from, self.to)

@@ -1,15 +1,18 @@
-//! The registry: organisations, nodes, users, policies, record types, contracts and validators.
+//! The registry: organisations, nodes, users, policies, record types, books, contracts and validators.
 //!
 //! It is part of the ledger's state. Only transactions change it, it is the same on every node, and all permissions
 //! come from it. A [`Registry`] holds these entries in memory, with indexes over them. [`entries`] describes their form
 //! in the state.
 
+mod book;
 mod check;
 mod contract;
 mod entries;
 mod explanation;
 mod key_rules;
 mod members;
+mod move_rules;
+mod moves;
 mod policy;
 mod privacy;
 mod record_type;
@@ -21,8 +24,8 @@ pub(crate) mod wording;
 
 use std::{collections::BTreeMap, sync::Arc};
 
-pub(crate) use self::{check::check_message, policy::name_at, type_checks::TypeChecks};
 pub use self::{
+    book::{Book, MAX_BOOK_DECIMALS, MAX_BOOK_DIGITS, MAX_BOOKS},
     check::{Check, CheckCache, CheckError, CompiledCheck},
     contract::{Contract, ContractStatus, Module, ProposedUpdate, module_key},
     entries::{Entry, EntryKey, InvalidEntryKey},
@@ -31,6 +34,7 @@ pub use self::{
         DefinitionError, KeyRules, MAX_FIELD_BYTES, MAX_INDEXED_FIELDS, MAX_KEY_FIELDS, MAX_TYPE_LIST, States, Step,
     },
     members::{FormerKey, MemberStatus, Node, Organisation, User},
+    moves::{MAX_RECORD_MOVES, MAX_TYPE_MOVES, Move, Phase, organisation_of},
     policy::{Policy, PolicyContext, PolicyError},
     privacy::Privacy,
     record_type::{MAX_BLOCK_CHECK_COST, RecordType, Records, SCHEMA_CHECK_COST},
@@ -39,6 +43,12 @@ pub use self::{
     type_checks::{MAX_CHECK_FUEL, MAX_CHECK_MESSAGE_BYTES, MAX_CHECKS_COMPILE_COST, MAX_TYPE_CHECKS},
     validators::{REMEMBERED, VALIDATOR_UPDATE_DELAY, ValidatorEntry, ValidatorEpoch, ValidatorEpochs, epoch_at},
     wording::waits_for,
+};
+pub(crate) use self::{
+    check::check_message,
+    moves::{pointer_steps, points_into},
+    policy::party_at,
+    type_checks::TypeChecks,
 };
 use minidlt_core::{
     crypto::PublicKey,
@@ -63,7 +73,7 @@ pub mod policies {
     pub const ORDERERS: &str = "orderers";
     /// For changes of the set of organisations and their CAs.
     pub const ORGANISATIONS: &str = "organisations";
-    /// For changes of policies and record types.
+    /// For changes of policies, record types and books.
     pub const POLICIES: &str = "policies";
     /// Those that every network has. If one was never set, [`super::default_policy`] applies.
     pub const ALL: [&str; 3] = [ORDERERS, ORGANISATIONS, POLICIES];
@@ -90,6 +100,7 @@ pub struct Registry {
     pub users: BTreeMap<Identity, User>,
     pub policies: BTreeMap<Name, PolicyEntry>,
     pub record_types: BTreeMap<Name, RecordType>,
+    pub books: BTreeMap<Name, Book>,
     pub contracts: BTreeMap<Name, Contract>,
     pub validator_epochs: ValidatorEpochs,
     /// The version of the rules that is in force.

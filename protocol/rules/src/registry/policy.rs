@@ -178,19 +178,26 @@ impl Policy {
     /// The same policy for one content, with the organisations that it names in place of the pointers. A part whose
     /// pointer finds no name stays as it is.
     pub fn for_content(&self, content: &Value) -> Self {
-        let parts = || self.parts().iter().map(|part| part.for_content(content)).collect();
+        self.with_parties(content, false)
+    }
+
+    /// The same, where an account names its organisation if the content's type has moves.
+    pub(crate) fn with_parties(&self, content: &Value, has_moves: bool) -> Self {
+        let parts = || self.parts().iter().map(|part| part.with_parties(content, has_moves)).collect();
         match self {
             Self::Any { .. } => Self::Any { any: parts() },
             Self::All { .. } => Self::All { all: parts() },
             Self::AtLeast { at_least, .. } => Self::AtLeast { at_least: *at_least, of: parts() },
-            Self::Named { organisation_in, role } => match name_at(content, organisation_in) {
+            Self::Named { organisation_in, role } => match party_at(content, organisation_in, has_moves) {
                 Some(organisation) => Self::Leaf { organisation, role: *role },
                 None => self.clone(),
             },
-            Self::SeveralNamed { organisation_in, role, count } => match name_at(content, organisation_in) {
-                Some(organisation) => Self::Several { organisation, role: *role, count: *count },
-                None => self.clone(),
-            },
+            Self::SeveralNamed { organisation_in, role, count } => {
+                match party_at(content, organisation_in, has_moves) {
+                    Some(organisation) => Self::Several { organisation, role: *role, count: *count },
+                    None => self.clone(),
+                }
+            }
             Self::Majority { .. } | Self::Leaf { .. } | Self::Several { .. } => self.clone(),
         }
     }
@@ -408,6 +415,14 @@ impl<'a> PolicyContext<'a> {
 
 pub(crate) fn name_at(content: &Value, pointer: &str) -> Option<Name> {
     value_at(content, pointer)?.as_str()?.parse().ok()
+}
+
+pub(crate) fn party_at(content: &Value, pointer: &str, has_moves: bool) -> Option<Name> {
+    if has_moves {
+        super::moves::organisation_of(value_at(content, pointer)?.as_str()?)
+    } else {
+        name_at(content, pointer)
+    }
 }
 
 /// Finds the same as [`Value::pointer`]. Does not allocate for each part, because it is called for many records.

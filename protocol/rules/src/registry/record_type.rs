@@ -7,8 +7,8 @@
 //! that it takes.
 
 use super::{
-    Check, CheckCache, DefinitionError, KeyRules, MAX_INDEXED_FIELDS, MemberStatus, Policy, PolicyError, Privacy,
-    Registry, States, key_rules::check_fields,
+    Check, CheckCache, DefinitionError, KeyRules, MAX_INDEXED_FIELDS, MAX_RECORD_MOVES, MemberStatus, Move, Policy,
+    PolicyError, Privacy, Registry, States, key_rules::check_fields,
 };
 use crate::schema::{MAX_BASIC_SUBSCHEMAS, MAX_CHECKS, MAX_COMPILE_COST, MAX_PATTERN_READS, Schema, ValidationCost};
 use minidlt_core::{
@@ -45,9 +45,16 @@ pub struct RecordType {
     /// Conditions that its records must meet.
     #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::optional::filled_if_signed")]
     pub checks: Vec<Check>,
+    /// With moves: how often the rules that parties consent to have changed.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub terms: u64,
     /// A type with another schema or other checks needs a new one.
     #[serde(skip)]
     pub compiled: CheckCache,
+}
+
+fn is_zero(number: &u64) -> bool {
+    *number == 0
 }
 
 /// Limit: most looks of all transactions in a block. A look compares one value with one part of a schema.
@@ -64,6 +71,10 @@ const LOOKS_PER_NAME: u64 = 3;
 
 /// The looks for reading and writing one record in the state.
 const LOOKS_PER_REVISION: u64 = 256;
+/// The looks for changing the two balances of a move.
+const LOOKS_PER_MOVE: u64 = 256;
+/// The looks for each value and each move with `each`: any few values might be an item.
+const LOOKS_PER_ITEM_VALUE: u64 = 64;
 /// The looks for each value of records whose type has references: any value might name a record that must be read.
 const LOOKS_PER_LINK: u64 = 32;
 /// The looks for filling in and evaluating one part of a policy, for an old and a new content.
@@ -106,11 +117,15 @@ impl RecordType {
     /// The first revision of a type that has only a schema.
     pub fn new(schema: Schema) -> Self {
         let (policy, keyed, indexes, standing, checks, compiled) = Default::default();
-        Self { schema, policy, keyed, indexes, tally_since: None, standing, revision: 0, checks, compiled }
+        Self { schema, policy, keyed, indexes, tally_since: None, standing, revision: 0, checks, terms: 0, compiled }
     }
 
     pub fn states(&self) -> Option<&States> {
         self.keyed.as_ref()?.states.as_ref()
+    }
+
+    pub fn moves(&self) -> &[Move] {
+        self.keyed.as_ref().map(|rules| rules.moves.as_slice()).unwrap_or_default()
     }
 
     pub fn privacy(&self) -> Option<&Privacy> {
@@ -155,6 +170,7 @@ impl RecordType {
         }
         let Some(rules) = &self.keyed else { return Ok(()) };
         rules.check()?;
+        self.check_moves(name, rules, registry)?;
         if rules.private.is_none() && registry.privacy(name).is_some() {
             return Err(DefinitionError::StaysPrivate);
         }
@@ -183,6 +199,15 @@ impl RecordType {
         let of_pointer = 2 * LOOKS_PER_NAME * records.count as u64 + records.bytes as u64 / HASHED_BYTES_PER_LOOK;
         self.validation_cost(records)
             .saturating_add(of_value * records.values as u64 + of_record * records.count as u64 + pointers * of_pointer)
+            .saturating_add(self.moves_cost(records))
+    }
+
+    /// The part of that for moves. Each reads the contents again, and may name two more parties for a tally.
+    pub(crate) fn moves_cost(&self, records: &Records) -> u64 {
+        let [count, values, bytes] = [records.count, records.values, records.bytes].map(|number| number as u64);
+        let of_items = (LOOKS_PER_ITEM_VALUE * values).min(LOOKS_PER_MOVE * MAX_RECORD_MOVES as u64 * count);
+        let of_balances = |one: &Move| if one.each.is_some() { of_items } else { LOOKS_PER_MOVE * count };
+        self.moves().iter().map(|one| of_balances(one) + 4 * values + bytes / PATTERN_BYTES_PER_LOOK).sum()
     }
 
     /// The looks that version 4 of the rules adds. Long text is read again by each part of the schema and on the way to

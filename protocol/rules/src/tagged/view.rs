@@ -72,6 +72,7 @@ impl ViewedRecord {
             height,
             created,
             previous,
+            consent: None,
         };
         Self {
             id: held.id.clone(),

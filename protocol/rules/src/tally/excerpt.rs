@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    keyed::Edit,
-    registry::{Policy, RecordType, Registry, name_at},
+    keyed::{Edit, books::Moves, keyed_type},
+    registry::{Policy, RecordType, Registry, party_at},
     transaction::{Batch, Body, Endorsement, Operation},
 };
 use minidlt_core::{
@@ -66,13 +66,15 @@ pub(super) struct Parties<'a> {
     name: &'a Name,
     named: BTreeSet<&'a Name>,
     pointers: BTreeSet<&'a str>,
+    has_moves: bool,
 }
 
 impl<'a> Parties<'a> {
     pub fn of((name, record_type): (&'a Name, &'a RecordType), registry: &'a Registry) -> Self {
         let named = record_type.policies().flat_map(Policy::organisations);
         let named = named.filter(|one| registry.organisations.contains_key(*one)).collect();
-        Self { registry, name, named, pointers: record_type.policies().flat_map(Policy::pointers).collect() }
+        let pointers = record_type.policies().flat_map(Policy::pointers).collect();
+        Self { registry, name, named, pointers, has_moves: !record_type.moves().is_empty() }
     }
 
     /// The organisations that a transaction's records of this type concern, each with its records as in a [`Place`].
@@ -87,9 +89,11 @@ impl<'a> Parties<'a> {
             Operation::Record { contents, .. } => {
                 contents.iter().zip(0..).for_each(|(content, at)| add(at, self.named_in(content)));
             }
-            Operation::Revise(edits) => self.of_edits(edits).for_each(|(at, parties)| add(at, parties)),
+            Operation::Revise(edits) => {
+                self.of_edits(edits, &author.organisation).for_each(|(at, parties)| add(at, parties))
+            }
             Operation::Batch(batch) => {
-                for (at, parties) in self.of_edits(&batch.edits) {
+                for (at, parties) in self.of_edits(&batch.edits, &author.organisation) {
                     add(at, of_all().cloned().chain(parties).collect());
                 }
                 let rows = batch.private.iter().zip(batch.edits.len() as u32..);
@@ -105,16 +109,18 @@ impl<'a> Parties<'a> {
     }
 
     /// The positions of the edits of this type, each with the organisations that it names.
-    fn of_edits(&self, edits: &[Edit]) -> impl Iterator<Item = (u32, BTreeSet<Name>)> {
-        edits.iter().zip(0..).filter(|(edit, _)| edit.record_type == *self.name).map(|(edit, at)| {
+    fn of_edits(&self, edits: &[Edit], author: &Name) -> impl Iterator<Item = (u32, BTreeSet<Name>)> {
+        let rules = keyed_type(self.name, self.registry).ok().map(|(_, rules)| rules).filter(|it| !it.moves.is_empty());
+        edits.iter().zip(0..).filter(|(edit, _)| edit.record_type == *self.name).map(move |(edit, at)| {
             let named = edit.before.iter().chain(&edit.content).flat_map(|content| self.named_in(content));
-            (at, named.chain(edit.owner.clone()).collect())
+            let moves = rules.and_then(|rules| Moves::of_edit(rules, edit, author).ok()).unwrap_or_default();
+            (at, named.chain(edit.owner.clone()).chain(moves.iter().flat_map(Moves::parties)).collect())
         })
     }
 
     fn named_in(&self, content: &Content) -> BTreeSet<Name> {
         let Some(content) = self.pointers.first().and_then(|_| content.to_json().ok()) else { return BTreeSet::new() };
-        let named = self.pointers.iter().filter_map(|pointer| name_at(&content, pointer));
+        let named = self.pointers.iter().filter_map(|pointer| party_at(&content, pointer, self.has_moves));
         named.filter(|one| self.registry.organisations.contains_key(one)).collect()
     }
 }

@@ -56,7 +56,7 @@ impl<'a> Journal<'a> {
         writes: &mut Writes,
     ) -> Result<(), StateError> {
         self.postings.into_iter().try_for_each(|(account, (digest, places))| {
-            account.post(reader, (Posting { height, created, digest: digest.finish() }, &places), writes)
+            account.post(reader, (Posting { height, created, digest: digest.finish(), balance: None }, &places), writes)
         })
     }
 }

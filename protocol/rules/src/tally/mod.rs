@@ -21,5 +21,6 @@ mod table;
 pub use self::{
     excerpt::{Excerpt, Place},
     journal::Journal,
-    table::{Account, Posting, PostingDigest, PurgeEntry, Tally, mark, purge_key},
+    table::{Account, PostingDigest, PurgeEntry, Tally, mark, purge_key},
 };
+pub use crate::postings::{Posting, PostingLog};

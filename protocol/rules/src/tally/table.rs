@@ -1,20 +1,22 @@
-//! What the state has of tallies. They are in the tree of records, whose proofs of absence give no other entry away. Their
-//! postings are in no tree, because they vouch for them.
+//! What the state has of tallies. They are in the tree of records, whose proofs of absence give no other entry away.
 
 use std::fmt;
 
-use serde::{Deserialize, Serialize, de::DeserializeOwned};
-use serde_bytes::ByteBuf;
+use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
 use super::Place;
-use crate::{keyed::TAGS, private::PrivateRecord, registry::Registry, tagged::Scope};
+use crate::{
+    keyed::TAGS,
+    postings::{Posting, PostingLog, decode},
+    private::PrivateRecord,
+    registry::Registry,
+    tagged::Scope,
+};
 use minidlt_core::{
     codec,
-    frontier::{Frontier, subtrees},
-    limits::MAX_FRAME_BYTES,
-    merkle,
-    types::{Hash, Height, Name, Timestamp},
+    frontier::Frontier,
+    types::{Hash, Height, Name},
 };
 use minidlt_state::{self as state, REVISIONS, StateError, StateReader, StateRow, Writes};
 
@@ -37,22 +39,6 @@ impl Tally {
     }
 }
 
-/// What one block adds to a tally.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Posting {
-    pub height: Height,
-    pub created: Timestamp,
-    /// The [`PostingDigest`] of its excerpts.
-    pub digest: Hash,
-}
-
-impl Posting {
-    pub fn leaf(&self) -> Hash {
-        merkle::leaf_hash(&codec::encode(self))
-    }
-}
-
 /// The SHA-256 of the leaf hashes of encoded excerpts, one after the other.
 #[derive(Default)]
 pub struct PostingDigest(Sha256);
@@ -65,16 +51,6 @@ impl PostingDigest {
     pub fn finish(self) -> Hash {
         Hash::from_bytes(self.0.finalize().into())
     }
-}
-
-#[derive(Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct PostingRow {
-    posting: Posting,
-    /// The roots of the subtrees that end with it, by their levels.
-    roots: Vec<Hash>,
-    /// The encoded [`Place`]s. Later blocks read the row only for a root, and need not decode them.
-    places: ByteBuf,
 }
 
 /// What has a tally: the records of one type that concern one organisation.
@@ -90,67 +66,23 @@ impl Account {
         format!("{TAGS}tally/{}/{}\0", self.record_type, self.organisation).into_bytes()
     }
 
-    /// No type has a name with `~`.
-    fn row_key(&self, number: u64) -> Vec<u8> {
-        format!("{REVISIONS}~{}/{}\0{number}", self.record_type, self.organisation).into_bytes()
-    }
-
-    fn row(&self, reader: &(impl StateReader + ?Sized), number: u64) -> Result<PostingRow, StateError> {
-        let row = state::value(reader, u64::MAX, &self.row_key(number))?;
-        decode(&row.ok_or_else(|| StateError(format!("posting {number} of {self} is missing")))?)
-    }
-
-    /// The first has the number 0.
-    pub fn posting(&self, reader: &(impl StateReader + ?Sized), number: u64) -> Result<Posting, StateError> {
-        Ok(self.row(reader, number)?.posting)
-    }
-
-    /// The same, and what its excerpts are made of.
+    /// A posting, and what its excerpts are made of.
     pub fn places(
         &self,
         reader: &(impl StateReader + ?Sized),
         number: u64,
     ) -> Result<(Posting, Vec<Place>), StateError> {
-        let PostingRow { posting, places, .. } = self.row(reader, number)?;
-        Ok((posting, decode(&places)?))
-    }
-
-    /// How many of the first `count` postings are early. No early one follows a late one.
-    pub fn count_while(
-        &self,
-        reader: &(impl StateReader + ?Sized),
-        mut count: u64,
-        is_early: impl Fn(&Posting) -> bool,
-    ) -> Result<u64, StateError> {
-        // Usually all are, so the last one is tried first.
-        let (mut early, mut next) = (0, count.saturating_sub(1));
-        while early < count {
-            if is_early(&self.posting(reader, next)?) {
-                early = next + 1
-            } else {
-                count = next
-            }
-            next = early.midpoint(count);
-        }
-        Ok(early)
+        self.details(reader, number)
     }
 
     /// The tree of its postings after a block. The state has only the latest tally.
     pub fn frontier(&self, reader: &(impl StateReader + ?Sized), height: Height) -> Result<Frontier, StateError> {
         let latest = state::value(reader, u64::MAX, &self.key())?.as_deref().map(decode::<Tally>).transpose()?;
-        let count = self.count_while(reader, latest.map_or(0, |it| it.count), |posting| posting.height <= height)?;
-        let frontier = Frontier::default().extended(count, &self.roots(reader, 0, count)?);
-        let is_sound = |found: &Frontier| latest.is_none_or(|it| it.count > count || it.root == found.root());
-        frontier.filter(is_sound).ok_or_else(|| StateError(format!("the postings of {self} do not lead to its root")))
-    }
-
-    /// The roots of the [`subtrees`] of the postings `from..to`.
-    pub fn roots(&self, reader: &(impl StateReader + ?Sized), from: u64, to: u64) -> Result<Vec<Hash>, StateError> {
-        let root = |level: u32, end: u64| {
-            let root = self.row(reader, end - 1)?.roots.get(level as usize).copied();
-            root.ok_or_else(|| StateError(format!("a posting of {self} lacks a hash")))
-        };
-        subtrees(from, to).map(|subtree| root(subtree.level, subtree.end)).collect()
+        let frontier = self.frontier_at(reader, latest.map_or(0, |it| it.count), height)?;
+        let is_sound = latest.is_none_or(|it| it.count > frontier.count() || it.root == frontier.root());
+        is_sound
+            .then_some(frontier)
+            .ok_or_else(|| StateError(format!("the postings of {self} do not lead to its root")))
     }
 
     pub(super) fn post(
@@ -160,10 +92,16 @@ impl Account {
         writes: &mut Writes,
     ) -> Result<(), StateError> {
         let mut frontier = self.frontier(reader, posting.height.previous().unwrap_or_default())?;
-        let key = self.row_key(frontier.count());
-        let row = PostingRow { posting, roots: frontier.push(posting.leaf()), places: codec::encode(&places).into() };
-        writes.extend([(key, Some(codec::encode(&row))), (self.key(), Tally::of(&frontier).value())]);
+        self.append(&mut frontier, (posting, codec::encode(&places)), writes);
+        writes.insert(self.key(), Tally::of(&frontier).value());
         Ok(())
+    }
+}
+
+impl PostingLog for Account {
+    /// No type has a name with `~`.
+    fn row_key(&self, number: u64) -> Vec<u8> {
+        format!("{REVISIONS}~{}/{}\0{number}", self.record_type, self.organisation).into_bytes()
     }
 }
 
@@ -173,10 +111,10 @@ impl fmt::Display for Account {
     }
 }
 
-/// Once any type has a tally, this keeps the tree of records from being empty. The proof that it is would show two entries
+/// Once there is a tally or a book, this keeps the tree of records from being empty. The proof that it is would show two entries
 /// of the state.
 pub fn mark(registry: &Registry) -> Option<StateRow> {
-    let has_any = registry.record_types.values().any(|found| found.tally_since.is_some());
+    let has_any = !registry.books.is_empty() || registry.record_types.values().any(|found| found.tally_since.is_some());
     has_any.then(|| (format!("{TAGS}tally\0").into_bytes(), Some(codec::encode(&true))))
 }
 
@@ -190,8 +128,4 @@ pub struct PurgeEntry {
 /// The key of the [`PurgeEntry`] for the private record of transaction `id`. All revisions of a record have the same.
 pub fn purge_key(id: &Hash, private: &PrivateRecord) -> String {
     format!("purge/{}", Scope::record_of(private).unwrap_or(*id))
-}
-
-fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, StateError> {
-    codec::decode(bytes, MAX_FRAME_BYTES).map_err(|error| StateError(format!("a tally: {error}")))
 }

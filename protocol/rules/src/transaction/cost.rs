@@ -29,6 +29,8 @@ const LIGHT_COST: u64 = 1 << 13;
 const BULK_COST_PER_BYTE: u64 = 8;
 const BULK_COST_PER_EDIT: u64 = 512;
 const BULK_VALUES_PER_KIB: usize = 256;
+/// Ordinary moves take fewer looks for a byte, and add no weight.
+const BULK_MOVES_PER_BYTE: u64 = 32;
 /// About what the signed part of a private record has.
 const VALUES_PER_PRIVATE_RECORD: usize = 16;
 
@@ -122,7 +124,9 @@ impl Transaction {
     }
 
     fn usual_cost(&self, registry: &Registry) -> u64 {
-        self.records_cost(registry).saturating_add(self.sum_by_type(registry, RecordType::usual_check_cost))
+        let moves = self.sum_by_type(registry, RecordType::moves_cost).min(BULK_MOVES_PER_BYTE * self.size() as u64);
+        let checks = self.sum_by_type(registry, RecordType::usual_check_cost);
+        self.records_cost(registry).saturating_sub(moves).saturating_add(checks)
     }
 
     /// The looks for its public records from version 4 of the rules on. What fitted a block before still does.

@@ -138,7 +138,9 @@ impl Transaction {
         let of_contract = |name| in_force(before, name) != in_force(now, name);
         let other = match &self.effect {
             Effect::Records { record_type, .. } => record_type.as_ref().is_some_and(of_type),
-            Effect::Revise { edits, private } if private.is_empty() => edits.types().any(of_type),
+            Effect::Revise { edits, private } if private.is_empty() => {
+                edits.types().any(of_type) || before.books != now.books
+            }
             Effect::Invoke(invoke) => of_contract(&invoke.contract),
             Effect::Withdraw(_) => false,
             // The holders are organisations, whose standing and nodes count.

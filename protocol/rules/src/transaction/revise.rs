@@ -4,7 +4,10 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use super::{Content, Operation, Refusal, Transaction};
 use crate::{
-    keyed::{self, Candidate, Consent, Edit, EditRefusal, EditRefused, Edits, Moment, Origin, Targets, needs_ledger},
+    keyed::{
+        self, Candidate, Consent, Edit, EditRefusal, EditRefused, Edits, Moment, Origin, Targets, books::Journal,
+        needs_ledger,
+    },
     record_type::{self, MAX_BLOCK_CHECK_COST, SchemaMismatch},
     registry::Registry,
     tagged::TagTable,
@@ -87,18 +90,18 @@ impl Transaction {
         let origin =
             Origin { author: &self.author, transaction: self.id, created: self.created, head, block, registry };
         match self.edits().and_then(|edits| check_parties(&edits, registry).map(|()| edits)) {
-            Ok(edits) => Ok(self.revise(&edits, &origin, reader, &mut Writes::new())?.err()),
+            Ok(edits) => Ok(self.revise(&edits, &origin, reader, (&mut Writes::new(), &mut Journal::default()))?.err()),
             Err(refusal) => Ok(Some(refusal)),
         }
     }
 
-    /// Executes its [edits](Self::edits) and its private records. If one of them fails, `writes` stays as it was.
+    /// Executes its [edits](Self::edits) and its private records. If one of them fails, nothing changes.
     pub fn revise(
         &self,
         edits: &[Edit],
         origin: &Origin<'_>,
         reader: &(impl StateReader + ?Sized),
-        writes: &mut Writes,
+        (writes, books): (&mut Writes, &mut Journal),
     ) -> Result<Result<(), Refusal>, StateError> {
         let (table, mut rows) = (TagTable::at(reader, origin.head).with(writes), Vec::new());
         // The records are distinct, so none reads what another writes.
@@ -108,7 +111,7 @@ impl Transaction {
                 Err(refused) => return Ok(Err(refused.in_row(self.row(at)).into())),
             }
         }
-        let applied = keyed::apply(edits, self.check_fuel(origin.registry), origin, reader, writes)?;
+        let applied = keyed::apply(edits, self.check_fuel(origin.registry), origin, reader, (&mut *writes, books))?;
         Ok(applied.map(|()| writes.extend(rows)).map_err(Refusal::from))
     }
 }

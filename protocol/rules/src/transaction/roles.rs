@@ -27,6 +27,7 @@ impl Effect {
         match self {
             Self::Change(change) => match &**change {
                 Change::SetPolicy(set) => vec![&set.policy],
+                Change::SetBook(set) => set.issue.iter().collect(),
                 Change::SetRecordType(set) => {
                     set.policy.iter().chain(set.keyed.iter().flat_map(KeyRules::policies)).collect()
                 }
@@ -62,6 +63,7 @@ impl Transaction {
         Err(match &self.effect {
             Effect::Change(change) => match &**change {
                 Change::SetPolicy(set) => ChangeRefused::BadPolicy { name: set.name.clone(), reason }.into(),
+                Change::SetBook(set) => ChangeRefused::BadIssuer { name: set.name.clone(), reason }.into(),
                 Change::SetRecordType(set) if set.standing.unwrap_or_default().is_active() => {
                     ChangeRefused::BadTypePolicy { name: set.name.clone(), reason }.into()
                 }

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::amount::Amount;
 use crate::registry::{MAX_FIELD_BYTES, RecordType};
-use minidlt_core::calendar::in_utc;
+use minidlt_core::{calendar::in_utc, decimal::Decimal};
 
 /// Limit: most steps taken to find a schema's amounts and times, outermost fields first. The rest count as undeclared.
 const MAX_FORMAT_STEPS: usize = 20_000;
@@ -69,6 +69,23 @@ impl Formats {
 
     pub fn get(&self, field: &str) -> Option<Format> {
         self.0.get(field).copied()
+    }
+
+    /// Gives equal amounts in a field the same spelling.
+    pub fn normalise(&self, field: &str, value: &mut Value) {
+        match value {
+            Value::Array(items) => items.iter_mut().for_each(|item| self.normalise(field, item)),
+            Value::Object(members) => {
+                for (name, member) in members {
+                    member_path(field, name).iter().for_each(|path| self.normalise(path, member));
+                }
+            }
+            _ => {
+                if let (Some(Format::Decimal), Ok(amount)) = (self.get(field), Decimal::try_from(&*value)) {
+                    *value = amount.to_string().into();
+                }
+            }
+        }
     }
 
     /// Whether two values of a field differ at most in how their amounts and times are written.

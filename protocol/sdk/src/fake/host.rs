@@ -29,6 +29,9 @@ pub struct Event {
     pub data: String,
 }
 
+/// Balance and reserved amount, by book, and then by account and asset.
+pub(super) type Books = BTreeMap<String, BTreeMap<(String, String), [String; 2]>>;
+
 /// The input and the effects of a call.
 pub(super) struct Call {
     pub input: String,
@@ -39,6 +42,7 @@ pub(super) struct Call {
     pub state: BTreeMap<Vec<u8>, Vec<u8>>,
     pub records: BTreeMap<TransactionId, String>,
     pub keyed_records: BTreeMap<RecordId, KeyedRecord>,
+    pub books: Books,
     pub may_write: bool,
     pub events: Vec<Event>,
     pub output: Option<String>,
@@ -242,6 +246,22 @@ pub fn keyed_record(record_type: &[u8], key: &[u8], owner: &[u8], room: &mut [u8
             owner: Some(text(owner, MAX_NAME_CHARS, "a record's owner")?).filter(|owner| !owner.is_empty()),
         };
         call.keyed_records.get(&id).map_or(Ok(NONE), |record| give(record.to_json().write().as_bytes(), room))
+    })
+}
+
+pub fn balance(book: &[u8], account: &[u8], asset: &[u8], room: &mut [u8]) -> i32 {
+    with(|call| {
+        let book = call.books.get(&text(book, MAX_NAME_CHARS, "a book's name")?);
+        let account = text(account, MAX_RECORD_KEY_BYTES, "an account")?;
+        let asset = text(asset, 2 * MAX_RECORD_KEY_BYTES, "an asset")?;
+        let is_account = match account.split_once('/') {
+            Some((owner, name)) => is_name(owner) && name.starts_with(|first: char| first != ' '),
+            None => account.is_empty() || is_name(&account),
+        };
+        book.filter(|_| is_account).map_or(Ok(NONE), |book| {
+            let [balance, reserved] = book.get(&(account, asset)).cloned().unwrap_or_else(|| ["0".into(), "0".into()]);
+            give(format!(r#"{{"balance":"{balance}","reserved":"{reserved}"}}"#).as_bytes(), room)
+        })
     })
 }
 

@@ -7,7 +7,7 @@ use std::{
 
 use super::{
     exact,
-    host::{self, Call, Event, Stop},
+    host::{self, Books, Call, Event, Stop},
     limits::MAX_ARGUMENTS_BYTES,
 };
 use crate::{
@@ -84,6 +84,7 @@ pub struct Ledger {
     state: BTreeMap<Vec<u8>, Vec<u8>>,
     records: BTreeMap<TransactionId, String>,
     keyed_records: BTreeMap<RecordId, KeyedRecord>,
+    books: Books,
     height: u64,
     time: u64,
 }
@@ -97,6 +98,7 @@ impl Ledger {
             state: BTreeMap::new(),
             records: BTreeMap::new(),
             keyed_records: BTreeMap::new(),
+            books: Books::new(),
             height: 0,
             time: BEGIN,
         }
@@ -173,6 +175,13 @@ impl Ledger {
         self.keyed_records.insert(id.clone(), record);
     }
 
+    /// Sets a balance and its reserved part, such as `"39.81"`, and creates the book. The amount outstanding does not follow:
+    /// set it with an empty `account`.
+    pub fn set_balance(&mut self, book: &str, account: &str, asset: &str, balance: &str, reserved: &str) {
+        let book = self.books.entry(book.into()).or_default();
+        book.insert((account.into(), asset.into()), [balance.into(), reserved.into()]);
+    }
+
     /// The value under a key, as text.
     pub fn value(&self, key: &str) -> Option<String> {
         self.state.get(key.as_bytes()).map(|value| String::from_utf8_lossy(value).into_owned())
@@ -231,6 +240,7 @@ impl Ledger {
             state: self.state.clone(),
             records: self.records.clone(),
             keyed_records: self.keyed_records.clone(),
+            books: self.books.clone(),
             may_write: true,
             events: vec![],
             output: None,

@@ -131,6 +131,8 @@ impl Viewer {
         let waiting = proposal.ending().is_none().then_some(transaction);
         let policies = waiting.map(|waiting| waiting.explain(&self.registry)).unwrap_or_default();
         let refusal = waiting.map(|waiting| refusal(&self.state, waiting, &self.registry, complete)).transpose()?;
+        // A complete one is ordered despite a shortfall, and funds may come first. So only the ledger tells its end.
+        let refusal = refusal.flatten().filter(|it| !(complete && it.kind == "shortfall"));
         let inbox = &self.state.api.proposals.inbox;
         // A signer relies on the original being void, so the author's note is not enough.
         let is_void = |id: &Hash| !inbox.lacks_withdrawal(id, &transaction.author);
@@ -157,7 +159,7 @@ impl Viewer {
             waits_for: transaction.waits_for(&policies),
             policies: policies.into_iter().map(NeededPolicy::from).collect(),
             complete,
-            refusal: waiting.and_then(|_| self.suspension(&transaction.author)).or(refusal.flatten()),
+            refusal: waiting.and_then(|_| self.suspension(&transaction.author)).or(refusal),
             asks_you: proposal.asks(&self.who, &self.registry),
             notes: notes.cloned().collect(),
             replaces: replaces.filter(is_void),

@@ -8,7 +8,7 @@ use std::{
 use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_protocol::{
     detail::ErrorDetail,
-    keyed::{self, Comparison, Demand, Edit, RecordId, RowToCompare, Sheet, Verdict},
+    keyed::{self, Comparison, Demand, Edit, Preview, RecordId, RowToCompare, Sheet, Verdict},
     private::{Attachment, PrivateRefused},
     record_type,
     registry::{Explanation, Policy, PolicyContext, RecordType, Registry, Requirement, SignerRole, waits_for},
@@ -69,7 +69,7 @@ pub async fn post(
 }
 
 fn compare(state: &State, caller: &Identity, name: &Name, asked: Rows) -> Result<ComparedRows, Problem> {
-    let Rows { rows, fields, insist, accept_keys, cancel, holders, private, skip_references, attach } = asked;
+    let Rows { rows, fields, insist, accept_keys, cancel, holders, private, skip_references, attach, matching } = asked;
     if rows.len() > COMPARED_ROWS {
         return Err(Problem::payload_too_large(format!("{} rows; at most {COMPARED_ROWS} are compared", rows.len())));
     }
@@ -108,12 +108,13 @@ fn compare(state: &State, caller: &Identity, name: &Name, asked: Rows) -> Result
             Ok(sheet.table.held(&edit.id(rules, author)?)?.is_some_and(|held| !held.holders().contains(author)))
         };
         let rows = each(rows, |row| {
-            let compared = match of_row(sheet.compare(row)) {
+            let compared = if matching { sheet.compare_matching(row) } else { sheet.compare(row).map(|it| (it, None)) };
+            let compared = match of_row(compared) {
                 // They may never send the missing revision, so it must not fail the other rows.
                 Err(HoldingsError::Refused(refused)) if is_held_by_others(row)? => Err(private_objection(refused)),
                 other => other?,
             };
-            let mut comparison = match compared {
+            let (mut comparison, matching) = match compared {
                 Ok(comparison) => comparison,
                 Err(objection) => return Ok((0, row_of(RowStatus::Refused, Err(objection)))),
             };
@@ -124,6 +125,8 @@ fn compare(state: &State, caller: &Identity, name: &Name, asked: Rows) -> Result
                 let demands = keyed::demands(&edit, record_type.1, rules, author, registry.rules);
                 comparison.verdict = demands.map_or_else(Verdict::Refused, Verdict::Changed);
             }
+            let preview = sheet.preview((&*row, &mut comparison), caller, (all.reader, all.moment));
+            let preview = preview.map_err(HoldingsError::State)?;
             let existing = comparison.id.as_ref().filter(|_| has_private && comparison.current.is_some());
             let current = existing.map(|id| sheet.table.get(id)).transpose()?.flatten().map(|it| selection.show(it));
             let fields = of_row(sheet.private_fields(row, &comparison, caller))?;
@@ -135,6 +138,7 @@ fn compare(state: &State, caller: &Identity, name: &Name, asked: Rows) -> Result
                 Some(fields) => Ok(judge.private(name, fields, true)),
                 None => judge.public(demands),
             });
+            let row = if row.refusal.is_some() { row } else { with_moves(ComparedRow { matching, ..row }, preview) };
             Ok((read, ComparedRow { current: row.current.map(|public| current.unwrap_or(public)), ..row }))
         })?;
         let scope = Scope { record_type: name.clone(), holders: all.holders.to_vec() };
@@ -214,14 +218,14 @@ fn held_privately(
 /// Compares rows until enough was read for one answer. `compare` also returns how much it has read.
 fn each(
     rows: Vec<SheetRow>,
-    mut compare: impl FnMut(&RowToCompare) -> Result<(usize, ComparedRow), Problem>,
+    mut compare: impl FnMut(&mut RowToCompare) -> Result<(usize, ComparedRow), Problem>,
 ) -> Result<Vec<ComparedRow>, Problem> {
     let (mut compared, mut bytes) = (Vec::new(), 0);
     for SheetRow { content, revision, owner } in rows {
         if bytes >= PAGE_BYTES / 2 {
             break;
         }
-        let (size, row) = compare(&RowToCompare { content, revision, owner })?;
+        let (size, row) = compare(&mut RowToCompare { content, revision, owner })?;
         bytes += size;
         compared.push(row);
     }
@@ -267,6 +271,11 @@ fn shown(
         follows,
         ..row
     }
+}
+
+fn with_moves(row: ComparedRow, preview: Preview) -> ComparedRow {
+    let shortfall = preview.shortfall().map(|short| objection(short.kind(), &short, short.details()));
+    ComparedRow { consent: preview.consent, transfers: preview.transfers, funds: preview.funds, shortfall, ..row }
 }
 
 fn row_of(status: RowStatus, signing: Signing) -> ComparedRow {

@@ -1,4 +1,4 @@
-//! Where a list of records continues, and of which moment it is. Any node can go on from there.
+//! Where a list of records, balances or movements continues, and of which moment it is. It works on any node.
 
 use actix_web::HttpRequest;
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
@@ -10,6 +10,7 @@ use minidlt_protocol::{
 use minidlt_storage::index::records::AsOf;
 use minidlt_wire::RecordQuery;
 use openssl::sha::sha256;
+use serde::{Serialize, de::DeserializeOwned};
 
 use super::moment;
 use crate::{
@@ -28,15 +29,15 @@ const MAX_CURSOR_BYTES: usize = 1 << 10;
 pub type Place = (RecordId, bool);
 
 /// The pages of one query.
-pub struct Pages {
+pub struct Pages<P = Place> {
     pub as_of: AsOf,
     /// `None` for the first page.
-    pub begin: Option<Place>,
+    pub begin: Option<P>,
     /// The chain, the path and the parameters.
     question: Vec<u8>,
 }
 
-impl Pages {
+impl<P: Serialize + DeserializeOwned> Pages<P> {
     pub fn of(state: &State, request: &HttpRequest, asked: RecordQuery, after: Option<&str>) -> Result<Self, Problem> {
         let mut named: Vec<(String, String)> = query(request.query_string())?;
         named.extend(request.match_info().iter().map(|(name, text)| (format!("/{name}"), text.into())));
@@ -48,7 +49,7 @@ impl Pages {
         let bytes = URL_SAFE_NO_PAD.decode(text).unwrap_or_default();
         let body = bytes.split_last_chunk().filter(|(body, found)| **found == seal(&question, body));
         let read =
-            body.and_then(|(body, _)| codec::decode::<(Timestamp, Height, Height, Place)>(body, MAX_CURSOR_BYTES).ok());
+            body.and_then(|(body, _)| codec::decode::<(Timestamp, Height, Height, P)>(body, MAX_CURSOR_BYTES).ok());
         let (created, at, height, place) =
             read.ok_or_else(|| wrong("after", text, "give the 'next' of the page before, with the same question"))?;
         let own = state.api.ledger.head().height;
@@ -61,7 +62,7 @@ impl Pages {
     }
 
     /// The `after` of the page that begins at this place.
-    pub fn cursor(&self, place: Place) -> String {
+    pub fn cursor(&self, place: P) -> String {
         let AsOf { moment, height } = self.as_of;
         let body = codec::encode(&(moment.created, moment.height, height, place));
         URL_SAFE_NO_PAD.encode([&body[..], &seal(&self.question, &body)].concat())

@@ -45,7 +45,7 @@ pub async fn of_type(
         with_conditions(request.query_string())?;
     let limit = page_limit(limit, DEFAULT_PAGE_RECORDS, PAGE_RECORDS)?;
     let selection = Selection::new(&state, &caller.identity, &record_type, named(holders.as_deref())?, private)?;
-    let pages = Pages::of(&state, &request, RecordQuery { height, time }, after.as_deref())?;
+    let pages: Pages = Pages::of(&state, &request, RecordQuery { height, time }, after.as_deref())?;
     let registry = state.api.members.registry();
     apply_type(&mut conditions, Some(&record_type), &registry);
     let names = Names::widen(&mut conditions, type_named(&record_type, &registry)?.1, &registry);
@@ -88,7 +88,7 @@ pub async fn links(
     if depth == Some(0) {
         return Err(wrong("depth", "0", "from 1 on; leave it out for any depth"));
     }
-    let pages = Pages::of(&state, &request, RecordQuery { height, time }, after.as_deref())?;
+    let pages: Pages = Pages::of(&state, &request, RecordQuery { height, time }, after.as_deref())?;
     let (as_of, direction) = (pages.as_of, direction.unwrap_or_default());
     if direction != Directions::Out {
         state.api.index.reach(Some(as_of.height), INDEX_WAIT).await;

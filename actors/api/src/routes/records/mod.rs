@@ -1,7 +1,7 @@
 //! Keyed records. What their routes share: finding the type, the moment and the record that a request means.
 
 pub mod compare;
-mod cursor;
+pub mod cursor;
 pub mod history;
 pub mod lists;
 mod new_keys;
@@ -45,6 +45,12 @@ pub fn type_named<'a>(name: &Name, registry: &'a Registry) -> Result<(&'a Record
 
 pub fn no_type(name: &Name) -> Problem {
     Problem::not_found(format!("there is no record type '{name}'"))
+}
+
+pub fn ambiguous(record_type: &Name, name: &str, ids: &[RecordId]) -> Problem {
+    let names = ids.iter().map(RecordId::name).collect::<Vec<_>>().join(", ");
+    let detail = format!("several organisations have a {record_type} {name}; ask for one of {names}");
+    Problem::new(ProblemKind::AmbiguousKey, detail)
 }
 
 /// The moment that was asked for, or else that of the head; and the last block that can count.
@@ -131,11 +137,7 @@ impl Target {
                 }
                 Ok(None)
             }
-            Lookup::Ambiguous(ids) => {
-                let names = ids.iter().map(RecordId::name).collect::<Vec<_>>().join(", ");
-                let detail = format!("several organisations have a {record_type} {name}; ask for one of {names}");
-                Err(Problem::new(ProblemKind::AmbiguousKey, detail))
-            }
+            Lookup::Ambiguous(ids) => Err(ambiguous(record_type, name, &ids)),
         }
     }
 

@@ -19,7 +19,7 @@ use super::{
         history,
         schema::{Family, seal, unseal},
     },
-    FirstBad, Options, Progress, ScratchSpace, Stage, Summary, VerifyError, bad,
+    FirstBad, Options, Progress, ScratchSpace, Stage, Summary, VerifyError, bad, balances,
     indexes::{self, Digests},
     meta::Meta,
     pruned::{PrunedVersions, Tally},
@@ -126,11 +126,13 @@ impl<'a> Chain<'a> {
             return Err(bad(head.height, "the entry 'schema' does not go with the rules of the last block").into());
         }
         self.pruned.compare(self.rows, self.meta, self.options)?;
+        let unreadable = |error| failed(&self.state, head.height, error);
+        let balances = balances::check(&self.state, &self.registry, head.height, self.options, unreadable)?;
         self.at.open = None;
         if self.has_checkpoint() {
             self.write_position()?;
         }
-        Ok(Summary { head, transactions: self.at.digests.rows(Family::Transactions), rules })
+        Ok(Summary { head, transactions: self.at.digests.rows(Family::Transactions), rules, balances })
     }
 
     fn state_mut(&mut self) -> Result<&mut Scratch, VerifyError> {

@@ -13,11 +13,13 @@
 //! | certificates | the hash of the block; every signature; the quorum of the validators |
 //! | transactions, hashes, history | a digest of the rows that the blocks lead to ([`indexes`]) |
 //! | state | the state recomputed from genesis, contracts included, entry by entry in both directions ([`state`]) |
+//! | balances | the sums of the moves of all current records ([`balances`]) |
 //! | pruned versions | the pages that later versions replace, and what the pruner makes of them ([`pruned`]) |
 //!
 //! It reads a snapshot, so a node can commit blocks meanwhile. No file of the ledger is changed. Its memory depends on
 //! the number of threads, and neither on the length of the chain nor on the size of the state.
 
+mod balances;
 mod batch;
 mod chain;
 mod indexes;
@@ -65,12 +67,15 @@ pub struct Summary {
     pub transactions: u64,
     /// Those of its last block.
     pub rules: RulesVersion,
+    /// The number of balances in all books.
+    pub balances: u64,
 }
 
 impl fmt::Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { head, transactions, .. } = self;
-        write!(f, "{} blocks, {transactions} transactions, head {}", head.height, head.hash)
+        let Self { head, transactions, balances, .. } = self;
+        write!(f, "{} blocks, {transactions} transactions, head {}", head.height, head.hash)?;
+        if *balances > 0 { write!(f, "; {balances} balances recomputed from their records") } else { Ok(()) }
     }
 }
 

@@ -21,7 +21,7 @@ use super::{
         reader::Reader,
         schema::{Family, database_options},
     },
-    Options, Progress, Stage, Summary, VerifyError, bad, batch,
+    Options, Progress, Stage, Summary, VerifyError, bad, balances, batch,
     replay::{Replica, check_results, replay},
     rows::Rows,
 };
@@ -77,7 +77,10 @@ pub fn rebuild(
     let blocks = blocks.map(|block| block.map(|(certified, results)| (certified, Some(results))));
     let replayed = replay(&mut ledger, blocks, options);
     replayed.and(ledger.save())?;
-    Ok(Summary { head: ledger.head(), transactions: ledger.transactions, rules: ledger.registry().rules })
+    let (head, registry) = (ledger.head(), ledger.registry());
+    let unreadable = |error| VerifyError::scratch(directory, error);
+    let balances = balances::check(&*ledger.reader.state(), &registry, head.height, options, unreadable)?;
+    Ok(Summary { head, transactions: ledger.transactions, rules: registry.rules, balances })
 }
 
 struct NewLedger<'a> {

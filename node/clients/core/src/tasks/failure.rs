@@ -5,7 +5,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::exchange::RequestId;
-use crate::error::{Error, Reason, RowError};
+use crate::error::{Error, RowError};
 
 #[derive(Serialize)]
 #[serde(rename_all = "lowercase")]
@@ -39,21 +39,7 @@ pub fn described(errors: impl IntoIterator<Item = RowError>) -> Vec<Value> {
     let describe = |error: RowError| {
         let mut described = json!(error);
         described["kind"] = error.reason.kind().into();
-        described["detail"] = Value::String(match error.reason {
-            Reason::Refused(refusal) => refusal.detail,
-            Reason::DuplicateKey { other } => format!("rows[{other}] has the same key"),
-            Reason::SimilarKey { other } => {
-                format!("rows[{other}] has a key that looks the same; correct or accept it")
-            }
-            Reason::MissingReference { target } => {
-                format!("it names {target}, which is neither on the ledger nor in a row")
-            }
-            Reason::LongCycle { rows, .. } => format!("{rows} rows form a cycle; load them without references first"),
-            Reason::Differs {} => "the record differs; to amend it, give amend".into(),
-            Reason::NeedsSignatures { people } => format!("it needs {people}; give propose or endorsers"),
-            Reason::NoKey {} => "its type has no key; use submit".into(),
-            Reason::Overtaken { .. } => "somebody has changed it meanwhile".into(),
-        });
+        described["detail"] = error.reason.into_objection().detail.into();
         described
     };
     errors.into_iter().map(describe).collect()

@@ -22,6 +22,7 @@ use crate::{
     batches::waits_for,
     error::{Error, Result},
     host::{Host, PAUSE_MILLIS},
+    inbox::{Offer, outdated_breaks},
     private::{build, deadline, derived},
     sheet::{Change, Sheet},
 };
@@ -93,6 +94,20 @@ impl Job {
 
     pub async fn commit(&self, part: &[Change]) -> Result<(RequestId, String), RequestId> {
         self.exchange.request("submit", self.edits(part)?).await
+    }
+
+    pub async fn sign(&self, offer: &Offer) -> Result<(RequestId, String), RequestId> {
+        let only = self.is_private.then_some([&self.author.organisation]);
+        self.exchange.request("sign", json!({ "proposal": offer.proposal, "only": only })).await
+    }
+
+    pub async fn withdraw_outdated(&self, changes: &[Change]) -> Result<(), RequestId> {
+        for withdrawal in outdated_breaks((self, &self.sheet.types(), &self.author), changes).await? {
+            let mut transaction = self.transaction(&Operation::Withdraw(withdrawal.into()), vec![])?;
+            transaction["attach"] = false.into();
+            self.exchange.request("submit", transaction).await?;
+        }
+        Ok(())
     }
 
     fn next_seed(&self) -> Hash {

@@ -28,11 +28,14 @@ use crate::{
     edits::{HeldEdit, prepare},
     error::{Error, Reason, RowError},
     host::{Host, KeyedTypes, keyed_types},
-    load::{InputRows, Load, Sending},
+    inbox::{Offer, breaks, equal, sign_crossed, take_offered, unmatched},
+    load::{Load, Sending, in_memory},
     merge::fields,
+    payments::payments,
     private::holders,
     proposals::{UNDER_WAY, propose, skip_proposed},
-    sheet::{Change, InputRow, Options, Sheet, pages, replaced},
+    sheet::{Change, InputRow, Options, Sheet, pages, replaced, takes_step},
+    steps::{StepReport, StepRun},
     survey::survey,
 };
 
@@ -72,9 +75,13 @@ enum Task {
     /// Commits or proposes records without a key. Returns the rows of each request, whatever its outcome.
     ProposeAll(Delivery),
     /// Returns the transaction of one edit. The node is asked if it is private, or with `check`.
-    Edit { edit: Edit, check: Option<bool> },
-    /// Returns one transaction for edits of any types.
-    Apply { edits: Vec<HeldEdit> },
+    Edit { edit: Edit, check: Option<bool>, propose: Option<bool> },
+    /// Returns one transaction for edits of any types. With `propose`, `waiting` names an equal proposal.
+    Apply { edits: Vec<HeldEdit>, propose: Option<bool> },
+    /// Takes a step for many records.
+    Step(StepRun),
+    /// Returns the breaks, and the conditions that find unmatched records.
+    Breaks {},
 }
 
 #[derive(Default, Deserialize)]
@@ -129,13 +136,28 @@ async fn run(mut job: Job, task: Task, rows: Vec<Content>) -> Result<Value, Fail
     let types = keyed_types(&job).await?;
     job.sheet.options.rules = types.get(&job.sheet.record_type).cloned().unwrap_or_default();
     job.is_private = job.sheet.is_private();
+    // A waiting proposal would lack the endorsers' signatures, and replace nothing.
+    let may_sign = !matches!(&task, Task::Load(it) | Task::ProposeAll(it) if it.endorsers || it.replaces);
+    let only_commits = matches!(&task, Task::Load(it) if !it.propose) && !job.sheet.is_matching();
+    job.sheet.options.signer = (may_sign && !only_commits).then(|| job.author.organisation.clone());
     match task {
+        Task::Step(run) => {
+            let commit = async |part: &[Change]| job.commit(part).await.map(|(_, id)| id);
+            let progress = |stepped: u64, _| drop(job.exchange.progress.replace(json!({ "stepped": stepped })));
+            let report = run.run((&job, job.sheet.clone(), &job.author.organisation), commit, progress).await?;
+            let StepReport { stepped, transactions, errors, payments } = report;
+            Ok(json!(StepReport { stepped, transactions, errors: described(errors), payments }))
+        }
+        Task::Breaks {} => {
+            let (name, rules) = (&job.sheet.record_type, &job.sheet.options.rules);
+            Ok(json!({ "breaks": breaks(&job, name, rules).await?, "unmatched": unmatched(rules) }))
+        }
         Task::Load(delivery) => load(&job, &keyed(rows)?, &delivery).await,
         Task::Compare {} => Ok(json!(compare(&job, &keyed(rows)?).await?)),
         Task::Preview {} => preview(&job, &keyed(rows)?).await,
         Task::Parties {} => Ok(parties(&job, rows).await?.iter().map(|batch| summary(batch)).collect()),
         Task::ProposeAll(delivery) => propose_all(&job, rows, &delivery).await,
-        Task::Edit { edit, check } => {
+        Task::Edit { edit, check, propose } => {
             let mut held = HeldEdit { edit, holders: job.holders().to_vec() };
             if job.is_private && held.edit.documents.is_empty() {
                 held.edit.documents.clone_from(&job.sheet.options.attachments);
@@ -143,13 +165,18 @@ async fn run(mut job: Job, task: Task, rows: Vec<Content>) -> Result<Value, Fail
             if check == Some(true) && !held.may_be_private(&types) {
                 held.check(&job, &types, true).await?;
             }
-            apply(job, &types, vec![held]).await
+            apply(job, &types, vec![held], propose).await
         }
-        Task::Apply { edits } => apply(job, &types, edits).await,
+        Task::Apply { edits, propose } => apply(job, &types, edits, propose).await,
     }
 }
 
-async fn apply(mut job: Job, types: &KeyedTypes, mut edits: Vec<HeldEdit>) -> Result<Value, Failure> {
+async fn apply(
+    mut job: Job,
+    types: &KeyedTypes,
+    mut edits: Vec<HeldEdit>,
+    propose: Option<bool>,
+) -> Result<Value, Failure> {
     for one in edits.iter_mut().filter(|one| !one.holders.is_empty()) {
         one.holders = holders(&job.author.organisation, &one.holders);
     }
@@ -157,16 +184,17 @@ async fn apply(mut job: Job, types: &KeyedTypes, mut edits: Vec<HeldEdit>) -> Re
     let changes = prepare((&job, types), &edits, true, async |part: &[Change]| job.commit(part).await).await?;
     let mut transaction = job.edits(&changes)?;
     transaction["endorse"] = true.into();
+    if propose == Some(true)
+        && let Some(offer) = equal((&job, types, &job.author.organisation), &changes).await?
+    {
+        transaction["waiting"] = json!(offer.proposal);
+    }
     Ok(transaction)
 }
 
 fn keyed(rows: Vec<Content>) -> Result<Vec<InputRow>, Failure> {
     let read = |(at, row)| InputRow::keyed(at, row).map_err(|what| Failure::Usage(format!("rows[{at}]: {what}")));
     rows.into_iter().enumerate().map(read).collect()
-}
-
-fn all(rows: &[InputRow]) -> InputRows<'_, RequestId> {
-    Box::new(rows.iter().cloned().map(Ok))
 }
 
 fn summary(changes: &[Change]) -> Value {
@@ -186,7 +214,7 @@ fn refuse(errors: impl IntoIterator<Item = RowError>) -> Result<(), Failure> {
 
 async fn compare(job: &Job, rows: &[InputRow]) -> Result<Vec<ComparedRow>, Error<RequestId>> {
     let mut verdicts = Vec::new();
-    for page in pages(all(rows), usize::MAX) {
+    for page in pages(in_memory(rows), usize::MAX) {
         verdicts.extend(job.sheet.compare(job, &page?).await?);
     }
     Ok(verdicts)
@@ -198,15 +226,19 @@ async fn preview(job: &Job, rows: &[InputRow]) -> Result<Value, Failure> {
         shown.push(json!(verdict));
         changes.extend(replaced(&verdict).map(|_| job.sheet.change::<RequestId>(row, verdict)));
     };
-    let plan = survey((job, &job.sheet), all(rows), each, keep(&mut errors)).await?;
+    let plan = survey((job, &job.sheet), in_memory(rows), each, keep(&mut errors)).await?;
     let mut changes = changes.into_iter().collect::<Result<Vec<_>, _>>()?;
     changes.iter().for_each(|change| shown[change.row]["edit"] = json!(change.edit));
     changes.retain(|change| !errors.contains_key(&change.row));
+    let (own, offered) = (&job.author.organisation, plan.offered());
+    let payments = payments(changes.iter().map(|change| &change.edit), own, own, &job.sheet.types());
+    let payments = payments.map_err(Error::<RequestId>::unfit)?;
+    changes.retain(|change| !offered.contains(&change.row));
     let waiting = by_parties(changes).into_iter().filter(|batch| waits_for(batch).is_some()).flatten().collect();
     let parties: Value = by_parties(waiting).iter().map(|batch| summary(batch)).collect();
     Ok(json!({
         "rows": shown, "errors": described(errors.into_values()), "parties": parties,
-        "audience": plan.audiences.to_json(), "outsiders": plan.outsiders,
+        "audience": plan.audiences.to_json(), "outsiders": plan.outsiders, "signs": plan.offers, "payments": payments,
     }))
 }
 
@@ -214,38 +246,29 @@ async fn load(job: &Job, rows: &[InputRow], delivery: &Delivery) -> Result<Value
     let (Job { sheet, .. }, mut errors) = (job, BTreeMap::new());
     let (mut verdicts, mut bytes, mut unsigned) = (Vec::new(), 0_usize, Vec::new());
     let each = |row: InputRow, verdict: ComparedRow, _| {
-        if !verdict.waits_for.is_empty() && !delivery.propose && !delivery.endorsers {
+        if !verdict.waits_for.is_empty() && !delivery.propose && !delivery.endorsers && !takes_step(verdict.matching) {
             unsigned.push(Reason::NeedsSignatures { people: verdict.waits_for.clone() }.at(row.number, &verdict));
         }
         let current = verdict.current.as_ref().map_or(0, |current| current.content.as_bytes().len());
         bytes = bytes.saturating_add(size_of::<ComparedRow>() + row.bytes() + current);
         verdicts.extend((bytes < KEPT_BYTES).then_some(verdict));
     };
-    let plan = survey((job, sheet), all(rows), each, keep(&mut errors)).await?;
-    unsigned.into_iter().for_each(keep(&mut errors));
+    let plan = survey((job, sheet), in_memory(rows), each, keep(&mut errors)).await?;
+    let offered = plan.offered();
+    unsigned.into_iter().filter(|error| !offered.contains(&error.row)).for_each(keep(&mut errors));
     refuse(errors.into_values())?;
-    let load = Load::new(job, sheet.clone(), || all(rows), plan);
+    let load = Load::new(job, sheet.clone(), || in_memory(rows), plan);
     load.verdicts.replace(verdicts);
     load.agree_on_secrets(async |part: &[Change]| job.commit(part).await).await?;
     deliver(job, &load, delivery).await
 }
 
 async fn deliver(job: &Job, load: &Load<'_, Job>, delivery: &Delivery) -> Result<Value, Failure> {
-    let (ids, mut waiting, mut earlier) = (RefCell::new(BTreeMap::new()), Vec::new(), Vec::new());
-    for page in load.pages(usize::MAX).take_while(|_| delivery.propose) {
-        waiting.extend(load.take_waiting(page?, false).await?);
-    }
-    // An earlier proposal may lack the endorsers' signatures.
-    if !waiting.is_empty() && !delivery.replaces && !delivery.endorsers {
-        earlier = skip_proposed((job, &job.sheet), (&job.author, true), &mut waiting, Value::clone).await?;
-    }
-    let declined: usize = earlier.extract_if(.., |(one, _)| !one["ended"].is_null()).map(|(_, rows)| rows.len()).sum();
-    let (batches, proposed) = (by_parties(waiting), Cell::new(0));
-    let parts = delivery.cut(&job.sheet, &batches)?;
+    let (ids, proposed, declined) = (RefCell::new(BTreeMap::new()), Cell::new(0), Cell::new(0));
     // Adds ids to those of a report, and updates its counts.
     let update = |mut report: Value, new: &[(&str, Value)]| {
         let mut counts = json!(load.counts());
-        (counts["proposed"], counts["declined"]) = (proposed.get().into(), declined.into());
+        (counts["proposed"], counts["declined"]) = (proposed.get().into(), declined.get().into());
         for list in ["transactions", "proposals"] {
             let new = new.iter().filter(|(of, _)| *of == list).map(|(_, id)| id.clone());
             counts[list] = report[list].as_array_mut().into_iter().flatten().map(Value::take).chain(new).collect();
@@ -257,7 +280,33 @@ async fn deliver(job: &Job, load: &Load<'_, Job>, delivery: &Delivery) -> Result
         ids.borrow_mut().insert(first, (list, id.clone()));
         job.exchange.progress.replace_with(|report| update(report.take(), &[(list, id)]));
     };
-    earlier.iter().for_each(|(one, rows)| note("proposals", (rows[0], rows.len()), one["id"].clone()));
+    let sign = async |offer: &Offer| {
+        let signed = if offer.asks_you { job.sign(offer).await.map(drop) } else { Ok(()) };
+        signed.map(|()| note("proposals", (offer.rows[0], 0), json!(offer.proposal)))
+    };
+    load.sign_waiting(sign).await?;
+    let batches_of = async |mut waiting: Vec<Change>, skips: bool| -> Result<_, Failure> {
+        if !delivery.replaces {
+            job.withdraw_outdated(&waiting).await?;
+        }
+        if skips && !waiting.is_empty() {
+            for (one, rows) in skip_proposed((job, &job.sheet), (&job.author, true), &mut waiting, Value::clone).await?
+            {
+                match one["ended"].is_null() {
+                    true => note("proposals", (rows[0], rows.len()), one["id"].clone()),
+                    false => declined.set(declined.get() + rows.len()),
+                }
+            }
+        }
+        Ok(by_parties(waiting))
+    };
+    let mut waiting = Vec::new();
+    for page in load.pages(usize::MAX).take_while(|_| delivery.propose) {
+        waiting.extend(load.take_waiting(page?, false).await?);
+    }
+    // An earlier proposal may lack the endorsers' signatures.
+    let batches = batches_of(waiting, !delivery.replaces && !delivery.endorsers).await?;
+    let parts = delivery.cut(&job.sheet, &batches)?;
     let commit = async |part: &[Change]| job.commit(part).await;
     let committed = |part: &[Change], (_, id): (_, String)| note("transactions", (part[0].row, part.len()), id.into());
     let sending = |before_proposals| Sending { most: COMPARED_ROWS, in_order: false, before_proposals };
@@ -266,8 +315,13 @@ async fn deliver(job: &Job, load: &Load<'_, Job>, delivery: &Delivery) -> Result
         let sent = job.exchange.request("propose", job.edits(part)?).await;
         sent.map(|(_, id)| note("proposals", (part[0].row, part.len()), id.into()))
     };
-    propose(parts, delivery.replaces, send).await?;
+    propose(parts, delivery.replaces, &send).await?;
+    if let Some(own) = &job.sheet.options.signer {
+        sign_crossed((job, &job.sheet.types(), own), &batches, async |offer: &Offer| job.sign(offer).await.map(drop))
+            .await?;
+    }
     load.run(sending(false), &commit, &committed).await?;
+    propose(cut(&batches_of(load.breaks.take(), true).await?, COMPARED_ROWS), false, &send).await?;
     let unsent = load.unsent.take();
     if let Some(first) = unsent.first() {
         let all = unsent.iter().map(|one| json!({ "rows": one.rows, "holders": one.holders, "request": one.cause }));
@@ -300,19 +354,27 @@ async fn propose_all(job: &Job, records: Vec<Content>, delivery: &Delivery) -> R
     if batches.iter().flatten().any(|change| change.name.is_some()) {
         return Err(Failure::Usage(format!("type {name} has a key: use records(type).load with propose")));
     }
-    let (waiting, direct): (Vec<_>, _) = batches.into_iter().partition(|batch| waits_for(batch).is_some());
+    let (mut changes, mut offers) = (Vec::from_iter(batches.into_iter().flatten()), Vec::new());
+    if let Some(own) = &job.sheet.options.signer {
+        offers = take_offered((job, &job.sheet, own), &mut changes, false).await?;
+    }
+    let (waiting, direct): (Vec<_>, _) = by_parties(changes).into_iter().partition(|batch| waits_for(batch).is_some());
     let (proposed, submitted) = (delivery.cut(&job.sheet, &waiting)?, cut(&direct, 1));
     // Nothing is sent if a record cannot be encoded.
     proposed.iter().chain(&submitted).try_for_each(|part| job.records(part, None).map(drop))?;
-    let (total, results) = (proposed.len() + submitted.len(), RefCell::new(BTreeMap::new()));
-    let report = |part: &[Change], outcome| {
-        let (mut result, mut results) = (summary(part), results.borrow_mut());
+    let (total, results) = (proposed.len() + submitted.len() + offers.len(), RefCell::new(BTreeMap::new()));
+    let note = |first: usize, mut result: Value, outcome: Result<(RequestId, String), Error<RequestId>>| {
+        let mut results = results.borrow_mut();
         if let Ok((request, _)) | Err(Error::Host { cause: request, .. }) = outcome {
             result["request"] = json!(request);
         }
-        results.insert(part[0].row, result);
+        results.insert(first, result);
         job.exchange.progress.replace(json!([results.len(), total.max(results.len())]));
     };
+    for offer in &offers {
+        note(offer.rows[0], json!({ "rows": offer.rows, "waits_for": "" }), job.sign(offer).await);
+    }
+    let report = |part: &[Change], outcome| note(part[0].row, summary(part), outcome);
     for (parts, kind, at_once) in [(proposed, "propose", UNDER_WAY), (submitted, "submit", Job::PRIVATE_AT_ONCE)] {
         let send = async |part: &[Change]| job.exchange.request(kind, job.records(part, delivery.keep_for)?).await;
         send_all(parts, (at_once, !delivery.replaces), || true, send, &report).await;

@@ -9,9 +9,11 @@
 """
 
 from . import edits
+from ._async.book import AsyncBook
 from ._async.ledger import AsyncLedger
 from ._async.records import AsyncKeyedRecords
 from ._async.submission import AsyncCommitted, AsyncSubmission
+from ._sync.book import Book
 from ._sync.ledger import Ledger
 from ._sync.records import KeyedRecords
 from ._sync.submission import Committed, Submission
@@ -42,6 +44,7 @@ from .statements import Statement, verify_statement
 from .user import Identity, User
 
 __all__ = [
+    "AsyncBook",
     "AsyncCommitted",
     "AsyncKeyedRecords",
     "AsyncLedger",
@@ -50,6 +53,7 @@ __all__ = [
     "BadProof",
     "BadRows",
     "Block",
+    "Book",
     "ChainReplaced",
     "Committed",
     "Draft",

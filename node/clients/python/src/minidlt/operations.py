@@ -58,7 +58,7 @@ def _gateways(value: Any, path: str) -> list[dict[str, str]]:
 
 # In evidence, these tell something also when they are null.
 _NULLABLE = {"block", "polka_round"}
-_OPTIONAL_LISTS = {"checks", "indexes", "readers"}
+_OPTIONAL_LISTS = {"checks", "indexes", "moves", "pending", "posted", "readers"}
 
 # How members are encoded that JSON shows in another form.
 _READERS: dict[str, Callable[[Any, str], Any]] = {
@@ -66,6 +66,8 @@ _READERS: dict[str, Callable[[Any, str], Any]] = {
     "before": content,
     "content": content,
     "contents": _contents,
+    # A `from` or `to` of None stays, and is refused: without it, the move would issue or consume.
+    "moves": lambda moves, path: plain([{**one, "amount": str(one.get("amount", ""))} for one in moves], path),
     # Its members are fields of records, whatever they are called.
     "references": plain,
     "schema": content,

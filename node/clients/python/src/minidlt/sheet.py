@@ -15,7 +15,7 @@ Per = Literal["parties", "row"]
 
 @dataclass
 class LoadReport:
-    """What became of the rows. Each is counted once."""
+    """What became of the rows."""
 
     new: int = 0
     changed: int = 0
@@ -32,6 +32,14 @@ class LoadReport:
     """The ids of the proposals that hold these rows, also earlier ones."""
     declined: int = 0
     """Skipped: an earlier proposal with this row was declined. `force` proposes it again."""
+    matched: int = 0
+    """Equal to the other party's record."""
+    breaks: int = 0
+    """Among `proposed` and `declined`: different from the other party's record."""
+    unmatched: int = 0
+    """Among `new` and `unchanged`: the other party's row is still missing."""
+    signed: int = 0
+    """Equal to a proposal that waited for the user, and is now signed."""
 
 
 def keyed_rows(rows: list[Json]) -> list[Json]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from base64 import b64encode
 from collections.abc import Iterator
 from dataclasses import dataclass, field
+from decimal import Decimal
 from pathlib import Path
 from typing import Any
 
@@ -41,7 +42,8 @@ class Statement:
     path: Path
     genesis: str = field(repr=False)
     details: dict[str, Any]
-    """What was proven, as JSON: the `type`, the period or the record, the `disclosed` fields and the `counts`."""
+    """What was proven, as JSON: the `type`, the period or the record, the `disclosed` fields and the `counts`.
+    For a balance: `book`, `account`, `asset`, `since`, `at`, `opening` and `closing`."""
 
     @property
     def says(self) -> str:
@@ -60,6 +62,15 @@ class Statement:
 
         The file is read and verified again. If it has changed, `BadProof` is raised, at the latest after the last one.
         """
+        return (line for line in self._lines() if "records" in line)
+
+    def movements(self) -> Iterator[dict[str, Any]]:
+        """Like `entries`, for the proof of a balance: yield each movement, with the balance `after` it."""
+        for line in (line for line in self._lines() if "amount" in line):
+            amounts = {name: Decimal(line[name]) for name in ("amount", "reserved")}
+            yield {**line, **amounts, "after": {name: Decimal(value) for name, value in line["after"].items()}}
+
+    def _lines(self) -> Iterator[dict[str, Any]]:
         reader = StatementReader(self.genesis)
         for piece in _pieces(self.path):
             yield from reader.read(piece, entries=True)

@@ -89,6 +89,15 @@ def _number(value: Decimal, path: str) -> int | float:
     raise ValueError(f"{_at(path)}: as a number, the Decimal would be rounded; {remedy}")
 
 
+def with_decimals(value: Json, name: str = "") -> Json:
+    """Return an answer about books with each amount as a `Decimal`."""
+    if isinstance(value, dict):
+        return {key: with_decimals(one, key) for key, one in value.items()}
+    if isinstance(value, list):
+        return [with_decimals(one) for one in value]
+    return Decimal(value) if name in {"amount", "available", "balance", "reserved"} else value
+
+
 def _time(value: date, path: str) -> str:
     if isinstance(value, datetime):
         # The NaT of pandas has no zone either, and raises an error for its offset.

@@ -6,13 +6,18 @@ use std::{
 };
 
 use minidlt_protocol::{
+    governance::{Change, SetBook},
     private::Attachment,
+    registry::{Book, EntryKey},
     state::ExecutionResult,
     statement::Summary,
     transaction::{Content, Operation},
     types::{Hash, Height, Name},
 };
-use minidlt_wire::{FoundTransactions, OneRecordQuery, ProblemKind, Record, TransactionsQuery};
+use minidlt_wire::{
+    Balances, BalancesQuery, FoundTransactions, Movements, MovementsQuery, OneRecordQuery, ProblemKind, Record,
+    TransactionsQuery,
+};
 use serde_json::Value;
 
 use crate::{
@@ -23,7 +28,7 @@ use crate::{
     },
     changes::{decide_with, result_of},
     error::ClientError,
-    keyed::{Request, changes_of},
+    keyed::{Request, StepReport, StepRun, changes_of, step_all},
     notices::Notices,
     proofs::{
         receipts,
@@ -107,6 +112,27 @@ impl Client {
                 .map_or(Ok(()), Err)?;
         }
         commit(&session, Signer::new(&session.user, LIFETIME_MILLIS)?.sign_changes(&changes)?, &[]).await.map(Some)
+    }
+
+    /// Takes a step for all selected records that balances cover, and lists the others.
+    pub async fn step(&self, record_type: &Name, run: &StepRun) -> Result<StepReport, ClientError> {
+        step_all(&self.session, record_type, run, None, &mut ()).await
+    }
+
+    /// Adds or changes a book, if the user's signature is enough for that.
+    pub async fn set_book(&self, name: Name, book: Book) -> Result<Commit, ClientError> {
+        let revision = self.node.revision(&EntryKey::Book(name.clone())).await?;
+        self.commit(Operation::Change(Change::SetBook(SetBook::new(name, revision, book)).into())).await
+    }
+
+    /// A page of a book's balances, now or at a date.
+    pub async fn balances(&self, book: &Name, query: &BalancesQuery) -> Result<Balances, ClientError> {
+        self.node.balances(book, query).await
+    }
+
+    /// A page of an account statement.
+    pub async fn movements(&self, book: &Name, query: &MovementsQuery) -> Result<Movements, ClientError> {
+        self.node.movements(book, query).await
     }
 
     /// The current revision of a record. `key` may be `KEY@OWNER`.

@@ -56,6 +56,7 @@ pub fn genesis() -> Genesis {
         policies: BTreeMap::new(),
         predecessor: None,
         record_types: Default::default(),
+        books: Default::default(),
     }
 }
 

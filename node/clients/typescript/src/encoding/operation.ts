@@ -51,14 +51,16 @@ const publicEdit: Reader = (value, path, depth) => {
 };
 
 /** Members that the API shows as `null`, `[]` or `false`, and that are signed only with a value. */
-const OPTIONAL = new Set(["before", "checks", "content", "indexes", "keyed", "private", "tally"]);
+const OPTIONAL = new Set(["before", "checks", "content", "indexes", "keyed", "match", "private", "tally"]);
+const OPTIONAL_LISTS = new Set(["checks", "indexes", "moves", "pending", "posted", "readers"]);
 const isLeftOut = ([name, member]: [string, unknown]) =>
   (OPTIONAL.has(name) && member === null) ||
-  (["checks", "indexes", "readers"].includes(name) && Array.isArray(member) && member.length === 0) ||
+  (OPTIONAL_LISTS.has(name) && Array.isArray(member) && member.length === 0) ||
   (name === "tally" && member === false);
 
 /** How members are encoded that JSON shows in another form. */
 const READERS: Readonly<Record<string, Reader>> = {
+  amount: (value, path) => (typeof value === "number" ? String(value) : scalarOf(value, path)),
   arguments: encodeJson,
   before: encodeJsonAt,
   content: encodeJsonAt,

@@ -42,7 +42,7 @@ export interface LoadOptions extends CompareOptions, ProposeOptions {
   readonly onProgress?: (report: Readonly<LoadReport>) => void;
 }
 
-/** What became of the rows. Each is counted once. */
+/** What became of the rows. */
 export interface LoadReport {
   new: number;
   changed: number;
@@ -55,10 +55,31 @@ export interface LoadReport {
   proposed: number;
   /** Skipped: the same change was proposed before, and declined. */
   declined: number;
+  /** Equal to the other party's record. */
+  matched: number;
+  /** Among `proposed` and `declined`: different from the other party's record. */
+  breaks: number;
+  /** Among `new` and `unchanged`: the other party's row is still missing. */
+  unmatched: number;
+  /** Equal to a proposal that waited for the user, and is now signed. */
+  signed: number;
   /** The ids of what was committed. */
   transactions: string[];
   /** The ids of what was proposed, now or by an earlier load. */
   proposals: string[];
+}
+
+/** What edits do to an account. */
+export interface Payment {
+  readonly kind: "pay" | "receive" | "reserve" | "release" | "issue";
+  readonly book: string;
+  readonly account: string;
+  readonly asset: string;
+  readonly amount: string;
+  /** The state in which it happens. `null`: at once. */
+  readonly upon: string | null;
+  /** All this in words. */
+  readonly text: string;
 }
 
 /** What a load with `amend` and `propose` would do. */
@@ -72,6 +93,9 @@ export interface Preview {
   readonly audience: readonly Audience[];
   /** Organisations that an amendment newly names, but that do not get the record. */
   readonly outsiders: readonly string[];
+  /** Waiting proposals that equal these rows, and would be signed. */
+  readonly signs: readonly { readonly proposal: string; readonly rows: readonly number[] }[];
+  readonly payments: readonly Payment[];
 }
 
 function sheetOf({ fields, columns, insist, force = insist, acceptKeys, amend, batch }: LoadOptions): object {
@@ -112,13 +136,16 @@ export async function load(table: Table, rows: Rows<unknown>, options: LoadOptio
     }
     return table.commit(transaction, { endorsers, files });
   };
-  // The core reports each id once.
+  const sign = (id: string) => session.proposals.signAndWait(id);
+  // The core leaves these counts out if they are 0, and reports each id once.
+  const zeros: Partial<LoadReport> = { matched: 0, breaks: 0, unmatched: 0, signed: 0 };
   const ids = { transactions: [] as string[], proposals: [] as string[] };
   const onProgress = (report: LoadReport) => {
     ids.transactions.push(...report.transactions);
     ids.proposals.push(...report.proposals);
-    options.onProgress?.({ ...report, ...ids });
+    options.onProgress?.({ ...zeros, ...report, ...ids });
   };
   const load = { propose: Boolean(propose), per, endorsers: endorsers.length > 0, replaces: replaces !== undefined };
-  return table.run({ load }, rows, { ...sheetOf(options), attachments }, { send, onProgress });
+  const sheet = { ...sheetOf(options), attachments };
+  return { ...zeros, ...(await table.run<LoadReport, LoadReport>({ load }, rows, sheet, { send, sign, onProgress })) };
 }

@@ -1,6 +1,7 @@
 /** Which record types are private. Another organisation's node could deny it, to be sent their records. */
 
 import type * as api from "../api.js";
+import { askedJson } from "../encoding/json.js";
 import { LedgerError } from "../errors.js";
 import type { User } from "../platform.js";
 import { ask } from "../proofs/proof.js";
@@ -10,10 +11,12 @@ import type { Connection, Request } from "../transport/connection.js";
 export const TYPES_PATH = "/v1/record-types";
 /** Nodes that failed are skipped for this multiple of the time that they cost. */
 const BACKOFF = 10;
+const CHECKED_AT_ONCE = 100;
 
 export class Privacy {
   #isPrivate = new Map<string, boolean>();
   #withChecks: readonly string[] = [];
+  #withMoves: readonly string[] = [];
   #initial: readonly string[] | undefined;
   #lookup: Promise<unknown> | undefined;
   #retryAt = 0;
@@ -42,6 +45,7 @@ export class Privacy {
     this.#withChecks = listed.record_types
       .filter((type) => [type, ...(type.keyed?.states?.steps ?? [])].some(({ checks }) => checks?.length))
       .map(({ name }) => name);
+    this.#withMoves = listed.record_types.filter(({ keyed }) => keyed?.moves?.length).map(({ name }) => name);
     return listed;
   }
 
@@ -51,18 +55,42 @@ export class Privacy {
     return types.some((name) => this.#isPrivate.get(name));
   }
 
-  /** After `hasAny`, has a node run the checks of public edits (JSON). Other errors are left to the submission. */
-  async runChecks(types: readonly string[], edits: string): Promise<void> {
-    if (!types.some((name) => this.#withChecks.includes(name))) return;
-    const request = { type: "application/json", body: `{"revise":${edits}}`, patienceMs: 0 };
-    await this.connection.send("POST", "/v1/transactions/prepare", request).catch((error: unknown) => {
+  /** Whether edits of these types need a node's comparison: for their holders, or for the consent to their moves. */
+  async needComparing(types: readonly string[]): Promise<boolean> {
+    return (await this.hasAny(types)) || types.some((name) => this.#withMoves.includes(name));
+  }
+
+  /** Has a node run the checks of a public operation (JSON). Other errors give false, and are left to the submission. */
+  async runChecks(types: readonly string[], body: string): Promise<boolean> {
+    if (!types.some((name) => this.#withChecks.includes(name))) return true;
+    const request = { type: "application/json", body, patienceMs: 0 };
+    return this.connection.send("POST", "/v1/transactions/prepare", request).then(Boolean, (error: unknown) => {
       if (error instanceof RecordDoesNotFit) throw error;
+      return false;
     });
   }
 
+  /** Returns a check for each public record of a type in turn. Those of a `list` share requests. */
+  recordCheck(name: string | undefined, list: readonly unknown[] = []): (record: unknown) => Promise<void> {
+    if (!name) return () => Promise.resolve();
+    let lookup: Promise<void> | undefined;
+    let [taken, havePassed] = [0, false];
+    const json = (contents: unknown[]) =>
+      `{"record":{"type":${askedJson(name)},"contents":[${contents.map((one) => askedJson(one)).join()}]}}`;
+    const checkFrom = async (at: number) => this.runChecks([name], json(list.slice(at, at + CHECKED_AT_ONCE)));
+    return async (record) => {
+      const at = taken++;
+      // Read before anything is waited for: the caller may change it afterwards.
+      const text = (!this.#isPrivate.has(name) || this.#withChecks.includes(name)) && json([record]);
+      await (lookup ??= this.#checkPublic(name));
+      if (!text) return;
+      if (at % CHECKED_AT_ONCE === 0) havePassed = at < list.length && (await checkFrom(at).catch(() => false));
+      if (!havePassed) await this.runChecks([name], text);
+    };
+  }
+
   /** Refuses a type that is known to be private. Only an unknown type costs a request. */
-  async checkPublic(name: string | undefined): Promise<void> {
-    if (!name) return;
+  async #checkPublic(name: string): Promise<void> {
     if (!this.#isPrivate.has(name)) {
       // Signing works without a node.
       await (this.#lookup ??= this.types({ patienceMs: 0 }).catch(() => undefined));

@@ -1,7 +1,8 @@
 /** The records of one type with a key. */
 
 import type * as api from "../api.js";
-import { LedgerError } from "../errors.js";
+import { checkJson } from "../encoding/values.js";
+import { LedgerError, type RowFault } from "../errors.js";
 import { ENDORSE_OPTIONS, type EndorseOptions, FOLLOW_OPTIONS, type FollowOptions } from "../options.js";
 import { RecordProof } from "../proofs/record-proof.js";
 import type { Statement } from "../proofs/statement.js";
@@ -18,6 +19,7 @@ import {
   type CompareOptions,
   type LoadOptions,
   type LoadReport,
+  type Payment,
   type Preview,
   compare,
   load,
@@ -25,7 +27,7 @@ import {
 } from "./load.js";
 import { type Fields, type KeyedRecord, editOf, merged } from "./record.js";
 import type { Table } from "./table.js";
-import type { Rows } from "./task.js";
+import type { Prepared, Rows } from "./task.js";
 
 const PAGE = 1000;
 
@@ -68,6 +70,29 @@ export interface LinksOptions extends PageOptions {
   readonly direction?: "out" | "in" | "both";
   /** Most steps. Default: any number. */
   readonly depth?: number;
+}
+
+export interface StepOptions extends Pick<ListOptions, "where">, Pick<LoadOptions, "endorsers"> {
+  /** Values for the fields of the step. */
+  readonly fields?: Fields;
+  /** Only report what would happen. */
+  readonly check?: boolean;
+  readonly onProgress?: (progress: { readonly stepped: number }) => void;
+}
+
+export interface StepReport {
+  readonly stepped: number;
+  readonly transactions: readonly string[];
+  /** The records that were skipped, such as for a `shortfall`. */
+  readonly errors: readonly RowFault[];
+  readonly payments: readonly Payment[];
+}
+
+/** A party's row that differs from the record. Signing its proposal accepts it. */
+export interface Break extends Pick<api.WaitingProposal, "author" | "asks_you"> {
+  readonly proposal: string;
+  readonly name: string;
+  readonly changes: readonly api.FieldChange[];
 }
 
 /** A record type, as `set_record_type` has it. */
@@ -141,6 +166,8 @@ export class KeyedRecords<Content extends object = Fields> {
    * its record without `amend`. Many rows take several transactions. Rows may name each other in any order.
    *
    * A row may have the `_revision` and `_owner` of an export. It then cannot undo a later revision.
+   *
+   * Without any option, rows match the other party's records, breaks are proposed, and equal proposals are signed.
    */
   async load(rows: Rows<Content | Fields>, options: LoadOptions = {}): Promise<LoadReport> {
     return load(this.#table, rows, known(options, LOAD));
@@ -154,6 +181,21 @@ export class KeyedRecords<Content extends object = Fields> {
   /** The same for showing to a person: with the edits, the errors of the whole sheet, and who must sign. */
   async preview(rows: Rows<Content | Fields>, options: CompareOptions = {}, signal?: AbortSignal): Promise<Preview> {
     return preview(this.#table, rows, known(options, COMPARE), signal);
+  }
+
+  /** Takes records to a state, the oldest first, as far as balances cover it. It is safe to repeat. Check its `errors`. */
+  async step(state: string, options: StepOptions = {}): Promise<StepReport> {
+    known(options, { where: true, fields: true, check: true, endorsers: true, onProgress: true });
+    const { where = [], fields = {}, check, endorsers = [], onProgress } = options;
+    checkJson(fields, "fields");
+    const step = { state, where: conditionsOf(where), set: fields, check, endorsers: endorsers.length > 0 };
+    const send = (transaction: Prepared) => this.#table.commit(transaction, { endorsers });
+    return this.#table.run({ step }, [], {}, { send, onProgress });
+  }
+
+  /** Returns the open breaks. To find unmatched records, `list` those in the state before the match. */
+  async breaks(): Promise<Break[]> {
+    return (await this.#table.run<{ breaks: Break[] }>({ breaks: {} }, [])).breaks;
   }
 
   /** Changes some fields of a record, and waits for the commit. One that was read before must not have changed since. */
@@ -295,10 +337,9 @@ export class KeyedRecords<Content extends object = Fields> {
 }
 
 /** A page may be empty and still have a next one. */
-async function* pagesOf<Page extends { readonly next: string | number | null; readonly lacking?: number | null }>(
-  read: (from: Query) => Promise<Page>,
-  partial = false,
-): AsyncGenerator<Page, void> {
+export async function* pagesOf<
+  Page extends { readonly next: string | number | null; readonly lacking?: number | null },
+>(read: (from: Query) => Promise<Page>, partial = false): AsyncGenerator<Page, void> {
   let isIncomplete = false;
   for (let page: Page | undefined; page?.next !== null;) {
     page = await read({ after: page?.next ?? undefined });

@@ -107,11 +107,16 @@ export class Table {
   }
 
   /** Returns the transaction of edits, or throws their refusal. It first commits the holders' secret, if that is missing. */
-  async prepare(given: readonly Edit[], attachments: readonly api.Attachment[] = []): Promise<Prepared> {
+  async prepare(
+    given: readonly Edit[],
+    attachments: readonly api.Attachment[] = [],
+    propose = false,
+  ): Promise<Prepared> {
     for (const { content } of given) checkJson(content ?? null, "content");
     const edits = given.map(({ holders, ...edit }) => ({ edit, holders }));
     const single = edits.length === 1 ? edits[0] : undefined;
-    const task = single ? { edit: { edit: single.edit, check: true } } : { apply: { edits } };
+    const edit = single && { ...(attachments.length > 0 && { documents: attachments }), ...single.edit };
+    const task = edit ? { edit: { edit, check: !propose, propose } } : { apply: { edits, propose } };
     return this.run(task, [], { attachments, holders: single?.holders }, { send: (secret) => this.commit(secret) });
   }
 }

@@ -23,11 +23,15 @@ export interface Prepared {
   /** Whether the caller's endorsers and attachments apply to it. */
   readonly endorse: boolean;
   readonly attach: boolean;
+  /** A proposal of the same edits, to be signed instead. */
+  readonly waiting?: string;
 }
 
 export interface Handlers<Progress> {
   /** Proposes or commits a transaction, and returns its id. */
   readonly send?: (transaction: Prepared, isProposal: boolean, request: number) => Promise<string>;
+  /** Signs another user's proposal, which the core found equal to the rows. */
+  readonly sign?: (proposal: string, request: number) => Promise<string>;
   readonly onProgress?: ((progress: Progress) => void) | undefined;
   readonly parse?: (step: string) => unknown;
   readonly signal?: AbortSignal | undefined;
@@ -38,6 +42,7 @@ interface CoreRequest {
   readonly http?: { method: "GET" | "POST"; path: string; body: string | null; only: string[] | null };
   readonly submit?: Prepared;
   readonly propose?: Prepared;
+  readonly sign?: { proposal: string };
   readonly pause?: number;
 }
 
@@ -65,16 +70,17 @@ export async function runTask<Result, Progress>(
   { connection, privacy }: { readonly connection: Connection; readonly privacy: Privacy },
   start: { readonly task: object; readonly sheet: { readonly holders: unknown } },
   rows: string,
-  { send, onProgress, parse, signal }: Handlers<Progress>,
+  { send, sign, onProgress, parse, signal }: Handlers<Progress>,
 ): Promise<Result> {
   const ask = await (await theVerifier()).instance(TypeError, parse);
   const errors = new Map<number | undefined, Error>();
   const replies: object[] = [];
   let wake: () => void;
   let isPrivate = start.sheet.holders !== undefined;
-  const perform = async ({ id, http, submit, propose, pause: ms = 0 }: CoreRequest) => {
+  const perform = async ({ id, http, submit, propose, sign: equal, pause: ms = 0 }: CoreRequest) => {
     const transaction = submit ?? propose;
     if (transaction) return send?.(transaction, propose !== undefined, id);
+    if (equal) return sign?.(equal.proposal, id);
     if (!http) return pause(ms, connection.closing).then(() => "");
     if (http.path === TYPES_PATH && !http.only) {
       const { record_types } = await privacy.types({ signal });

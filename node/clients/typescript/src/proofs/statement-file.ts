@@ -2,10 +2,11 @@
 
 import { platform } from "#platform";
 
+import { BadProof } from "../errors.js";
 import { type Names, known } from "../support/option-names.js";
 import { type Evidence, type FoundDocument, compareDocuments } from "./documents.js";
 import { theVerifier } from "./proof.js";
-import { type Pass, Statement, type StatementSummary, beginPass, piecesOf } from "./statement.js";
+import { type Pass, type Statement, beginPass, piecesOf, verifiedFile } from "./statement.js";
 
 /** Only Node.js can read a file by its path. */
 type Source = Blob | Uint8Array | string;
@@ -29,6 +30,19 @@ export async function verifyStatement<File extends Source>(
   genesis: string,
   options: ReadOptions = {},
 ): Promise<Statement<File>> {
+  const verified = await verifyFile(file, genesis, options);
+  if ("follows" in verified) return verified;
+  throw new BadProof("it proves a balance, not records; use verifyBalance");
+}
+
+/** Like `verifyStatement`, for the proof of a balance. */
+export async function verifyBalance<File extends Source>(file: File, genesis: string, options: ReadOptions = {}) {
+  const verified = await verifyFile(file, genesis, options);
+  if ("follows" in verified) throw new BadProof("it proves records, not a balance; use verifyStatement");
+  return verified;
+}
+
+async function verifyFile<File extends Source>(file: File, genesis: string, options: ReadOptions) {
   const { onProgress, signal } = known(options, READ_OPTIONS);
   const pass = await passWith(genesis);
   let bytes = 0;
@@ -62,9 +76,9 @@ export async function passWith(genesis: string): Promise<Pass> {
 }
 
 /** @internal */
-export function statementOf<File extends Source>(summary: StatementSummary, file: File, genesis: string) {
+export function statementOf<File extends Source>(summary: ReturnType<Pass["end"]>, file: File, genesis: string) {
   const begin = () => passWith(genesis);
-  return new Statement(summary, file, begin, () => read(file));
+  return verifiedFile(summary, file, begin, () => read(file));
 }
 
 function read(file: Source): AsyncIterable<Uint8Array> {

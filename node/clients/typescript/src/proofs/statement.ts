@@ -1,5 +1,6 @@
 /** Statements: proof that no record is left out. They may be larger than memory, so they are read in pieces. */
 
+import type * as api from "../api.js";
 import { toBase64 } from "../encoding/bytes.js";
 import type { Identity } from "../encoding/identity.js";
 import { writeJson } from "../encoding/json.js";
@@ -68,6 +69,29 @@ export interface HistorySummary extends SummaryFacts {
 /** What a sound statement proves. Its `subject` tells which members it has. */
 export type StatementSummary = PeriodSummary | HistorySummary;
 
+/** An account had the `closing` balance `at` that time, or else after the block `height`. */
+export interface BalanceSummary extends Omit<SummaryFacts, "type" | "disclosed" | "counts"> {
+  readonly subject: "balance";
+  readonly book: string;
+  /** Empty for the amount outstanding. */
+  readonly account: string;
+  readonly asset: string;
+  readonly decimals: number;
+  /** The time of `opening`. `null` if it lists no movements. */
+  readonly since: Date | null;
+  readonly at: Date | null;
+  readonly opening: api.Balance;
+  readonly closing: api.Balance;
+  readonly movements: number;
+  /** Whether the account ever had a movement of the asset. */
+  readonly used: boolean;
+}
+
+export type ProvenMovement = Omit<api.AccountMovement, "created"> & { readonly created: Date };
+
+/** The verified proof of a balance. Its `entries` are the movements. */
+export type BalanceProof<File = Blob | Uint8Array | string> = VerifiedFile<File, BalanceSummary, ProvenMovement>;
+
 /** What a statement says of one transaction. Each private record of a batch has its own entry. */
 export interface StatementEntry {
   readonly transaction: string;
@@ -109,8 +133,8 @@ export interface StatementRecord {
  * @internal
  */
 export interface Pass {
-  read(piece: Uint8Array, wantsEntries: boolean): StatementEntry[];
-  end(): StatementSummary;
+  read(piece: Uint8Array, wantsEntries: boolean): (StatementEntry | ProvenMovement)[];
+  end(): StatementSummary | BalanceSummary;
 }
 
 /** @internal */
@@ -121,16 +145,16 @@ export async function beginPass(verifier: Verifier, genesis: string): Promise<Pa
   return {
     read: (piece, entries) => {
       const question = JSON.stringify({ read_statement: { bytes: toBase64(piece), entries } });
-      return (ask(question) as object[]).map(withDates) as StatementEntry[];
+      return (ask(question) as object[]).map(withDates) as ReturnType<Pass["read"]>;
     },
-    end: () => withDates(ask(writeJson({ end_statement: {} })) as object) as StatementSummary,
+    end: () => withDates(ask(writeJson({ end_statement: {} })) as object) as ReturnType<Pass["end"]>,
   };
 }
 
 function withDates(said: object): object {
   const members = said as Record<string, number | Date>;
-  for (const name of ["created", "since", "until", "tally_since"]) {
-    if (members[name] !== undefined) members[name] = new Date(members[name]);
+  for (const name of ["created", "since", "until", "at", "tally_since"]) {
+    if (typeof members[name] === "number") members[name] = new Date(members[name]);
   }
   return said;
 }
@@ -143,14 +167,14 @@ export async function* piecesOf(file: Blob | Uint8Array): AsyncGenerator<Uint8Ar
   }
 }
 
-/** A statement that was verified. Keep its `file` byte for byte. */
-export class Statement<File = Blob | Uint8Array | string> {
+/** A statement of any kind that was verified. Keep its `file` byte for byte. */
+export class VerifiedFile<File, Summary extends object, Entry> {
   readonly #begin: () => Promise<Pass>;
   readonly #pieces: () => AsyncIterable<Uint8Array>;
 
   /** @internal */
   constructor(
-    readonly summary: StatementSummary,
+    readonly summary: Summary,
     readonly file: File,
     begin: () => Promise<Pass>,
     pieces: () => AsyncIterable<Uint8Array>,
@@ -160,16 +184,19 @@ export class Statement<File = Blob | Uint8Array | string> {
   }
 
   /**
-   * Yields its transactions, each with its `records`, the oldest first.
+   * Yields its transactions, each with its `records`, or its movements, the oldest first.
    *
    * They are read from the file again. If that has changed, `BadProof` is thrown at the end at the latest.
    */
-  async *entries(): AsyncGenerator<StatementEntry, void> {
+  async *entries(): AsyncGenerator<Entry, void> {
     const pass = await this.#begin();
-    for await (const piece of this.#pieces()) yield* pass.read(piece, true);
+    for await (const piece of this.#pieces()) yield* pass.read(piece, true) as Entry[];
     if (writeJson(pass.end()) !== writeJson(this.summary)) throw new BadProof("it has changed since it was verified");
   }
+}
 
+/** A verified statement of records. */
+export class Statement<File = Blob | Uint8Array | string> extends VerifiedFile<File, StatementSummary, StatementEntry> {
   /**
    * Whether no record lies between that period and this later one, and none is in both. `undefined` unless both are
    * periods of one type and organisation.
@@ -180,4 +207,13 @@ export class Statement<File = Blob | Uint8Array | string> {
     if (later.type !== earlier.type || later.organisation !== earlier.organisation) return undefined;
     return earlier.until <= later.since && earlier.closing === later.opening;
   }
+}
+
+/** @internal */
+export function verifiedFile<File>(
+  summary: StatementSummary | BalanceSummary,
+  ...source: [file: File, begin: () => Promise<Pass>, pieces: () => AsyncIterable<Uint8Array>]
+): Statement<File> | BalanceProof<File> {
+  if (summary.subject !== "balance") return new Statement<File>(summary, ...source);
+  return new VerifiedFile<File, BalanceSummary, ProvenMovement>(summary, ...source);
 }

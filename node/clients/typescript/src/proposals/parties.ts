@@ -67,6 +67,12 @@ export async function proposeAll(table: Table, rows: Rows<unknown>, options: Pro
   const attempt = circuitBreaker(options.signal);
   const outcomes: Pick<RowsResult, "id" | "error">[] = [];
   let lifetime: number | Promise<number> | undefined;
+  const fail =
+    (request: number) =>
+    (error: unknown): never => {
+      outcomes[request] = { ...outcomes[request], error: error as Error };
+      throw error;
+    };
   const send = (transaction: Prepared, isProposal: boolean, request: number) =>
     attempt(async () => {
       const lifetimeMs = await (lifetime ??= session.proposals.lifetimeOr(options.lifetimeMs));
@@ -77,17 +83,18 @@ export async function proposeAll(table: Table, rows: Rows<unknown>, options: Pro
       if ("start" in signed) await (await signed.start()).committed();
       else await session.proposals.propose(signed, { replaces, reason });
       return signed.id;
-    }).catch((error: unknown) => {
-      outcomes[request] = { ...outcomes[request], error: error as Error };
-      throw error;
-    });
+    }).catch(fail(request));
+  const sign = (id: string, request: number) => {
+    outcomes[request] = { id };
+    return attempt(() => session.proposals.signAndWait(id)).catch(fail(request));
+  };
   const task = { propose_all: { per, replaces: replaces !== undefined, keep_for: keepForMs && Math.trunc(keepForMs) } };
   const onProgress = ([done, total]: [number, number]) => options.onProgress?.(done, total);
   const sent: (CoreParties & { request: number })[] = await table.run(
     task,
     rows,
     { attachments },
-    { send, onProgress },
+    { send, sign, onProgress },
   );
   return sent.map((one) => ({ ...toParties(one), ...outcomes[one.request] }));
 }

@@ -9,13 +9,16 @@ import type { Operation } from "../encoding/operation.js";
 import { partsOf } from "../encoding/private-content.js";
 import { privateRecordsIn } from "../encoding/rows.js";
 import { type Signer, sign } from "../encoding/transaction.js";
-import { BadDraft, LedgerError, Refused, Unreachable } from "../errors.js";
+import { BadDraft, Failed, LedgerError, Refused, Unreachable } from "../errors.js";
 import type { User } from "../platform.js";
+import type { Outcome } from "../queries/model.js";
 import { NotFound, PolicyNotMet, PrivateNotHeld } from "../refusals.js";
 import { Draft } from "../submissions/draft.js";
+import { neverCommitted } from "../submissions/submission.js";
 import { withUploads } from "../submissions/upload.js";
 import { BATCH_OPTIONS, type BatchOptions, eachOf } from "../support/batch.js";
 import { type Names, known } from "../support/option-names.js";
+import { pause } from "../support/pause.js";
 import { type Connection, type Request, route } from "../transport/connection.js";
 import { conflict, textOf } from "../transport/problems.js";
 import { type NoteContent, signNote } from "./note.js";
@@ -25,6 +28,8 @@ const LIFETIME_MS = 14 * DAY_MS;
 /** From this version of the rules on, proposals may live longer than a day. */
 const LONG_LIFETIMES_SINCE = 3;
 const WITHDRAWALS_SINCE = 4;
+const COMMIT_TIMEOUT_MS = 60_000;
+const POLL_MS = 200;
 
 /** Where a proposal is, as the user sees it. Each is in one folder. */
 export type Folder = keyof api.FolderCounts;
@@ -161,13 +166,33 @@ export class Proposals {
   }
 
   signAll(ids: readonly string[], options: BatchOptions): Promise<ProposalResult[]> {
+    return forAll(ids, options, (id) => this.sign(id));
+  }
+
+  async sign(id: string): Promise<api.WholeProposal> {
     const { name, organisation } = this.user.identity;
-    return forAll(ids, options, async (id) => {
-      const [proposal, draft] = await this.get(id);
-      // So it is safe to repeat.
-      if (draft.endorsers.some((one) => one.name === name && one.organisation === organisation)) return proposal;
-      return this.propose(await draft.endorse(this.user));
-    });
+    const [proposal, draft] = await this.get(id);
+    // So it is safe to repeat.
+    if (draft.endorsers.some((one) => one.name === name && one.organisation === organisation)) return proposal;
+    return this.propose(await draft.endorse(this.user));
+  }
+
+  /** Signs a proposal. If that completes it, waits for the commit. Only its author's nodes may be allowed to submit it. */
+  async signAndWait(id: string): Promise<string> {
+    if (!(await this.sign(id)).complete) return id;
+    for (const end = performance.now() + COMMIT_TIMEOUT_MS; performance.now() < end;) {
+      await pause(POLL_MS, this.connection.closing);
+      const outcome = await this.connection.json<Outcome>(route`/v1/transactions/${id}`).catch((error: unknown) => {
+        if (error instanceof NotFound) return undefined;
+        throw error;
+      });
+      if (!outcome || outcome.status === "pending") continue;
+      if (outcome.status !== "committed") throw neverCommitted(outcome);
+      if (outcome.result.status !== "failed") return id;
+      throw new Failed(id, outcome.height, outcome.result.reason ?? "", outcome.errors);
+    }
+    const [{ refusal }] = await this.get(id, true);
+    throw new LedgerError(`proposal ${id} is signed, but not committed: ${refusal?.detail ?? "check it later"}`);
   }
 
   declineAll(ids: readonly string[], reason: string, options: BatchOptions): Promise<ProposalResult[]> {

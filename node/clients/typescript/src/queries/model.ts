@@ -86,6 +86,7 @@ export interface Kinds {
   policies: { listed: api.PolicyEntry; entry: api.PolicyAtHeight };
   "record-types": { listed: api.ListedRecordType; entry: api.RecordTypeAtHeight };
   contracts: { listed: api.Contract; entry: api.ContractAtHeight };
+  books: { listed: api.Books["books"][number]; entry: api.BookAtHeight };
 }
 
 interface Place {

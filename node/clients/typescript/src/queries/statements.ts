@@ -4,7 +4,7 @@ import { platform } from "#platform";
 
 import { BadProof, LedgerError, lost } from "../errors.js";
 import type { Receive, User } from "../platform.js";
-import type { Pass, Statement, StatementSummary } from "../proofs/statement.js";
+import type { BalanceProof, BalanceSummary, Pass, Statement, StatementSummary } from "../proofs/statement.js";
 import { READ_OPTIONS, type ReadOptions, passWith, statementOf } from "../proofs/statement-file.js";
 import { type Names, known } from "../support/option-names.js";
 import { type Connection, type Request, route } from "../transport/connection.js";
@@ -26,8 +26,29 @@ export interface PeriodOptions extends StatementOptions {
   readonly until?: Date;
 }
 
+/** Times are inclusive. As text, they are RFC 3339, or a whole day in UTC such as `2026-12-31`. */
+export interface BalanceProofOptions extends Omit<StatementOptions, "disclose"> {
+  /** Without its sub-accounts. If left out, the amount outstanding. */
+  readonly account?: string | undefined;
+  readonly asset: string;
+  /** Also prove all movements from this time on. */
+  readonly since?: Date | string | undefined;
+  /** The ledger must have a later block. Default: the latest state. */
+  readonly at?: Date | string | undefined;
+}
+
+type Summary = StatementSummary | BalanceSummary;
+
 const STATEMENT: Names<StatementOptions> = { ...READ_OPTIONS, disclose: true, out: true };
 const PERIOD: Names<PeriodOptions> = { ...STATEMENT, organisation: true, since: true, until: true };
+const BALANCE: Names<BalanceProofOptions> = {
+  ...READ_OPTIONS,
+  out: true,
+  account: true,
+  asset: true,
+  since: true,
+  at: true,
+};
 
 interface Asker {
   readonly user: User;
@@ -35,16 +56,17 @@ interface Asker {
 }
 
 interface Question {
+  /** Or the book. */
   readonly type: string;
   readonly path: string;
   readonly request: Request;
-  readonly isAnswered: (summary: StatementSummary) => boolean;
+  readonly isAnswered: (summary: Summary) => boolean;
 }
 
 export async function fetchPeriod(asker: Asker, type: string, options: PeriodOptions) {
   const { organisation = asker.user.identity.organisation } = known(options, PERIOD);
   const [since, until] = [timeOf(options.since, "since"), timeOf(options.until, "until")];
-  const isAnswered = (summary: StatementSummary) =>
+  const isAnswered = (summary: Summary) =>
     summary.subject === "period" &&
     summary.organisation === organisation &&
     // With more fields than were asked for, the user would hand out secrets.
@@ -66,7 +88,7 @@ export async function fetchHistory(
   const { type, name, holders } = record;
   // A reader is not among the holders.
   const others = (names: readonly string[]) => names.filter((one) => one !== asker.user.identity.organisation).join();
-  const isAnswered = (summary: StatementSummary) => {
+  const isAnswered = (summary: Summary) => {
     if (summary.subject !== "record") return false;
     if (summary.holders.length === 0)
       return !holders && [summary.name, summary.name.replace(/@[^@]*$/, "")].includes(name);
@@ -77,16 +99,37 @@ export async function fetchHistory(
   return fetchStatement(asker, { type, path, request, isAnswered }, known(options, STATEMENT));
 }
 
+export async function fetchBalance(asker: Asker, book: string, options: BalanceProofOptions) {
+  const { account = "", asset } = known(options, BALANCE);
+  const [since, at] = [boundOf(options.since, "since", "00:00:00"), boundOf(options.at, "at", "23:59:59.999")];
+  const isAnswered = (summary: Summary) =>
+    summary.subject === "balance" &&
+    summary.account === account &&
+    summary.asset === asset &&
+    summary.since?.getTime() === since &&
+    summary.at?.getTime() === at;
+  const [path, request] = [route`/v1/books/${book}/proof`, { query: { account, asset, since, at } }];
+  return fetchStatement<BalanceProof<Blob | string>>(asker, { type: book, path, request, isAnswered }, options);
+}
+
+function boundOf(time: Date | string | undefined, name: string, timeOfDay: string): number | undefined {
+  if (typeof time !== "string") return timeOf(time, name);
+  // `Date` takes 30 February, and guesses at other forms and at a missing zone.
+  const [, day = "", rest = `T${timeOfDay}Z`] = /^(\d{4}-\d\d-\d\d)(T.*(?:Z|[+-]\d\d:\d\d))?$/.exec(time) ?? [];
+  return timeOf(new Date(new Date(day).getUTCDate() === Number(day.slice(8)) ? day + rest : NaN), name);
+}
+
 /** Writes the parameter `disclose`. */
 export function disclosed(names: readonly string[]): string | undefined {
   return names.map((name) => name.replaceAll(",", "\\,")).join() || undefined;
 }
 
-async function fetchStatement(
+/** `isAnswered` ensures that the result is of this kind. */
+async function fetchStatement<Kind = Statement<Blob | string>>(
   { user, connection }: Asker,
   { type, path, request, isAnswered }: Question,
   { disclose = [], out, onProgress, signal }: StatementOptions,
-): Promise<Statement<Blob | string>> {
+): Promise<Kind> {
   const names = disclosed(disclose);
   // No other node may learn the keys and the names of fields.
   const only = names === undefined ? request.only : [user.identity.organisation];
@@ -111,16 +154,16 @@ async function fetchStatement(
       signal,
     });
     const summary = pass.end();
-    const showsAll = disclose.every((name) => summary.disclosed.includes(name));
-    if (summary.type === type && showsAll && isAnswered(summary)) return summary;
+    const [of, shown] = summary.subject === "balance" ? [summary.book] : [summary.type, summary.disclosed];
+    if (of === type && disclose.every((name) => shown?.includes(name)) && isAnswered(summary)) return summary;
     throw new BadProof(`${node}: its statement is about something other than what was requested: ${summary.says}`);
   };
-  if (out !== undefined) return statementOf(await platform.write(out, download), out, user.genesis);
+  if (out !== undefined) return statementOf(await platform.write(out, download), out, user.genesis) as Kind;
   // A browser may move these to its disk.
   const pieces: Blob[] = [];
   const summary = await download((piece, at) => {
     if (at === 0) pieces.length = 0;
     pieces.push(new Blob([piece as Uint8Array<ArrayBuffer>]));
   });
-  return statementOf(summary, new Blob(pieces), user.genesis);
+  return statementOf(summary, new Blob(pieces), user.genesis) as Kind;
 }

@@ -137,7 +137,7 @@ export class Draft {
     return this.#extras.isProposed ?? false;
   }
 
-  /** Signs an operation, which has the form that `Ledger.send` takes, and submits nothing. */
+  /** Signs an operation, which has the form that `Ledger.send` takes, and submits nothing. For moves, use `Ledger.draftEdits`. */
   static async sign(
     { identity, key, genesis }: Member & { readonly genesis: string },
     operation: Operation,

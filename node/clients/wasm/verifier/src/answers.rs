@@ -5,11 +5,12 @@ use std::cell::RefCell;
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_client_core::{
     differences::KeyFields,
+    host::KeyedTypes,
     tasks::{Machine, Replies, Start},
 };
 use minidlt_core::{
     private::PrivateContent,
-    types::{Hash, Height, Timestamp},
+    types::{Hash, Height, Name, Timestamp},
 };
 use minidlt_proofs::{
     disclosure::{DisclosedField, Disclosure},
@@ -62,6 +63,8 @@ pub enum Question {
     Changes { network: Hash, before: String, after: String, keys: Option<KeyFields> },
     /// Who sees, joins and leaves the private records of a signed transaction?
     Audience { network: Hash, transaction: String },
+    /// What does an organisation pay and receive by a signed transaction?
+    Payments { network: Hash, transaction: String, organisation: Name, types: KeyedTypes },
     /// Starts a task of the client core, in place of any other.
     Start(Box<Start>),
     /// Continues it.
@@ -122,6 +125,9 @@ impl Question {
                 drafts::changes([before, after], &network, &keys.unwrap_or_default())
             }
             Self::Audience { network, transaction } => drafts::audience(&transaction, &network),
+            Self::Payments { network, transaction, organisation, types } => {
+                drafts::payments_of(&transaction, &network, &organisation, &types)
+            }
             Self::Start(start) => Ok(TASK.with_borrow_mut(|task| task.insert(start.machine()).step())),
             Self::Resume(replies) => {
                 TASK.with_borrow_mut(|task| Ok(task.as_mut().ok_or("no task is running")?.resume(replies)))

@@ -4,10 +4,12 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_client_core::{
     audience::Audiences,
     differences::{Differences, KeyFields},
+    host::KeyedTypes,
+    payments::payments,
 };
 use minidlt_core::{
     crypto::Signature,
-    types::{Hash, Identity, Timestamp},
+    types::{Hash, Identity, Name, Timestamp},
 };
 use minidlt_rules::{
     draft::Draft,
@@ -43,6 +45,11 @@ pub fn read(file: &str, network: &Hash) -> Result<Value, String> {
 pub fn audience(transaction: &str, network: &Hash) -> Result<Value, String> {
     let draft = Draft::of(STANDARD.decode(transaction).map_err(text)?.into(), network).map_err(text)?;
     Ok(Audiences::of(&draft.body.operation).to_json())
+}
+
+pub fn payments_of(transaction: &str, network: &Hash, own: &Name, types: &KeyedTypes) -> Result<Value, String> {
+    let Draft { body, .. } = Draft::of(STANDARD.decode(transaction).map_err(text)?.into(), network).map_err(text)?;
+    Ok(json!({ "payments": payments(body.operation.edits(), &body.author.organisation, own, types).map_err(text)? }))
 }
 
 pub fn changes(transactions: [String; 2], network: &Hash, keys: &KeyFields) -> Result<Value, String> {

@@ -23,7 +23,7 @@ pub fn begin(genesis: Genesis) -> Value {
 pub fn read(bytes: &str, wants_entries: bool) -> Result<Value, String> {
     let (bytes, mut entries) = (STANDARD.decode(bytes).map_err(text)?, Vec::new());
     let take = |entry| entries.extend(wants_entries.then_some(entry));
-    verifier().as_mut().ok_or(NOT_BEGUN)?.read(&bytes, take).map_err(text)?;
+    verifier().as_mut().ok_or(NOT_BEGUN)?.read_lines(&bytes, take).map_err(text)?;
     serde_json::to_value(entries).map_err(text)
 }
 
@@ -32,5 +32,7 @@ pub fn end() -> Result<Value, String> {
     let mut answer = json!(summary);
     (answer["kind"], answer["says"]) = ("statement".into(), summary.to_string().into());
     answer["caveats"] = summary.caveats().into();
+    // Nobody should take a book for a record type without records.
+    _ = answer.as_object_mut().filter(|all| all.contains_key("book")).and_then(|all| all.remove("type"));
     Ok(answer)
 }

@@ -25,6 +25,7 @@ export interface Task {
 interface Rule extends Omit<Task, "record"> {
   readonly values: readonly (readonly [field: string, value: string])[];
   readonly owner?: string;
+  readonly isMatch?: true;
 }
 
 /** Looks for the records whose next step asks for this person. */
@@ -35,20 +36,28 @@ export function tasksOf(me: Person, types: readonly RecordType[]): readonly Look
   const isHeld = ({ holders, superseded_by }: api.KeyedRecord) =>
     !superseded_by && holders?.includes(me.identity.organisation) !== false;
   const rules = types.filter(isActive).flatMap((type) => rulesOf(type, me));
-  return rules.map(({ type, to, values, owner }) => {
+  return rules.map(({ type, to, values, owner, isMatch }) => {
     const where = values.map(([field, value]) => `${field}:eq:${writeJson(value)}`);
     const ask = recordPages(type.name, { where, owner, limit: PAGE }, (record) =>
-      isHeld(record) ? { record, type, to } : undefined,
+      isHeld(record) && !(isMatch && record.consent?.parties.includes(me.identity.organisation))
+        ? { record, type, to }
+        : undefined,
     );
     return { about: `the records of ${type.title}`, ask };
   });
 }
 
 function rulesOf(type: RecordType, me: Person): readonly Rule[] {
-  const { states: { field = "", steps = [] } = {}, amend } = type.keyed ?? {};
+  const { states: { field = "", steps = [] } = {}, amend, moves = [] } = type.keyed ?? {};
   const own = me.identity.organisation;
-  return steps.flatMap(({ from, to, policy = amend }) => {
+  return steps.flatMap(({ from, to, policy = amend, match }) => {
     const all: Rule = { type, to, values: [[field, from]] };
+    if (match) {
+      return [...new Set(moves.flatMap((move) => [move.from, move.to]))].flatMap((account): Rule[] => {
+        if (!account?.startsWith("/")) return account?.split("/")[0] === own ? [{ ...all, isMatch: true }] : [];
+        return [{ ...all, isMatch: true, values: [...all.values, [fieldAt(account), own]] }];
+      });
+    }
     const leaves = leavesOf(policy ?? type.policy).filter(({ role, majority }) => hasRole(me, role ?? majority));
     if (leaves.some(({ organisation, majority }) => organisation === own || majority)) return [all];
     const pointers = leaves.flatMap(({ organisation_in }) => organisation_in ?? []);
@@ -62,7 +71,7 @@ function rulesOf(type: RecordType, me: Person): readonly Rule[] {
 
 /** Whether the person's organisation can be a party to records of a type. Who submits nothing reads them all. */
 export function concerns({ policy, keyed }: RecordType, me: Person): boolean {
-  if (!policy || !hasRole(me, "submitter")) return true;
+  if (!policy || keyed?.moves || !hasRole(me, "submitter")) return true;
   const policies = [policy, keyed?.amend, keyed?.cancel, ...(keyed?.states?.steps ?? []).map((step) => step.policy)];
   return policies
     .flatMap(leavesOf)

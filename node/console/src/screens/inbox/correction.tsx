@@ -12,6 +12,7 @@ import { NOT_BINDING, useHasWithdrawalRules } from "../../ledger/proposals.js";
 import { useSession } from "../../ledger/session.js";
 import { Audiences } from "../../operations/audience.js";
 import { Holders } from "../../operations/draft-view.js";
+import { Payments } from "../../operations/payments.js";
 import { Records } from "../../operations/records.js";
 import { checksOf } from "../../registry/record-type.js";
 import { useRecordType } from "../../registry/record-types.js";
@@ -131,8 +132,13 @@ function Editor({ of: draft, before, close }: EditorProps) {
       throw badFieldsOf(refusal);
     }
     const signed = isByType && compared.filter(({ status }) => status === "new" || status === "changed");
+    const moved = before.definition.keyed?.moves && (await sheet.table.preview(sheet.rows));
+    if (moved?.errors[0]) throw new Error(moved.errors[0].detail);
     const preview = (
-      <Preview contents={contents}>{signed ? <Audiences of={signed} /> : <Holders of={terms} />}</Preview>
+      <Preview contents={contents}>
+        {signed ? <Audiences of={signed} /> : <Holders of={terms} />}
+        {moved && <Payments of={moved.payments} />}
+      </Preview>
     );
     if (!(await consent({ title: "Replace the proposal", action: "Sign", preview }))) return;
     go("inbox", await propose(ledger, draft, contents, sheet, reason));
@@ -247,6 +253,8 @@ async function propose(
   const attached = files.length > 0 && { attachments: files };
   if (records.length > 1 && !batch) {
     const edits = revise?.flatMap((edit, at) => (records[at] === undefined ? [] : { ...edit, content: records[at] }));
+    // The corrected records may have other parties, so the client works out their consent again.
+    for (const edit of edits ?? []) delete edit.consent;
     const contents = records.filter((record) => record !== undefined);
     return (await ledger.propose(edits ? { revise: edits } : { record: { type, contents } }, replacing)).id;
   }

@@ -15,6 +15,7 @@ import { audienceOf } from "../../operations/audience.js";
 import { DraftView, Holders } from "../../operations/draft-view.js";
 import { typesOf } from "../../operations/edit-titles.js";
 import { Edits } from "../../operations/edits.js";
+import { DraftPayments } from "../../operations/payments.js";
 import { PrivateChanges } from "../../operations/private-changes.js";
 import { Records } from "../../operations/records.js";
 import { titleOf } from "../../operations/titles.js";
@@ -163,6 +164,7 @@ function GroupView({ of: group }: { readonly of: Group }) {
         {counted(group.length, "proposal")} of <Member of={one.author} />
       </p>
       {group.length > 1 && <Holders of={terms} />}
+      {group.length > 1 && <DraftPayments of={group} />}
       {group.length > 1 && <PrivateChanges of={group.flatMap((one) => privateRowsOf(withContents(one, one.record)))} />}
       {group.length === 1 ? (
         <DraftView draft={one} />

@@ -4,8 +4,8 @@ import { useMemo, useState } from "preact/hooks";
 
 import type { Resource } from "../../ui/load.js";
 import { clock } from "../../ui/time.js";
+import { Chart, type ChartProps } from "../../ui/time-chart.js";
 import { type Point, pointsOf } from "./activity.js";
-import { Chart, type ChartProps } from "./chart.js";
 import { SpeedTable } from "./speed-table.js";
 import { writeRate, writeStep, writeTime } from "./words.js";
 

@@ -18,6 +18,8 @@ import { Proofs } from "./proofs.js";
 import { type AddressedRecord, recordsOf } from "./reading.js";
 import { StepForm } from "./step-form.js";
 
+const FIELD_ERRORS = ["record-does-not-fit", "bad-move", "shortfall"];
+
 /** A step, and what the node says of it. */
 interface Choice {
   readonly step: api.Step;
@@ -113,7 +115,7 @@ export function Actions({ record, type, title, again }: ActionsProps) {
 
 /** The new state may require the fields that the step's form asks for. */
 function isOffered({ step, verdict: { status, refusal } }: Choice): boolean {
-  return status === "changed" || (refusal?.kind === "record-does-not-fit" && Boolean(step.fields?.length));
+  return status === "changed" || (FIELD_ERRORS.includes(refusal?.kind ?? "") && Boolean(step.fields?.length));
 }
 
 /** Says why a step is not possible, or who must sign it. */
@@ -129,7 +131,11 @@ function Condition(choice: Choice) {
 async function compare({ type, revision, owner, holders }: KeyedRecord, contents: readonly Fields[], cancel = false) {
   const rows = contents.map((content) => ({ content, revision, owner }));
   const asked = { rows, cancel, insist: true, ...(holders && { holders, private: true }) };
-  return rows[0] ? (await send<api.ComparedRows>("POST", `/v1/record-types/${type}/compare`, asked)).rows : [];
+  const all = rows[0] ? (await send<api.ComparedRows>("POST", `/v1/record-types/${type}/compare`, asked)).rows : [];
+  // Each is signed alone, so no other row can fund it.
+  return all.map((row): api.ComparedRow =>
+    row.shortfall ? { ...row, status: "refused", refusal: row.shortfall } : row,
+  );
 }
 
 /** Asks the node whom each step and a cancellation would need. */

@@ -2,10 +2,10 @@
 
 import type { ComponentChildren } from "preact";
 
+import { ROUNDED } from "../../formats/amounts.js";
+
 /** Limit: how many months have their name below them. */
 const NAMED = 4;
-
-const ROUNDED = new Intl.NumberFormat(undefined, { notation: "compact", maximumSignificantDigits: 3 });
 
 interface ChartProps {
   readonly title: string;

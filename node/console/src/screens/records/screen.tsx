@@ -13,6 +13,7 @@ import { PrivateElsewhere } from "../../signing/foreign-node.js";
 import { PeriodStatement } from "../../statements/period.js";
 import { Action } from "../../ui/action.js";
 import { Mark, Notice, ResourceView } from "../../ui/notice.js";
+import { Breaks } from "./breaks.js";
 import { columnsOf, otherFields } from "./columns.js";
 import { ExportDialog } from "./export.js";
 import { Filters } from "./filters.js";
@@ -88,6 +89,7 @@ function OfType({ type }: { readonly type: RecordType }) {
           <PeriodStatement type={type.name} />
         </div>
       </div>
+      {type.keyed?.states?.steps.some(({ match }) => match) && <Breaks type={type} />}
       <Filters fields={columnsOf(fields, true)} isKeyed={isKeyed} view={view} show={show} />
       <Totals list={list} columns={columns} view={view} show={show} />
       <section class="card record-list" aria-label="Records" aria-busy={list.isPending}>

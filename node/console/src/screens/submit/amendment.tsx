@@ -1,6 +1,6 @@
 /** Amends one record in the form of its type. */
 
-import { type Fields, type KeyedRecord, edits, refusals, visible } from "minidlt/browser";
+import { type Fields, type KeyedRecord, type Ledger, edits, refusals, visible } from "minidlt/browser";
 import { useEffect, useState } from "preact/hooks";
 
 import { go, href } from "../../browser/router.js";
@@ -9,8 +9,10 @@ import { changesOf } from "../../formats/keys.js";
 import { nameOf } from "../../formats/words.js";
 import type { Terms } from "../../journal/store.js";
 import { useSession } from "../../ledger/session.js";
+import { Payments } from "../../operations/payments.js";
 import { type RecordType, useRecordTypes } from "../../registry/record-types.js";
 import { WithRegistry, activeOrganisations, useRegistry } from "../../registry/registry.js";
+import { prepare } from "../../signing/draft.js";
 import { KeyChoice, useKeyring } from "../../signing/key-choice.js";
 import { useConsent } from "../../signing/provider.js";
 import { useResource } from "../../ui/load.js";
@@ -77,7 +79,8 @@ interface EditorProps {
 }
 
 function Editor({ type, first, read, page }: EditorProps) {
-  const { ledger } = useSession();
+  const session = useSession();
+  const { ledger } = session;
   const [consent, send] = [useConsent(), useKeyedSubmission()];
   const organisations = activeOrganisations(useRegistry());
   const [record, setRecord] = useState(first);
@@ -109,8 +112,13 @@ function Editor({ type, first, read, page }: EditorProps) {
   const attach = async () => {
     const text = `This adds a revision without changing any field.${attachedInWords(terms)} If others must sign, they are asked.`;
     const title = `Add documents to ${type.name} ${visible(record.key)}`;
-    if (!(await consent({ title, action: "Sign and submit", preview: <p>{text}</p> }))) return;
     const [revise, { attachments = [] }] = [[edits.set(record, {})], terms];
+    // Any revision by a party is its consent to the record's moves.
+    const draft = (unsigned: Ledger) => unsigned.draftEdits(revise, { attachments });
+    const payments = type.keyed?.moves && (
+      <Payments of={await ledger.payments((await prepare(session, { draft })).draft)} />
+    );
+    if (!(await consent({ title, action: "Sign and submit", preview: [<p>{text}</p>, payments] }))) return;
     try {
       await ledger.revise(revise, { attachments });
       setEnd({});
@@ -124,16 +132,17 @@ function Editor({ type, first, read, page }: EditorProps) {
     // To write an earlier value again is meant here. The revision is named, so nothing unseen is undone.
     const sheet = { type, terms, options: { force: true } };
     const row = { place: "", value, _revision: revision, _owner: owner };
-    const { verdicts, parties, outsiders } = await compare(ledger, sheet, [row]);
+    const { verdicts, parties, outsiders, payments } = await compare(ledger, sheet, [row]);
     if (verdicts[0]?.refusal) throw new BadFields(new Map(verdicts[0].errors));
     if (verdicts[0]?.status !== "changed") throw new Error("This changes nothing.");
-    const load = await send({ sheet, agreed: verdicts, plan: planOf(parties), outsiders });
+    const load = await send({ sheet, agreed: verdicts, plan: planOf(parties), outsiders, payments });
     if (!load) return;
     await load.done;
     if (load.error) throw load.error;
     // The client skips a row that a later revision has overtaken.
-    if (!load.report.changed && !load.report.proposed) throw new Error("Nothing was changed.");
-    setEnd({ proposal: load.report.proposals?.[0] });
+    const { changed, proposed, matched, signed, proposals } = load.report;
+    if (!changed && !proposed && !matched && !signed) throw new Error("Nothing was changed.");
+    setEnd({ proposal: proposed ? proposals?.[0] : undefined });
   };
   const submit = async () => {
     const value = (await recordIn(shape, written, rulesOf(type, terms), content)) as Fields;

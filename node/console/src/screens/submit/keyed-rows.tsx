@@ -15,7 +15,7 @@ import { NO_SET_TIME, useKeyedSubmission } from "./keyed-submission.js";
 import type { Load } from "./load.js";
 import { PlanChoice, USUAL_PROPOSAL_TERMS, usePlanner } from "./plan.js";
 import { Rows } from "./rows.js";
-import { type Verdict, compare } from "./sheet.js";
+import { compare, statusOf } from "./sheet.js";
 import { useAnswer } from "./use-answer.js";
 
 interface KeyedRowsProps {
@@ -41,7 +41,7 @@ function ComparedRows({ batch, type, terms, begin }: KeyedRowsProps) {
   const { answer, isCurrent, loaded, again } = useAnswer(batch, (...rest) => compare(ledger, sheet, ...rest), inputs);
   const { verdicts: all = [], parties = [] } = answer ?? {};
   const verdicts = useMemo(() => new Map(all.map((verdict) => [verdict.row, verdict])), [answer]);
-  const having = (status: Verdict["status"]) => all.filter((verdict) => verdict.status === status);
+  const having = (status: string) => all.filter((verdict) => statusOf(verdict) === status);
   const [changed, refused] = [having("changed"), having("refused")];
   const agreed = all.filter(({ status }) => status === "new" || status === "changed");
   const [chosen, choose] = useState(USUAL_PROPOSAL_TERMS);
@@ -50,7 +50,7 @@ function ComparedRows({ batch, type, terms, begin }: KeyedRowsProps) {
   const isAny = (kind: string) => refused.some(({ refusal }) => refusal?.kind === kind);
   const isAllThere = isCurrent && all.length > 0 && agreed.length + bad === 0;
   const submit = async () => {
-    const load = await send({ sheet, agreed, plan, outsiders: answer?.outsiders }, all.length - agreed.length);
+    const load = await send({ ...answer, sheet, agreed, plan }, all.length - agreed.length);
     if (load) begin(load);
   };
   const problem = [
@@ -61,10 +61,12 @@ function ComparedRows({ batch, type, terms, begin }: KeyedRowsProps) {
     changed.length > 0 && !amend && "Tick Amend, or skip the changed rows.",
     agreed.length === 0 && "There is nothing to submit.",
   ].find((text) => typeof text === "string");
-  const summary = (["new", "changed", "unchanged", "outdated", "cancelled"] as const).flatMap((status) => {
-    const count = having(status).length;
-    return count > 0 ? [`${count.toLocaleString()} ${status}`] : [];
-  });
+  const summary = ["new", "match", "break", "to sign", "changed", "unchanged", "outdated", "cancelled"].flatMap(
+    (status) => {
+      const count = having(status).length;
+      return count > 0 ? [`${count.toLocaleString()} ${status}`] : [];
+    },
+  );
   return (
     <>
       {isAllThere && (

@@ -1,21 +1,26 @@
 /** Asks the person about keyed records, and sends them on their way. */
 
+import type { Payment } from "minidlt/browser";
+
+import { listsOf } from "../../formats/lists.js";
 import { counted, enumerate } from "../../formats/words.js";
 import { useSession } from "../../ledger/session.js";
 import { Audiences } from "../../operations/audience.js";
 import { editsTitle } from "../../operations/edit-titles.js";
 import { Edits } from "../../operations/edits.js";
+import { Payments } from "../../operations/payments.js";
 import { Records } from "../../operations/records.js";
 import { useConsent } from "../../signing/provider.js";
 import { Notice } from "../../ui/notice.js";
 import { Load } from "./load.js";
 import { type Plan, PlanView } from "./plan.js";
 import { fieldsOf } from "./row.js";
-import { type Sheet, type Verdict, holdersOf } from "./sheet.js";
+import { type Sheet, type Verdict, holdersOf, statusOf } from "./sheet.js";
 import { attachedInWords } from "./terms.js";
 
 export const NO_SET_TIME = "Keyed records cannot have a retention period.";
 const SECRET = " For the holders’ first record of this type, you also create the secret that hides the keys.";
+const VERBS = { changed: "amend", break: "propose your terms for", match: "match", "to sign": "sign the proposal of" };
 
 /** The function gives nothing if the person does not sign. */
 export function useKeyedSubmission(): (what: PreviewProps, skipped?: number) => Promise<Load | undefined> {
@@ -36,13 +41,15 @@ interface PreviewProps {
   /** Rows that are new or changed. */
   readonly agreed: readonly Verdict[];
   readonly plan: Plan;
+  readonly payments?: readonly Payment[];
   /** Organisations that an amendment names, and that do not hold its record. */
   readonly outsiders?: readonly string[] | undefined;
 }
 
 /** What is signed, and what will happen then. */
-function Preview({ sheet: { type, terms, options }, agreed, plan, outsiders = [] }: PreviewProps) {
-  const [created, changed] = [agreed.filter(({ current }) => !current), agreed.filter(({ current }) => current)];
+function Preview({ sheet: { type, terms, options }, agreed, plan, payments = [], outsiders = [] }: PreviewProps) {
+  const groups = listsOf(agreed.map((row) => [statusOf(row) as string, row] as const));
+  const created = groups.get("new") ?? [];
   const columns = fieldsOf(options.columns ?? []);
   const own = useSession().me.identity.organisation;
   const holders = holdersOf(terms, own);
@@ -58,13 +65,14 @@ function Preview({ sheet: { type, terms, options }, agreed, plan, outsiders = []
         {created.some((row) => isPrivate(row) && !row.private?.keyed) && SECRET}
         {attachedInWords(terms, agreed.every(isPrivate))}
       </p>
+      <Payments of={payments} />
       <PlanView of={plan} />
-      {changed.length > 0 && (
-        <>
-          <p class="quiet">You amend {counted(changed.length, "record")}:</p>
-          <Edits of={changed.map(({ edit }) => edit!)} />
-        </>
-      )}
+      {Object.entries(VERBS).map(([status, verb]) => {
+        const edits = groups.get(status)?.map(({ edit }) => edit!);
+        return (
+          edits && [<p class="quiet">{`You ${verb} ${counted(edits.length, "record")}:`}</p>, <Edits of={edits} />]
+        );
+      })}
       {created.length > 0 && (
         <>
           <p class="quiet">You create {counted(created.length, "record")}:</p>

@@ -22,9 +22,10 @@ export function LoadProgress({ load, end }: { readonly load: Load; readonly end:
   const { sheet, agreed, skipped, report, isDone, error } = load;
   const holders = holdersOf(sheet.terms, useSession().me.identity.organisation);
   const { new: created = 0, changed: amended = 0, proposed = 0, declined = 0, transactions: ids = [] } = report;
+  const { matched = 0, signed = 0, breaks = 0, unmatched = 0 } = report;
   const meanwhile = (report.unchanged ?? 0) + (report.outdated ?? 0) + (report.cancelled ?? 0) + declined;
-  const done = created + amended + proposed + meanwhile;
-  const counts = { created, amended, proposed, skipped: skipped + meanwhile };
+  const done = created + amended + matched + signed + proposed + meanwhile;
+  const counts = { created, amended, matched, signed, proposed, skipped: skipped + meanwhile };
   const summary = Object.entries(counts).flatMap(([what, count]) =>
     count > 0 ? [`${count.toLocaleString()} ${what}`] : [],
   );
@@ -42,6 +43,10 @@ export function LoadProgress({ load, end }: { readonly load: Load; readonly end:
       )}
       {!isDone && <p class="quiet">You can use other screens while this runs. Do not close the page.</p>}
       {isDone && summary.length > 0 && <Notice {...(!error && { tone: "good" })}>{summary.join(", ")}.</Notice>}
+      {unmatched > 0 && <Notice>The other party has yet to report {counted(unmatched, "record")}.</Notice>}
+      {breaks > 0 && (
+        <Notice tone="warn">{counted(breaks, "break")}: the other party has reported different terms.</Notice>
+      )}
       {proposed > 0 && (
         <Notice tone="warn">
           Proposed records are not on the ledger until the others have signed.{" "}

@@ -9,6 +9,11 @@ import { UnloadGuard } from "./unload-guard.js";
 
 const OVERTAKEN = "Some records changed after you reviewed them, and were not amended";
 
+function errorOf({ faults }: BadRows): Error {
+  const shortfall = faults.find(({ kind }) => kind === "shortfall");
+  return new Error(shortfall ? `${shortfall.name}: ${shortfall.detail}` : OVERTAKEN);
+}
+
 export class Load extends Observable {
   report: Partial<LoadReport> = {};
   isDone = false;
@@ -28,20 +33,23 @@ export class Load extends Observable {
     this.done = this.#run(ledger, { ...sheet.options, ...proposing, attachments: sheet.terms.attachments ?? [] });
   }
 
-  async #run(ledger: Ledger, options: LoadOptions): Promise<void> {
+  async #run(ledger: Ledger, { columns, ...options }: LoadOptions): Promise<void> {
     const guard = new UnloadGuard();
     guard.ask(true);
+    const isMatched = this.sheet.type.keyed?.states?.steps.some(({ match }) => match);
     // The client compares again. Only what the person saw may be signed, so a row amends only the revision that was shown.
-    const rows = this.agreed.map(({ row, current }) => {
-      return { ...(row.value as object), _revision: current?.revision, _owner: current?.owner };
+    const rows = this.agreed.map(({ row, current, edit, matching, signs }) => {
+      // A revision would turn matching off. A whole content pins the terms instead.
+      const pin = !matching && !(signs && isMatched) && { _revision: current?.revision, _owner: current?.owner };
+      return { ...((isMatched ? edit?.content : row.value) as object), ...pin };
     });
     const onProgress = (report: LoadReport) => {
       this.report = report;
       this.tell();
     };
     await recordsOf(ledger, this.sheet)
-      .load(rows, { ...options, amend: "named", propose: true, onProgress })
-      .then(onProgress, (error) => (this.error = error instanceof BadRows ? new Error(OVERTAKEN) : asError(error)));
+      .load(rows, { ...options, ...(columns && !isMatched && { columns }), amend: "named", propose: true, onProgress })
+      .then(onProgress, (error) => (this.error = error instanceof BadRows ? errorOf(error) : asError(error)));
     guard.ask(false);
     this.isDone = true;
     this.tell();

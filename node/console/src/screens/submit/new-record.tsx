@@ -59,17 +59,18 @@ export function NewRecord({ type, terms, begin, load }: NewRecordProps) {
   const submitKeyed = async (type: RecordType, value: unknown) => {
     if (terms.keepForMs !== undefined) throw new Error(NO_SET_TIME);
     const sheet = { type, terms, options: { acceptKeys: isConfirmed === true } };
-    const { verdicts, parties } = await compare(ledger, sheet, [{ place: "", value }]);
-    const { status, changes = [], name, refusal, errors } = verdicts[0]!;
+    const { verdicts, parties, payments } = await compare(ledger, sheet, [{ place: "", value }]);
+    const { status, changes = [], name, refusal, errors, matching, signs } = verdicts[0]!;
     if (refusal?.kind === "suspicious-key") confirm(false);
-    if (name !== null && (status === "refused" ? changes.length > 0 : status !== "new")) {
+    const isReply = signs || matching === "match" || matching === "break";
+    if (name !== null && !isReply && (status === "refused" ? changes.length > 0 : status !== "new")) {
       setTaken(recordHref({ type: type.name, name, holders: holdersOf(terms, owner) }));
       throw new BadFields(
         new Map([[pointerOf(type.keyed?.key.at(-1) ?? ""), "A record with this key already exists."]]),
       );
     }
     if (refusal) throw new BadFields(new Map(errors));
-    const loading = await sendKeyed({ sheet, agreed: verdicts, plan: planOf(parties) });
+    const loading = await sendKeyed({ sheet, agreed: verdicts, plan: planOf(parties), payments });
     loading?.follow(() => loading.isDone && !loading.error && begun.delete(type));
     if (loading) load(loading);
   };

@@ -1,15 +1,17 @@
 /** How many rows of a sheet are new, changed, unchanged and refused. Each figure shows its rows. */
 
 import type { InputRow } from "./row.js";
-import type { Verdict } from "./sheet.js";
+import { type Verdict, statusOf } from "./sheet.js";
 
 const OUTCOMES = ["new", "changed", "unchanged", "refused"] as const;
-export type Outcome = (typeof OUTCOMES)[number];
+/** Shown only if there are any. */
+const AGREEMENTS = ["match", "break", "to sign"] as const;
+export type Outcome = (typeof OUTCOMES | typeof AGREEMENTS)[number];
 
 /** There is none of a row that is left out, or not compared yet. */
 export function outcomeOf({ fault, isLeftOut }: InputRow, verdict: Verdict | undefined): Outcome | undefined {
   if (isLeftOut) return undefined;
-  const status = fault === null ? verdict?.status : "refused";
+  const status = fault === null ? verdict && statusOf(verdict) : "refused";
   return status === "outdated" || status === "cancelled" ? "unchanged" : status;
 }
 
@@ -23,7 +25,7 @@ interface OutcomesProps {
 export function Outcomes({ of: outcomes, only, show }: OutcomesProps) {
   return (
     <div class="verdicts" role="group" aria-label="Comparison">
-      {OUTCOMES.map((outcome) => {
+      {[...OUTCOMES, ...AGREEMENTS.filter((one) => outcomes.includes(one))].map((outcome) => {
         const count = outcomes.filter((one) => one === outcome).length;
         return (
           <button

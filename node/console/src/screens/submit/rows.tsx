@@ -15,7 +15,7 @@ import { ChangeList, ShownValue } from "./changes.js";
 import { type FieldError, titled } from "./field-errors.js";
 import type { Column } from "./reader.js";
 import { type Cell, type InputRow, cellAt, fieldAt, isChanged, textAt, valueIn } from "./row.js";
-import type { SheetRow, Verdict } from "./sheet.js";
+import { type SheetRow, type Verdict, statusOf } from "./sheet.js";
 import { type Outcome, Outcomes, outcomeOf } from "./outcomes.js";
 
 /** How many rows are drawn at once. */
@@ -24,7 +24,7 @@ const PAGE = 50;
 const MAX_LINES = 20;
 const MAX_TEXT = 400;
 
-const TONES: Partial<Record<Verdict["status"], Tone>> = { new: "good", changed: "warn", refused: "bad" };
+const TONES: Record<string, Tone> = { match: "good", break: "warn", new: "good", changed: "warn", refused: "bad" };
 
 interface RowsProps {
   readonly batch: Batch;
@@ -37,7 +37,12 @@ interface RowsProps {
 export function Rows({ batch, fields, verdicts }: RowsProps) {
   const outcomes = batch.rows.map((row) => outcomeOf(row, verdicts?.get(row)));
   // At first, what needs a look most. When the last fault is corrected, the others come into sight.
-  const usual = ([["refused", "changed"], ["new"]] as const).find((some) => some.some((one) => outcomes.includes(one)));
+  const usual = (
+    [
+      ["refused", "changed", "break"],
+      ["new", "match", "to sign"],
+    ] as const
+  ).find((some) => some.some((one) => outcomes.includes(one)));
   const [choice, setChoice] = useState<{ readonly only: readonly Outcome[] | undefined; readonly over: unknown }>();
   const only = choice && choice.over === usual?.[0] ? choice.only : usual;
   const show = (only: readonly Outcome[] | undefined) => setChoice({ only, over: usual?.[0] });
@@ -130,11 +135,11 @@ function RowView({ batch, at, row, verdict, columns, fields, touch }: RowProps) 
   const isCorrected = corrected !== undefined || retyped !== undefined;
   const { refusal, changes = [] } = verdict ?? {};
   const isBad = (fault !== null || Boolean(refusal)) && !isLeftOut;
-  const differs = verdict?.status === "changed";
+  const differs = verdict?.status === "changed" && verdict.matching !== "match";
   // What was corrected can be corrected again.
   const isOpen = !isLeftOut && (isBad || isCorrected);
   const errors = isBad ? (verdict?.errors ?? batch.errorsOf(row)) : [];
-  const status = isBad ? "refused" : verdict?.status;
+  const status = isBad ? "refused" : verdict && statusOf(verdict);
   const reason = isBad ? `fault-${at}` : undefined;
   const body = useRef<HTMLTableSectionElement>(null);
   const change = (work: () => void) => {
@@ -189,6 +194,7 @@ function RowView({ batch, at, row, verdict, columns, fields, touch }: RowProps) 
           {status && (
             <Mark tone={TONES[status]}>{status === "outdated" ? "amended since it was exported" : status}</Mark>
           )}{" "}
+          {status === "unchanged" && verdict?.matching === "unmatched" && <Mark>unmatched</Mark>}
           {isCorrected && !isBad && !isLeftOut && <Mark tone="good">corrected</Mark>}
         </td>
         {columns ? (

@@ -9,7 +9,12 @@ import type { RecordType } from "../../registry/record-types.js";
 import { type FieldError, fieldErrorOf } from "./field-errors.js";
 import type { Column, ReadRecord } from "./reader.js";
 
-export type Verdict = Preview["rows"][number] & { readonly row: SheetRow; readonly errors: readonly FieldError[] };
+export type Verdict = Preview["rows"][number] & {
+  readonly row: SheetRow;
+  readonly errors: readonly FieldError[];
+  /** Whether it signs an equal proposal that is waiting. */
+  readonly signs: boolean;
+};
 export type SheetRow = Omit<ReadRecord, "fault">;
 
 export interface Sheet {
@@ -33,17 +38,24 @@ export async function compare(ledger: Ledger, sheet: Sheet, rows: readonly Sheet
   const {
     rows: compared,
     errors,
-    parties,
-    outsiders,
+    signs,
+    ...rest
   } = await recordsOf(ledger, sheet).preview(asked, sheet.options, signal);
-  const verdicts = compared.map((one, at): Verdict => ({ ...one, row: rows[at]!, errors: [] }));
+  const signing = new Set(signs.flatMap((one) => one.rows));
+  const verdicts = compared.map((one, at): Verdict => ({ ...one, row: rows[at]!, errors: [], signs: signing.has(at) }));
   for (const error of errors) {
     const verdict = verdicts[error.row]!;
     const details = error.code === "refused" ? verdict.refusal?.errors?.map(fieldErrorOf) : undefined;
     const errors = details ?? [sheetErrorOf(error, sheet.type, rows)];
     verdicts[error.row] = { ...verdict, status: "refused", refusal: error, errors };
   }
-  return { verdicts, parties, outsiders };
+  return { ...rest, verdicts };
+}
+
+/** Tells apart the changes that are no ordinary amendments. */
+export function statusOf({ status, matching, signs }: Verdict) {
+  if (status === "refused") return status;
+  return signs ? "to sign" : matching === "match" || matching === "break" ? matching : status;
 }
 
 function sheetErrorOf(

@@ -1,5 +1,6 @@
 //! Statements of a real chain: what they hold, and what they say.
 
+mod balances;
 mod books;
 mod private_types;
 mod vectors;

@@ -25,7 +25,7 @@ fn is_record(part: &Part) -> bool {
     matches!(part, Part::Excerpt { .. } | Part::Revision { .. })
 }
 
-fn with(parts: &[Part], change: impl FnOnce(&mut Vec<Part>)) -> Vec<Part> {
+pub fn with(parts: &[Part], change: impl FnOnce(&mut Vec<Part>)) -> Vec<Part> {
     let mut parts = parts.to_vec();
     change(&mut parts);
     parts
@@ -187,9 +187,13 @@ fn false_statements_are_refused_and_equal_the_shared_vectors() {
     let (genesis, parts, bad) = (json!(genesis), json!(parts), json!(bad));
     let made =
         format!("{{\"genesis\": {genesis},\n\"sound\": [\n  {good}\n],\n\"false\": {bad:#},\n\"parts\": {parts:#}}}\n");
-    let path = PathBuf::from(env::var_os("CARGO_MANIFEST_DIR").unwrap()).join("../tests/statements.json");
+    assert_approved("statements.json", &made);
+}
+
+pub fn assert_approved(file: &str, made: &str) {
+    let path = PathBuf::from(env::var_os("CARGO_MANIFEST_DIR").unwrap()).join("../tests").join(file);
     if env::var_os("MINIDLT_APPROVE_VECTORS").is_some_and(|value| value == "1") {
-        fs::write(&path, &made).unwrap();
+        fs::write(&path, made).unwrap();
     }
     assert!(made == fs::read_to_string(path).unwrap(), "a format has changed; see protocol/docs/changing-a-format.md");
 }

@@ -54,11 +54,13 @@ class AsyncBulk:
     def __init__(
         self,
         ledger: AsyncSession,
-        sign: Callable[[Json, str], Awaitable[Signed]],
+        all_pass: Callable[[list[Json]], Awaitable[bool]],
+        sign: Callable[[Json, str, bool], Awaitable[Signed]],
         on_refused: RefusalHandler | None,
         before_sending: SendingHook | None,
     ) -> None:
         self._ledger = ledger
+        self._all_pass = all_pass
         self._sign = sign
         self._on_refused = on_refused
         self._before_sending = before_sending
@@ -106,10 +108,12 @@ class AsyncBulk:
 
     async def _submit(self, records: list[Json]) -> None:
         signed = []
+        passed = await self._all_pass(records)
         for record in records:
             place, self._count = f"records[{self._count}]", self._count + 1
             try:
-                signed.append(_Entry(AsyncSubmission(self._ledger, await self._sign(record, place), record), place))
+                transaction = await self._sign(record, place, passed)
+                signed.append(_Entry(AsyncSubmission(self._ledger, transaction, record), place))
             except Exception as error:  # also what a token raises
                 self._refuse_for_itself(record, error)
             if self._error is not None:

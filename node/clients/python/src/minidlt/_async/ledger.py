@@ -5,9 +5,10 @@ from __future__ import annotations
 import json
 import secrets
 import time
+from base64 import b64encode
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
-from datetime import datetime, timedelta
+from datetime import date, datetime, timedelta
 from hashlib import sha256
 from io import BytesIO
 from operator import index
@@ -21,7 +22,7 @@ from .. import api
 from ..documents import attachment_of, documents_of, with_documents
 from ..draft import Draft
 from ..encoding import Json, PrivateContent, Signed, content, sign, to_json
-from ..errors import LedgerError, Unanswered
+from ..errors import BadDraft, LedgerError, Unanswered
 from ..keys import Key
 from ..lists import check_records
 from ..model import Block, Event, Folder, Found, Parties, PrivateRecord, ProposalResult, RowsResult, Transaction
@@ -33,8 +34,10 @@ from ..rows import private_ids_of, private_records_in
 from ..sheet import Per
 from ..statements import Statement
 from ..user import User
-from ..values import plain, text
+from ..values import plain, text, with_decimals
+from ..verifier import ask
 from .batch import Progress
+from .book import AsyncBook
 from .bulk import AsyncBulk, AsyncResults, RefusalHandler
 from .connection import AsyncConnection, route
 from .io import Records, aside, begin
@@ -44,7 +47,7 @@ from .proposals import AsyncProposals, for_all
 from .reader import AsyncReader, Outcome
 from .records import AsyncKeyedRecords
 from .schemas import AsyncSchemas
-from .statements import fetch_period
+from .statements import fetch_balance, fetch_period
 from .stream import AsyncStream, BlockFrame
 from .submission import AsyncCommitted, AsyncSubmission, SendingHook, check, fetch_receipt
 from .table import AsyncTable
@@ -58,6 +61,7 @@ _KEYS = {
     "policies": "policy",
     "record-types": "record-type",
     "contracts": "contract",
+    "books": "book",
 }
 
 
@@ -154,8 +158,10 @@ class AsyncLedger:
         if keep_for is not None:
             raise ValueError("only private records have a term: give private_to")
         files = [Path(path) for path in attachments]
-        operation = _record(await self._schemas.record(record_type, record), record_type)
+        encoded = await self._schemas.record(record_type, record)
+        operation = _record(encoded, record_type)
         await self._privacy.check_public(record_type)
+        await self._privacy.check_records(record_type, [encoded])
         return await self._sign_public(operation, record, lifetime, files=files, endorsers=endorsers)
 
     async def _sign_public(
@@ -194,16 +200,26 @@ class AsyncLedger:
         check_records(records, "submit_all")
         network: list[bytes] = []
 
-        async def signed(record: Json, place: str) -> Signed:
+        async def all_pass(some: list[Json]) -> bool:
+            # After an error, each record is checked alone.
+            if len(some) > 1 and record_type in self._privacy.with_checks:
+                with suppress(Exception):
+                    return await self._privacy.check_records(record_type, await self._schemas.rows(record_type, some))
+            return False
+
+        async def signed(record: Json, place: str, has_passed: bool) -> Signed:
             record = await self._schemas.record(record_type, record, place)
-            return sign(self.user, network[0], _record(record, record_type, place), self._lifetime)
+            operation = _record(record, record_type, place)
+            if not has_passed:
+                await self._privacy.check_records(record_type, [record], place)
+            return sign(self.user, network[0], operation, self._lifetime)
 
         async def start() -> int:
             await self._privacy.check_public(record_type)
             network.append(await self._network_id())
             return await self._next_height()
 
-        return AsyncResults(AsyncBulk(self, signed, on_refused, before_sending).run(records, begin(start())))
+        return AsyncResults(AsyncBulk(self, all_pass, signed, on_refused, before_sending).run(records, begin(start())))
 
     def resume(self, kept: str, record: Json = None) -> AsyncSubmission:
         """Return a submission of which another one was `kept`. `committed()` sends the same bytes again, and waits.
@@ -241,17 +257,24 @@ class AsyncLedger:
         endorsers: Sequence[User],
         lifetime: float | None = None,
     ) -> AsyncSubmission:
-        """Sign any operation. Edits that may be private go through the client core."""
+        """Sign any operation. Edits that may be private or have moves go through the client core."""
         operation = await self._schemas.operation(what)
         files, given = [Path(path) for path in attachments], operation.get("revise") or ()
         types = [text(one["type"], "type") for one in given]
-        if not (any("holders" in one for one in given) or (types and await self._privacy.has_any(types))):
-            await self._privacy.run_checks(given)
+        if not (any("holders" in one for one in given) or (types and await self._privacy.need_comparing(types))):
+            await self._privacy.check_edits(given)
             return await self._sign_public(signed_form(operation), what, lifetime, files=files, endorsers=endorsers)
+        task, transaction = await self._prepare(given, endorsers, files)
+        return await task.sign(transaction, lifetime)
+
+    async def _prepare(
+        self, given: Json, endorsers: Sequence[User] = (), files: Sequence[Path] = (), **how: bool
+    ) -> tuple[AsyncTask, Json]:
         edits = [{"holders": one.pop("holders", []), "edit": one} for one in await self._schemas.rows(None, given)]
-        task = AsyncTask(self, {"type": types[0], "holders": edits[0]["holders"] or None}, endorsers, files)
-        how: Json = {"edit": {"edit": edits[0]["edit"]}} if len(edits) == 1 else {"apply": {"edits": edits}}
-        return await task.sign(await task.run(how, []), lifetime)
+        first = edits[0]["edit"]
+        task = AsyncTask(self, {"type": first["type"], "holders": edits[0]["holders"] or None}, endorsers, files)
+        what: Json = {"edit": {"edit": first, **how}} if len(edits) == 1 else {"apply": {"edits": edits, **how}}
+        return task, await task.run(what, [])
 
     # Proposals
 
@@ -266,7 +289,7 @@ class AsyncLedger:
         endorsers: Sequence[User] = (),
         lifetime: float | None = None,
     ) -> Draft:
-        """Sign a record as `submit` does, and send nothing of it. `propose` takes the result.
+        """Sign a record as `submit` does, and submit nothing. `propose` takes the result.
 
         `lifetime` is as for `propose`, but at most half of `keep_for`.
         """
@@ -287,13 +310,28 @@ class AsyncLedger:
         When nobody is missing any more, they submit it. A private one stays with its holders.
 
         An operation, such as ``{"revise": [edits.cancel(lot)]}``, is signed first. It waits for `lifetime` seconds: at
-        most 90 days, and by default `proposal_lifetime`.
+        most 90 days, and by default `proposal_lifetime`. If the same edits already wait for the user's signature, that
+        proposal is signed instead.
 
         `replaces` is the id of a proposal of the user, which ends in favour of this one. `reason` says why.
         """
         if not isinstance(draft, Draft) and draft.keys() == {"revise"}:
+            if replaces is None and draft["revise"]:
+                _, prepared = await self._prepare(await self._schemas.operation(draft["revise"]), propose=True)
+                if waiting := prepared.get("waiting"):
+                    return await self._proposals.sign(waiting)
             draft, lifetime = await self.draft_edits(draft["revise"], lifetime=lifetime), None
         return await self._proposals.propose(await self._schemas.operation(draft), replaces, reason, lifetime)
+
+    async def payments(self, draft: Draft) -> list[dict[str, Any]]:
+        """Return what the user's organisation pays and receives by a draft. Show each `text` to whoever signs.
+
+        Each has a `kind`, `book`, `account`, `asset` and `amount`, and the state `upon` which it happens, if not now.
+        """
+        types = {one["name"]: one["keyed"] for one in (await self._privacy.types())["record_types"] if one.get("keyed")}
+        question = {"network": draft.network, "organisation": self.user.identity.organisation, "types": types}
+        question["transaction"] = b64encode(draft.signed.item).decode()
+        return list(with_decimals(await aside(ask, {"payments": question}, BadDraft))["payments"])
 
     async def proposal_lifetime(self) -> float:
         """Return for how many seconds a proposal waits by default: 14 days, or one before version 3 of the rules."""
@@ -503,6 +541,10 @@ class AsyncLedger:
         """
         return AsyncKeyedRecords(self._table(record_type, private_to), typed=typed)
 
+    def book(self, name: str) -> AsyncBook:
+        """Return a book, to set it and to read its balances."""
+        return AsyncBook(self, text(name, "name"))
+
     async def typed(self, record_type: str, content: Json) -> Any:
         """Return a record's content with `Decimal`, `date` and `datetime`, by the current schema of its type.
 
@@ -690,8 +732,26 @@ class AsyncLedger:
             table, Path(path), organisation=organisation, since=since, until=until, disclose=disclose
         )
 
+    async def balance_proof(
+        self,
+        book: str,
+        path: str | Path,
+        *,
+        asset: str,
+        account: str = "",
+        since: date | str | None = None,
+        at: date | str | None = None,
+    ) -> Statement:
+        """Like `statement`, for the balance of exactly this account, or else the amount outstanding.
+
+        With `since`, it also proves all `movements`. Times are inclusive, and a date is a whole day in UTC. The ledger
+        must have a block after `at`; the default is the latest state.
+        """
+        names = {"account": text(account, "account"), "asset": text(asset, "asset")}
+        return await fetch_balance(self._table(text(book, "book"), None), Path(path), names, since, at)
+
     async def entries(self, kind: str) -> list[dict[str, Any]]:
-        """Return all ``users``, ``nodes``, ``organisations``, ``policies``, ``record-types`` or ``contracts``."""
+        """List ``users``, ``nodes``, ``organisations``, ``policies``, ``record-types``, ``books`` or ``contracts``."""
         found: dict[str, Any] = await self.connection.json(route(kind))
         return list(next(value for value in found.values() if isinstance(value, list)))
 

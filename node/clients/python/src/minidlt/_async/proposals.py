@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import json
 import logging
+import time
 from collections.abc import Awaitable, Callable, Iterable, Mapping
+from contextlib import suppress
 from functools import partial
 from hashlib import sha256
 from typing import Any, cast
@@ -12,7 +14,7 @@ from typing import Any, cast
 from .. import api
 from ..draft import DAY, Draft
 from ..encoding import parts_of
-from ..errors import BadDraft, LedgerError, Refused
+from ..errors import BadDraft, Failed, LedgerError, Refused
 from ..model import ProposalResult
 from ..notes import sign_note
 from ..refusals import NotFound, PolicyNotMet, PrivateNotHeld
@@ -20,9 +22,9 @@ from ..rows import private_records_in
 from ..user import User
 from .batch import Progress, each_of
 from .connection import AsyncConnection, route
-from .io import aside
+from .io import aside, sleep
 from .node import Answer, AsyncNode
-from .submission import AsyncSubmission
+from .submission import AsyncSubmission, check
 from .upload import AsyncUpload
 
 _LIFETIME = 14 * DAY
@@ -33,6 +35,8 @@ _NOT_BINDING = "before version 4 of the rules, whoever has a copy of proposal %s
 # A node waits for a change for 20 s at most.
 _CHANGE_TIMEOUT = 35.0
 _CONFLICT = 409
+_COMMIT_TIMEOUT = 60
+_POLL = 0.2
 
 
 class AsyncProposals:
@@ -150,6 +154,23 @@ class AsyncProposals:
         if self._user.identity in draft.endorsers:
             return found
         return await self.propose(await aside(draft.endorse, self._user))
+
+    async def sign_and_wait(self, transaction: str) -> None:
+        """Also wait for the commit, if it is complete. Only its author's nodes may be allowed to submit it."""
+        if not (await self.sign(transaction))["complete"]:
+            return
+        end = time.monotonic() + _COMMIT_TIMEOUT
+        while time.monotonic() < end:
+            await sleep(_POLL)
+            with suppress(NotFound):
+                found: Any = await self._connection.json(route("transactions", transaction))
+                if check(found)["status"] == "committed":
+                    if found["result"]["status"] == "failed":
+                        raise Failed(transaction, found["height"], found["result"]["reason"], found.get("errors", ()))
+                    return
+        refusal = (await self.get(transaction, ended=True))[0].get("refusal")
+        why = refusal["detail"] if refusal else "check it later"
+        raise LedgerError(f"proposal {transaction} is signed, but not committed: {why}")
 
     async def withdraw(self, what: str | Draft, **more: bool) -> None:
         """Withdraw the user's own signature, or else a colleague's. Nodes refuse what the user may not withdraw."""

@@ -18,7 +18,7 @@ from ..refusals import NotFound
 from ..sheet import LoadReport, Per, edit_of, keyed_rows, stored_content
 from ..statements import Statement
 from ..user import User
-from ..values import Json, plain, text
+from ..values import Json, plain, text, with_decimals
 from .connection import route
 from .statements import fetch_history
 from .submission import AsyncCommitted
@@ -98,6 +98,8 @@ class AsyncKeyedRecords:
         `lifetime`, `replaces` and `reason` are those of `Ledger.propose_all`. Rows that wait in the user's earlier
         proposals are not proposed again, and declined ones only with `force`. `insist` is its earlier name.
 
+        Without any option, rows match the other party's records, breaks are proposed, and equal proposals are signed.
+
         `attachments` belong to the only row, if it is new or differs. Of a public one, all members get them.
 
         Rows of a private type share transactions; with `private_to` they do only with `batch`. If a holder is down, the
@@ -115,7 +117,7 @@ class AsyncKeyedRecords:
             vars(report).update(progress)
             on_progress(report)
 
-        vars(report).update(await task.run({"load": how}, await self._rows(rows), update))
+        vars(report).update(vars(LoadReport()) | await task.run({"load": how}, await self._rows(rows), update))
         return report
 
     async def compare(
@@ -134,6 +136,31 @@ class AsyncKeyedRecords:
             if current := verdict.get("current"):
                 self._table.mark(current)
         return verdicts
+
+    async def step(
+        self,
+        state: str,
+        *where: tuple[str, str, Json],
+        fields: Mapping[str, Json] | None = None,
+        check: bool = False,
+        endorsers: Sequence[User] = (),
+    ) -> dict[str, Any]:
+        """Take records to a state, the oldest first, as far as balances cover it. It is safe to repeat.
+
+        `fields` are those of the step. With `check`, only report. Return the number `stepped`, the `transactions`, the
+        `payments`, and in `errors` each skipped record's `name`, `detail` and `kind`, such as ``shortfall``.
+        """
+        how: Json = {"state": text(state, "state"), "where": [condition(*one) for one in where], "check": bool(check)}
+        how |= {"set": (await self._rows([fields or {}]))[0], "endorsers": bool(endorsers)}
+        report = await AsyncTask(self._table.ledger, self._table.sheet, endorsers).run({"step": how}, [])
+        return {**report, "payments": with_decimals(report["payments"])}
+
+    async def breaks(self) -> builtins.list[dict[str, Any]]:
+        """Return the open breaks, each with its `proposal`, `author`, `changes` and the record's `name`.
+
+        To find unmatched records, `list` those in the state before the match.
+        """
+        return [*(await AsyncTask(self._table.ledger, self._table.sheet).run({"breaks": {}}, []))["breaks"]]
 
     async def set(
         self, record: str | api.KeyedRecord, fields: Mapping[str, Json], *, endorsers: Sequence[User] = ()

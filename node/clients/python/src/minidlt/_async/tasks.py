@@ -26,7 +26,7 @@ from ..values import Json
 from ..verifier import own_verifier
 from .io import aside, sleep, together
 from .privacy import TYPES_PATH, AsyncPrivacy
-from .proposals import check_reason
+from .proposals import AsyncProposals, check_reason
 from .schemas import AsyncSchemas
 from .submission import AsyncSession, AsyncSubmission
 
@@ -38,6 +38,7 @@ class AsyncSender(AsyncSession, Protocol):
 
     _lifetime: float
     _privacy: AsyncPrivacy
+    _proposals: AsyncProposals
     _schemas: AsyncSchemas
 
     async def proposal_lifetime(self) -> float: ...
@@ -81,6 +82,8 @@ class AsyncTask:
         """Return the task's result, or raise its error."""
         ask = await aside(own_verifier, ValueError)
         files = [asdict(attachment_of(path)) for path in self.files]
+        if files and "edit" in task:
+            task["edit"]["edit"].setdefault("documents", files)
         sheet = self.sheet | {"author": self.ledger.user.identity._asdict(), "attachments": files}
         name, message = "start", {"sheet": sheet, "task": task, "rows": rows, "seed": secrets.token_hex(32)}
         while True:
@@ -138,13 +141,11 @@ class AsyncTask:
             await sleep(request["pause"] / 1000)
             return ""
         if http := request.get("http"):
-            if http["path"] == TYPES_PATH and not http["only"]:
-                return json.dumps(await self.ledger._privacy.types())
-            body = {"content": http["body"], "headers": {"content-type": "application/json"}} if http["body"] else {}
-            answer = (await self.ledger.connection.send(http["method"], http["path"], only=http["only"], **body)).text
-            # Rows of a public type may match private records, too.
-            self._is_private |= bool(http["only"]) or '"private_id":' in answer
-            return answer
+            return await self._http(http)
+        if "sign" in request:
+            self.ids[request["id"]] = proposal = str(request["sign"]["proposal"])
+            await self.ledger._proposals.sign_and_wait(proposal)
+            return proposal
         lifetime = None if "submit" in request else self.lifetime or await self.ledger.proposal_lifetime()
         signed = await self.sign(request.get("submit") or request["propose"], lifetime)
         self.ids[request["id"]] = signed.id
@@ -155,6 +156,15 @@ class AsyncTask:
         draft = await aside(Draft._of_signed, signed.signed.item, self.ledger.user.genesis, signed._files)
         await self.ledger.propose(draft, replaces=self.replaces, reason=self.reason)
         return signed.id
+
+    async def _http(self, http: Json) -> str:
+        if http["path"] == TYPES_PATH and not http["only"]:
+            return json.dumps(await self.ledger._privacy.types())
+        body = {"content": http["body"], "headers": {"content-type": "application/json"}} if http["body"] else {}
+        answer = (await self.ledger.connection.send(http["method"], http["path"], only=http["only"], **body)).text
+        # Rows of a public type may match private records, too.
+        self._is_private |= bool(http["only"]) or '"private_id":' in answer
+        return answer
 
     def _error(self, failure: Json) -> Exception:
         if "request" in failure:

@@ -3,6 +3,7 @@
 
 pub mod attachments;
 pub mod blocks;
+mod books;
 mod contents;
 mod contracts;
 #[doc(hidden)]

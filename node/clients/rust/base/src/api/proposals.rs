@@ -1,7 +1,7 @@
 //! Transactions that wait at nodes for the endorsements of people.
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
-use minidlt_client_core::proposals::MAX_PAGES;
+use minidlt_client_core::host::MAX_PAGES;
 use minidlt_protocol::{crypto::Signature, draft::Draft, proposals::Note, types::Hash};
 use minidlt_wire::{
     CBOR, Explanation, Folder, GivenNote, NeededPolicy, ProblemKind, ProposalQuery, ProposalsQuery, WaitingProposal,

@@ -5,6 +5,7 @@ use std::time::Duration;
 use minidlt_client_core::{
     error::Error,
     host::{Host, KeyedTypes, PAUSE_MILLIS, compare_all, keyed_types},
+    inbox::{Break, breaks},
 };
 use minidlt_protocol::{keyed::Edit, types::Name};
 use minidlt_wire::{
@@ -80,6 +81,12 @@ impl NodeClient {
 
     pub async fn keyed_types(&self) -> Result<KeyedTypes, ClientError> {
         keyed_types(self).await.map_err(|error| self.error_of(error))
+    }
+
+    /// The parties' rows that differ from their records, and wait as proposals.
+    pub async fn breaks(&self, of: &Name) -> Result<Vec<Break>, ClientError> {
+        let rules = self.keyed_types().await?.remove(of).unwrap_or_default();
+        breaks(self, of, &rules).await.map_err(|error| self.error_of(error))
     }
 
     /// What would become of these rows. The answer may end before the last one.

@@ -154,6 +154,7 @@ impl From<&Change> for Summary {
                 None => (format!("policy {}", set.name), "set"),
             },
             Change::AcceptRecordType(accept) => (format!("record type {}", accept.name), "accepted"),
+            Change::SetBook(set) => (format!("book {}", set.name), "set"),
             Change::SetRecordType(SetRecordType { name, standing, .. }) => {
                 let what = match standing {
                     Some(MemberStatus::Suspended) => "suspended",

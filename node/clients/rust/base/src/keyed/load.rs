@@ -11,7 +11,13 @@ use minidlt_client_core::{
     survey::Counts,
 };
 use minidlt_import::{Place, RecordError};
-use minidlt_protocol::{detail::ErrorDetail, keyed::Edit, limits::MAX_RECORDS, state::ExecutionResult, types::Hash};
+use minidlt_protocol::{
+    detail::ErrorDetail,
+    keyed::{Edit, Matching},
+    limits::MAX_RECORDS,
+    state::ExecutionResult,
+    types::Hash,
+};
 use thiserror::Error;
 
 use super::{
@@ -55,8 +61,8 @@ impl From<RecordError> for LoadError {
 
 /// The loading of a sheet. If it ends early, its fields say what was done.
 pub struct Load<'a> {
-    sheet: &'a Sheet<'a>,
-    core: load::Load<'a, NodeClient>,
+    pub(crate) sheet: &'a Sheet<'a>,
+    pub(crate) core: load::Load<'a, NodeClient>,
     /// The place of each row in the file.
     pub places: Vec<Place>,
     /// The rows that are done, or needed nothing.
@@ -106,6 +112,11 @@ impl<'a> Load<'a> {
         self.core.agree_on_secrets(commit).await.map_err(|error| self.sheet.node.error_of(error))
     }
 
+    /// The breaks, and the matches that need more people, which a run has set aside to be proposed.
+    pub fn take_breaks(&self) -> Vec<Change> {
+        self.core.breaks.take()
+    }
+
     /// Fails if rows were set aside because of their holders.
     fn check_sent(&self) -> Result<(), LoadError> {
         let unsent = self.core.unsent.take();
@@ -153,6 +164,7 @@ impl<'a> Load<'a> {
             }
             progress.update(done, total, "compared");
         }
+        self.counts = self.core.counts();
         Ok(taken)
     }
 
@@ -191,7 +203,8 @@ impl<'a> Load<'a> {
             Err(error)
         };
         let report = |part: &[Change], id| {
-            for Change { row, name, fields, .. } in part.iter().filter(|change| change.edit.replaces.is_some()) {
+            let amends = |change: &&Change| change.edit.replaces.is_some() && change.matching != Some(Matching::Match);
+            for Change { row, name, fields, .. } in part.iter().filter(amends) {
                 progress.note(&format!("{}: amends {}", places[*row], sheet.described(name, fields)));
             }
             *counts = core.counts();
@@ -229,7 +242,7 @@ impl<'a> Load<'a> {
 }
 
 /// Private changes go only to nodes of the user's organisation.
-fn nodes_for(part: &[Change], nodes: &[NodeClient]) -> Vec<NodeClient> {
+pub(super) fn nodes_for(part: &[Change], nodes: &[NodeClient]) -> Vec<NodeClient> {
     let may_see = |node: &&NodeClient| {
         let user = node.asker.as_ref().filter(|_| part.iter().any(Change::is_private));
         user.is_none_or(|user| node.accept_only(slice::from_ref(&user.organisation)) != Some(false))
@@ -238,7 +251,10 @@ fn nodes_for(part: &[Change], nodes: &[NodeClient]) -> Vec<NodeClient> {
 }
 
 /// Why a transaction took no effect, and which of its edits caused that. Nodes of release 0.3 give only a text.
-fn failure(id: Hash, decided: Result<TransactionOutcome, ClientError>) -> Option<(Error<ClientError>, ErrorDetail)> {
+pub(super) fn failure(
+    id: Hash,
+    decided: Result<TransactionOutcome, ClientError>,
+) -> Option<(Error<ClientError>, ErrorDetail)> {
     let (kind, details) = match &decided {
         Ok(TransactionOutcome::Rejected(rejected)) => (rejected.kind.clone(), rejected.errors.clone()),
         Ok(TransactionOutcome::Committed(committed)) => (FAILED.into(), committed.errors.clone()),

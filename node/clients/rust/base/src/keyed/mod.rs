@@ -5,14 +5,18 @@ mod links;
 mod load;
 mod request;
 mod sheet;
+mod steps;
 mod survey;
 mod words;
 
 pub use minidlt_client_core::{
     audience::{Audience, Audiences},
     edits::HeldEdit,
+    inbox::{Break, unmatched},
     load::Sending,
+    payments::{Payment, payments},
     sheet::Change,
+    steps::StepRun,
     survey::Counts,
 };
 
@@ -22,6 +26,7 @@ pub use self::{
     load::{Load, LoadError, WaitingRows},
     request::{Request, first_refused, held_privately},
     sheet::{RowEdit, Sheet},
+    steps::{StepReport, step_all},
     survey::{Objections, Survey},
     words::{Keys, differences, listed},
 };

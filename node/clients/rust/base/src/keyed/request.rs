@@ -2,7 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use minidlt_client_core::{edits::HeldEdit, sheet::replacement};
+use minidlt_client_core::{
+    edits::{HeldEdit, prepare},
+    sheet::{Change, replacement},
+};
 use minidlt_protocol::{
     keyed::{Edit, is_same},
     transaction::Content,
@@ -49,7 +52,11 @@ impl Request {
         if all.iter().any(|one| !one.holders.is_empty()) {
             return Err(ClientError::Usage("a record is private; change it with Client::revise".into()));
         }
-        Ok(all.into_iter().map(|one| one.edit).collect())
+        // Only the consent is added. Types with moves are public, so no secret is committed.
+        let mut types = node.keyed_types().await?;
+        types.retain(|_, rules| !rules.moves.is_empty());
+        let changes = prepare((node, &types), &all, true, async |_: &[Change]| Ok(())).await;
+        Ok(changes.map_err(|error| node.error_of(error))?.into_iter().map(|change| change.edit).collect())
     }
 
     /// The same with their holders, for [`super::changes_of`]. `private` is the parameter of the API.

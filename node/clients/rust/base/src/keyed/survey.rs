@@ -7,6 +7,7 @@ use minidlt_client_core::{
     survey::{Counts, Plan, survey},
 };
 use minidlt_import::{Faults, Place, RecordError};
+use minidlt_protocol::keyed::Matching;
 use minidlt_wire::{ComparedRow, ProblemKind, RowStatus, limits::COMPARED_ROWS};
 use serde_json::Value;
 
@@ -42,6 +43,8 @@ pub struct Survey {
     pub objections: Objections,
     /// The first rows that would amend their records, each with the record and what differs.
     pub amendments: Vec<(Place, String)>,
+    /// The same for the first breaks.
+    pub breaks: Vec<(Place, String)>,
     /// The first new records, as they would be on the ledger.
     pub first: Vec<Value>,
     /// The people who must sign the first row that needs any, in words.
@@ -55,14 +58,14 @@ pub struct Survey {
 impl Sheet<'_> {
     /// Compares all rows with the ledger. Rows that cannot even be read are an error.
     pub async fn survey(&self, progress: &mut dyn Progress) -> Result<Survey, ClientError> {
-        self.survey_with((false, false), progress).await
+        self.survey_with((false, false, false), progress).await
     }
 
     /// The same. With `accept_keys`, a row may have a suspicious key even without `insist`. With `batch`, private rows
-    /// of any type share transactions.
+    /// of any type share transactions. With `may_sign`, the caller must have the load sign equal proposals.
     pub async fn survey_with(
         &self,
-        (accept_keys, batch): (bool, bool),
+        (accept_keys, batch, may_sign): (bool, bool, bool),
         progress: &mut dyn Progress,
     ) -> Result<Survey, ClientError> {
         let (columns, holders) = (self.layout.merged_columns(), self.holders.map(|holders| holders.names.clone()));
@@ -73,19 +76,33 @@ impl Sheet<'_> {
             let what = format!("type {} is private; use a node of your organisation", self.record_type);
             return Err(ClientError::Usage(what));
         }
-        let options =
-            Options { holders, batch, rules, fields, columns, force: self.insist, accept_keys, amend, attachments };
+        let signer = self.node.asker.as_ref().filter(|_| may_sign).map(|asker| asker.organisation.clone());
+        let options = Options {
+            holders,
+            batch,
+            rules,
+            fields,
+            columns,
+            force: self.insist,
+            accept_keys,
+            amend,
+            attachments,
+            signer,
+            is_alone: false,
+        };
         let sheet = sheet::Sheet { record_type: self.record_type.clone(), options };
         let (places, mut found, mut objections) = (self.places()?, Survey::default(), Objections::default());
-        let each = |row: InputRow, verdict: ComparedRow, is_acceptable: bool| {
+        let each = |row: InputRow, mut verdict: ComparedRow, is_acceptable: bool| {
             if verdict.status == RowStatus::New && found.first.len() < SHOWN {
                 found.first.extend(row.given.content.to_json());
             }
-            if is_acceptable && verdict.status == RowStatus::Changed && found.amendments.len() < LISTED_ROWS {
-                found.amendments.push((places[row.number], self.described(&verdict.name, &verdict.changes)));
-            }
-            if is_acceptable && !verdict.waits_for.is_empty() {
-                found.waits_for.get_or_insert(verdict.waits_for);
+            let is_break = verdict.matching == Some(Matching::Break) && !verdict.waits_for.is_empty();
+            let differs = verdict.status == RowStatus::Changed && verdict.matching != Some(Matching::Match);
+            let list = if is_break { &mut found.breaks } else { &mut found.amendments };
+            if is_acceptable && differs && list.len() < LISTED_ROWS {
+                let states = sheet.options.rules.states.as_ref().filter(|_| is_break);
+                verdict.changes.retain(|change| states.is_none_or(|states| states.field != change.field));
+                list.push((places[row.number], self.described(&verdict.name, &verdict.changes)));
             }
             if (places.len() - 1 - row.number).is_multiple_of(COMPARED_ROWS) {
                 progress.update(row.number as u64 + 1, places.len() as u64, "compared");
@@ -113,6 +130,7 @@ impl Sheet<'_> {
             }
             error
         })?;
+        found.waits_for = plan.waits_for.clone().map(|(_, people)| people);
         Ok(Survey { counts: plan.counts, objections, plan, options: sheet.options, places, ..found })
     }
 

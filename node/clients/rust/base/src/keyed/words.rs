@@ -42,6 +42,10 @@ impl Keys {
         Self(types.filter_map(|one| Some((one.name, one.keyed?))).collect())
     }
 
+    pub fn types(&self) -> &BTreeMap<Name, KeyRules> {
+        &self.0
+    }
+
     pub fn fields(&self) -> KeyFields {
         self.0.iter().map(|(name, rules)| (name.to_string(), rules.key.clone())).collect()
     }

@@ -1,8 +1,11 @@
 //! Fetches record proofs, and keeps only those that verify and are of the requested record.
 
+use futures_util::StreamExt as _;
 use minidlt_protocol::{
     genesis::Genesis,
+    keyed::RecordId,
     record_proof::{RecordProof, RecordProofError},
+    statement::{Entry, StatementError, Subject, Verifier},
     types::Name,
 };
 use minidlt_wire::RecordProofQuery;
@@ -35,6 +38,32 @@ pub async fn fetch_with(
         reason: reason.into(),
     };
     check(&text, of, name, query, genesis).map(|()| text).map_err(bad)
+}
+
+/// The links of a public record before a revision and in it, as the statement of its history proves them.
+#[doc(hidden)]
+pub async fn links(
+    node: &NodeClient,
+    id: &RecordId,
+    revision: u64,
+    genesis: &Genesis,
+) -> Result<[Vec<RecordId>; 2], ClientError> {
+    let bad = |reason| ClientError::BadStatement { url: node.url().to_string(), reason: Box::new(reason) };
+    let mut response = node.download(&format!("{}/statement", record_path(&id.record_type, &id.name()))).await?;
+    let (mut verifier, mut links, mut count) = (Verifier::new(genesis.clone()), [vec![], vec![]], 0);
+    while let Some(chunk) = response.next().await {
+        let take = |entry: Entry| {
+            count += 1;
+            if count <= revision {
+                links[usize::from(count == revision)] = entry.links;
+            }
+        };
+        verifier.read(&chunk.map_err(|error| node.unreachable(error))?, take).map_err(bad)?;
+    }
+    let summary = verifier.finish().map_err(bad)?;
+    let is_asked = summary.record_type == id.record_type
+        && matches!(&summary.subject, Subject::Record { name, .. } if *name == id.name());
+    if is_asked && count >= revision { Ok(links) } else { Err(bad(StatementError::Part("it lacks the revision"))) }
 }
 
 fn check(

@@ -14,10 +14,10 @@ use minidlt_protocol::{
     genesis::Genesis,
     keyed::key_of,
     registry::KeyRules,
-    statement::{Entry, MAGIC, StatementError, Subject, Summary, Verifier},
+    statement::{Entry, Line, MAGIC, StatementError, Subject, Summary, Verifier},
     types::Name,
 };
-use minidlt_wire::{RecordStatementQuery, StatementQuery};
+use minidlt_wire::{BalanceProofQuery, RecordStatementQuery, StatementQuery};
 use tempfile::NamedTempFile;
 
 use crate::{
@@ -31,12 +31,13 @@ use crate::{
     transport::url::{record_path, with_query},
 };
 
-/// What a statement is to be about, within a record type.
+/// What a statement is to be about, within a record type or, for a balance, a book.
 #[derive(Debug, Clone)]
 pub enum Question {
     Period(StatementQuery),
     /// All revisions of the record with this key, or `KEY@OWNER`.
     Record(String, RecordStatementQuery),
+    Balance(BalanceProofQuery),
 }
 
 impl Question {
@@ -44,6 +45,7 @@ impl Question {
         match self {
             Self::Period(query) => with_query(&format!("/v1/record-types/{of}/statement"), query),
             Self::Record(name, query) => with_query(&format!("{}/statement", record_path(of, name)), query),
+            Self::Balance(query) => with_query(&format!("/v1/books/{of}/proof"), query),
         }
     }
 
@@ -52,6 +54,7 @@ impl Question {
         match self {
             Self::Period(query) => query.disclose.is_some(),
             Self::Record(_, query) => query.holders.is_some() || query.private == Some(true),
+            Self::Balance(_) => false,
         }
     }
 
@@ -83,6 +86,7 @@ impl Question {
             (Self::Record(asked, query), Subject::Record { name, .. }) => {
                 query.holders.is_none() && (name == asked || name.rsplit_once('@').is_some_and(|(key, _)| key == asked))
             }
+            (Self::Balance(asked), Subject::Balance(proven)) => asked.clone().span(&by.record_type) == proven.span,
             _ => false,
         }
     }
@@ -142,6 +146,11 @@ pub fn is_statement(path: &Path) -> bool {
 
 /// Verifies a file. What `take` gets is proven only if this succeeds.
 pub fn verify(path: &Path, genesis: &Genesis, mut take: impl FnMut(Entry)) -> Result<Summary, ClientError> {
+    verify_lines(path, genesis, |line| line.entry().into_iter().for_each(&mut take))
+}
+
+/// The same, with the movements of a balance.
+pub fn verify_lines(path: &Path, genesis: &Genesis, mut take: impl FnMut(Line)) -> Result<Summary, ClientError> {
     let unreadable = |reason| ClientError::Unreadable { path: path.into(), reason };
     let bad = |reason: StatementError| ClientError::Content { path: path.into(), what: reason.to_string() };
     let (mut file, mut chunk) = (File::open(path).map_err(unreadable)?, vec![0; CHUNK]);
@@ -149,7 +158,7 @@ pub fn verify(path: &Path, genesis: &Genesis, mut take: impl FnMut(Entry)) -> Re
     loop {
         match file.read(&mut chunk).map_err(unreadable)? {
             0 => return verifier.finish().map_err(bad),
-            read => verifier.read(&chunk[..read], &mut take).map_err(bad)?,
+            read => verifier.read_lines(&chunk[..read], &mut take).map_err(bad)?,
         }
     }
 }

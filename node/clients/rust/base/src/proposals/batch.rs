@@ -4,6 +4,8 @@ use std::cell::RefCell;
 
 use minidlt_client_core::{
     batches::{by_parties, cut},
+    error::Error,
+    inbox::{Offer, outdated_breaks, sign_crossed, take_offered},
     proposals::{propose, skip_proposed},
     sheet::{Change, Options, Sheet},
 };
@@ -12,13 +14,15 @@ use minidlt_protocol::{draft::Draft, transaction::Content, types::Name};
 use minidlt_wire::ComparedRow;
 use serde_json::Value;
 
-use super::proposer::Proposer;
+use super::{offers::sign_offer, proposer::Proposer, withdrawal::withdraw};
 use crate::{
     api::{attachments::AttachmentFile, patiently, proposals::Proposal},
     error::ClientError,
-    keyed::RowEdit,
+    keyed::{Load, RowEdit},
+    session::Session,
     signer::Envelope,
     submission::Openings,
+    transport::node::NodeClient,
 };
 
 pub struct Batch<'a> {
@@ -42,6 +46,29 @@ pub struct Group {
     pub rows: usize,
     /// If not, it waited already, or has ended.
     pub is_new: bool,
+    /// Whether somebody else proposed it, and the user has signed it.
+    pub is_signed: bool,
+}
+
+async fn signed(
+    session: &Session,
+    node: &NodeClient,
+    offer: &Offer,
+    places: &[Place],
+) -> Result<Group, Error<ClientError>> {
+    let proposal = sign_offer(session, node, offer).await?;
+    Ok(Group { proposal, first: places[offer.rows[0]], rows: offer.rows.len(), is_new: false, is_signed: true })
+}
+
+impl Load<'_> {
+    /// Signs the waiting proposals whose edits all equal rows. Those rows are then done.
+    pub async fn sign_waiting(&mut self, session: &Session) -> Result<Vec<Group>, ClientError> {
+        let node = self.sheet.node;
+        let groups =
+            self.core.sign_waiting(async |offer: &Offer| signed(session, node, offer, &self.places).await).await;
+        self.counts = self.core.counts();
+        groups.map_err(|error| node.error_of(error))
+    }
 }
 
 impl Batch<'_> {
@@ -76,13 +103,24 @@ impl Batch<'_> {
         let batch = changes.iter().any(|change| change.is_batched);
         let options = Options { holders, batch, attachments, force, ..Options::default() };
         let sheet = Sheet { record_type: self.record_type.clone(), options };
+        let types = if self.is_keyed { node.keyed_types().await? } else { [].into() };
         if replaces.is_none() {
+            let outdated = outdated_breaks((node, &types, &session.user.identity), &changes).await;
+            for withdrawal in outdated.map_err(|error| node.error_of(error))? {
+                withdraw(session, withdrawal).await?;
+            }
             let reveal =
                 |record: &Value| self.openings.reveal(Content::from_json(record)).to_json().unwrap_or_default();
             let earlier = skip_proposed((node, &sheet), (&session.user.identity, self.is_keyed), &mut changes, reveal);
             for (proposal, rows) in earlier.await.map_err(|error| node.error_of(error))? {
                 let proposal = serde_json::from_value(proposal).map_err(|error| node.unexpected(&error.to_string()))?;
-                report(Group { proposal, first: places[rows[0]], rows: rows.len(), is_new: false });
+                report(Group { proposal, first: places[rows[0]], rows: rows.len(), is_new: false, is_signed: false });
+            }
+        }
+        let (own, error_of) = (&session.user.identity.organisation, |error| node.error_of(error));
+        if replaces.is_none() && !self.is_keyed {
+            for offer in take_offered((node, &sheet, own), &mut changes, true).await.map_err(error_of)? {
+                report(signed(session, node, &offer, places).await.map_err(error_of)?);
             }
         }
         let batches = if replaces.is_some() { vec![changes] } else { by_parties(changes) };
@@ -95,9 +133,23 @@ impl Batch<'_> {
             let draft = Draft::of((*sign.borrow_mut())(part)?.bytes, &session.user.network);
             let draft = draft.map_err(|refusal| ClientError::Usage(refusal.to_string()))?;
             let proposal = patiently(async || self.proposer.propose(&draft).await).await?;
-            (*report.borrow_mut())(Group { proposal, first: places[part[0].row], rows: part.len(), is_new: true });
+            (*report.borrow_mut())(Group {
+                proposal,
+                first: places[part[0].row],
+                rows: part.len(),
+                is_new: true,
+                is_signed: false,
+            });
             Ok(())
         };
-        propose(parts, replaces.is_some(), send).await.map_err(|error| node.error_of(error))
+        propose(parts, replaces.is_some(), send).await.map_err(error_of)?;
+        if replaces.is_some() || !self.is_keyed {
+            return Ok(());
+        }
+        // Their rows are counted in the user's own proposals.
+        let sign = async |offer: &Offer| {
+            signed(session, node, offer, places).await.map(|group| (*report.borrow_mut())(Group { rows: 0, ..group }))
+        };
+        sign_crossed((node, &types, own), &batches, sign).await.map_err(error_of)
     }
 }

@@ -6,6 +6,7 @@
 //! ```
 
 mod batch;
+mod offers;
 mod proof;
 mod proposer;
 mod review;
@@ -15,6 +16,7 @@ pub use minidlt_client_core::{differences::files, proposals::UNDER_WAY};
 
 pub use self::{
     batch::{Batch, Group},
+    offers::sign_equal,
     proof::{ProposalProof, ProvenProposal, SigningKeys},
     proposer::{Proposer, check_public},
     review::{Review, add_note, fate},

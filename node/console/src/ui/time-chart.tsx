@@ -2,6 +2,8 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import uPlot from "uplot";
 import "uplot/dist/uPlot.min.css";
 
+import { clock } from "./time.js";
+
 const HEIGHT = 180;
 const FONT = "12px system-ui, sans-serif";
 const MINUTE = 60;
@@ -28,11 +30,13 @@ export interface ChartProps {
   /** The least height of the scale. */
   readonly least: number;
   /** Told which moment is pointed at, if any. */
-  readonly onPoint: (index: number | undefined) => void;
+  readonly onPoint?: (index: number | undefined) => void;
+  /** Each value holds until the next, and they may span years. */
+  readonly isHistory?: boolean;
 }
 
 /** Lines over time. The numbers must also stand elsewhere, as text. */
-export function Chart({ label, times, lines, write, least, onPoint }: ChartProps) {
+export function Chart({ label, times, lines, write, least, onPoint, isHistory }: ChartProps) {
   const place = useRef<HTMLDivElement>(null);
   const [plot, setPlot] = useState<uPlot>();
   const data = [times, ...lines.map(({ values }) => values)] as uPlot.AlignedData;
@@ -44,11 +48,12 @@ export function Chart({ label, times, lines, write, least, onPoint }: ChartProps
       grid: { stroke: () => colour("--line"), width: 1 },
       ticks: { show: false },
     };
+    const stepped = isHistory && { paths: uPlot.paths.stepped!({ align: 1 }) };
     const made = new uPlot(
       {
         width: place.current.clientWidth,
         height: HEIGHT,
-        padding: [8, 30, 0, 0],
+        padding: [8, isHistory ? 80 : 30, 0, 0],
         legend: { show: false },
         cursor: { y: false, sync: { key: "activity" }, drag: { x: false, y: false } },
         scales: {
@@ -56,11 +61,21 @@ export function Chart({ label, times, lines, write, least, onPoint }: ChartProps
           y: { range: (_, __, most) => [0, Math.max(most * 1.1, least)] },
         },
         axes: [
-          { ...axis, size: 28, incrs: STEPS, space: 80, values: (_, at) => at.map((at) => CLOCK.format(at * 1000)) },
+          isHistory
+            ? { ...axis, size: 28, space: 170, values: (_, at) => at.map((at) => clock(at * 1000)) }
+            : {
+                ...axis,
+                size: 28,
+                incrs: STEPS,
+                space: 80,
+                values: (_, at) => at.map((at) => CLOCK.format(at * 1000)),
+              },
           { ...axis, size: 56, space: 36, values: (_, values) => values.map(write) },
         ],
-        series: [{}, ...lines.map(seriesOf)],
-        hooks: { setCursor: [({ cursor: { idx, left = -1 } }) => onPoint(left < 0 ? undefined : (idx ?? undefined))] },
+        series: [{}, ...lines.map((line) => ({ ...seriesOf(line), ...stepped }))],
+        hooks: {
+          setCursor: [({ cursor: { idx, left = -1 } }) => onPoint?.(left < 0 ? undefined : (idx ?? undefined))],
+        },
       },
       data,
       place.current,

@@ -1,7 +1,5 @@
 //! `minidlt sql`: brings a local copy up to date, and queries it.
 
-mod output;
-
 use std::{
     fs::DirBuilder,
     io,
@@ -10,13 +8,13 @@ use std::{
     time::{Duration, Instant},
 };
 
-use minidlt_client::{ClientError, Progress as _, Session, block_on, export::Format};
+use minidlt_client::{ClientError, Progress as _, Session, block_on};
 use minidlt_mirror::{Fault, LocalCopy, Mirror, MirrorError, PrivateStorage, Target};
 use minidlt_protocol::types::Height;
 
 use crate::{
     failure::Failure,
-    flags::{connect::Connect, export},
+    flags::{connect::Connect, table::TableFlags},
     progress::PacedMeter,
     say, xdg,
 };
@@ -54,12 +52,8 @@ pub struct SqlCommand {
     /// mirror --private` and pass it to --copy.
     #[arg(long, conflicts_with = "offline")]
     private: bool,
-    /// Output format [default: a text table, or from the extension of --out]
-    #[arg(long, value_parser = export::format(), requires_if("xlsx", "out"))]
-    format: Option<Format>,
-    /// Write the result to this file, which must not exist
-    #[arg(long, value_name = "FILE")]
-    out: Option<PathBuf>,
+    #[command(flatten)]
+    table: TableFlags,
 }
 
 impl SqlCommand {
@@ -87,15 +81,8 @@ impl SqlCommand {
                 }
                 say::warn(what);
             }
-            match (&self.out, self.format) {
-                (Some(out), format) => {
-                    let is_private = self.private || self.copy.is_some();
-                    output::write(&mut answer, format.unwrap_or_else(|| export::format_of(out)), out, is_private)
-                        .await?;
-                }
-                (None, Some(format)) => output::print(&mut answer, format).await?,
-                (None, None) => output::print_table(&mut answer).await?,
-            }
+            let headings = answer.columns.iter().map(|name| (name.clone(), false)).collect();
+            self.table.write(headings, self.private || self.copy.is_some(), async || Ok(answer.next().await?)).await?;
             if answer.is_rounded() {
                 say::warn(
                     "a sum has more than 15 digits, and was rounded; decimal_sum(x) gives all of them. For exact \

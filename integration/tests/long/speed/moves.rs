@@ -1,0 +1,46 @@
+//! Performance targets of books. Without `TEST_SPEED_TARGETS`, half of each ratio is enough.
+
+use minidlt_integration::contracts::built;
+use serde_json::Value;
+
+use crate::bench::{bench, figure};
+
+fn is_strict() -> bool {
+    std::env::var_os("TEST_SPEED_TARGETS").is_some()
+}
+
+fn measure(flags: &[&str]) -> Value {
+    let figures = bench(&flags.join(" "), "4s", &[&["--keys", "ed25519"], flags].concat());
+    assert!(figure(&figures, "failed") == 0.0 && figure(&figures, "committed_per_s") > 0.0, "{figures}");
+    figures
+}
+
+/// Compares the median with the target.
+fn check(what: &str, mut ratios: Vec<f64>, target: f64) {
+    ratios.sort_by(f64::total_cmp);
+    println!("{what}: {ratios:.2?}");
+    assert!(ratios[ratios.len() / 2] >= if is_strict() { target } else { target / 2.0 }, "{what}: {ratios:?}");
+}
+
+#[test]
+fn moves_keep_most_of_the_keyed_rate_also_with_a_busy_account() {
+    let loads: [&[&str]; 3] = [&["--keyed"], &["--moves"], &["--moves", "--busy-account"]];
+    let round = |_| loads.map(|flags| figure(&measure(flags), "committed_per_s"));
+    let rounds = (0..if is_strict() { 3 } else { 1 }).map(round);
+    let (moves, busy) = rounds.map(|[keyed, moves, busy]| (moves / keyed, busy / moves)).unzip();
+    check("moves to keyed records", moves, 0.7);
+    check("a busy account to moves", busy, 0.9);
+}
+
+#[test]
+fn batched_moves_are_twice_as_fast_as_the_settlement_contract() {
+    let contract = measure(&["--contract", "settlement", "--modules", built().to_str().expect("a path of text")]);
+    let moves = measure(&["--moves", "--records-per-transaction", "100"]);
+    check("moves to settlements", vec![figure(&moves, "records_per_s") / figure(&contract, "committed_per_s")], 2.0);
+}
+
+#[test]
+fn million_accounts_fit_in_500_mib() {
+    let figures = measure(&["--moves", "--nodes", "1", "--accounts", if is_strict() { "1000000" } else { "50000" }]);
+    assert!(figure(&figures, "node0_peak_memory_mib") < 500.0, "{figures}");
+}

@@ -1,0 +1,113 @@
+//! A model of one book, in whole cents. It shares no code with the ledger.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use super::model::{items, text};
+
+/// The lists of a record, whose items are its moves.
+pub const LISTS: [&str; 3] = ["issues", "consumptions", "transfers"];
+
+/// Balance and reserved, by account and asset. The empty account has what was issued less what was consumed.
+pub type Balances = BTreeMap<(String, String), [i64; 2]>;
+
+#[derive(Default)]
+pub struct Model {
+    pub height: u64,
+    /// The successful edits of each record, with their heights.
+    pub records: BTreeMap<String, Vec<(u64, Value)>>,
+    pub results: BTreeMap<String, Value>,
+    /// How many moves the successful edits have stated.
+    pub moves: usize,
+    /// The balances after each block that changed them.
+    history: BTreeMap<u64, Balances>,
+}
+
+impl Model {
+    pub fn balances(&self, height: u64) -> Balances {
+        self.history.range(..=height).next_back().map(|(_, balances)| balances.clone()).unwrap_or_default()
+    }
+
+    /// The balances if a transaction followed this height, or why it would fail.
+    pub fn judge(&self, transaction: &Value, height: u64) -> Result<Balances, &'static str> {
+        let mut balances = self.balances(height);
+        for edit in items(&transaction["operation"]["revise"]) {
+            let revisions = self.records.get(key(edit)).into_iter().flatten().filter(|(made, _)| *made <= height);
+            if revisions.count() as u64 != edit["replaces"].as_u64().unwrap_or(0) {
+                return Err("conflict");
+            }
+            add(&mut balances, &edit["before"], -1);
+            add(&mut balances, &edit["content"], 1);
+        }
+        if balances.values().all(|[balance, reserved]| balance >= reserved) { Ok(balances) } else { Err("shortfall") }
+    }
+
+    /// Each transaction must have the result that the model expects.
+    pub fn replay(&mut self, block: &Value) {
+        self.height += 1;
+        assert_eq!(block["height"], self.height);
+        for transaction in items(&block["content"]) {
+            let (expected, result) = (self.judge(transaction, self.height), &transaction["result"]);
+            assert_eq!(outcome(result), expected.as_ref().err().copied().unwrap_or("won"), "{transaction}");
+            self.results.insert(text(&transaction["id"]).into(), result.clone());
+            let Ok(balances) = expected else { continue };
+            self.history.insert(self.height, balances);
+            for edit in items(&transaction["operation"]["revise"]) {
+                self.moves += lines(&edit["content"]).count();
+                self.records.entry(key(edit).into()).or_default().push((self.height, edit.clone()));
+            }
+        }
+    }
+
+    /// The sum over all current revisions.
+    pub fn recomputed(&self) -> Balances {
+        let mut balances = Balances::new();
+        for (_, edit) in self.records.values().filter_map(|revisions| revisions.last()) {
+            add(&mut balances, &edit["content"], 1);
+        }
+        balances
+    }
+}
+
+pub fn outcome(result: &Value) -> &'static str {
+    if result["status"] == "ok" {
+        "won"
+    } else if text(&result["reason"]).contains("available in book") {
+        "shortfall"
+    } else {
+        "conflict"
+    }
+}
+
+pub fn lines(content: &Value) -> impl Iterator<Item = &Value> {
+    LISTS.into_iter().flat_map(move |list| items(&content[list]))
+}
+
+pub fn cents(amount: &Value) -> i64 {
+    let (whole, fraction) = text(amount).split_once('.').unwrap_or((text(amount), ""));
+    assert!(fraction.len() <= 2, "{amount}");
+    format!("{whole}{fraction:0<2}").parse().expect("an amount")
+}
+
+fn key(edit: &Value) -> &str {
+    text(&edit.get("before").unwrap_or(&edit["content"])["number"])
+}
+
+fn add(balances: &mut Balances, content: &Value, sign: i64) {
+    for line in lines(content) {
+        let amount = sign * cents(&line["amount"]);
+        let changes = match (text(&content["status"]), line["from"].as_str(), line["to"].as_str()) {
+            ("held", Some(from), _) => vec![(from, 1, amount)],
+            ("paid", Some(from), to) => {
+                vec![(from, 0, -amount), to.map_or(("", 0, -amount), |to| (to, 0, amount))]
+            }
+            ("paid", None, Some(to)) => vec![("", 0, amount), (to, 0, amount)],
+            _ => vec![],
+        };
+        for (account, column, change) in changes {
+            balances.entry((account.into(), text(&line["asset"]).into())).or_default()[column] += change;
+        }
+    }
+    balances.retain(|_, amounts| *amounts != [0, 0]);
+}

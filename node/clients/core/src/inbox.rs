@@ -1,0 +1,302 @@
+//! Finds the waiting proposals that do what the user's own rows do, and breaks. Only their signed bytes count.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use base64::{Engine as _, engine::general_purpose::STANDARD};
+use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use minidlt_core::{
+    codec,
+    content::Content,
+    private::{Attachment, PrivateContent},
+    types::{Hash, Identity, Name},
+};
+use minidlt_rules::{
+    draft::Draft,
+    keyed::{Edit, FieldChange, Matching, changes, matching_of, matching_row},
+    private::PrivateRecord,
+    registry::KeyRules,
+    transaction::{Body, Operation},
+    values::Formats,
+    withdrawal::Withdrawal,
+};
+use serde::{Deserialize as _, Serialize};
+use serde_json::{Value, json};
+
+use crate::{
+    differences::fingerprint,
+    error::{Error, Result},
+    host::{Host, KeyedTypes},
+    private::{attachments, content_of},
+    proposals::{UNDER_WAY, items, list, private_rows},
+    sheet::{Change, Sheet, takes_step},
+};
+
+/// The fingerprints of an edit. Two edits are equal if they share one.
+type Forms = Vec<[u8; 32]>;
+
+/// A proposal whose edits are all among the user's rows.
+#[derive(Debug, Clone, Serialize)]
+pub struct Offer {
+    pub proposal: Hash,
+    /// Never empty.
+    pub rows: Vec<usize>,
+    /// If not, the user's organisation has signed it already.
+    pub asks_you: bool,
+}
+
+/// What it takes to compare contents by value.
+struct Definitions<'a> {
+    types: &'a KeyedTypes,
+    /// The type that `formats` describes.
+    of: Name,
+    formats: Formats,
+}
+
+impl Definitions<'_> {
+    /// Keys keep their spelling: another one names another record.
+    fn normal(&self, of: &Name, mut content: Value) -> Value {
+        for (field, value) in content.as_object_mut().into_iter().flatten() {
+            if *of == self.of && self.types.get(of).is_none_or(|rules| !rules.key.contains(field)) {
+                self.formats.normalise(field, value);
+            }
+        }
+        content
+    }
+}
+
+pub(crate) struct Inbox<'a> {
+    known: Definitions<'a>,
+    own: &'a Name,
+    proposals: Vec<(Offer, Vec<Forms>)>,
+    rows: BTreeMap<[u8; 32], Vec<usize>>,
+}
+
+impl<'a> Inbox<'a> {
+    pub async fn read<H: Host>(host: &H, of: &Name, types: &'a KeyedTypes, own: &'a Name) -> Result<Self, H::Error> {
+        let is_own = |user: &Value| user["organisation"] == own.as_str();
+        let is_wanted = |one: &Value| {
+            (one["asks_you"] == true || (!is_own(&one["author"]) && items(&one["endorsers"]).any(is_own)))
+                && (one["refusal"].is_null() || one["refusal"]["kind"] == "shortfall")
+        };
+        let listed = match waiting(host, of, is_wanted).await {
+            Err(error) if error.is("not-found") || error.is("forbidden") => Vec::new(),
+            found => found?,
+        };
+        let found = if listed.is_empty() { Ok(Value::Null) } else { host.get(&format!("/v1/record-types/{of}")).await };
+        let found = match found {
+            // No header certifies a new type yet.
+            Err(error) if error.is("not-found") || error.is("nothing-certified") => Value::Null,
+            found => found?,
+        };
+        let known = Definitions { types, of: of.clone(), formats: Formats::of(&found["value"]["schema"]) };
+        let read =
+            |draft: Draft, asks_you| (Offer { proposal: draft.id, rows: vec![], asks_you }, forms(&draft, &known));
+        let proposals = drafts(host, listed, read).await?;
+        let rows = proposals.iter().flat_map(|(_, edits)| edits).flatten().map(|form| (*form, vec![])).collect();
+        Ok(Self { known, own, proposals, rows })
+    }
+
+    /// Notes one of the user's changes, and returns whether any proposal has it.
+    pub fn add(&mut self, Change { row, edit, private, .. }: &Change) -> bool {
+        let forms = if private.holders.is_empty() {
+            vec![public(edit, self.own, &self.known), agreed(edit, json!(edit.content), &self.known)]
+        } else {
+            let record = private.record(&edit.record_type, Hash::ZERO);
+            vec![held(record, content_of(edit).as_ref(), &attachments(private, &edit.documents), &self.known)]
+        };
+        forms.iter().filter_map(|form| self.rows.get_mut(form).map(|rows| rows.push(*row))).count() > 0
+    }
+
+    /// No row is in two of them.
+    pub fn offers(mut self) -> Vec<Offer> {
+        // A row that has signed one proposal must not sign its twin.
+        self.proposals.sort_by_key(|(offer, _)| offer.asks_you);
+        let mut used = BTreeSet::<usize>::new();
+        let fill = |(mut offer, edits): (Offer, Vec<Forms>)| {
+            let mut rows = BTreeSet::<usize>::new();
+            for forms in edits {
+                forms
+                    .iter()
+                    .flat_map(|form| &self.rows[form])
+                    .find(|row| !used.contains(*row) && rows.insert(**row))?;
+            }
+            offer.rows.extend(&rows);
+            used.extend(rows);
+            Some(offer).filter(|offer| !offer.rows.is_empty())
+        };
+        self.proposals.into_iter().filter_map(fill).collect()
+    }
+}
+
+/// The proposals that these changes of organisation `own` would sign.
+pub async fn offers<'a, H: Host>(
+    (host, types, own): (&H, &KeyedTypes, &Name),
+    changes: impl IntoIterator<Item = &'a Change>,
+) -> Result<Vec<Offer>, H::Error> {
+    let mut changes = changes.into_iter().peekable();
+    let Some(first) = changes.peek() else { return Ok(vec![]) };
+    let mut inbox = Inbox::read(host, &first.edit.record_type, types, own).await?;
+    changes.for_each(|change| _ = inbox.add(change));
+    Ok(inbox.offers())
+}
+
+/// The proposal that asks for the user's signature and makes exactly these changes.
+pub async fn equal<H: Host>(of: (&H, &KeyedTypes, &Name), changes: &[Change]) -> Result<Option<Offer>, H::Error> {
+    Ok(offers(of, changes).await?.into_iter().find(|offer| offer.asks_you && offer.rows.len() == changes.len()))
+}
+
+/// Takes out the records without a key that sign a proposal. Their changes do not tell holders, retention and files,
+/// so a sheet with those signs nothing. `with_signed` includes the proposals that were signed before.
+pub async fn take_offered<H: Host>(
+    (host, sheet, own): (&H, &Sheet, &Name),
+    changes: &mut Vec<Change>,
+    with_signed: bool,
+) -> Result<Vec<Offer>, H::Error> {
+    let is_plain = !sheet.is_private() && sheet.options.attachments.is_empty();
+    let waiting = changes.iter().filter(|change| is_plain && !change.waits_for.is_empty());
+    let mut found = offers((host, &KeyedTypes::new(), own), waiting).await?;
+    found.retain(|offer| offer.asks_you || with_signed);
+    let taken = BTreeSet::from_iter(found.iter().flat_map(|offer| offer.rows.clone()));
+    changes.retain(|change| !taken.contains(&change.row));
+    Ok(found)
+}
+
+/// Signs what others proposed at the same moment as these keyed changes. If both sides do, only one takes effect.
+pub async fn sign_crossed<H: Host>(
+    of @ (host, types, _): (&H, &KeyedTypes, &Name),
+    proposed: &[Vec<Change>],
+    sign: impl AsyncFn(&Offer) -> Result<(), H::Error>,
+) -> Result<(), H::Error> {
+    let is_shared = |edit: &Edit| edit.replaces.is_some() || types.get(&edit.record_type).is_some_and(|it| it.common);
+    if proposed.iter().flatten().any(|change| is_shared(&change.edit) && !change.is_break()) {
+        host.pause().await;
+        for offer in offers(of, proposed.iter().flatten()).await?.iter().filter(|offer| offer.asks_you) {
+            // The other proposal may have ended by now. The user's own stands anyway.
+            let _signed = sign(offer).await;
+        }
+    }
+    Ok(())
+}
+
+/// Those of each edit of a proposal. Empty if it does anything that rows cannot.
+fn forms(draft: &Draft, known @ Definitions { types, .. }: &Definitions<'_>) -> Vec<Forms> {
+    let (operation, author) = (&draft.body.operation, &draft.body.author.organisation);
+    let of_edit = |edit: &Edit| {
+        let as_row =
+            |rules: &KeyRules, steps| matching_row(rules, Some(&json!(edit.before)), json!(edit.content), steps);
+        let rules = types.get(&edit.record_type).filter(|rules| matching_of(rules, edit).is_some());
+        // The fields of other steps are not compared, so a break must leave them as they are.
+        let row = rules.filter(|rules| as_row(rules, true) == json!(edit.content)).map(|rules| as_row(rules, false));
+        row.map(|row| agreed(edit, row, known)).into_iter().chain([public(edit, author, known)]).collect::<Forms>()
+    };
+    match operation {
+        Operation::Record { record_type: Some(name), contents, documents } if documents.is_empty() => {
+            let is_keyed = types.contains_key(name);
+            contents.iter().filter(|_| !is_keyed).map(|it| of_edit(&Edit::create(name.clone(), it.clone()))).collect()
+        }
+        _ if operation.private_records().len() != draft.contents().len() => vec![],
+        _ => {
+            let private = operation.private_records().iter().zip(draft.contents());
+            let private =
+                private.map(|(record, it)| vec![held(record.clone(), Some(&it.record), &it.attachments, known)]);
+            operation.edits().iter().map(of_edit).chain(private).collect()
+        }
+    }
+}
+
+fn public(edit: &Edit, author: &Name, known @ Definitions { types, .. }: &Definitions<'_>) -> [u8; 32] {
+    let owner = types.get(&edit.record_type).filter(|it| !it.common).map(|_| edit.owner.as_ref().unwrap_or(author));
+    let rest = Edit { owner: owner.cloned(), content: None, ..edit.clone() };
+    fingerprint(&json!([rest, known.normal(&edit.record_type, json!(edit.content))]))
+}
+
+/// A corrected row takes no match step, and yet equals the break that has its terms.
+fn agreed(edit: &Edit, row: Value, known: &Definitions<'_>) -> [u8; 32] {
+    let row = known.normal(&edit.record_type, row);
+    let terms = edit.consent.as_ref().map(|consent| consent.after.terms);
+    fingerprint(&json!([edit.record_type, edit.replaces, edit.before, edit.documents, terms, row]))
+}
+
+/// The holders check `needs` and `deadline`, which depend on the author and the time.
+fn held(record: PrivateRecord, content: Option<&Content>, files: &[Attachment], known: &Definitions<'_>) -> [u8; 32] {
+    let content = record.record_type.as_ref().map(|of| known.normal(of, json!(content)));
+    let record = PrivateRecord { root: Hash::ZERO, needs: None, deadline: None, ..record };
+    fingerprint(&json!([record, content, files]))
+}
+
+/// Lists the wanted proposals that may have records of a type.
+async fn waiting<H: Host>(host: &H, of: &Name, is_wanted: impl Fn(&Value) -> bool) -> Result<Vec<Value>, H::Error> {
+    let may_have = |operation: &Value| operation.is_null() || operation.to_string().contains(&format!("\"{of}\""));
+    list(host, "/v1/proposals", |one| is_wanted(one) && may_have(&one["operation"])).await
+}
+
+/// Reads the signed bytes of listed proposals. `read` also gets whether the user is asked.
+async fn drafts<H: Host, T>(host: &H, listed: Vec<Value>, read: impl Fn(Draft, bool) -> T) -> Result<Vec<T>, H::Error> {
+    let fetch = async |listed: Value| -> Result<Option<T>, H::Error> {
+        let id = Hash::deserialize(&listed["id"]).map_err(|_| Error::Node("a proposal without an id"))?;
+        match host.get(&format!("/v1/proposals/{id}")).await {
+            Err(error) if error.is("not-found") => Ok(None),
+            whole => Ok(draft_of(&whole?).filter(|it| it.id == id).map(|it| read(it, listed["asks_you"] == true))),
+        }
+    };
+    let all: Vec<_> = stream::iter(listed).map(&fetch).buffered(UNDER_WAY).try_collect().await?;
+    Ok(all.into_iter().flatten().collect())
+}
+
+/// The id covers the network, which whoever signs must check.
+fn draft_of(whole: &Value) -> Option<Draft> {
+    let bytes = STANDARD.decode(whole["transaction"]["body"].as_str()?).ok()?;
+    let body: Body = codec::decode(&bytes, bytes.len()).ok()?;
+    let contents = private_rows(whole).map(|(_, it)| PrivateContent::deserialize(it).ok()).collect::<Option<_>>()?;
+    Draft::from_json(whole["transaction"].clone(), &body.network).ok()?.with_contents(contents).ok()
+}
+
+/// A party's row that differs from its record, and waits as a proposal.
+#[derive(Debug, Clone, Serialize)]
+pub struct Break {
+    pub proposal: Hash,
+    pub name: String,
+    pub author: Identity,
+    pub asks_you: bool,
+    /// From the ledger's terms to the proposed ones.
+    pub changes: Vec<FieldChange>,
+}
+
+pub async fn breaks<H: Host>(host: &H, of: &Name, rules: &KeyRules) -> Result<Vec<Break>, H::Error> {
+    let read = |Draft { id: proposal, body, .. }: Draft, asks_you| {
+        let describe = |edit: &Edit| {
+            matching_of(rules, edit).filter(|kind| *kind == Matching::Break && edit.record_type == *of)?;
+            let (name, before) = (edit.id(rules, &body.author.organisation).ok()?.name(), json!(edit.before));
+            let changes = changes(&before, &matching_row(rules, Some(&before), json!(edit.content), false));
+            Some(Break { proposal, name, author: body.author.clone(), asks_you, changes })
+        };
+        Vec::from_iter(body.operation.edits().iter().filter_map(describe))
+    };
+    Ok(drafts(host, waiting(host, of, |_| true).await?, read).await?.concat())
+}
+
+/// The user's earlier breaks that these changes correct. Until they are withdrawn, the other party can sign them.
+pub async fn outdated_breaks<H: Host>(
+    (host, types, user): (&H, &KeyedTypes, &Identity),
+    changes: &[Change],
+) -> Result<Vec<Withdrawal>, H::Error> {
+    let record = |edit: &Edit| fingerprint(&json!([edit.record_type, edit.replaces, edit.before]));
+    let content = |edit: &Edit| fingerprint(&json!(edit.content));
+    let reports = changes.iter().filter(|change| takes_step(change.matching));
+    let reports = BTreeMap::from_iter(reports.map(|change| (record(&change.edit), &change.edit)));
+    let Some(first) = reports.values().next() else { return Ok(vec![]) };
+    let read = |Draft { id: proposal, body, .. }: Draft, _: bool| {
+        let [edit] = body.operation.edits() else { return None };
+        matching_of(types.get(&edit.record_type)?, edit)?;
+        let is_outdated = body.author == *user && content(reports.get(&record(edit))?) != content(edit);
+        is_outdated.then(|| Withdrawal { proposal, user: user.clone(), replaced: false })
+    };
+    let listed = waiting(host, &first.record_type, |one| one["author"] == json!(user)).await?;
+    Ok(drafts(host, listed, read).await?.into_iter().flatten().collect())
+}
+
+/// A condition for each state in which records wait for a match.
+pub fn unmatched(rules: &KeyRules) -> Vec<String> {
+    let all = rules.match_steps().filter_map(|step| Some(format!("{}:eq:{}", rules.states.as_ref()?.field, step.from)));
+    BTreeSet::from_iter(all).into_iter().collect()
+}

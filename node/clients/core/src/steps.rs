@@ -1,0 +1,132 @@
+//! Takes a step for all selected records that balances cover. It is a load of rows with only a key and the new fields.
+
+use std::collections::BTreeMap;
+
+use minidlt_core::{content::Content, types::Name};
+use minidlt_rules::rows::{COMPARED_ROWS, Record, SheetRow};
+use serde::Deserialize;
+use serde_json::{Map, Value};
+
+use crate::{
+    error::{Error, Result, RowError},
+    host::{Host, escaped, for_each_item},
+    load::{IDLE_ROUNDS, Load, Sending, in_memory},
+    payments::{Payment, payments},
+    sheet::{Amend, Change, InputRow, Sheet},
+    survey::survey,
+};
+
+/// Limit: most records of one run, which are in memory.
+const MAX_RECORDS: usize = 200_000;
+
+#[derive(Debug, Clone, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct StepRun {
+    /// The state that the records get.
+    pub state: String,
+    /// Each is `FIELD:OP:VALUE`.
+    #[serde(rename = "where")]
+    pub conditions: Vec<String>,
+    /// Fields of the step, with their values.
+    pub set: Map<String, Value>,
+    /// Whether nothing is sent.
+    pub check: bool,
+    /// Whether other people's signatures are added to each transaction.
+    pub endorsers: bool,
+}
+
+#[derive(Debug, Clone, serde::Serialize)]
+pub struct StepReport<T, E = RowError> {
+    pub stepped: u64,
+    pub transactions: Vec<T>,
+    /// The records that were skipped, such as shortfalls.
+    pub errors: Vec<E>,
+    pub payments: Vec<Payment>,
+}
+
+impl StepRun {
+    /// `own` is the user's organisation. `progress` gets how many records are done, and of how many.
+    pub async fn run<H: Host, T>(
+        &self,
+        (host, mut sheet, own): (&H, Sheet, &Name),
+        commit: impl AsyncFn(&[Change]) -> Result<T, H::Error>,
+        mut progress: impl FnMut(u64, u64),
+    ) -> Result<StepReport<T>, H::Error> {
+        // Without `force`, a record could not return to an earlier state.
+        let options = &mut sheet.options;
+        (options.fields, options.amend, options.force) = (Some([].into()), Amend::All, true);
+        (options.signer, options.is_alone) = (None, !self.endorsers);
+        let (mut edits, mut transactions, mut idle) = (Vec::new(), Vec::new(), 0);
+        let errors = loop {
+            let (rows, mut errors, before) = (self.rows(host, &sheet).await?, Vec::new(), edits.len());
+            let mut plan = survey((host, &sheet), in_memory(&rows), |_, _, _| (), |error| errors.push(error)).await?;
+            errors.iter().for_each(|error| plan.open[error.row] = None);
+            let load = Load::new(host, sheet.clone(), || in_memory(&rows), plan);
+            if self.check {
+                for page in load.pages(usize::MAX) {
+                    edits.extend(load.changes(page?).await?.into_iter().map(|change| change.edit));
+                }
+                break errors;
+            }
+            let total = before as u64 + load.left();
+            let report = |part: &[Change], id| {
+                edits.extend(part.iter().map(|change| change.edit.clone()));
+                transactions.push(id);
+                progress(edits.len() as u64, total);
+            };
+            load.agree_on_secrets(&commit).await?;
+            let sending = Sending { most: COMPARED_ROWS, in_order: false, before_proposals: false };
+            let ended = load.run(sending, &commit, report).await;
+            idle = if edits.len() == before { idle + 1 } else { 0 };
+            match (ended, load.unsent.take().pop()) {
+                // Others have changed records or balances, so the plan is out of date.
+                (Err(error), _) if idle < IDLE_ROUNDS && (error.is_conflict() || matches!(error, Error::Row(_))) => {}
+                (Err(error), _) => return Err(error),
+                (_, Some(unsent)) => return Err(Error::Host { kind: String::new(), cause: unsent.cause }),
+                _ => break errors,
+            }
+        };
+        let payments = payments(&edits, own, own, &sheet.types()).map_err(Error::unfit)?;
+        Ok(StepReport { stepped: edits.len() as u64, transactions, errors, payments })
+    }
+
+    /// The records that have been unchanged longest come first.
+    async fn rows<H: Host>(&self, host: &H, sheet: &Sheet) -> Result<Vec<InputRow>, H::Error> {
+        let (name, rules, state) = (&sheet.record_type, &sheet.options.rules, &self.state);
+        let refused = |what: String| Error::<H::Error>::refused("bad-request", what);
+        let steps = Vec::from_iter(rules.steps().filter(|step| step.to == *state && step.from != *state));
+        let Some(states) = rules.states.as_ref().filter(|_| !steps.is_empty()) else {
+            return Err(refused(format!("type {name} has no step to '{state}'; choose a state from its definition")));
+        };
+        if let Some(field) = self.set.keys().find(|field| steps.iter().all(|step| !step.fields.contains(field))) {
+            return Err(refused(format!("the step to '{state}' does not set {field}; amend that field separately")));
+        }
+        let mut rows = BTreeMap::new();
+        for step in steps {
+            let mut path = format!("/v1/records/{name}?limit={COMPARED_ROWS}");
+            for condition in self.conditions.iter().chain([&format!("{}:eq:{}", states.field, step.from)]) {
+                path = format!("{path}&where={}", escaped(condition));
+            }
+            path += if sheet.is_private() { "&private=true" } else { "" };
+            let add = |listed: &Value| {
+                let record = Record::deserialize(listed).map_err(|_| Error::Node("a record that cannot be read"))?;
+                let mut row = self.set.clone();
+                row.retain(|field, _| step.fields.contains(field));
+                row.extend(rules.key.iter().map(|field| (field.clone(), listed["content"][field].clone())));
+                row.insert(states.field.clone(), state.as_str().into());
+                let (content, revision) = (Content::from_json(&row.into()), Some(record.revision));
+                // A condition also finds nested fields of that name.
+                if listed["content"][&states.field] == step.from {
+                    rows.insert(
+                        (record.height, record.name),
+                        SheetRow { content, revision, owner: Some(record.owner) },
+                    );
+                }
+                let too_many = || refused(format!("more than {MAX_RECORDS} records are selected; add a condition"));
+                if rows.len() > MAX_RECORDS { Err(too_many()) } else { Ok(()) }
+            };
+            for_each_item(host, (&path, "records"), add).await?;
+        }
+        Ok(rows.into_values().enumerate().map(|(number, given)| InputRow { number, given, is_tied: false }).collect())
+    }
+}

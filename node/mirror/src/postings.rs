@@ -1,0 +1,57 @@
+//! Movements as rows. Each has the balance after it, so the table only grows, and no database has to add decimals.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use minidlt_protocol::books::{Balance, BalanceId, OUTSTANDING, Transfer};
+use serde_json::json;
+
+use crate::{
+    database::Database,
+    error::{Fault, MirrorError},
+    links::Referrer,
+    row::{Place, SqlRow, cells_at},
+};
+
+/// The rows of `ledger_postings`. The database must have the earlier ones.
+pub async fn rows(database: &Database, referrers: &[Referrer]) -> Result<Vec<SqlRow>, MirrorError> {
+    let sides = referrers.iter().flat_map(|of| of.transfers.iter().flat_map(Transfer::sides).map(move |it| (of, it)));
+    let mut sides: Vec<_> = sides.filter(|(_, (id, ..))| id.account != OUTSTANDING).collect();
+    // As in execution, a transaction's credits come first.
+    sides.sort_by_key(|(of, (_, change, _))| (of.place, change.balance < change.reserved));
+    let Some((first, _)) = sides.first() else { return Ok(Vec::new()) };
+    let mut balances = balances_before(database, first.place, sides.iter().map(|(_, (id, ..))| id).collect()).await?;
+    let (transactions, mut rows) = (sides.chunk_by(|one, next| one.0.place == next.0.place), Vec::new());
+    for (ordinal, (of, (id, change, counterparty))) in transactions.flat_map(|sides| sides.iter().enumerate()) {
+        let after = balances.entry(id.clone()).or_default();
+        let edited = || database.fault(Fault::Edited(format!("a balance does not match block {}", of.place.0)));
+        *after = after.plus(*change).filter(|sum| sum.balance >= sum.reserved).ok_or_else(edited)?;
+        let cells = cells_at(of.place).plain(of.item).plain(ordinal).plain(&id.book).plain(&id.account);
+        let cells = cells.plain(&id.asset).optional(*counterparty).plain(change.balance).plain(change.reserved);
+        rows.push(cells.plain(after.balance).plain(after.reserved).plain(after.available()).row());
+    }
+    Ok(rows)
+}
+
+/// A copy that is being verified also has later rows.
+async fn balances_before(
+    database: &Database,
+    (height, position): Place,
+    ids: BTreeSet<&BalanceId>,
+) -> Result<BTreeMap<BalanceId, Balance>, MirrorError> {
+    let [balance, reserved] = ["balance_after", "reserved_after"].map(|column| {
+        format!(
+            "coalesce((select p.{column} from ledger_postings p where (p.height, p.position) < ({height}, {position})
+             and p.book = w.value ->> 0 and p.account = w.value ->> 1 and p.asset = w.value ->> 2
+             order by p.height desc, p.position desc, p.ordinal desc limit 1), '0')"
+        )
+    });
+    let select = format!("w.value ->> 0, w.value ->> 1, w.value ->> 2, {balance}, {reserved}");
+    let wanted = ids.iter().map(|id| json!([id.book, id.account, id.asset])).collect();
+    let mut balances = BTreeMap::new();
+    for row in &database.look_up(&select, wanted, "(select 1) once").await? {
+        let (book, account, asset) = (database.cell(row, 0)?, database.cell(row, 1)?, database.cell(row, 2)?);
+        let balance = Balance { balance: database.cell(row, 3)?, reserved: database.cell(row, 4)? };
+        balances.insert(BalanceId { book, account, asset }, balance);
+    }
+    Ok(balances)
+}

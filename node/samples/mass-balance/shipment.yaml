@@ -1,0 +1,23 @@
+# Dispatch reserves the weight. It changes hands when the receiver confirms.
+schema:
+  title: Shipment
+  type: object
+  properties:
+    number: {title: Number, type: string}
+    from: {title: From, type: string}
+    to: {title: To, type: string}
+    lot: {title: Lot, type: string}
+    kg: {title: Weight, type: number, exclusiveMinimum: 0, x-unit: kg}
+    status: {title: Status, type: string, enum: [dispatched, received]}
+  required: [number, from, to, lot, kg, status]
+  additionalProperties: false
+key: [number]
+references: {lot: lot}
+moves:
+  - {book: stock, asset: /lot, from: /from, to: /to, amount: /kg}
+states:
+  field: status
+  first: [dispatched]
+  pending: [dispatched]
+  posted: [received]
+  steps: [{from: dispatched, to: received, policy: {organisation_in: /to, role: submitter}}]

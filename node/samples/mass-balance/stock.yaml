@@ -1,0 +1,3 @@
+# Who has how many kilograms of each lot.
+decimals: 1
+assets: lot

@@ -1,0 +1,3 @@
+# Money that Northwind, the settlement bank, holds for the firms.
+decimals: 2
+issue: {organisation: Northwind, role: admin}

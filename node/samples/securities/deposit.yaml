@@ -1,0 +1,13 @@
+# The settlement bank credits money that it has received.
+schema:
+  title: Deposit
+  type: object
+  properties:
+    number: {title: Number, type: string}
+    account: {title: Account, type: string}
+    amount: {title: Amount, type: number, x-unit: USD}
+  required: [number, account, amount]
+  additionalProperties: false
+key: [number]
+moves:
+  - {book: cash, asset: USD, to: /account, amount: /amount}

@@ -1,0 +1,14 @@
+# A move without `from` issues, so the book's issuer must sign.
+schema:
+  title: Issue
+  type: object
+  properties:
+    number: {title: Number, type: string}
+    isin: {title: ISIN, type: string}
+    account: {title: Account, type: string}
+    quantity: {title: Quantity, type: integer}
+  required: [number, isin, account, quantity]
+  additionalProperties: false
+key: [number]
+moves:
+  - {book: shares, asset: /isin, to: /account, amount: /quantity}

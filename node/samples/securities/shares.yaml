@@ -1,0 +1,3 @@
+# Each ISIN is an asset.
+decimals: 0
+issue: {organisation: Depository, role: admin}

@@ -1,0 +1,33 @@
+# Seller and buyer each report a trade. Once their rows match, the depository settles it: delivery against payment.
+schema:
+  title: Trade
+  type: object
+  properties:
+    reference: {title: Reference, type: string}
+    date: {title: Date, type: string, format: date}
+    isin: {title: ISIN, type: string}
+    seller: {title: Seller, type: string}
+    buyer: {title: Buyer, type: string}
+    quantity: {title: Quantity, type: integer, minimum: 1}
+    price: {title: Price, type: number, x-unit: USD}
+    total: {title: Total, type: number, x-unit: USD}
+    status: {title: Status, type: string, enum: [reported, matched, settled]}
+  required: [reference, date, isin, seller, buyer, quantity, price, total]
+  additionalProperties: false
+key: [reference]
+common: true
+indexes: [date, status]
+checks:
+  - rule: self.total == round(self.quantity * self.price, 2)
+    message: The total must be quantity times price.
+    field: total
+moves:
+  - {book: shares, asset: /isin, from: /seller, to: /buyer, amount: /quantity}
+  - {book: cash, asset: USD, from: /buyer, to: /seller, amount: /total}
+states:
+  field: status
+  first: [reported]
+  posted: [settled]
+  steps:
+    - {from: reported, to: matched, match: true}
+    - {from: matched, to: settled, policy: {organisation: Depository, role: submitter}}

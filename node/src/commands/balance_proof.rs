@@ -1,0 +1,64 @@
+//! `minidlt balance proof`: fetches the proof of a balance, or of an account statement.
+
+use std::{io::Write as _, path::PathBuf};
+
+use minidlt_client::{
+    block_on,
+    proofs::statements::{Question, fetch},
+};
+use minidlt_protocol::{
+    calendar::{DAY_MILLIS, numbers},
+    types::{Name, Timestamp},
+};
+use minidlt_wire::BalanceProofQuery;
+
+use super::statement::{bound, told};
+use crate::{
+    failure::Failure,
+    flags::connect::ConnectNode,
+    say::{self, one_line},
+};
+
+/// Fetch the proof of a balance, or of an account statement
+///
+/// Anyone with the genesis file can verify it with `minidlt verify-receipt`. A time can be proven only once the ledger
+/// has a later block.
+#[derive(Debug, clap::Args)]
+pub struct ProofCommand {
+    #[command(flatten)]
+    connect: ConnectNode,
+    /// The book
+    book: Name,
+    /// The account, without its sub-accounts [default: the amount outstanding]
+    #[arg(long)]
+    account: Option<String>,
+    /// The asset, or the whole name of its record
+    #[arg(long)]
+    asset: String,
+    /// Prove the balance at this time; 2026-12-31 is the end of that day in UTC [default: the latest block]
+    #[arg(long, value_name = "TIME", value_parser = end, conflicts_with = "until")]
+    at: Option<Timestamp>,
+    /// Also prove all movements from this time or date on
+    #[arg(long, value_name = "TIME", value_parser = bound)]
+    since: Option<Timestamp>,
+    /// Also prove all movements up to and including this time or date
+    #[arg(long, value_name = "TIME", value_parser = end)]
+    until: Option<Timestamp>,
+    /// Write to this file
+    #[arg(long, value_name = "FILE")]
+    out: PathBuf,
+}
+
+impl ProofCommand {
+    pub fn run(self) -> Result<(), Failure> {
+        let Self { connect, book, account, asset, at, since, until, out } = self;
+        let (since, at) = (since.or(until.and(Some(Timestamp::from_millis(0)))), at.or(until));
+        let question = Question::Balance(BalanceProofQuery { account, asset, since, at });
+        let summary = block_on(async { fetch(connect.session()?, &book, &question, &out, &mut ()).await })?;
+        Ok(writeln!(say::lines(), "{}: {}", one_line(&out.display().to_string()), told(&summary))?)
+    }
+}
+
+fn end(text: &str) -> Result<Timestamp, String> {
+    Ok(bound(text)?.plus_millis(numbers(text, "0000-00-00").map_or(0, |_| DAY_MILLIS - 1)))
+}

@@ -1,0 +1,60 @@
+//! `minidlt book`: defines the books in which records move amounts.
+
+use std::path::PathBuf;
+
+use minidlt_protocol::{
+    governance::{Change, SetBook},
+    registry::{Book, EntryKey},
+    types::Name,
+};
+
+use crate::{
+    change::{author::Author, commit::needs_rules},
+    entries::{EntryAction, Kind},
+    failure::Failure,
+};
+
+/// Define and list books, which keep balances
+#[derive(Debug, clap::Args)]
+pub struct BookCommand {
+    #[command(subcommand)]
+    action: Action,
+}
+
+#[derive(Debug, clap::Subcommand)]
+enum Action {
+    Set(Box<Set>),
+    #[command(flatten)]
+    Entry(EntryAction),
+}
+
+/// Create a book, or change who issues in it
+#[derive(Debug, clap::Args)]
+struct Set {
+    #[command(flatten)]
+    author: Author,
+    /// The book's name
+    #[arg(value_name = "NAME")]
+    name: Name,
+    /// Read `decimals`, `issue`, `spend` and `assets` from this YAML file; only `issue` can be changed later
+    #[arg(long, value_name = "FILE")]
+    from: PathBuf,
+}
+
+impl BookCommand {
+    pub fn run(self) -> Result<(), Failure> {
+        let Set { author, name, from } = match self.action {
+            Action::Set(set) => *set,
+            Action::Entry(action) => return action.run(Kind::Book),
+        };
+        let book = minidlt_config::load_book(&from)?;
+        author.make(async |node| {
+            let rules = node.status().await?.rules.version;
+            if rules < Book::SINCE {
+                return Err(needs_rules("a book", Book::SINCE, rules));
+            }
+            let revision = node.revision(&EntryKey::Book(name.clone())).await?;
+            Ok(Change::SetBook(SetBook::new(name, revision, book)))
+        })
+    }
+}

@@ -1,0 +1,77 @@
+//! Takes a step for many records, as in a settlement run.
+
+use std::io::Write as _;
+
+use minidlt_client::{
+    ClientError, Progress as _,
+    api::record_types::{existing_type, fields},
+    counted,
+    keyed::{StepReport, StepRun, step_all},
+};
+use minidlt_networks::interrupt::Interrupts;
+use minidlt_protocol::types::Name;
+use serde_json::json;
+
+use super::{edit::assignment, list::doubt};
+use crate::{
+    failure::{Failure, Interruption},
+    flags::connect::ConnectNode,
+    progress::Meter,
+    say,
+};
+
+/// Move all records that can take a step to a state, as in a settlement run
+///
+/// Takes the oldest records first, as far as balances cover them, including records that fund each other. Lists the
+/// records that are left, and exits with 1 if there are any. It is safe to repeat, also after an interruption.
+#[derive(Debug, clap::Args)]
+pub struct Step {
+    #[command(flatten)]
+    connect: ConnectNode,
+    /// The record type
+    #[arg(value_name = "TYPE")]
+    record_type: Name,
+    /// The new state
+    state: String,
+    /// Top-level fields that the step sets, and their values
+    #[arg(value_name = "FIELD=VALUE", value_parser = assignment)]
+    values: Vec<(String, String)>,
+    /// Filter by a condition, where OP is eq, ge, gt, le or lt; if repeated, all must match
+    #[arg(long = "where", value_name = "FIELD:OP:VALUE")]
+    conditions: Vec<String>,
+    /// Show what would happen without signing anything
+    #[arg(long)]
+    check: bool,
+}
+
+impl Step {
+    pub async fn run(self) -> Result<(), Failure> {
+        let Self { connect, record_type, state, values, conditions, check } = self;
+        let session = connect.session()?;
+        let fields = fields(&existing_type(&session.first_alive().await?.0, &record_type).await?);
+        conditions.iter().filter_map(|condition| doubt(condition, &fields.names())).for_each(say::warn);
+        let mut run = StepRun { state, conditions, check, ..StepRun::default() };
+        for (field, text) in values {
+            let mut one = json!({});
+            fields.assign(&mut one, &field, &text).map_err(ClientError::Usage)?;
+            let unfit = || ClientError::Usage(format!("{field}: give a top-level field and its whole value"));
+            run.set.insert(field.clone(), one.get(&field).ok_or_else(unfit)?.clone());
+        }
+        let (mut progress, mut out) = (Meter::new("records"), say::out());
+        let ended =
+            Interrupts::listen()?.unless_told(step_all(&session, &record_type, &run, None, &mut progress)).await;
+        progress.finish();
+        let StepReport { stepped, errors, payments, .. } =
+            ended.map_err(|signal| Failure::interrupted(signal, Interruption(signal)))??;
+        payments.iter().for_each(|payment| say::note(&payment.text));
+        let done = format!("{} {}{}", counted(stepped, "record"), if check { "would be " } else { "" }, run.state);
+        let left = errors.iter().map(|(name, why)| format!("{record_type} {name}: {}", why.detail));
+        let printed = left.chain([done]).try_for_each(|line| writeln!(out, "{line}"));
+        let what = format!(
+            "{} cannot be {}; fix the causes, and repeat the command",
+            counted(errors.len(), "record"),
+            run.state
+        );
+        if errors.is_empty() { Ok(printed?) } else { Err(Failure::failed(ClientError::Usage(what))) }
+    }
+}

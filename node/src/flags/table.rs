@@ -1,0 +1,66 @@
+//! Where a table goes: to a terminal, a pipe, or a file.
+
+use std::{io::Write as _, path::PathBuf};
+
+use minidlt_client::{
+    counted,
+    export::{Format, Grid},
+};
+use minidlt_networks::interrupt::Interrupts;
+use serde_json::Value;
+
+use super::export;
+use crate::{
+    aligned_table,
+    failure::{Failure, Interruption},
+    say,
+};
+
+#[derive(Debug, clap::Args)]
+pub struct TableFlags {
+    /// Output format [default: a text table, or from the extension of --out]
+    #[arg(long, value_parser = export::format(), requires_if("xlsx", "out"))]
+    format: Option<Format>,
+    /// Write the result to this file, which must not exist
+    #[arg(long, value_name = "FILE")]
+    out: Option<PathBuf>,
+}
+
+impl TableFlags {
+    pub fn format(&self) -> Option<Format> {
+        self.format.or_else(|| self.out.as_deref().map(export::format_of))
+    }
+
+    /// `headings` are as for [`aligned_table::print`]. Only its owner can read a private file.
+    pub async fn write(
+        &self,
+        headings: Vec<(String, bool)>,
+        is_private: bool,
+        mut next: impl AsyncFnMut() -> Result<Option<Vec<Value>>, Failure>,
+    ) -> Result<(), Failure> {
+        let Some(format) = self.format() else { return aligned_table::print(headings, next).await };
+        let grid = Grid::new(format, &Vec::from_iter(headings.into_iter().map(|(name, _)| name)));
+        let Some(out) = &self.out else {
+            say::document(&grid.heading()?)?;
+            while let Some(row) = next().await? {
+                say::document(&grid.line(row)?)?;
+            }
+            return Ok(());
+        };
+        format.misfit(out).iter().for_each(say::warn);
+        let write = async {
+            let mut file = grid.begin_file(out)?;
+            if is_private {
+                file.only_for_owner();
+            }
+            while let Some(row) = next().await? {
+                grid.add(&mut file, row)?;
+            }
+            Ok::<_, Failure>(file.finish()?)
+        };
+        // A file that is not complete is removed when the work is dropped.
+        let written = Interrupts::listen()?.unless_told(write).await;
+        let count = written.unwrap_or_else(|signal| Err(Failure::interrupted(signal, Interruption(signal))))?;
+        Ok(writeln!(say::out(), "{} in {}", counted(count, "row"), out.display())?)
+    }
+}

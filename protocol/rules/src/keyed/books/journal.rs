@@ -1,0 +1,155 @@
+//! Gathers what the transactions of one block do to balances, and writes each balance once at the end.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{
+    moves::{Moves, Transfer},
+    table::{BalanceEntry, BalanceId, BookTable, Movement, OUTSTANDING},
+};
+use crate::{
+    keyed::{
+        edit::Edit,
+        entry::digest,
+        id::RecordId,
+        refusal::{EditRefusal, EditRefused},
+        revision::Moment,
+    },
+    postings::{Balance, Posting, PostingLog},
+    registry::{KeyRules, Registry},
+};
+use minidlt_core::{codec, decimal::Decimal, frontier::Frontier, types::Hash};
+use minidlt_state::{StateError, StateReader, Writes};
+
+/// A block makes several postings for a busier account, so that each is quick to read and to prove.
+pub const MAX_POSTING_MOVEMENTS: usize = 256;
+
+/// What one edit moved.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct RecordTransfers {
+    /// The position of the edit in its transaction, from 0.
+    pub index: usize,
+    pub record: RecordId,
+    /// The revision that it made.
+    pub revision: u64,
+    pub transfers: Vec<Transfer>,
+}
+
+impl RecordTransfers {
+    /// The links are those of the record before and after the edit.
+    pub fn of(
+        (index, edit): (usize, &Edit),
+        (id, rules): (&RecordId, &KeyRules),
+        [old, new]: &[Vec<RecordId>; 2],
+        registry: &Registry,
+    ) -> Result<Self, EditRefusal> {
+        let [before, after] = Moves::around(rules, id, edit)?;
+        let written = before.transfers.iter().chain(&after.transfers).take_while(|_| !old.is_empty());
+        let written: Vec<String> = written.map(|it| it.asset.clone()).collect();
+        let (before, after) = (before.linked(id, old, registry)?, after.linked(id, new, registry)?);
+        // Consent compares assets as they are written, so a name that changed its link would move amounts unsigned.
+        let mut meanings = BTreeMap::new();
+        for (name, Transfer { book, asset, .. }) in written.iter().zip(before.transfers.iter().chain(&after.transfers))
+        {
+            if meanings.insert((book, name), asset).is_some_and(|earlier| earlier != asset) {
+                return Err(EditRefusal::UnclearAsset(name.clone()));
+            }
+        }
+        let transfers = after.since(&before)?;
+        Ok(Self { index, record: id.clone(), revision: edit.replaces.unwrap_or(0).saturating_add(1), transfers })
+    }
+}
+
+/// The balances that a block has touched so far.
+#[derive(Debug, Clone, Default)]
+pub struct Journal(BTreeMap<BalanceId, OpenBalance>);
+
+#[derive(Debug, Clone, Default)]
+struct OpenBalance {
+    /// As it was before the block.
+    entry: Option<BalanceEntry>,
+    /// Each with the balance after it.
+    movements: Vec<(Movement, Balance)>,
+}
+
+impl OpenBalance {
+    fn balance(&self) -> Balance {
+        let opening = self.entry.as_ref().map(BalanceEntry::balance);
+        self.movements.last().map(|(_, after)| *after).or(opening).unwrap_or_default()
+    }
+}
+
+impl Journal {
+    /// `None` if the block has not touched it.
+    pub fn balance(&self, id: &BalanceId) -> Option<Balance> {
+        self.0.get(id).map(OpenBalance::balance)
+    }
+
+    /// Applies all moves of a transaction, or none. `table` has the balances before the block.
+    pub fn post<R: StateReader + ?Sized>(
+        &mut self,
+        (transaction, records): (Hash, &[RecordTransfers]),
+        table: &BookTable<'_, R>,
+        registry: &Registry,
+    ) -> Result<Result<(), EditRefused>, StateError> {
+        let sides =
+            records.iter().flat_map(|of| of.transfers.iter().flat_map(Transfer::sides).map(move |side| (side, of)));
+        let mut sides: Vec<_> = sides.collect();
+        // With credits first, a balance falls below zero only if it would end there.
+        sides.sort_by_key(|((_, change, _), _)| change.balance < change.reserved);
+        for (done, ((id, change, counterparty), of)) in sides.iter().enumerate() {
+            let open = match self.0.get_mut(id) {
+                Some(open) => open,
+                None => self.0.entry(id.clone()).or_insert(OpenBalance { entry: table.entry(id)?, movements: vec![] }),
+            };
+            let after = match changed(id, open.balance(), *change, registry) {
+                Ok(after) => after,
+                Err(refusal) => {
+                    for ((id, ..), _) in &sides[..done] {
+                        _ = self.0.get_mut(id).and_then(|open| open.movements.pop());
+                    }
+                    return Ok(Err(refusal.of(of.index, &of.record)));
+                }
+            };
+            let (RecordId { record_type, key, owner }, revision) = (of.record.clone(), of.revision);
+            let (Balance { balance: amount, reserved }, counterparty) = (*change, counterparty.cloned());
+            let movement = Movement { record_type, key, owner, revision, transaction, counterparty, amount, reserved };
+            open.movements.push((movement, after));
+        }
+        Ok(Ok(()))
+    }
+
+    pub fn write(self, Moment { created, height }: Moment, writes: &mut Writes) -> Result<(), StateError> {
+        for (id, OpenBalance { entry, movements }) in self.0 {
+            let frontier = entry.map_or(Some(Frontier::default()), |entry| entry.frontier());
+            let mut frontier = frontier.ok_or_else(|| StateError(format!("the entry of {id} lacks a hash")))?;
+            for chunk in movements.chunks(MAX_POSTING_MOVEMENTS) {
+                let encoded = codec::encode(&Vec::from_iter(chunk.iter().map(|(movement, _)| movement)));
+                let last = Posting {
+                    height,
+                    created,
+                    digest: digest(&encoded),
+                    balance: chunk.last().map(|(_, after)| *after),
+                };
+                id.append(&mut frontier, (last, encoded), writes);
+                let entry = BalanceEntry { last, count: frontier.count(), peaks: frontier.peaks().to_vec() };
+                writes.insert(id.key(), Some(codec::encode(&entry)));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The amount outstanding is the sum of all others. So only it can overflow, and only they can fall short.
+fn changed(id: &BalanceId, before: Balance, change: Balance, registry: &Registry) -> Result<Balance, EditRefusal> {
+    let fits = |amount: Decimal| registry.books.get(&id.book).is_some_and(|book| book.holds(amount));
+    match before.plus(change) {
+        Some(after) if id.account != OUTSTANDING && after.balance < after.reserved => {
+            Err(id.shortfall(before.available(), -change.available()))
+        }
+        Some(after) if id.account != OUTSTANDING || fits(after.balance) => Ok(after),
+        _ => Err(EditRefusal::Overflow(id.book.clone())),
+    }
+}

@@ -1,0 +1,25 @@
+//! Books: balances that are the sum of the moves of all current revisions. `protocol/docs/books.md` has the rules.
+//!
+//! ```text
+//! content ─▶ Moves ─ new − old ─▶ Transfer ─ for each side ─▶ Movement ─ for each block ─▶ Posting ─▶ BalanceEntry
+//! ```
+//!
+//! | module | holds |
+//! |---|---|
+//! | `table` | balances and their movements in a state, now or at an earlier moment |
+//! | `moves` | what a content moves, and what an edit changes of that |
+//! | `approval` | who must consent to an edit, and who must sign it |
+//! | `journal` | what a block does to balances |
+
+mod approval;
+mod journal;
+mod moves;
+mod table;
+
+pub(super) use self::approval::{Approval, keeps_terms, step};
+pub use self::{
+    journal::{Journal, MAX_POSTING_MOVEMENTS, RecordTransfers},
+    moves::{Moves, Transfer},
+    table::{BalanceEntry, BalanceId, BookTable, Funds, Movement, OUTSTANDING},
+};
+pub use crate::{postings::Balance, registry::organisation_of};

@@ -1,0 +1,245 @@
+//! What a content moves, and what an edit changes of that. Nothing here reads the state.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::table::{BalanceId, OUTSTANDING};
+use crate::{
+    keyed::{
+        edit::{Edit, in_place, keyed_type},
+        id::{MAX_RECORD_KEY_BYTES, RecordId, check_key, text_of},
+        refusal::EditRefusal,
+        revision::Revision,
+    },
+    postings::Balance,
+    registry::{KeyRules, MAX_RECORD_MOVES, Move, Phase, Registry, organisation_of, pointer_steps},
+};
+use minidlt_core::{codec::Json, content::Content, decimal::Decimal, types::Name};
+
+/// Room for a key with its owner.
+const VALUE_BYTES: usize = 2 * MAX_RECORD_KEY_BYTES;
+
+/// An amount that goes from one account to another.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Transfer {
+    pub book: Name,
+    pub asset: String,
+    /// Left out if the amount is issued.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub from: Option<String>,
+    /// Left out if the amount is consumed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub to: Option<String>,
+    /// Negative if it is taken back.
+    pub amount: Decimal,
+    /// The change of what the payer has reserved for it.
+    pub reserved: Decimal,
+}
+
+impl Transfer {
+    /// The balances that it changes, each with the change and the other account.
+    pub fn sides(&self) -> impl Iterator<Item = (BalanceId, Balance, Option<&String>)> {
+        let (from, to) = (self.from.as_ref(), self.to.as_ref());
+        let sides = [(from, -self.amount, self.reserved, to), (to, self.amount, Decimal::ZERO, from)];
+        sides.into_iter().filter_map(move |(account, amount, reserved, other)| {
+            let (account, balance) = account.map_or((OUTSTANDING, -amount), |account| (account.as_str(), amount));
+            let change = Balance { balance, reserved };
+            (change != Balance::default()).then(|| (BalanceId::new(&self.book, account, &self.asset), change, other))
+        })
+    }
+
+    pub(super) fn accounts(&self) -> impl Iterator<Item = &str> {
+        self.from.iter().chain(&self.to).map(String::as_str)
+    }
+}
+
+/// The moves that a content states, and what they do in its state.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Moves {
+    pub phase: Phase,
+    pub transfers: Vec<Transfer>,
+    /// The pointers that find nothing, each with its list. Their moves are left out. Empty unless it is idle.
+    pub missing: BTreeSet<(String, Option<String>)>,
+}
+
+impl Moves {
+    /// An asset that is another record is named as it is written.
+    pub fn of(rules: &KeyRules, id: &RecordId, content: &Content) -> Result<Self, EditRefusal> {
+        let record = in_place(content)?;
+        let phase =
+            rules.states.as_ref().map_or(Phase::Posted, |states| states.phase(&state_of(record, &states.field)));
+        let (mut moves, mut count) = (Self { phase, ..Self::default() }, 0);
+        for one in &rules.moves {
+            let shared = one.values().map(|value| find(record, value?));
+            let items = one.each.as_deref().map(|each| items(record, each)).transpose()?;
+            count += items.as_ref().map_or(1, Vec::len);
+            if count > MAX_RECORD_MOVES {
+                return Err(EditRefusal::TooManyMoves(MAX_RECORD_MOVES));
+            }
+            let Some(items) = items else {
+                moves.add(one, id, shared)?;
+                continue;
+            };
+            for item in items {
+                moves.add(one, id, std::array::from_fn(|at| find(item, one.values()[at]?).or(shared[at])))?;
+            }
+        }
+        Ok(moves)
+    }
+
+    /// Those before and after an edit by this organisation.
+    pub fn of_edit(rules: &KeyRules, edit: &Edit, author: &Name) -> Result<[Self; 2], EditRefusal> {
+        Self::around(rules, &edit.id(rules, author)?, edit)
+    }
+
+    pub(super) fn around(rules: &KeyRules, id: &RecordId, edit: &Edit) -> Result<[Self; 2], EditRefusal> {
+        let of =
+            |content: Option<&Content>| content.map_or(Ok(Self::default()), |content| Self::of(rules, id, content));
+        Ok([of(edit.before.as_ref())?, of(edit.content.as_ref())?])
+    }
+
+    /// What a revision adds to balances while it is current.
+    pub fn of_revision(id: &RecordId, revision: &Revision, registry: &Registry) -> Result<Self, EditRefusal> {
+        match keyed_type(&id.record_type, registry) {
+            Ok((_, rules)) if !revision.cancelled => {
+                Self::of(rules, id, &revision.content)?.linked(id, &revision.links, registry)
+            }
+            _ => Ok(Self::default()),
+        }
+    }
+
+    /// `found` is what the pointers among the [values](Move::values) lead to.
+    fn add(&mut self, one: &Move, id: &RecordId, found: [Option<Json<'_>>; 4]) -> Result<(), EditRefusal> {
+        match transfer(one, id, found) {
+            Err(EditRefusal::MoveField(pointer)) if self.phase == Phase::Idle => {
+                _ = self.missing.insert((pointer, one.each.clone()))
+            }
+            other => self.transfers.push(other?),
+        }
+        Ok(())
+    }
+
+    /// Gives the assets that are records their whole names, by the links of the record `id`.
+    pub(super) fn linked(
+        mut self,
+        id: &RecordId,
+        links: &[RecordId],
+        registry: &Registry,
+    ) -> Result<Self, EditRefusal> {
+        let mut named = BTreeMap::new();
+        for link in links {
+            named.insert((&link.record_type, link.name()), Some(link));
+            // A key with an `@` would change its meaning when an organisation of that name joins.
+            if link.owner.is_some() && !link.key.contains('@') {
+                named
+                    .entry((&link.record_type, link.key.clone()))
+                    .and_modify(|only| *only = None)
+                    .or_insert(Some(link));
+            }
+        }
+        for transfer in &mut self.transfers {
+            if let Some(assets) = referenced_type(transfer, id, registry) {
+                let link = named.get(&(assets, transfer.asset.clone())).copied().flatten();
+                transfer.asset = link.ok_or_else(|| EditRefusal::UnclearAsset(transfer.asset.clone()))?.name();
+            }
+        }
+        Ok(self)
+    }
+
+    /// What changes if these replace `before`, once for each book, asset, payer and receiver.
+    pub fn since(&self, before: &Self) -> Result<Vec<Transfer>, EditRefusal> {
+        let mut sums = BTreeMap::new();
+        for (moves, is_old) in [(before, true), (self, false)] {
+            for Transfer { book, asset, from, to, amount, .. } in &moves.transfers {
+                let (posted, reserved) = sums.entry((book, asset, from, to)).or_insert((Decimal::ZERO, Decimal::ZERO));
+                let sum = match moves.phase {
+                    Phase::Posted => posted,
+                    Phase::Pending if from.is_some() => reserved,
+                    _ => continue,
+                };
+                *sum = sum
+                    .checked_add(if is_old { -*amount } else { *amount })
+                    .map_err(|_| EditRefusal::Overflow(book.clone()))?;
+            }
+        }
+        let changed = sums.into_iter().filter(|(_, sums)| *sums != (Decimal::ZERO, Decimal::ZERO));
+        let changed = changed.map(|((book, asset, from, to), (amount, reserved))| {
+            let (book, asset, from, to) = (book.clone(), asset.clone(), from.clone(), to.clone());
+            Transfer { book, asset, from, to, amount, reserved }
+        });
+        Ok(changed.collect())
+    }
+
+    /// The organisations whose accounts they name.
+    pub fn parties(&self) -> BTreeSet<Name> {
+        self.transfers.iter().flat_map(Transfer::accounts).filter_map(organisation_of).collect()
+    }
+}
+
+/// The type of a transfer's asset, if that is another record than `id`.
+pub(super) fn referenced_type<'a>(transfer: &Transfer, id: &RecordId, registry: &'a Registry) -> Option<&'a Name> {
+    let assets = registry.books.get(&transfer.book)?.assets.as_ref();
+    assets.filter(|assets| **assets != id.record_type || transfer.asset != id.name())
+}
+
+/// Empty if it has none.
+pub(super) fn state_of(record: Json<'_>, field: &str) -> String {
+    record.member(field).and_then(|state| text_of(state).ok()).unwrap_or_default()
+}
+
+fn find<'a>(within: Json<'a>, pointer: &str) -> Option<Json<'a>> {
+    pointer_steps(pointer).try_fold(within, |value, step| value.member(&step))
+}
+
+fn items<'a>(record: Json<'a>, each: &str) -> Result<Vec<Json<'a>>, EditRefusal> {
+    let list = find(record, each).filter(|list| list.scalar() != Some(Value::Null));
+    let items = list.map(Json::flattened).unwrap_or_default();
+    if items.iter().any(|item| item.scalar().is_some()) { Err(EditRefusal::MoveList(each.into())) } else { Ok(items) }
+}
+
+fn transfer(
+    one: &Move,
+    id: &RecordId,
+    [asset, from, to, amount]: [Option<Json<'_>>; 4],
+) -> Result<Transfer, EditRefusal> {
+    let account = |value: Value| text(value).filter(|it| check_key(it).is_ok() && organisation_of(it).is_some());
+    let name = |value: Value| text(value).filter(|it| it.rsplitn(2, '@').all(|part| check_key(part).is_ok()));
+    let number = |value: Value| Decimal::try_from(&value).ok().filter(|amount| *amount >= Decimal::ZERO);
+    Ok(Transfer {
+        book: one.book.clone(),
+        amount: read(&one.amount, amount, number, EditRefusal::Amount)?,
+        asset: one.asset.as_ref().map_or_else(|| Ok(id.name()), |it| read(it, asset, name, EditRefusal::Asset))?,
+        from: one.from.as_ref().map(|it| read(it, from, account, EditRefusal::Account)).transpose()?,
+        to: one.to.as_ref().map(|it| read(it, to, account, EditRefusal::Account)).transpose()?,
+        reserved: Decimal::ZERO,
+    })
+}
+
+/// Reads a constant, or what a pointer has found.
+fn read<T>(
+    written: &str,
+    found: Option<Json<'_>>,
+    parse: impl Fn(Value) -> Option<T>,
+    invalid: fn(String) -> EditRefusal,
+) -> Result<T, EditRefusal> {
+    let value = match found {
+        _ if !written.starts_with('/') => Some(Value::from(written)),
+        Some(found) if found.as_bytes().len() > VALUE_BYTES => None,
+        found => found.map_or(Some(Value::Null), Json::scalar),
+    };
+    if value.as_ref().is_some_and(|value| value.is_null() || value == "") {
+        return Err(EditRefusal::MoveField(written.into()));
+    }
+    value.and_then(parse).ok_or_else(|| invalid(written.into()))
+}
+
+/// As in keys, the number 42 and the text `"42"` are the same.
+fn text(value: Value) -> Option<String> {
+    match value {
+        Value::String(text) => Some(text),
+        other => other.as_number().filter(|number| !number.is_f64()).map(ToString::to_string),
+    }
+}

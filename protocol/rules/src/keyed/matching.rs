@@ -1,0 +1,92 @@
+//! Matching: each party loads its own rows, and an equal row takes the step marked `match`. Like all comparing, this is
+//! advice, and no rule of blocks.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::{
+    books::{Moves, keeps_terms, step},
+    compare::{Comparison, Revisions, RowToCompare, Sheet, Verdict, json},
+    edit::Edit,
+    id::RecordId,
+    revision::Revision,
+};
+use crate::registry::{KeyRules, Step};
+use minidlt_core::content::Content;
+
+/// `match`: the row has the record's terms, and takes the match step. `break`: it has other terms, and takes the step if
+/// the other parties sign. `unmatched`: the record waits for another party's row.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+#[schemars(inline)]
+pub enum Matching {
+    Match,
+    Break,
+    Unmatched,
+}
+
+/// `None` unless the edit takes a match step.
+pub fn matching_of(rules: &KeyRules, edit: &Edit) -> Option<Matching> {
+    let step = step(rules, edit).filter(|step| step.is_match())?;
+    Some(if keeps_terms(rules, step, edit) { Matching::Match } else { Matching::Break })
+}
+
+/// A row with the state and the step fields of its record, so that only terms can differ. If it takes the match step, it
+/// gets the next state, and keeps that step's fields. A new row without a state gets the first one.
+pub fn matching_row(rules: &KeyRules, before: Option<&Value>, mut row: Value, takes_step: bool) -> Value {
+    let (Some(states), Some(members)) = (&rules.states, row.as_object_mut()) else { return row };
+    let Some(before) = before else {
+        let first = states.first.iter().find(|state| rules.match_steps().any(|step| step.from == **state));
+        members.entry(&states.field).or_insert(first.or(states.first.first()).cloned().into());
+        return row;
+    };
+    let step = match_step(rules, before).filter(|_| takes_step);
+    for field in rules.steps().flat_map(|step| &step.fields).chain([&states.field]) {
+        let counts = rules.moves.iter().any(|it| it.reads(field)) || step.is_some_and(|it| it.fields.contains(field));
+        if !(counts && members.contains_key(field)) {
+            members.remove(field);
+            members.extend(before.get(field).map(|value| (field.clone(), value.clone())));
+        }
+    }
+    members.extend(step.map(|step| (states.field.clone(), Value::from(step.to.as_str()))));
+    row
+}
+
+fn match_step<'a>(rules: &'a KeyRules, content: &Value) -> Option<&'a Step> {
+    let state = content.get(&rules.states.as_ref()?.field)?.as_str()?;
+    rules.match_steps().find(|step| step.from == state)
+}
+
+impl<T: Revisions> Sheet<'_, T> {
+    /// Compares a row as a party's report, and replaces its content by the [`matching_row`].
+    pub fn compare_matching(&self, row: &mut RowToCompare) -> Result<(Comparison, Option<Matching>), T::Error> {
+        let (name, _, rules) = self.record_type;
+        let applies = rules.match_steps().next().is_some() && row.revision.is_none() && !self.cancel;
+        let id = applies.then(|| Edit::create(name.clone(), row.content.clone()).id(rules, self.author));
+        let Some(Ok(id)) = id else { return Ok((self.compare(row)?, None)) };
+        let current = self.table.current(&id)?;
+        let before = current.as_ref().map(|current| json(&current.content));
+        let takes_step = current.is_some_and(|current| self.may_match(&id, &current));
+        let content = matching_row(rules, before.as_ref(), json(&row.content), takes_step);
+        row.content = Content::from_json(&content);
+        let compared = self.compare(row)?;
+        let matching = match_step(rules, before.as_ref().unwrap_or(&content)).and_then(|step| match compared.verdict {
+            Verdict::Changed(_) if takes_step => {
+                let differs = compared.changes.iter().any(|change| rules.is_term(&change.field, step));
+                Some(if differs { Matching::Break } else { Matching::Match })
+            }
+            Verdict::New(_) | Verdict::Unchanged => Some(Matching::Unmatched),
+            _ => None,
+        });
+        Ok((compared, matching))
+    }
+
+    /// Whether the author is a party that has not consented, or all parties have.
+    fn may_match(&self, id: &RecordId, current: &Revision) -> bool {
+        let mut open = Moves::of(self.record_type.2, id, &current.content).unwrap_or_default().parties();
+        let is_party = open.contains(self.author);
+        open.retain(|party| !current.consent.iter().any(|consent| consent.parties.contains(party)));
+        is_party && !current.cancelled && (open.is_empty() || open.contains(self.author))
+    }
+}

@@ -1,0 +1,161 @@
+//! What a compared row would do to balances, and the consent that its edit should state. It is advice, and no rule of
+//! blocks.
+
+use std::collections::BTreeMap;
+
+use super::{
+    apply::Failure,
+    books::{Approval, Balance, BalanceId, BookTable, Funds, OUTSTANDING, RecordTransfers, Transfer},
+    compare::{Comparison, RowToCompare, Sheet, Verdict, json},
+    consent::Demand,
+    edit::{Edit, EditConsent, RecordConsent, keyed_type},
+    id::RecordId,
+    links::{EarlierLinks, references, resolve},
+    refusal::EditRefusal,
+    revision::{Moment, Revision},
+    table::{RecordTable, split_name},
+};
+use crate::registry::{KeyRules, Policy, Registry, SignerRole};
+use minidlt_core::{
+    content::Content,
+    types::{Identity, Name},
+};
+use minidlt_state::{StateError, StateReader};
+
+/// About what a transfer and its funds add to an answer.
+const TRANSFER_BYTES: usize = 512;
+
+/// Empty unless a row is new or changed, and its type has moves.
+#[derive(Debug, Default)]
+pub struct Preview {
+    pub consent: Option<Box<EditConsent>>,
+    pub transfers: Vec<Transfer>,
+    pub funds: Vec<Funds>,
+}
+
+impl Preview {
+    /// Why the row would fail if no other row funded it.
+    pub fn shortfall(&self) -> Option<EditRefusal> {
+        let short = self.funds.iter().find(|funds| funds.available < -funds.change)?;
+        Some(short.id().shortfall(short.available, -short.change))
+    }
+
+    /// Also adds to `demands` what the moves need.
+    fn of<R: StateReader + ?Sized>(
+        (edit, id): (&Edit, &RecordId),
+        current: Option<&Revision>,
+        (author, demands): (&Identity, &mut Vec<Demand>),
+        (reader, moment): (&R, Moment),
+        registry: &Registry,
+    ) -> Result<Self, Failure<EditRefusal>> {
+        let Ok((of, rules)) = keyed_type(&edit.record_type, registry) else { return Ok(Self::default()) };
+        let before = current.and_then(|current| current.consent.as_deref().cloned());
+        let approval = Approval::of((edit, id), before.as_ref(), (of, rules), &author.organisation, registry)?;
+        let after = RecordConsent { terms: of.terms, parties: consenting(&approval, author, demands, registry) };
+        demands.extend(approval.with_consent(&after)?.into_iter().map(|needed| Demand::of(edit, needed)));
+
+        let old = current.map(|current| current.links.clone()).unwrap_or_default();
+        let new = links(
+            &RecordTable::at(reader, moment),
+            (edit, rules),
+            (edit.owner(&author.organisation), old.as_slice()),
+            registry,
+        )?;
+        let transfers = RecordTransfers::of((0, edit), (id, rules), &[old, new], registry)?.transfers;
+        let (mut changes, mut funds) = (BTreeMap::<BalanceId, Balance>::new(), Vec::new());
+        for (id, change, _) in transfers.iter().flat_map(Transfer::sides).filter(|(id, ..)| id.account != OUTSTANDING) {
+            let sum = changes.entry(id.clone()).or_default();
+            *sum = sum.plus(change).ok_or(EditRefusal::Overflow(id.book))?;
+        }
+        for (id, change) in changes {
+            let (available, change) = (BookTable::at(reader, moment).balance(&id)?.available(), change.available());
+            funds.push(Funds { book: id.book, account: id.account, asset: id.asset, available, change });
+        }
+        Ok(Self { consent: Some(EditConsent { before, after }.into()), transfers, funds })
+    }
+}
+
+impl<T> Sheet<'_, T> {
+    /// Completes the verdict on a row: its moves may refuse it, or need more signatures.
+    pub fn preview<R: StateReader + ?Sized>(
+        &self,
+        (row, compared): (&RowToCompare, &mut Comparison),
+        author: &Identity,
+        state: (&R, Moment),
+    ) -> Result<Preview, StateError> {
+        let (name, _, rules) = self.record_type;
+        let id = compared.id.as_ref().filter(|_| !rules.moves.is_empty());
+        let (Some(id), Verdict::New(demands) | Verdict::Changed(demands)) = (id, &mut compared.verdict) else {
+            return Ok(Preview::default());
+        };
+        let mut edit = Edit::create(name.clone(), row.content.clone());
+        if let Some(current) = &compared.current {
+            let mut content = json(&current.content).as_object().cloned().unwrap_or_default();
+            for change in &compared.changes {
+                content.remove(&change.field);
+                content.extend(change.to.clone().map(|to| (change.field.clone(), to)));
+            }
+            edit = current.edit(name.clone(), (!self.cancel).then(|| Content::from_json(&content.into())));
+        }
+        match Preview::of((&edit, id), compared.current.as_ref(), (author, demands), state, self.registry) {
+            Ok(preview) => {
+                compared.read += preview.transfers.len() * TRANSFER_BYTES;
+                Ok(preview)
+            }
+            Err(Failure::State(error)) => Err(error),
+            Err(Failure::Edit(refusal)) => {
+                compared.verdict = Verdict::Refused(refusal);
+                Ok(Preview::default())
+            }
+        }
+    }
+}
+
+impl From<EditRefusal> for Failure<EditRefusal> {
+    fn from(refusal: EditRefusal) -> Self {
+        Self::Edit(refusal)
+    }
+}
+
+/// The parties that must consent, and those for which it takes no further signature.
+fn consenting(approval: &Approval, author: &Identity, demands: &[Demand], registry: &Registry) -> Vec<Name> {
+    let signs = |party: &Name, role: SignerRole| {
+        let mut policies =
+            demands.iter().map(|it| &it.policy).chain(approval.policies.iter().map(|(_, policy)| policy));
+        (*party == author.organisation && registry.has_role(author, role))
+            || policies.any(|it| requires(it, party, role))
+    };
+    let parties = approval.parties.iter();
+    let parties = parties.filter(|(party, roles)| {
+        approval.required.contains(*party) || roles.iter().all(|role| signs(party, (*role).into()))
+    });
+    parties.map(|(party, _)| party.clone()).collect()
+}
+
+/// Whether a policy cannot be met without this signature.
+fn requires(policy: &Policy, party: &Name, role: SignerRole) -> bool {
+    match policy.role() {
+        Some(asked) => asked == role && policy.organisations().any(|it| it == party),
+        None => policy.parts().iter().filter(|part| !requires(part, party, role)).count() < policy.least(),
+    }
+}
+
+/// The links after an edit. A record that is not there yet is taken to be the owner's: another row may bring it.
+fn links<R: StateReader + ?Sized>(
+    table: &RecordTable<'_, R>,
+    (edit, rules): (&Edit, &KeyRules),
+    (owner, old): (&Name, &[RecordId]),
+    registry: &Registry,
+) -> Result<Vec<RecordId>, StateError> {
+    let (kept, mut links) = (EarlierLinks::of(rules, edit, old), Vec::new());
+    for (field, target, name) in edit.content.iter().flat_map(|content| references(rules, content).unwrap_or_default())
+    {
+        let Ok((_, of_target)) = keyed_type(target, registry) else { continue };
+        let (key, named_owner) = split_name(&name, of_target, registry);
+        let awaited = RecordId::new(target, of_target, key.into(), named_owner.as_ref().unwrap_or(owner));
+        links.extend(resolve(table, [(field, target, name)], owner, &kept, None, registry)?.unwrap_or(vec![awaited]));
+    }
+    links.sort_unstable();
+    links.dedup();
+    Ok(links)
+}

@@ -1,0 +1,73 @@
+//! The entry of a book, which holds balances.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{DefinitionError, Policy, PolicyError, Registry, Role};
+use minidlt_core::{
+    decimal::Decimal,
+    types::{Name, RulesVersion},
+};
+
+/// Limit: most books of a network.
+pub const MAX_BOOKS: usize = 256;
+/// Limit: most `decimals` of a book.
+pub const MAX_BOOK_DECIMALS: u32 = 18;
+/// Limit: most digits of an amount in a book, including all its `decimals`.
+pub const MAX_BOOK_DIGITS: u32 = 32;
+
+/// A book: the balances of accounts, for each asset.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Book {
+    /// Most digits after the point. Never changes.
+    pub decimals: u32,
+    /// Who must sign to issue an amount. Optional with `assets`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub issue: Option<Policy>,
+    /// The role that signs for a payer. Never changes.
+    #[serde(default = "Book::default_spend")]
+    pub spend: Role,
+    /// The type whose records are its assets. If left out, any text is one. Never changes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub assets: Option<Name>,
+    #[serde(default)]
+    pub revision: u64,
+}
+
+impl Book {
+    pub const SINCE: RulesVersion = RulesVersion::FOURTH;
+
+    pub(crate) fn default_spend() -> Role {
+        Role::Submitter
+    }
+
+    /// Whether it can hold this amount. The limit leaves room to add up all moves of a block.
+    pub fn holds(&self, amount: Decimal) -> bool {
+        amount.to_units(self.decimals).is_some_and(|units| units < 10_i128.pow(MAX_BOOK_DIGITS))
+    }
+
+    /// Checks it as the book `name`.
+    pub fn check_definition(&self, name: &Name, registry: &Registry) -> Result<(), DefinitionError> {
+        let before = registry.books.get(name).unwrap_or(self);
+        let asset_type = self.assets.as_ref().and_then(|assets| registry.record_types.get_key_value(assets));
+        if self.decimals > MAX_BOOK_DECIMALS {
+            Err(DefinitionError::Decimals(MAX_BOOK_DECIMALS))
+        } else if (before.decimals, before.spend, &before.assets) != (self.decimals, self.spend, &self.assets) {
+            Err(DefinitionError::OtherBook)
+        } else if self.issue.is_none() && (self.assets.is_none() || before.issue.is_some()) {
+            Err(DefinitionError::NoIssuer)
+        } else if let Some((assets, found)) = asset_type
+            && !found.moves().iter().any(|it| it.book == *name)
+        {
+            Err(DefinitionError::AssetType(assets.clone()))
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Checks `issue` when it is set. It is no invariant, or an issuer could never be removed from the network.
+    pub fn check_policy(&self, registry: &Registry) -> Result<(), PolicyError> {
+        self.issue.iter().try_for_each(|policy| policy.check(false).and_then(|()| policy.check_meetable(registry)))
+    }
+}

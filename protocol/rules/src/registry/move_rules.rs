@@ -1,0 +1,118 @@
+//! Which moves a type may have, and what of them never changes. A balance is the sum over existing records, so no change
+//! of a type may alter what one of them moves.
+
+use super::{
+    Book, DefinitionError, KeyRules, MAX_FIELD_BYTES, MAX_TYPE_MOVES, Move, Policy, RecordType, Registry, SignerRole,
+    States,
+    moves::{organisation_of, points_into},
+};
+use minidlt_core::{codec::clip, decimal::Decimal, types::Name};
+
+impl RecordType {
+    /// Its `terms` if it replaces `before`. The schema counts because it gives the values in checks their types.
+    pub fn terms_after(&self, before: &Self) -> u64 {
+        let are_same = (&self.policy, &self.keyed, &self.checks) == (&before.policy, &before.keyed, &before.checks)
+            && (self.schema == before.schema || !self.has_checks());
+        before.terms + u64::from(!are_same && !self.moves().is_empty())
+    }
+
+    pub(super) fn check_moves(
+        &self,
+        name: &Name,
+        rules: &KeyRules,
+        registry: &Registry,
+    ) -> Result<(), DefinitionError> {
+        let (before, count) = (registry.record_types.get(name).and_then(|it| it.keyed.as_ref()), rules.moves.len());
+        if before.is_some_and(|before| before.moves != rules.moves || (count > 0 && !keeps_meaning(before, rules))) {
+            return Err(DefinitionError::OtherMoves);
+        }
+        match &rules.states {
+            _ if count == 0 && rules.uses_books() => Err(DefinitionError::NoMoves),
+            _ if count == 0 => Ok(()),
+            _ if count > MAX_TYPE_MOVES => {
+                Err(DefinitionError::Count { list: "moves", count, least: 0, most: MAX_TYPE_MOVES })
+            }
+            _ if rules.private.is_some() => Err(DefinitionError::PrivateMoves),
+            _ if rules.match_steps().next().is_some() && !rules.common => Err(DefinitionError::MatchKey),
+            Some(states) if states.posted.is_empty() => Err(DefinitionError::NothingPosted),
+            _ => rules.moves.iter().try_for_each(|one| self.check_move(one, (name, rules), registry)),
+        }
+    }
+
+    fn check_move(
+        &self,
+        one: &Move,
+        (name, rules): (&Name, &KeyRules),
+        registry: &Registry,
+    ) -> Result<(), DefinitionError> {
+        let book = registry.books.get(&one.book).ok_or_else(|| DefinitionError::UnknownBook(one.book.clone()))?;
+        check_values(one, book, registry)?;
+        if (one.from.is_none() && one.to.is_none()) || rules.states.iter().any(|states| one.reads(&states.field)) {
+            return Err(DefinitionError::MoveForm);
+        }
+        let refers =
+            |asset: &str| one.fields(asset).iter().any(|field| rules.references.get(field) == book.assets.as_ref());
+        match (&book.assets, &one.asset) {
+            (None, Some(_)) => Ok(()),
+            (Some(_), Some(asset)) if one.from.is_some() && refers(asset) => Ok(()),
+            (Some(assets), Some(_)) => Err(DefinitionError::RecordAsset(assets.clone())),
+            (Some(assets), None) if assets == name => {
+                let is_limited = one.from.is_some() || book.issue.is_some() || self.limits_issue(one, rules);
+                if is_limited { Ok(()) } else { Err(DefinitionError::OpenAmount) }
+            }
+            (_, None) => Err(DefinitionError::NoAsset(one.book.clone())),
+        }
+    }
+
+    /// Whether each field that decides the amount is fixed, or changes only with a countersignature.
+    fn limits_issue(&self, one: &Move, rules: &KeyRules) -> bool {
+        let to_amend = rules.amend.as_ref().map_or(1 + self.policy.as_ref().map_or(0, parties), parties);
+        one.each.iter().chain([&one.amount]).filter(|value| value.starts_with('/')).all(|pointer| {
+            let is_among = |fields: &[String]| fields.iter().any(|field| points_into(pointer, field));
+            let mut steps = rules.steps().filter(|step| is_among(&step.fields));
+            is_among(&rules.fixed)
+                || (to_amend > 1
+                    && steps.all(|step| step.policy.as_ref().map_or(!step.is_match(), |it| parties(it) > 1)))
+        })
+    }
+}
+
+/// The fewest parties whose people meet a policy. An organisation that the record cannot choose counts as two.
+fn parties(policy: &Policy) -> usize {
+    match policy.role() {
+        Some(SignerRole::Node(_)) => 0,
+        Some(SignerRole::User(_)) => 2 - usize::from(policy.looks_into_records()),
+        None => {
+            let mut parts: Vec<usize> = policy.parts().iter().map(parties).collect();
+            parts.sort_unstable();
+            parts.iter().take(policy.least()).sum()
+        }
+    }
+}
+
+/// No state may be dropped, or a second change could bring it back with another meaning.
+fn keeps_meaning(before: &KeyRules, after: &KeyRules) -> bool {
+    let keeps_states = |old: &States, new: &States| {
+        old.field == new.field
+            && old.names().all(|state| new.names().any(|it| it == state) && new.phase(state) == old.phase(state))
+    };
+    let mut assets = before.moves.iter().flat_map(|one| one.fields(one.asset.as_deref().unwrap_or_default()));
+    assets.all(|field| before.references.get(&field) == after.references.get(&field))
+        && match (&before.states, &after.states) {
+            (Some(old), Some(new)) => keeps_states(old, new),
+            (old, new) => old == new,
+        }
+}
+
+fn check_values(one: &Move, book: &Book, registry: &Registry) -> Result<(), DefinitionError> {
+    let is_valid = |list: &str, value: &str| match list {
+        _ if !(1..=MAX_FIELD_BYTES).contains(&value.len()) || value.contains(char::is_control) => false,
+        _ if value.starts_with('/') => true,
+        "from" | "to" => organisation_of(value).is_some_and(|name| registry.organisations.contains_key(&name)),
+        "amount" => value.parse().is_ok_and(|amount: Decimal| amount > Decimal::ZERO && book.holds(amount)),
+        _ => list == "asset",
+    };
+    let values = ["asset", "from", "to", "amount"].into_iter().zip(one.values()).chain([("each", one.each.as_deref())]);
+    let invalid = values.filter_map(|(list, value)| Some((list, value?))).find(|(list, value)| !is_valid(list, value));
+    invalid.map_or(Ok(()), |(list, value)| Err(DefinitionError::MoveValue { list, entry: clip(value) }))
+}

@@ -52,6 +52,7 @@ fn add_trade(world: &World, keyed: Value) {
             checks: vec![],
             compiled: Default::default(),
             tally_since: None,
+            terms: 0,
         };
         Arc::make_mut(registry).put(Entry::RecordType("trade".parse().unwrap(), trade));
     });

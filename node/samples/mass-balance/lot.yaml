@@ -21,7 +21,7 @@ schema:
   additionalProperties: false
 key: [number]
 policy: {organisation_in: /producer, role: submitter}
-fixed: [producer, product, kg]
+fixed: [producer, product, kg, inputs]
 references: {inputs.lot: lot}
 checks:
   - rule: self.producer == 'Farm' || self.kg <= self.inputs.map(i, i.used).sum()

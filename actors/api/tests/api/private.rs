@@ -65,6 +65,7 @@ async fn private_record_must_fit_its_type_although_its_content_is_here() {
             checks: vec![],
             compiled: Default::default(),
             tally_since: None,
+            terms: 0,
         };
         let registry = Arc::make_mut(registry);
         registry.rules = RulesVersion::SECOND;

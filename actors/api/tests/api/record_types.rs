@@ -34,6 +34,7 @@ fn publish(node: &Node, standing: MemberStatus) {
             checks: vec![],
             compiled: Default::default(),
             tally_since: None,
+            terms: 0,
         };
         Arc::make_mut(registry).put(Entry::RecordType("trade".parse().unwrap(), trade));
     });

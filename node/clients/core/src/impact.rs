@@ -107,7 +107,7 @@ impl Impact {
 }
 
 /// If no step leaves a record's state: whether the type knows that state, and the state.
-fn dead_end<'a>(States { field, first, steps }: &States, content: &'a Value) -> Option<(bool, &'a Value)> {
+fn dead_end<'a>(States { field, first, steps, .. }: &States, content: &'a Value) -> Option<(bool, &'a Value)> {
     let state = content.get(field).filter(|state| steps.iter().all(|step| **state != step.from))?;
     Some((first.iter().chain(steps.iter().map(|step| &step.to)).any(|known| state == known), state))
 }

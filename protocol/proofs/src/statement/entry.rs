@@ -10,7 +10,10 @@ use minidlt_core::{
     private::Attachment,
     types::{Hash, Height, Identity, Name, Timestamp},
 };
-use minidlt_rules::{books::{Balance, Movement}, keyed::RecordId};
+use minidlt_rules::{
+    books::{Balance, Movement},
+    keyed::RecordId,
+};
 
 /// What a statement lists: entries, or the movements of a balance.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

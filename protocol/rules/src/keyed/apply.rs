@@ -173,7 +173,8 @@ impl<R: StateReader + ?Sized> Journal<'_, R> {
         if let Some((current, before)) = current.as_ref().zip(edit.before.as_ref())
             && !(*owner == current.owner
                 && consented == current.consent.as_deref()
-                && are_same(before, &current.content))
+                && are_same(before, &current.content)
+                && !self.hides_links(edit, before, &current.content))
         {
             return Err(EditRefusal::OtherContent(current.revision));
         }
@@ -197,6 +198,15 @@ impl<R: StateReader + ?Sized> Journal<'_, R> {
             previous,
             consent: edit.consent.as_ref().map(|consent| consent.after.clone().into()),
         })
+    }
+
+    /// `7.0` equals `7`, but is no key. With it in `before`, all references would count as new, and be resolved again.
+    fn hides_links(&self, edit: &Edit, before: &Content, current: &Content) -> bool {
+        let registry = self.origin.registry;
+        let hides = |rules| references(rules, before).is_err() && references(rules, current).is_ok();
+        registry.rules >= RulesVersion::FOURTH
+            && before != current
+            && keyed_type(&edit.record_type, registry).is_ok_and(|(_, rules)| hides(rules))
     }
 
     fn table(&self) -> RecordTable<'_, R> {

@@ -166,7 +166,8 @@ impl<'a> Candidate<'a> {
         match failure.kind {
             _ if self.step_fields.is_empty() || self.step_fields.iter().any(is_cause) => false,
             FailureKind::MissingValue if self.step_fit().is_some() => true,
-            FailureKind::MissingValue | FailureKind::WrongType if check.step.is_none() => {
+            // Checks with `oldSelf` never ran on a new record, so their failure says nothing about its age.
+            FailureKind::MissingValue | FailureKind::WrongType if check.step.is_none() && !check.rule.uses().old => {
                 input.old.is_none_or(|content| {
                     let unchanged = Input { record: Record { content, ..input.record }, ..input };
                     check.rule.evaluate(&unchanged, fuel).result.is_err_and(|same| *same == *failure)

@@ -110,6 +110,7 @@ fn private_record_that_nobody_can_hold_is_refused() {
             checks: vec![],
             compiled: Default::default(),
             tally_since: None,
+            terms: 0,
         };
         let mut registry = good.clone();
         registry.put(Entry::RecordType(name("trade"), trade));

@@ -196,7 +196,9 @@ fn old_records_take_their_steps_and_can_be_cancelled() {
     let mut food = orders(&["true"]);
     assert_eq!(food.commit(FARM, vec![order(json!({"total": 5, "lines": vec![json!({"price": 1}); 30]}))]), "ok");
     let pay = || json!({"status": "paid", "paid": 5});
-    let later = [SUM, "oldSelf.status == 'draft' || self.note == oldSelf.note"];
+    change_type(&mut food, "order", |set| set["checks"] = checks(&["oldSelf.note == 'approved'"]));
+    assert_eq!(amend(&food, pay()), "check-missing-value", "leaving a field out is no way around it");
+    let later = [SUM, "self.status == 'draft' || self.note != ''"];
     change_type(&mut food, "order", |set| set["checks"] = checks(&later));
     assert_eq!([amend(&food, pay()), amend(&food, json!({"note": "x"}))], ["ok", "check-failed"]);
     change_type(&mut food, "order", |set| set["keyed"]["states"] = states(&["self.note != ''"]));
@@ -227,6 +229,17 @@ fn old_records_take_their_steps_and_can_be_cancelled() {
     third.rules = RulesVersion::THIRD;
     assert_eq!(food.check(FARM, step.clone()).unwrap().check_rules(&third).unwrap_err().kind(), "record-does-not-fit");
     assert_eq!(execute(&mut food, FARM, step), "ok");
+}
+
+#[test]
+fn old_content_in_another_spelling_cannot_free_its_links() {
+    let mut food = orders(&["true"]);
+    change_type(&mut food, "lot", |set| set["schema"] = json!(true));
+    change_type(&mut food, "order", |set| set["schema"] = json!(true));
+    assert_eq!(food.commit(FARM, vec![create("lot", json!({"number": 7})), order(json!({"lot": 7}))]), "ok");
+    let honest = food.set("order", ORDER, json!({"note": "x"}));
+    let forged = Edit { before: order(json!({"lot": 7.0})).content, ..honest.clone() };
+    assert_eq!([honest, forged].map(|edit| code(&food, vec![edit])), ["ok", "other-content"]);
 }
 
 #[test]

@@ -169,6 +169,7 @@ fn waiting_records_are_judged_anew_when_other_rules_come_in_force() {
             checks: vec![],
             compiled: Default::default(),
             tally_since: None,
+            terms: 0,
         },
     ));
     let mut second = first.clone();

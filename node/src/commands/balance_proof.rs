@@ -29,9 +29,12 @@ pub struct ProofCommand {
     connect: ConnectNode,
     /// The book
     book: Name,
-    /// The account, without its sub-accounts [default: the amount outstanding]
+    /// The account, without its sub-accounts [default: your organisation]
     #[arg(long)]
     account: Option<String>,
+    /// Prove what was issued less what was consumed, instead of an account
+    #[arg(long, conflicts_with = "account")]
+    outstanding: bool,
     /// The asset, or the whole name of its record
     #[arg(long)]
     asset: String,
@@ -51,10 +54,14 @@ pub struct ProofCommand {
 
 impl ProofCommand {
     pub fn run(self) -> Result<(), Failure> {
-        let Self { connect, book, account, asset, at, since, until, out } = self;
+        let Self { connect, book, account, outstanding, asset, at, since, until, out } = self;
         let (since, at) = (since.or(until.and(Some(Timestamp::from_millis(0)))), at.or(until));
-        let question = Question::Balance(BalanceProofQuery { account, asset, since, at });
-        let summary = block_on(async { fetch(connect.session()?, &book, &question, &out, &mut ()).await })?;
+        let summary = block_on(async {
+            let session = connect.session()?;
+            let account = account.or_else(|| (!outstanding).then(|| session.user.identity.organisation.to_string()));
+            let question = Question::Balance(BalanceProofQuery { account, asset, since, at });
+            fetch(session, &book, &question, &out, &mut ()).await
+        })?;
         Ok(writeln!(say::lines(), "{}: {}", one_line(&out.display().to_string()), told(&summary))?)
     }
 }

@@ -42,6 +42,9 @@ pub struct Offer {
     pub rows: Vec<usize>,
     /// If not, the user's organisation has signed it already.
     pub asks_you: bool,
+    /// Its edits that take a match step, by row. Such an edit may pay at once, where the row alone would not.
+    #[serde(skip)]
+    pub matches: BTreeMap<usize, Edit>,
 }
 
 /// What it takes to compare contents by value.
@@ -89,8 +92,12 @@ impl<'a> Inbox<'a> {
             found => found?,
         };
         let known = Definitions { types, of: of.clone(), formats: Formats::of(&found["value"]["schema"]) };
-        let read =
-            |draft: Draft, asks_you| (Offer { proposal: draft.id, rows: vec![], asks_you }, forms(&draft, &known));
+        let is_match = |edit: &Edit| types.get(&edit.record_type).is_some_and(|it| takes_step(matching_of(it, edit)));
+        let read = |draft: Draft, asks_you| {
+            // By their positions, until the rows are known.
+            let matches = draft.body.operation.edits().iter().cloned().enumerate().filter(|(_, edit)| is_match(edit));
+            (Offer { proposal: draft.id, rows: vec![], asks_you, matches: matches.collect() }, forms(&draft, &known))
+        };
         let proposals = drafts(host, listed, read).await?;
         let rows = proposals.iter().flat_map(|(_, edits)| edits).flatten().map(|form| (*form, vec![])).collect();
         Ok(Self { known, own, proposals, rows })
@@ -114,11 +121,13 @@ impl<'a> Inbox<'a> {
         let mut used = BTreeSet::<usize>::new();
         let fill = |(mut offer, edits): (Offer, Vec<Forms>)| {
             let mut rows = BTreeSet::<usize>::new();
-            for forms in edits {
-                forms
+            let mut matches = std::mem::take(&mut offer.matches);
+            for (at, forms) in edits.into_iter().enumerate() {
+                let row = forms
                     .iter()
                     .flat_map(|form| &self.rows[form])
                     .find(|row| !used.contains(*row) && rows.insert(**row))?;
+                offer.matches.extend(matches.remove(&at).map(|edit| (*row, edit)));
             }
             offer.rows.extend(&rows);
             used.extend(rows);

@@ -231,7 +231,9 @@ async fn preview(job: &Job, rows: &[InputRow]) -> Result<Value, Failure> {
     changes.iter().for_each(|change| shown[change.row]["edit"] = json!(change.edit));
     changes.retain(|change| !errors.contains_key(&change.row));
     let (own, offered) = (&job.author.organisation, plan.offered());
-    let payments = payments(changes.iter().map(|change| &change.edit), own, own, &job.sheet.types());
+    let matches: BTreeMap<_, _> = plan.offers.iter().flat_map(|offer| &offer.matches).collect();
+    let edits = changes.iter().map(|change| matches.get(&change.row).copied().unwrap_or(&change.edit));
+    let payments = payments(edits, own, own, &job.sheet.types());
     let payments = payments.map_err(Error::<RequestId>::unfit)?;
     changes.retain(|change| !offered.contains(&change.row));
     let waiting = by_parties(changes).into_iter().filter(|batch| waits_for(batch).is_some()).flatten().collect();

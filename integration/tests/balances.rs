@@ -245,7 +245,7 @@ fn bad_rows_move_nothing(market: &Market) {
     market.run(HARBOUR, "balance list bonds", 1, &["bonds"]);
     let file = "{schema: {properties: {id: {}}}, key: [id], moves: [{book: bonds, asset: A, to: Baltic, amount: 1}]}";
     fs::write(market.0.directory.path().join("gift.yaml"), file).expect("written");
-    market.run(DEPOSITORY, "record-type set gift --from gift.yaml --propose", 1, &["'bonds', which does not exist"]);
+    market.run(DEPOSITORY, "record-type set gift --from gift.yaml --propose", 2, &["'bonds', which does not exist"]);
     assert_eq!(market.holdings("shares"), OPENING);
 }
 

@@ -65,7 +65,10 @@ impl Market {
             }
             genesis.record_types.insert("fee".parse().expect("a name"), serde_json::from_value(fee).expect("a type"));
         });
-        (0..3).for_each(|node| cluster.configure(node, "log_level: debug\n"));
+        for path in (0..3).map(|node| cluster.node(node).join("config.yaml")) {
+            let settings = fs::read_to_string(&path).expect("settings");
+            fs::write(path, settings.replace("log_level: info", "log_level: debug")).expect("written");
+        }
         cluster.start_all();
         Self { cluster, is_private }
     }

@@ -574,7 +574,7 @@ fn genesis_errors_name_the_file() {
             "x: 1".to_owned(),
             "D/genesis.yaml: unknown field `x`, expected one of `network`, `created`, `rules`, \
              `consensus`, `timeouts`, `synchronise`, `organisations`, `nodes`, `users`, `policies`, `record_types`, \
-             `predecessor`; correct the YAML",
+             `books`, `predecessor`; correct the YAML",
         ),
     ];
     for (text, expected) in table {

@@ -191,6 +191,123 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/books": {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** All books */
+        get: operations["listBooks"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/books/{book}": {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** One entry, or the proof of it */
+        get: operations["getBook"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/books/{book}/balances": {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Balances, as they are or as they were */
+        get: operations["listBalances"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/books/{book}/history": {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Who changed it since genesis */
+        get: operations["getBookHistory"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/books/{book}/movements": {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The statement of an account, for one asset */
+        get: operations["listMovements"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/books/{book}/proof": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The proof of a balance */
+        get: operations["getBalanceProof"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/certified-blocks": {
         parameters: {
             query?: never;
@@ -1621,6 +1738,37 @@ export interface components {
             login: components["schemas"]["NewLogin"];
             token: string;
         };
+        AccountBalance: {
+            /** @description Empty for the amount outstanding. */
+            account: string;
+            asset: string;
+            /** @description The rest of the balance. */
+            available: string;
+            /** @description An exact decimal number. */
+            balance: string;
+            /** @description The part of the balance that pending records hold. */
+            reserved: string;
+        };
+        /** @description A line of an account's statement. */
+        AccountMovement: {
+            /** @description The balance after it. */
+            after: components["schemas"]["Balance"];
+            /** @description The change of the balance. */
+            amount: string;
+            /** @description The other account. Left out if the amount was issued or consumed. */
+            counterparty?: string;
+            /** @description The time of its block. */
+            created: components["schemas"]["Time"];
+            height: number;
+            key: string;
+            /** @description Left out if the type's keys are common. */
+            owner?: components["schemas"]["Name"];
+            /** @description The change of the reserved amount. */
+            reserved: string;
+            revision: number;
+            transaction: components["schemas"]["Hash"];
+            type: components["schemas"]["Name"];
+        };
         /** @description What a node saw in the last hours. */
         Activity: {
             /** @description The time that a sample is about, in seconds. */
@@ -1684,6 +1832,22 @@ export interface components {
             height: number;
             reason: string;
         };
+        /** @description What an account has of an asset, or a change of that. */
+        Balance: {
+            /** @description An exact decimal number. */
+            balance: string;
+            /** @description The part of the balance that pending records hold. */
+            reserved: string;
+        };
+        /** @description A page of balances. */
+        Balances: {
+            balances: components["schemas"]["AccountBalance"][];
+            /** @description Those of the book. */
+            decimals: number;
+            height: number;
+            /** @description Null on the last page. */
+            next: string | null;
+        };
         /** @description A private record of a batch. */
         BatchRecord: {
             /** @description The files that belong to it. */
@@ -1740,6 +1904,31 @@ export interface components {
             /** @description The `from` of the next page; null on the last one. */
             next: number | null;
         };
+        /** @description A book: the balances of accounts, for each asset. */
+        Book: {
+            /** @description The type whose records are its assets. If left out, any text is one. Never changes. */
+            assets?: components["schemas"]["Name"];
+            /** @description Most digits after the point. Never changes. */
+            decimals: number;
+            /** @description Who must sign to issue an amount. Optional with `assets`. */
+            issue?: components["schemas"]["Policy"];
+            /** @description In lists. */
+            name?: components["schemas"]["Name"];
+            revision: number;
+            /** @description The role that signs for a payer. Never changes. */
+            spend: components["schemas"]["UserRole"];
+        };
+        /** @description An entry of the state, as the last header certifies it. */
+        BookAtHeight: {
+            /** @description The block after which it was so: the one before the last. */
+            height: number;
+            /** @description Its key in the state, such as `user/trader@Org01`. */
+            key: string;
+            value: components["schemas"]["Book"];
+        };
+        Books: {
+            books: (components["schemas"]["Book"] & Record<string, unknown>)[];
+        };
         /** @description A call of a contract's function. */
         Call: {
             /** @description Null if it is left out. */
@@ -1792,6 +1981,7 @@ export interface components {
             enrol_node?: components["schemas"]["EnrolNode"];
             enrol_user?: components["schemas"]["EnrolUser"];
             remove_organisation?: components["schemas"]["RemoveOrganisation"];
+            set_book?: components["schemas"]["SetBook"];
             set_policy?: components["schemas"]["SetPolicy"];
             set_record_type?: components["schemas"]["SetRecordType"];
         };
@@ -1841,6 +2031,15 @@ export interface components {
             /** @description The `after` of the next page; null on the last one. */
             next: string | null;
         };
+        /** @description A condition that records must meet. From version 4 of the rules on. */
+        Check: {
+            /** @description The field to correct: `total`, or `lines.price`. If left out, it is taken from the rule. */
+            field?: string;
+            /** @description Shown if a record fails it. */
+            message?: string;
+            /** @description An expression in a subset of CEL, such as `self.due >= self.issued`. */
+            rule: string;
+        };
         /** @description The signature of one validator in a certificate. */
         CommitSignature: {
             signature: components["schemas"]["Signature"];
@@ -1866,12 +2065,21 @@ export interface components {
             awaits?: string[];
             /** @description How it differs from the record. */
             changes?: components["schemas"]["FieldChange"][];
+            /** @description In a type with moves, for `new` and `changed`: what the edit must have as `consent`. */
+            consent?: components["schemas"]["EditConsent"];
             /** @description For `changed`: the revision that an edit replaces. */
             current?: components["schemas"]["KeyedRecord"];
             /** @description Like `awaits`, but the sheet need not have these rows: without them, the keys mean other organisations' records. If it has one, commit that before this row, or with it. */
             follows?: string[];
+            /** @description The accounts that it would change. */
+            funds?: components["schemas"]["Funds"][];
             /** @description For `changed`: the fields in which the row only spells the record's amounts or times differently. The edit must keep the values of `current` there. */
             kept?: string[];
+            /**
+             * @description `match`: the row has the record's terms, and takes the match step. `break`: it has other terms, and takes the step if the other parties sign. `unmatched`: the record waits for another party's row.
+             * @enum {string}
+             */
+            matching?: "match" | "break" | "unmatched";
             /** @description The name of its record; null if it has no proper key. Two rows with one name are a fault of the sheet. */
             name: string | null;
             /** @description For `new` and `changed`: the signatures that would help besides the caller's. Rows with the same are for the same parties. */
@@ -1882,11 +2090,15 @@ export interface components {
             private?: components["schemas"]["PrivateFields"];
             /** @description For `refused`: why. */
             refusal?: components["schemas"]["Refusal"];
+            /** @description Why it would fail unless another row funds it. */
+            shortfall?: components["schemas"]["Refusal"];
             /**
              * @description `new`: there is no such record. `changed`: the record differs. `refused`: the row cannot be loaded. The others are passed over. `unchanged`: the record has this content. `outdated`: the row is as it was exported, and the record has changed since. `cancelled`: the record had this content when it was cancelled.
              * @enum {string}
              */
             status: "new" | "changed" | "unchanged" | "outdated" | "cancelled" | "refused";
+            /** @description What the edit would post or reserve. */
+            transfers?: components["schemas"]["Transfer"][];
             /** @description The people who must sign it, in words: `a submitter of Retailer`. Unless this is empty, the row must be proposed. Peers sign by themselves. */
             waits_for: string;
         };
@@ -2088,6 +2300,8 @@ export interface components {
         Edit: {
             /** @description The content of that revision. */
             before?: unknown;
+            /** @description Only in a type with moves, which requires it. Comparing a row gives it. */
+            consent?: components["schemas"]["EditConsent"];
             /** @description The whole new content. */
             content?: unknown;
             /** @description Files that it adds to the record, which all members get. */
@@ -2097,6 +2311,11 @@ export interface components {
             /** @description The current revision. The first is 1. */
             replaces?: number;
             type: components["schemas"]["Name"];
+        };
+        EditConsent: {
+            after: components["schemas"]["RecordConsent"];
+            /** @description That of the revision that the edit replaces. */
+            before?: components["schemas"]["RecordConsent"];
         };
         EnableContract: {
             name: components["schemas"]["Name"];
@@ -2279,8 +2498,22 @@ export interface components {
             to: number;
             transactions: components["schemas"]["FoundTransaction"][];
         };
+        /** @description What an account has available, and what a row would change of that. */
+        Funds: {
+            account: string;
+            asset: string;
+            /** @description An exact decimal number. */
+            available: string;
+            book: components["schemas"]["Name"];
+            /** @description An exact decimal number. */
+            change: string;
+        };
         /** @description The content of block 0: YAML in `genesis.yaml`, CBOR in the digest. */
         Genesis: {
+            /** @description The books with which the network begins. From version 4 of the rules on. */
+            books?: {
+                [key: string]: components["schemas"]["Book"];
+            };
             /**
              * @description The consensus mode of a network. It determines the quorum. `bft`: More than two thirds of the validators. `full-consent`: All validators.
              * @enum {string}
@@ -2413,6 +2646,8 @@ export interface components {
             cancelled: boolean;
             /** @description What differs from the revision before. Empty for the first, and if the caller's organisation did not get that one. */
             changes: components["schemas"]["FieldChange"][];
+            /** @description Only in a type with moves. */
+            consent?: components["schemas"]["RecordConsent"];
             /** @description Any JSON. */
             content: unknown;
             /** @description The time of its block. */
@@ -2533,6 +2768,8 @@ export interface components {
             fixed?: string[];
             /** @description The fields that make the key. Each holds text or a whole number. Never changes. */
             key: string[];
+            /** @description What its records move in books. Never changes. From version 4 of the rules on. */
+            moves?: components["schemas"]["Move"][];
             /** @description Makes its new records private. It is never removed. From version 4 of the rules on. */
             private?: components["schemas"]["Privacy"];
             /** @description Fields that name records, each with the type of these. */
@@ -2547,6 +2784,8 @@ export interface components {
             author: components["schemas"]["Identity"];
             /** @description A cancellation keeps the content. */
             cancelled: boolean;
+            /** @description Only in a type with moves. */
+            consent?: components["schemas"]["RecordConsent"];
             /** @description Any JSON. */
             content: unknown;
             /** @description The time of its block. */
@@ -2582,6 +2821,7 @@ export interface components {
         };
         /** @description A record type without its schema, which may be large. */
         ListedRecordType: {
+            checks?: components["schemas"]["Check"][];
             indexes?: string[];
             /** @description Left out if its records have no key. */
             keyed?: components["schemas"]["KeyRules"];
@@ -2627,6 +2867,30 @@ export interface components {
             hash: components["schemas"]["Hash"];
             /** @description The work to compile it, in units of about a microsecond. */
             work: number;
+        };
+        /** @description An amount that each record moves. A value is a constant, or a JSON pointer such as `/quantity`. */
+        Move: {
+            amount: string;
+            /** @description If left out, the record itself. */
+            asset?: string;
+            book: components["schemas"]["Name"];
+            /** @description A pointer to a list. Each item makes a move, whose pointers are looked up in the item, then in the record. */
+            each?: string;
+            /** @description The account that pays: `ORGANISATION` or `ORGANISATION/NAME`. If left out, the amount is issued. */
+            from?: string;
+            /** @description The account that receives. If left out, the amount is consumed. */
+            to?: string;
+        };
+        /** @description A page of an account's statement. `opening` and `closing` are those of the whole period. */
+        Movements: {
+            closing: components["schemas"]["Balance"];
+            /** @description Those of the book. */
+            decimals: number;
+            height: number;
+            movements: components["schemas"]["AccountMovement"][];
+            /** @description Null on the last page. */
+            next: string | null;
+            opening: components["schemas"]["Balance"];
         };
         /** @description The name of a node, user, organisation, network or policy: 1 to 64 of `A-Z a-z 0-9 . _ -`, starting with a letter or digit. So it is safe in a file name, a URL and the subject of a certificate. */
         Name: string;
@@ -2920,6 +3184,8 @@ export interface components {
         PrivateFields: {
             /** @description The files that the content must repeat for a joining holder. The node has them. */
             attachments?: components["schemas"]["Attachment"][];
+            /** @description Only if a check stops holding within about a day, because all members see it. */
+            deadline?: components["schemas"]["Time"];
             first_holders?: components["schemas"]["Name"][];
             /** @description This and the rest come only if the request has `private`. */
             holders?: components["schemas"]["Name"][];
@@ -2928,10 +3194,14 @@ export interface components {
             keyed?: components["schemas"]["PrivateEdit"];
             leaving?: components["schemas"]["Name"][];
             needs?: components["schemas"]["Policy"];
+            /** @description The `deadline` of a transaction that waits for people, and lives for up to 14 days. */
+            proposal_deadline?: components["schemas"]["Time"];
             readers?: components["schemas"]["Name"][];
         };
         /** @description A private record as it is on the ledger. */
         PrivateRecord: {
+            /** @description Its transaction expires at this time at the latest, because a check of its type holds only until then. */
+            deadline?: components["schemas"]["Time"];
             /** @description The holders of the first revision, if they differ from `holders`. */
             first_holders?: components["schemas"]["Name"][];
             /** @description The organisations that hold the content, each once and in order. The author's is one of them. */
@@ -3054,6 +3324,13 @@ export interface components {
             transaction: string;
             /** @description The changes of validators up to the next block, the oldest first. */
             voter_changes?: components["schemas"]["VoterChange"][];
+        };
+        /** @description Who has agreed to the terms of a record with moves. */
+        RecordConsent: {
+            /** @description Sorted. */
+            parties: components["schemas"]["Name"][];
+            /** @description The `terms` that its type had then. */
+            terms: number;
         };
         /** @description A record was created, amended or cancelled. */
         RecordEvent: {
@@ -3191,6 +3468,8 @@ export interface components {
         };
         /** @description A record type with the number of its changes. */
         RecordType: {
+            /** @description Conditions that its records must meet. */
+            checks?: components["schemas"]["Check"][];
             /** @description Fields that every node indexes. */
             indexes?: string[];
             /** @description Left out if its records have no key. */
@@ -3204,6 +3483,8 @@ export interface components {
             standing?: components["schemas"]["Standing"];
             /** @description Since when it has a tally, so that statements can be made; 0 if it always had. Left out if it has none. */
             tally_since?: components["schemas"]["Time"];
+            /** @description With moves: how often the rules that parties consent to have changed. */
+            terms?: number;
         };
         /** @description An entry of the state, as the last header certifies it. */
         RecordTypeAtHeight: {
@@ -3320,6 +3601,8 @@ export interface components {
             holders?: components["schemas"]["Name"][];
             /** @description Allow a row to bring an earlier revision back, to have a suspicious key, or to be public although the caller's organisation holds a private record with its key. A whole row with its `revision` is then taken exactly as it is written. */
             insist: boolean;
+            /** @description In a type with a match step: ignore the state and the step fields of rows without `revision`, and let a party's row take that step. */
+            matching?: boolean;
             /** @description The client understands holders for each row. Private records are then found by their keys, and new ones get the holders that their type names. */
             private?: boolean;
             rows: components["schemas"]["SheetRow"][];
@@ -3362,6 +3645,16 @@ export interface components {
             state: "active" | "unconfirmed" | "unknown" | "refused";
             user: components["schemas"]["Identity"] | null;
         };
+        /** @description A new book, or another `issue` for an existing one. From version 4 of the rules on. */
+        SetBook: {
+            assets?: components["schemas"]["Name"];
+            decimals: number;
+            issue?: components["schemas"]["Policy"];
+            name: components["schemas"]["Name"];
+            /** @description The current revision of the book. Left out if the book is new. */
+            revision?: number;
+            spend: components["schemas"]["UserRole"];
+        };
         /** @description A new policy, or a new rule for an existing one. */
         SetPolicy: {
             name: components["schemas"]["Name"];
@@ -3371,6 +3664,8 @@ export interface components {
         };
         /** @description A new record type, or a replacement for a whole type: fields that are left out are not kept. */
         SetRecordType: {
+            /** @description Conditions that its records must meet; leave it out if there are none. From version 4 of the rules on. */
+            checks?: components["schemas"]["Check"][];
             /** @description Fields that every node indexes; leave it out if there are none. From version 3 of the rules on. */
             indexes?: string[];
             /** @description Gives its records a key. From version 3 of the rules on. */
@@ -3523,6 +3818,10 @@ export interface components {
             field: string;
             /** @description The values that a new record may have. */
             first: string[];
+            /** @description The states in which moves reserve the payer's amount. */
+            pending?: string[];
+            /** @description The states in which moves count. */
+            posted?: string[];
             steps: components["schemas"]["Step"][];
         };
         /** @description A node's status. */
@@ -3560,11 +3859,15 @@ export interface components {
         };
         /** @description A change of state that is allowed. */
         Step: {
+            /** @description Conditions for taking it. From version 4 of the rules on. */
+            checks?: components["schemas"]["Check"][];
             /** @description Whether documents or attachments may be added with it, by the same signatures. From version 4 of the rules on. */
             documents?: boolean;
             /** @description Fields at the top level that may change with it, by the same signatures. */
             fields?: string[];
             from: string;
+            /** @description Whether it is signed by the parties of the moves that have not consented yet. */
+            match?: boolean;
             /** @description Who must sign it. If left out, the same as for an amendment. */
             policy?: components["schemas"]["Policy"];
             to: string;
@@ -3654,6 +3957,19 @@ export interface components {
             result?: components["schemas"]["Result"];
             signature: components["schemas"]["Signature"];
         };
+        /** @description An amount that goes from one account to another. */
+        Transfer: {
+            /** @description Negative if it is taken back. */
+            amount: string;
+            asset: string;
+            book: components["schemas"]["Name"];
+            /** @description Left out if the amount is issued. */
+            from?: string;
+            /** @description The change of what the payer has reserved for it. */
+            reserved: string;
+            /** @description Left out if the amount is consumed. */
+            to?: string;
+        };
         TwoProposals: {
             first: components["schemas"]["SignedProposal"];
             second: components["schemas"]["SignedProposal"];
@@ -3664,6 +3980,7 @@ export interface components {
         };
         /** @description A record type in a genesis. The fields are those of `set_record_type`. */
         TypeDefinition: {
+            checks?: components["schemas"]["Check"][];
             indexes?: string[];
             keyed?: components["schemas"]["KeyRules"];
             policy?: components["schemas"]["Policy"];
@@ -3928,6 +4245,8 @@ export interface components {
 }
 export type AcceptRecordType = components['schemas']['AcceptRecordType'];
 export type Acceptance = components['schemas']['Acceptance'];
+export type AccountBalance = components['schemas']['AccountBalance'];
+export type AccountMovement = components['schemas']['AccountMovement'];
 export type Activity = components['schemas']['Activity'];
 export type ActivitySample = components['schemas']['ActivitySample'];
 export type AddOrganisation = components['schemas']['AddOrganisation'];
@@ -3937,11 +4256,16 @@ export type Assertion = components['schemas']['Assertion'];
 export type Attachment = components['schemas']['Attachment'];
 export type BackupDirectory = components['schemas']['BackupDirectory'];
 export type BadBlock = components['schemas']['BadBlock'];
+export type Balance = components['schemas']['Balance'];
+export type Balances = components['schemas']['Balances'];
 export type BatchRecord = components['schemas']['BatchRecord'];
 export type Block = components['schemas']['Block'];
 export type BlockHash = components['schemas']['BlockHash'];
 export type BlockIds = components['schemas']['BlockIds'];
 export type Blocks = components['schemas']['Blocks'];
+export type Book = components['schemas']['Book'];
+export type BookAtHeight = components['schemas']['BookAtHeight'];
+export type Books = components['schemas']['Books'];
 export type Call = components['schemas']['Call'];
 export type Caller = components['schemas']['Caller'];
 export type Certificate = components['schemas']['Certificate'];
@@ -3954,6 +4278,7 @@ export type ChangeOperation = components['schemas']['ChangeOperation'];
 export type ChangeOrganisation = components['schemas']['ChangeOrganisation'];
 export type ChangeUser = components['schemas']['ChangeUser'];
 export type Changes = components['schemas']['Changes'];
+export type Check = components['schemas']['Check'];
 export type CommitSignature = components['schemas']['CommitSignature'];
 export type Committed = components['schemas']['Committed'];
 export type ComparedRow = components['schemas']['ComparedRow'];
@@ -3977,6 +4302,7 @@ export type DisplayNames = components['schemas']['DisplayNames'];
 export type Document = components['schemas']['Document'];
 export type Dumped = components['schemas']['Dumped'];
 export type Edit = components['schemas']['Edit'];
+export type EditConsent = components['schemas']['EditConsent'];
 export type EnableContract = components['schemas']['EnableContract'];
 export type Ending = components['schemas']['Ending'];
 export type Endorsement = components['schemas']['Endorsement'];
@@ -3997,6 +4323,7 @@ export type FormerKey = components['schemas']['FormerKey'];
 export type FormerKeyFor = components['schemas']['FormerKeyFor'];
 export type FoundTransaction = components['schemas']['FoundTransaction'];
 export type FoundTransactions = components['schemas']['FoundTransactions'];
+export type Funds = components['schemas']['Funds'];
 export type Genesis = components['schemas']['Genesis'];
 export type GenesisBlock = components['schemas']['GenesisBlock'];
 export type GivenEndorsement = components['schemas']['GivenEndorsement'];
@@ -4028,6 +4355,8 @@ export type Logins = components['schemas']['Logins'];
 export type ManyRecords = components['schemas']['ManyRecords'];
 export type MempoolStatus = components['schemas']['MempoolStatus'];
 export type Module = components['schemas']['Module'];
+export type Move = components['schemas']['Move'];
+export type Movements = components['schemas']['Movements'];
 export type Name = components['schemas']['Name'];
 export type NamedUser = components['schemas']['NamedUser'];
 export type NeededPolicy = components['schemas']['NeededPolicy'];
@@ -4076,6 +4405,7 @@ export type ProposedUpdate = components['schemas']['ProposedUpdate'];
 export type Proven = components['schemas']['Proven'];
 export type PublicKey = components['schemas']['PublicKey'];
 export type Receipt = components['schemas']['Receipt'];
+export type RecordConsent = components['schemas']['RecordConsent'];
 export type RecordEvent = components['schemas']['RecordEvent'];
 export type RecordEvents = components['schemas']['RecordEvents'];
 export type RecordHistory = components['schemas']['RecordHistory'];
@@ -4102,6 +4432,7 @@ export type Rows = components['schemas']['Rows'];
 export type RulesStatus = components['schemas']['RulesStatus'];
 export type Sent = components['schemas']['Sent'];
 export type Session = components['schemas']['Session'];
+export type SetBook = components['schemas']['SetBook'];
 export type SetPolicy = components['schemas']['SetPolicy'];
 export type SetRecordType = components['schemas']['SetRecordType'];
 export type SheetRow = components['schemas']['SheetRow'];
@@ -4132,6 +4463,7 @@ export type ToldDeployContract = components['schemas']['ToldDeployContract'];
 export type ToldModule = components['schemas']['ToldModule'];
 export type ToldUpdateContract = components['schemas']['ToldUpdateContract'];
 export type Transaction = components['schemas']['Transaction'];
+export type Transfer = components['schemas']['Transfer'];
 export type TwoProposals = components['schemas']['TwoProposals'];
 export type TwoVotes = components['schemas']['TwoVotes'];
 export type TypeDefinition = components['schemas']['TypeDefinition'];
@@ -4466,6 +4798,323 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content?: never;
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    listBooks: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Those that are not active, too. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Books"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    getBook: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+                /** @description Answer with the proof of it, or that there is none. */
+                proof?: boolean;
+            };
+            header?: never;
+            path: {
+                /** @description Its name. */
+                book: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The entry, as the last header certifies it. Or: With `proof=true`: the proof of it, or that there is none, to be kept byte for byte. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["BookAtHeight"] | components["schemas"]["StateProof"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `nothing-certified`. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    listBalances: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+                /** @description Only this account. An organisation includes its sub-accounts. */
+                account?: string;
+                /** @description `next` of the previous page. */
+                after?: string;
+                /** @description Only this asset. */
+                asset?: string;
+                /** @description As they were at this time: RFC 3339, milliseconds, or a date for the end of that day in UTC. */
+                at?: string;
+                /** @description As they were after this block. Not with `at`. */
+                height?: number;
+                /** @description Most balances of a page. */
+                limit?: number;
+                /** @description List the amount outstanding of each asset. Not with `account`. */
+                outstanding?: boolean;
+                /** @description Include balances of zero. */
+                zero?: boolean;
+            };
+            header?: never;
+            path: {
+                /** @description A book. */
+                book: components["schemas"]["Name"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description By account, then by asset. A page may be short or empty, and still have `next`. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Balances"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `ambiguous-key`. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            /** @description Such as `not-ready`. */
+            503: {
+                headers: {
+                    /** @description Seconds after which to try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            default: components["responses"]["Problem"];
+        };
+    };
+    getBookHistory: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+                /** @description The `next` of the page before. */
+                after?: string;
+                /** @description Most changes of a page. */
+                limit?: number;
+            };
+            header?: never;
+            path: {
+                /** @description Its name. */
+                book: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The transactions that changed it, the oldest first. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Changes"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    listMovements: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+                /** @description Exactly this account. If left out, the amount outstanding. */
+                account?: string;
+                /** @description `next` of the previous page. */
+                after?: string;
+                /** @description A text, or a record as `KEY` or `KEY@OWNER`. */
+                asset?: string;
+                /** @description Most movements of a page. */
+                limit?: number;
+                /** @description From this time on: RFC 3339, milliseconds, or a date in UTC. */
+                since?: string;
+                /** @description Up to and including this time or date. */
+                until?: string;
+            };
+            header?: never;
+            path: {
+                /** @description A book. */
+                book: components["schemas"]["Name"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The oldest first. Within a transaction, credits come first. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Movements"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `ambiguous-key`. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            /** @description Such as `not-ready`. */
+            503: {
+                headers: {
+                    /** @description Seconds after which to try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            default: components["responses"]["Problem"];
+        };
+    };
+    getBalanceProof: {
+        parameters: {
+            query?: {
+                /** @description Exactly this account. If left out, the amount outstanding. */
+                account?: string;
+                /** @description A text, or the whole name of a record. */
+                asset?: string;
+                /** @description Up to and including this time, which must be before that of the last block. By default the latest state. */
+                at?: components["schemas"]["Time"];
+                /** @description Also prove the opening balance, and all movements from this time on. */
+                since?: components["schemas"]["Time"];
+            };
+            header?: never;
+            path: {
+                /** @description A book. */
+                book: components["schemas"]["Name"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The statement, to be kept byte for byte. It is sent while it is made, so verify it: it may break off. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/octet-stream": string;
+                };
+            };
+            /** @description Such as `bad-request`. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `nothing-certified`. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
             };
             429: components["responses"]["Busy"];
             default: components["responses"]["Problem"];
@@ -7203,7 +7852,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Such as `key-replaced`, `signature-withdrawn`, `record-type-suspended`, `record-exists`, `record-cancelled`, `earlier-revision`, `held-privately`, `suspicious-key`, `bad-reference`, `already-there`, `not-there`, `stale-revision`, `revoked`, `no-change`, `key-taken`, `address-taken`, `contract-not-active`, `not-proposed`, `rules-too-old`, `unfit-holder`, `type-not-private`, `type-is-private`, `wrong-holders`, `wrong-readers`, `duplicate-key`, `bad-custody`, `attachment-missing`. */
+            /** @description Such as `key-replaced`, `signature-withdrawn`, `record-type-suspended`, `record-exists`, `record-cancelled`, `earlier-revision`, `held-privately`, `suspicious-key`, `bad-reference`, `shortfall`, `already-there`, `not-there`, `stale-revision`, `revoked`, `no-change`, `key-taken`, `address-taken`, `contract-not-active`, `not-proposed`, `rules-too-old`, `unfit-holder`, `type-not-private`, `type-is-private`, `wrong-holders`, `wrong-readers`, `duplicate-key`, `bad-custody`, `attachment-missing`. */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -7221,7 +7870,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Such as `wrong-network`, `expired-transaction`, `far-future-transaction`, `bad-signature`, `high-s-signature`, `bad-endorsement`, `bad-evidence`, `unknown-record-type`, `record-does-not-fit`, `wrong-operation`, `bad-record-key`, `fixed-field`, `bad-step`, `bad-record-type`, `unknown-organisation`, `unknown-gateway`, `bad-address`, `no-role`, `bad-former-key`, `bad-policy`, `bad-ca`, `key-kind`, `bad-schema`, `no-admin-left`, `no-orderer-left`, `too-many`, `unknown-contract`, `unknown-function`, `bad-module`, `no-migration`, `bad-private-content`. */
+            /** @description Such as `wrong-network`, `expired-transaction`, `far-future-transaction`, `bad-signature`, `high-s-signature`, `bad-endorsement`, `bad-evidence`, `unknown-record-type`, `record-does-not-fit`, `wrong-operation`, `bad-record-key`, `fixed-field`, `bad-step`, `bad-record-type`, `bad-book`, `bad-move`, `bad-consent`, `unknown-organisation`, `unknown-gateway`, `bad-address`, `no-role`, `bad-former-key`, `bad-policy`, `bad-ca`, `key-kind`, `bad-schema`, `no-admin-left`, `no-orderer-left`, `too-many`, `unknown-contract`, `unknown-function`, `bad-module`, `no-migration`, `bad-private-content`. */
             422: {
                 headers: {
                     /** @description Seconds after which to try again. */

@@ -10,7 +10,7 @@ import { askedJson, memberAsWritten, parseJson, parseWithFloats, writeJson } fro
 import { type Operation, structure } from "./encoding/operation.js";
 import { contentToSend, copyOf, rootOf } from "./encoding/private-content.js";
 import { privateIdsOf, privateRecordsIn } from "./encoding/rows.js";
-import { type Member, type Signer, sign, signAny } from "./encoding/transaction.js";
+import { type Signer, sign, signAny } from "./encoding/transaction.js";
 import { isBytes } from "./encoding/values.js";
 import { BadDraft, LedgerError, type Refused, Untrusted } from "./errors.js";
 import { Book } from "./keyed/book.js";

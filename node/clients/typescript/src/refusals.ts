@@ -277,7 +277,7 @@ export class RecordTypeSuspended extends Refused {
   static override readonly kind = "record-type-suspended";
 }
 
-/** A record does not match the schema of its type. The detail names the record, the place and the reason. Correct the record, or compare the program with the current type. */
+/** A record does not match the schema of its type, or fails a check. The detail names the record, the place and the reason. Correct the record, or compare the program with the current type. */
 export class RecordDoesNotFit extends Refused {
   static override readonly kind = "record-does-not-fit";
 }
@@ -335,6 +335,26 @@ export class BadReference extends Refused {
 /** The key, references, states or indexes of a record type are not accepted. Correct it: the detail says how. */
 export class BadRecordType extends Refused {
   static override readonly kind = "bad-record-type";
+}
+
+/** The definition of a book is not accepted. Correct it: the detail says how. */
+export class BadBook extends Refused {
+  static override readonly kind = "bad-book";
+}
+
+/** An amount, account or asset that a record moves is missing or invalid. Correct the record. */
+export class BadMove extends Refused {
+  static override readonly kind = "bad-move";
+}
+
+/** The `consent` of an edit does not fit its moves, or its author is not a party. Compare the row, and copy `consent` from the answer. */
+export class BadConsent extends Refused {
+  static override readonly kind = "bad-consent";
+}
+
+/** An account has less available than the transaction needs. Lower the amount, or fund the account first. */
+export class Shortfall extends Refused {
+  static override readonly kind = "shortfall";
 }
 
 /** The name is taken. Names cannot be reused. Choose another one. */

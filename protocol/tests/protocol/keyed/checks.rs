@@ -233,10 +233,8 @@ fn old_records_take_their_steps_and_can_be_cancelled() {
 
 #[test]
 fn old_content_in_another_spelling_cannot_free_its_links() {
-    let mut food = orders(&["true"]);
-    change_type(&mut food, "lot", |set| set["schema"] = json!(true));
-    change_type(&mut food, "order", |set| set["schema"] = json!(true));
-    assert_eq!(food.commit(FARM, vec![create("lot", json!({"number": 7})), order(json!({"lot": 7}))]), "ok");
+    let mut food = chain(json!({"schema": true, "keyed": {"key": ["number"], "references": {"lot": "lot"}}}));
+    assert_eq!(food.commit(FARM, vec![lot("7", 1), order(json!({"lot": 7}))]), "ok");
     let honest = food.set("order", ORDER, json!({"note": "x"}));
     let forged = Edit { before: order(json!({"lot": 7.0})).content, ..honest.clone() };
     assert_eq!([honest, forged].map(|edit| code(&food, vec![edit])), ["ok", "other-content"]);

@@ -7,6 +7,19 @@ from typing import Any, Literal, TypeAlias
 
 from ._typing import NotRequired, TypedDict
 
+
+class AccountBalance(TypedDict):
+    account: str
+    """Empty for the amount outstanding."""
+    asset: str
+    available: str
+    """The rest of the balance."""
+    balance: str
+    """An exact decimal number."""
+    reserved: str
+    """The part of the balance that pending records hold."""
+
+
 ActivitySampleCommitM: TypeAlias = int
 
 
@@ -35,9 +48,40 @@ class BadBlock(TypedDict):
     reason: str
 
 
+class Balance(TypedDict):
+    """What an account has of an asset, or a change of that."""
+
+    balance: str
+    """An exact decimal number."""
+    reserved: str
+    """The part of the balance that pending records hold."""
+
+
+class Balances(TypedDict):
+    """A page of balances."""
+
+    balances: list[AccountBalance]
+    decimals: int
+    """Those of the book."""
+    height: int
+    next: str | None
+    """Null on the last page."""
+
+
 class ChangeCount(TypedDict):
     changes: int
     """How often the list has changed since the node started."""
+
+
+class Check(TypedDict):
+    """A condition that records must meet. From version 4 of the rules on."""
+
+    field: NotRequired[str]
+    """The field to correct: `total`, or `lines.price`. If left out, it is taken from the rule."""
+    message: NotRequired[str]
+    """Shown if a record fails it."""
+    rule: str
+    """An expression in a subset of CEL, such as `self.due >= self.issued`."""
 
 
 class ContractValue(TypedDict):
@@ -269,6 +313,15 @@ PublicKey: TypeAlias = str
 """33 bytes. The first tells the kind: 02 or 03 secp256k1, ed Ed25519, 12 or 13 P-256."""
 
 
+class RecordConsent(TypedDict):
+    """Who has agreed to the terms of a record with moves."""
+
+    parties: list[Name]
+    """Sorted."""
+    terms: int
+    """The `terms` that its type had then."""
+
+
 class RecordId(TypedDict):
     """What tells a record from all others."""
 
@@ -428,6 +481,19 @@ class ToldModule(TypedDict):
     hash: Hash
 
 
+Transfer = TypedDict(
+    "Transfer",
+    {
+        "amount": str,
+        "asset": str,
+        "book": Name,
+        "from": NotRequired[str],
+        "reserved": str,
+        "to": NotRequired[str],
+    },
+)
+
+
 UserRole: TypeAlias = str
 """A role of a user: `admin`, `contractinvoker`, `userinvoker`, `nodeinvoker`, `policyinvoker`, `submitter`, `auditor`, or one of the network's own, such as `treasurer`, which only counts in policies."""
 
@@ -495,6 +561,28 @@ class AcceptRecordType(TypedDict):
     organisation: Name
     readers: NotRequired[list[Name]]
     """Entries of the type's `readers`."""
+
+
+class AccountMovement(TypedDict):
+    """A line of an account's statement."""
+
+    after: Balance
+    """The balance after it."""
+    amount: str
+    """The change of the balance."""
+    counterparty: NotRequired[str]
+    """The other account. Left out if the amount was issued or consumed."""
+    created: Time
+    """The time of its block."""
+    height: int
+    key: str
+    owner: NotRequired[Name]
+    """Left out if the type's keys are common."""
+    reserved: str
+    """The change of the reserved amount."""
+    revision: int
+    transaction: Hash
+    type: Name
 
 
 class ActivitySample(TypedDict):
@@ -616,20 +704,10 @@ class Document(TypedDict):
     """The transaction that added it, by which it is fetched. For a private record, that revision's `private_id`."""
 
 
-class Edit(TypedDict):
-    """Creates a record (`content`), amends one (`replaces`, `before` and `content`), or cancels one (`replaces` and `before`)."""
-
-    before: NotRequired[Any]
-    """The content of that revision."""
-    content: NotRequired[Any]
-    """The whole new content."""
-    documents: NotRequired[list[Attachment]]
-    """Files that it adds to the record, which all members get."""
-    owner: NotRequired[Name]
-    """The organisation that created the record. The author's if left out."""
-    replaces: NotRequired[int]
-    """The current revision. The first is 1."""
-    type: Name
+class EditConsent(TypedDict):
+    after: RecordConsent
+    before: NotRequired[RecordConsent]
+    """That of the revision that the edit replaces."""
 
 
 class EnableContract(TypedDict):
@@ -679,6 +757,18 @@ class FormerKeyFor(TypedDict):
     until: Time
 
 
+class Funds(TypedDict):
+    """What an account has available, and what a row would change of that."""
+
+    account: str
+    asset: str
+    available: str
+    """An exact decimal number."""
+    book: Name
+    change: str
+    """An exact decimal number."""
+
+
 class Identity(TypedDict):
     """The identity of a node or user: its name within its organisation. In text, it is `name@organisation`."""
 
@@ -709,6 +799,8 @@ class KeyedRecord(TypedDict):
     """Who made this revision."""
     cancelled: bool
     """A cancellation keeps the content."""
+    consent: NotRequired[RecordConsent]
+    """Only in a type with moves."""
     content: Any
     """Any JSON."""
     created: Time
@@ -769,6 +861,32 @@ class Module(TypedDict):
     hash: Hash
     work: int
     """The work to compile it, in units of about a microsecond."""
+
+
+Move = TypedDict(
+    "Move",
+    {
+        "amount": str,
+        "asset": NotRequired[str],
+        "book": Name,
+        "each": NotRequired[str],
+        "from": NotRequired[str],
+        "to": NotRequired[str],
+    },
+)
+
+
+class Movements(TypedDict):
+    """A page of an account's statement. `opening` and `closing` are those of the whole period."""
+
+    closing: Balance
+    decimals: int
+    """Those of the book."""
+    height: int
+    movements: list[AccountMovement]
+    next: str | None
+    """Null on the last page."""
+    opening: Balance
 
 
 class NamedUser(TypedDict):
@@ -991,6 +1109,8 @@ class PrivateFields(TypedDict):
 
     attachments: NotRequired[list[Attachment]]
     """The files that the content must repeat for a joining holder. The node has them."""
+    deadline: NotRequired[Time]
+    """Only if a check stops holding within about a day, because all members see it."""
     first_holders: NotRequired[list[Name]]
     holders: NotRequired[list[Name]]
     """This and the rest come only if the request has `private`."""
@@ -999,12 +1119,16 @@ class PrivateFields(TypedDict):
     """Left out while the holders have no secret for the type. Submit one, and compare again."""
     leaving: NotRequired[list[Name]]
     needs: NotRequired[Policy]
+    proposal_deadline: NotRequired[Time]
+    """The `deadline` of a transaction that waits for people, and lives for up to 14 days."""
     readers: NotRequired[list[Name]]
 
 
 class PrivateRecord(TypedDict):
     """A private record as it is on the ledger."""
 
+    deadline: NotRequired[Time]
+    """Its transaction expires at this time at the latest, because a check of its type holds only until then."""
     first_holders: NotRequired[list[Name]]
     """The holders of the first revision, if they differ from `holders`."""
     holders: list[Name]
@@ -1170,12 +1294,6 @@ class Result(TypedDict):
     """`ok`: It took effect. `returned`: A function of a contract ran successfully. `failed`: It is on the ledger, but had no effect. In proofs and certified blocks of rules 4, `reason` is JSON: a code and values. Everywhere else it is English."""
 
 
-class ReviseOperation(TypedDict):
-    lifetime_s: NotRequired[int]
-    """One hour if it is left out. More than a day needs version 3 of the rules."""
-    revise: list[Edit]
-
-
 class Rows(TypedDict):
     """The rows of a sheet."""
 
@@ -1191,6 +1309,8 @@ class Rows(TypedDict):
     """Compare with the private records that exactly these organisations hold, and the caller's."""
     insist: bool
     """Allow a row to bring an earlier revision back, to have a suspicious key, or to be public although the caller's organisation holds a private record with its key. A whole row with its `revision` is then taken exactly as it is written."""
+    matching: NotRequired[bool]
+    """In a type with a match step: ignore the state and the step fields of rows without `revision`, and let a party's row take that step."""
     private: NotRequired[bool]
     """The client understands holders for each row. Private records are then found by their keys, and new ones get the holders that their type names."""
     rows: list[SheetRow]
@@ -1225,6 +1345,18 @@ class Session(TypedDict):
     state: Literal["active", "unconfirmed", "unknown", "refused"]
     """`unconfirmed`: an invitation is accepted, and the ledger lacks the key. `unknown`: the provider knows the person, and this node does not. `refused`: the user is suspended or revoked, or has another key now."""
     user: Identity | None
+
+
+class SetBook(TypedDict):
+    """A new book, or another `issue` for an existing one. From version 4 of the rules on."""
+
+    assets: NotRequired[Name]
+    decimals: int
+    issue: NotRequired[Policy]
+    name: Name
+    revision: NotRequired[int]
+    """The current revision of the book. Left out if the book is new."""
+    spend: UserRole
 
 
 class SetPolicy(TypedDict):
@@ -1299,9 +1431,11 @@ class Simulation(TypedDict):
 Step = TypedDict(
     "Step",
     {
+        "checks": NotRequired[list[Check]],
         "documents": NotRequired[bool],
         "fields": NotRequired[list[str]],
         "from": str,
+        "match": NotRequired[bool],
         "policy": NotRequired[Policy],
         "to": str,
     },
@@ -1473,6 +1607,36 @@ class BlockIds(TypedDict):
     """Only in the first block after a recovery of the network."""
 
 
+class Book(TypedDict):
+    """A book: the balances of accounts, for each asset."""
+
+    assets: NotRequired[Name]
+    """The type whose records are its assets. If left out, any text is one. Never changes."""
+    decimals: int
+    """Most digits after the point. Never changes."""
+    issue: NotRequired[Policy]
+    """Who must sign to issue an amount. Optional with `assets`."""
+    name: NotRequired[Name]
+    """In lists."""
+    revision: int
+    spend: UserRole
+    """The role that signs for a payer. Never changes."""
+
+
+class BookAtHeight(TypedDict):
+    """An entry of the state, as the last header certifies it."""
+
+    height: int
+    """The block after which it was so: the one before the last."""
+    key: str
+    """Its key in the state, such as `user/trader@Org01`."""
+    value: Book
+
+
+class Books(TypedDict):
+    books: list[Book]
+
+
 class Call(TypedDict):
     """A call of a contract's function."""
 
@@ -1535,12 +1699,18 @@ class ComparedRow(TypedDict):
     """For `new` and `changed`: the records of its own type that it names, and that are not there. Each must be the `name` of a row of the sheet."""
     changes: NotRequired[list[FieldChange]]
     """How it differs from the record."""
+    consent: NotRequired[EditConsent]
+    """In a type with moves, for `new` and `changed`: what the edit must have as `consent`."""
     current: NotRequired[KeyedRecord]
     """For `changed`: the revision that an edit replaces."""
     follows: NotRequired[list[str]]
     """Like `awaits`, but the sheet need not have these rows: without them, the keys mean other organisations' records. If it has one, commit that before this row, or with it."""
+    funds: NotRequired[list[Funds]]
+    """The accounts that it would change."""
     kept: NotRequired[list[str]]
     """For `changed`: the fields in which the row only spells the record's amounts or times differently. The edit must keep the values of `current` there."""
+    matching: NotRequired[Literal["match", "break", "unmatched"]]
+    """`match`: the row has the record's terms, and takes the match step. `break`: it has other terms, and takes the step if the other parties sign. `unmatched`: the record waits for another party's row."""
     name: str | None
     """The name of its record; null if it has no proper key. Two rows with one name are a fault of the sheet."""
     needs: NotRequired[list[NeededSigner]]
@@ -1551,8 +1721,12 @@ class ComparedRow(TypedDict):
     """With `holders` or `private`, for `new` and `changed`: what the operation `private` must have for this row."""
     refusal: NotRequired[Refusal]
     """For `refused`: why."""
+    shortfall: NotRequired[Refusal]
+    """Why it would fail unless another row funds it."""
     status: Literal["new", "changed", "unchanged", "outdated", "cancelled", "refused"]
     """`new`: there is no such record. `changed`: the record differs. `refused`: the row cannot be loaded. The others are passed over. `unchanged`: the record has this content. `outdated`: the row is as it was exported, and the record has changed since. `cancelled`: the record had this content when it was cancelled."""
+    transfers: NotRequired[list[Transfer]]
+    """What the edit would post or reserve."""
     waits_for: str
     """The people who must sign it, in words: `a submitter of Retailer`. Unless this is empty, the row must be proposed. Peers sign by themselves."""
 
@@ -1682,6 +1856,24 @@ class Dumped(TypedDict):
     reason: Literal["nobody-missing", "acceptance-missing", "not-seen"]
     """What kept it waiting when it expired, as this node saw it. `acceptance-missing`: The validators in `missing`. `not-seen`: This node took no part in the agreement, and cannot tell."""
     status: Literal["dumped"]
+
+
+class Edit(TypedDict):
+    """Creates a record (`content`), amends one (`replaces`, `before` and `content`), or cancels one (`replaces` and `before`)."""
+
+    before: NotRequired[Any]
+    """The content of that revision."""
+    consent: NotRequired[EditConsent]
+    """Only in a type with moves, which requires it. Comparing a row gives it."""
+    content: NotRequired[Any]
+    """The whole new content."""
+    documents: NotRequired[list[Attachment]]
+    """Files that it adds to the record, which all members get."""
+    owner: NotRequired[Name]
+    """The organisation that created the record. The author's if left out."""
+    replaces: NotRequired[int]
+    """The current revision. The first is 1."""
+    type: Name
 
 
 class Endorsement(TypedDict):
@@ -1838,6 +2030,8 @@ class HistoricRecord(TypedDict):
     """A cancellation keeps the content."""
     changes: list[FieldChange]
     """What differs from the revision before. Empty for the first, and if the caller's organisation did not get that one."""
+    consent: NotRequired[RecordConsent]
+    """Only in a type with moves."""
     content: Any
     """Any JSON."""
     created: Time
@@ -1950,6 +2144,12 @@ class RecordHistory(TypedDict):
     revisions: list[HistoricRecord]
 
 
+class ReviseOperation(TypedDict):
+    lifetime_s: NotRequired[int]
+    """One hour if it is left out. More than a day needs version 3 of the rules."""
+    revise: list[Edit]
+
+
 class SignedTransaction(TypedDict):
     """A signed transaction in JSON."""
 
@@ -1967,6 +2167,10 @@ class States(TypedDict):
     """A field at the top level."""
     first: list[str]
     """The values that a new record may have."""
+    pending: NotRequired[list[str]]
+    """The states in which moves reserve the payer's amount."""
+    posted: NotRequired[list[str]]
+    """The states in which moves count."""
     steps: list[Step]
 
 
@@ -2068,6 +2272,8 @@ class KeyRules(TypedDict):
     """Fields that no amendment changes."""
     key: list[str]
     """The fields that make the key. Each holds text or a whole number. Never changes."""
+    moves: NotRequired[list[Move]]
+    """What its records move in books. Never changes. From version 4 of the rules on."""
     private: NotRequired[Privacy]
     """Makes its new records private. It is never removed. From version 4 of the rules on."""
     references: NotRequired[dict[str, Name]]
@@ -2078,6 +2284,7 @@ class KeyRules(TypedDict):
 class ListedRecordType(TypedDict):
     """A record type without its schema, which may be large."""
 
+    checks: NotRequired[list[Check]]
     indexes: NotRequired[list[str]]
     keyed: NotRequired[KeyRules]
     """Left out if its records have no key."""
@@ -2092,6 +2299,8 @@ class ListedRecordType(TypedDict):
 class RecordType(TypedDict):
     """A record type with the number of its changes."""
 
+    checks: NotRequired[list[Check]]
+    """Conditions that its records must meet."""
     indexes: NotRequired[list[str]]
     """Fields that every node indexes."""
     keyed: NotRequired[KeyRules]
@@ -2105,6 +2314,8 @@ class RecordType(TypedDict):
     """Records are accepted only while it is active."""
     tally_since: NotRequired[Time]
     """Since when it has a tally, so that statements can be made; 0 if it always had. Left out if it has none."""
+    terms: NotRequired[int]
+    """With moves: how often the rules that parties consent to have changed."""
 
 
 class RecordTypeAtHeight(TypedDict):
@@ -2124,6 +2335,8 @@ class RecordTypes(TypedDict):
 class SetRecordType(TypedDict):
     """A new record type, or a replacement for a whole type: fields that are left out are not kept."""
 
+    checks: NotRequired[list[Check]]
+    """Conditions that its records must meet; leave it out if there are none. From version 4 of the rules on."""
     indexes: NotRequired[list[str]]
     """Fields that every node indexes; leave it out if there are none. From version 3 of the rules on."""
     keyed: NotRequired[KeyRules]
@@ -2179,6 +2392,7 @@ class Status(TypedDict):
 class TypeDefinition(TypedDict):
     """A record type in a genesis. The fields are those of `set_record_type`."""
 
+    checks: NotRequired[list[Check]]
     indexes: NotRequired[list[str]]
     keyed: NotRequired[KeyRules]
     policy: NotRequired[Policy]
@@ -2205,6 +2419,7 @@ class Change(TypedDict):
     enrol_node: NotRequired[EnrolNode]
     enrol_user: NotRequired[EnrolUser]
     remove_organisation: NotRequired[RemoveOrganisation]
+    set_book: NotRequired[SetBook]
     set_policy: NotRequired[SetPolicy]
     set_record_type: NotRequired[SetRecordType]
 
@@ -2218,6 +2433,8 @@ class ChangeOperation(TypedDict):
 class Genesis(TypedDict):
     """The content of block 0: YAML in `genesis.yaml`, CBOR in the digest."""
 
+    books: NotRequired[dict[str, Book]]
+    """The books with which the network begins. From version 4 of the rules on."""
     consensus: Literal["bft", "full-consent"]
     """The consensus mode of a network. It determines the quorum. `bft`: More than two thirds of the validators. `full-consent`: All validators."""
     created: Time

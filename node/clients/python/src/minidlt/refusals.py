@@ -392,7 +392,8 @@ class RecordTypeSuspended(Refused, kind="record-type-suspended"):
 
 
 class RecordDoesNotFit(Refused, kind="record-does-not-fit"):
-    """A record does not match the schema of its type. The detail names the record, the place and the reason.
+    """A record does not match the schema of its type, or fails a check. The detail names the record, the place and
+    the reason.
 
     Correct the record, or compare the program with the current type.
     """
@@ -472,6 +473,34 @@ class BadRecordType(Refused, kind="bad-record-type"):
     """The key, references, states or indexes of a record type are not accepted.
 
     Correct it: the detail says how.
+    """
+
+
+class BadBook(Refused, kind="bad-book"):
+    """The definition of a book is not accepted.
+
+    Correct it: the detail says how.
+    """
+
+
+class BadMove(Refused, kind="bad-move"):
+    """An amount, account or asset that a record moves is missing or invalid.
+
+    Correct the record.
+    """
+
+
+class BadConsent(Refused, kind="bad-consent"):
+    """The `consent` of an edit does not fit its moves, or its author is not a party.
+
+    Compare the row, and copy `consent` from the answer.
+    """
+
+
+class Shortfall(Refused, kind="shortfall"):
+    """An account has less available than the transaction needs.
+
+    Lower the amount, or fund the account first.
     """
 
 

@@ -55,11 +55,13 @@ class Bulk:
     def __init__(
         self,
         ledger: Session,
-        sign: Callable[[Json, str], Signed],
+        all_pass: Callable[[list[Json]], bool],
+        sign: Callable[[Json, str, bool], Signed],
         on_refused: RefusalHandler | None,
         before_sending: SendingHook | None,
     ) -> None:
         self._ledger = ledger
+        self._all_pass = all_pass
         self._sign = sign
         self._on_refused = on_refused
         self._before_sending = before_sending
@@ -107,10 +109,12 @@ class Bulk:
 
     def _submit(self, records: list[Json]) -> None:
         signed = []
+        passed = self._all_pass(records)
         for record in records:
             place, self._count = f"records[{self._count}]", self._count + 1
             try:
-                signed.append(_Entry(Submission(self._ledger, self._sign(record, place), record), place))
+                transaction = self._sign(record, place, passed)
+                signed.append(_Entry(Submission(self._ledger, transaction, record), place))
             except Exception as error:  # also what a token raises
                 self._refuse_for_itself(record, error)
             if self._error is not None:

@@ -6,9 +6,10 @@ from __future__ import annotations
 import json
 import secrets
 import time
+from base64 import b64encode
 from collections.abc import Iterator, Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
-from datetime import datetime, timedelta
+from datetime import date, datetime, timedelta
 from hashlib import sha256
 from io import BytesIO
 from operator import index
@@ -22,7 +23,7 @@ from .. import api
 from ..documents import attachment_of, documents_of, with_documents
 from ..draft import Draft
 from ..encoding import Json, PrivateContent, Signed, content, sign, to_json
-from ..errors import LedgerError, Unanswered
+from ..errors import BadDraft, LedgerError, Unanswered
 from ..keys import Key
 from ..lists import check_records
 from ..model import Block, Event, Folder, Found, Parties, PrivateRecord, ProposalResult, RowsResult, Transaction
@@ -31,11 +32,13 @@ from ..parameters import condition, millis
 from ..proofs import Proof, disclose, network_of
 from ..refusals import NotFound, ReceiptNotReady
 from ..rows import private_ids_of, private_records_in
-from ..sheet import Per, read_records
+from ..sheet import Per
 from ..statements import Statement
 from ..user import User
-from ..values import plain, text
+from ..values import plain, text, with_decimals
+from ..verifier import ask
 from .batch import Progress
+from .book import Book
 from .bulk import Bulk, Results, RefusalHandler
 from .connection import Connection, route
 from .io import Records, aside, begin
@@ -44,7 +47,8 @@ from .privacy import Privacy
 from .proposals import Proposals, for_all
 from .reader import Reader, Outcome
 from .records import KeyedRecords
-from .statements import fetch_period
+from .schemas import Schemas
+from .statements import fetch_balance, fetch_period
 from .stream import Stream, BlockFrame
 from .submission import Committed, Submission, SendingHook, check, fetch_receipt
 from .table import Table
@@ -58,6 +62,7 @@ _KEYS = {
     "policies": "policy",
     "record-types": "record-type",
     "contracts": "contract",
+    "books": "book",
 }
 
 
@@ -83,6 +88,7 @@ class Ledger:
         self._reader = Reader(self.connection, user.identity.organisation)
         self._proposals = Proposals(self.connection, user, self.send)
         self._privacy = Privacy(self.connection, user)
+        self._schemas = Schemas(self.connection)
         self._lifetime = lifetime
         self._network: bytes | None = None
 
@@ -153,8 +159,10 @@ class Ledger:
         if keep_for is not None:
             raise ValueError("only private records have a term: give private_to")
         files = [Path(path) for path in attachments]
-        operation = _record(record, record_type)
+        encoded = self._schemas.record(record_type, record)
+        operation = _record(encoded, record_type)
         self._privacy.check_public(record_type)
+        self._privacy.check_records(record_type, [encoded])
         return self._sign_public(operation, record, lifetime, files=files, endorsers=endorsers)
 
     def _sign_public(
@@ -193,15 +201,26 @@ class Ledger:
         check_records(records, "submit_all")
         network: list[bytes] = []
 
-        def signed(record: Json, place: str) -> Signed:
-            return sign(self.user, network[0], _record(record, record_type, place), self._lifetime)
+        def all_pass(some: list[Json]) -> bool:
+            # After an error, each record is checked alone.
+            if len(some) > 1 and record_type in self._privacy.with_checks:
+                with suppress(Exception):
+                    return self._privacy.check_records(record_type, self._schemas.rows(record_type, some))
+            return False
+
+        def signed(record: Json, place: str, has_passed: bool) -> Signed:
+            record = self._schemas.record(record_type, record, place)
+            operation = _record(record, record_type, place)
+            if not has_passed:
+                self._privacy.check_records(record_type, [record], place)
+            return sign(self.user, network[0], operation, self._lifetime)
 
         def start() -> int:
             self._privacy.check_public(record_type)
             network.append(self._network_id())
             return self._next_height()
 
-        return Results(Bulk(self, signed, on_refused, before_sending).run(records, begin(start())))
+        return Results(Bulk(self, all_pass, signed, on_refused, before_sending).run(records, begin(start())))
 
     def resume(self, kept: str, record: Json = None) -> Submission:
         """Return a submission of which another one was `kept`. `committed()` sends the same bytes again, and waits.
@@ -239,15 +258,24 @@ class Ledger:
         endorsers: Sequence[User],
         lifetime: float | None = None,
     ) -> Submission:
-        """Sign any operation. Edits that may be private go through the client core."""
-        files, given = [Path(path) for path in attachments], what.get("revise") or ()
+        """Sign any operation. Edits that may be private or have moves go through the client core."""
+        operation = self._schemas.operation(what)
+        files, given = [Path(path) for path in attachments], operation.get("revise") or ()
         types = [text(one["type"], "type") for one in given]
-        if not (any("holders" in one for one in given) or (types and self._privacy.has_any(types))):
-            return self._sign_public(signed_form(what), what, lifetime, files=files, endorsers=endorsers)
-        edits = [{"holders": one.pop("holders", []), "edit": one} for one in read_records(given, "revise")]
-        task = Task(self, {"type": types[0], "holders": edits[0]["holders"] or None}, endorsers, files)
-        how: Json = {"edit": {"edit": edits[0]["edit"]}} if len(edits) == 1 else {"apply": {"edits": edits}}
-        return task.sign(task.run(how, []), lifetime)
+        if not (any("holders" in one for one in given) or (types and self._privacy.need_comparing(types))):
+            self._privacy.check_edits(given)
+            return self._sign_public(signed_form(operation), what, lifetime, files=files, endorsers=endorsers)
+        task, transaction = self._prepare(given, endorsers, files)
+        return task.sign(transaction, lifetime)
+
+    def _prepare(
+        self, given: Json, endorsers: Sequence[User] = (), files: Sequence[Path] = (), **how: bool
+    ) -> tuple[Task, Json]:
+        edits = [{"holders": one.pop("holders", []), "edit": one} for one in self._schemas.rows(None, given)]
+        first = edits[0]["edit"]
+        task = Task(self, {"type": first["type"], "holders": edits[0]["holders"] or None}, endorsers, files)
+        what: Json = {"edit": {"edit": first, **how}} if len(edits) == 1 else {"apply": {"edits": edits, **how}}
+        return task, task.run(what, [])
 
     # Proposals
 
@@ -262,7 +290,7 @@ class Ledger:
         endorsers: Sequence[User] = (),
         lifetime: float | None = None,
     ) -> Draft:
-        """Sign a record as `submit` does, and send nothing of it. `propose` takes the result.
+        """Sign a record as `submit` does, and submit nothing. `propose` takes the result.
 
         `lifetime` is as for `propose`, but at most half of `keep_for`.
         """
@@ -283,13 +311,28 @@ class Ledger:
         When nobody is missing any more, they submit it. A private one stays with its holders.
 
         An operation, such as ``{"revise": [edits.cancel(lot)]}``, is signed first. It waits for `lifetime` seconds: at
-        most 90 days, and by default `proposal_lifetime`.
+        most 90 days, and by default `proposal_lifetime`. If the same edits already wait for the user's signature, that
+        proposal is signed instead.
 
         `replaces` is the id of a proposal of the user, which ends in favour of this one. `reason` says why.
         """
         if not isinstance(draft, Draft) and draft.keys() == {"revise"}:
+            if replaces is None and draft["revise"]:
+                _, prepared = self._prepare(self._schemas.operation(draft["revise"]), propose=True)
+                if waiting := prepared.get("waiting"):
+                    return self._proposals.sign(waiting)
             draft, lifetime = self.draft_edits(draft["revise"], lifetime=lifetime), None
-        return self._proposals.propose(draft, replaces, reason, lifetime)
+        return self._proposals.propose(self._schemas.operation(draft), replaces, reason, lifetime)
+
+    def payments(self, draft: Draft) -> list[dict[str, Any]]:
+        """Return what the user's organisation pays and receives by a draft. Show each `text` to whoever signs.
+
+        Each has a `kind`, `book`, `account`, `asset` and `amount`, and the state `upon` which it happens, if not now.
+        """
+        types = {one["name"]: one["keyed"] for one in (self._privacy.types())["record_types"] if one.get("keyed")}
+        question = {"network": draft.network, "organisation": self.user.identity.organisation, "types": types}
+        question["transaction"] = b64encode(draft.signed.item).decode()
+        return list(with_decimals(aside(ask, {"payments": question}, BadDraft))["payments"])
 
     def proposal_lifetime(self) -> float:
         """Return for how many seconds a proposal waits by default: 14 days, or one before version 3 of the rules."""
@@ -300,7 +343,9 @@ class Ledger:
     ) -> list[Parties]:
         """Group records of a type by the people who must sign them. Raise `BadRows` if the node refuses one."""
         task = Task(self, self._table(record_type, private_to).sheet)
-        return [Parties(**one) for one in task.run({"parties": {}}, read_records(records))]
+        return [
+            Parties(**one) for one in task.run({"parties": {}}, self._schemas.rows(record_type, records))
+        ]
 
     def propose_all(
         self,
@@ -328,7 +373,8 @@ class Ledger:
             if private_to is None or keep_for <= timedelta(0):
                 raise ValueError("only private records have a term: give private_to, and a positive keep_for")
             how["keep_for"], task.max_lifetime = int(keep_for.total_seconds() * 1000), keep_for.total_seconds() / 2
-        parts = task.run({"propose_all": how}, read_records(records), lambda counts: on_progress(*counts))
+        rows = self._schemas.rows(record_type, records)
+        parts = task.run({"propose_all": how}, rows, lambda counts: on_progress(*counts))
         return [
             RowsResult(one["rows"], one["waits_for"], task.ids.get(one["request"]), task.errors.get(one["request"]))
             for one in parts
@@ -438,33 +484,38 @@ class Ledger:
         if keep_for is not None and keep_for <= timedelta(0):
             raise ValueError("a private record must be kept for some time, or for ever without keep_for")
         terms: dict[str, Any] = {"holders": self._holders(private_to)}
+        encoded = plain(self._schemas.record(record_type, record))
         if record_type is not None:
             terms["type"] = text(record_type, "record_type")
-            terms["needs"] = self._needs(terms["type"], terms["holders"], record)
+            fields = self._private_fields(terms["type"], terms["holders"], encoded)
+            terms["needs"] = fields.get("needs")
+            # All members see a deadline, so it is signed only if the lifetime is too long.
+            if (deadline := fields.get("proposal_deadline")) and deadline / 1000 < time.time() + lifetime + 60:
+                terms["deadline"] = deadline
         if keep_for is not None:
             terms["until"] = time.time_ns() // 1_000_000 + int(keep_for.total_seconds() * 1000)
             lifetime = min(lifetime, keep_for.total_seconds() / 2)
         files = tuple(Path(path) for path in attachments)
         attached = tuple(map(attachment_of, files))
-        held = PrivateContent(self.user.identity, secrets.token_bytes(32), plain(record), attached)
+        held = PrivateContent(self.user.identity, secrets.token_bytes(32), encoded, attached)
         operation = signed_form({"private": {"root": held.root(), **terms}})
         signed = sign(self.user, self._network_id(), operation, lifetime, endorsers)
         item = cbor2.dumps({"transaction": signed.item, "content": held.to_map()})
         return Submission(self, Signed(signed.id, signed.expires, item), record, terms["holders"], files)
 
-    def _needs(self, record_type: str, holders: list[str], record: Json) -> Json:
-        """Ask a holder whose signatures a private record needs, if its type looks for them in the content."""
+    def _private_fields(self, record_type: str, holders: list[str], record: Json) -> dict[str, Any]:
+        """Ask a holder whose signatures a private record needs and by when, if that depends on the content."""
         listed: api.RecordTypes = self.connection.json(route("record-types"))
         found = [one for one in listed["record_types"] if one["name"] == record_type and not one.get("keyed")]
-        if not any('"organisation_in"' in json.dumps(one.get("policy")) for one in found):
-            return None
+        if not any('"organisation_in"' in json.dumps(one.get("policy")) or one.get("checks") for one in found):
+            return {}
         path, headers = route("record-types", record_type, "compare"), {"content-type": "application/json"}
-        body = json.dumps({"holders": holders, "rows": [{"content": plain(record)}]}).encode()
+        body = json.dumps({"holders": holders, "rows": [{"content": record}]}).encode()
         # An earlier node lacks this route. It refuses the record, and says why.
         with suppress(NotFound):
             answer: Any = self.connection.json(path, method="POST", only=holders, content=body, headers=headers)
-            return answer["rows"][0].get("private", {}).get("needs")
-        return None
+            return dict(answer["rows"][0].get("private", {}))
+        return {}
 
     def _holders(self, private_to: Sequence[str]) -> list[str]:
         if isinstance(private_to, str):
@@ -478,13 +529,30 @@ class Ledger:
 
     # Keyed records
 
-    def records(self, record_type: str, *, private_to: Sequence[str] | None = None) -> KeyedRecords:
+    def records(
+        self, record_type: str, *, private_to: Sequence[str] | None = None, typed: bool = False
+    ) -> KeyedRecords:
         """Return the records of a keyed type, to load, read and amend them.
 
         With `private_to`, the private ones that exactly these organisations and the user's own hold. A private type
         needs it only to choose between records with the same key.
+
+        With `typed`, `get`, `list`, `history` and `follow` convert each `content` as the method `typed` does. A record
+        then keeps the original in `json_content`, for edits.
         """
-        return KeyedRecords(self._table(record_type, private_to))
+        return KeyedRecords(self._table(record_type, private_to), typed=typed)
+
+    def book(self, name: str) -> Book:
+        """Return a book, to set it and to read its balances."""
+        return Book(self, text(name, "name"))
+
+    def typed(self, record_type: str, content: Json) -> Any:
+        """Return a record's content with `Decimal`, `date` and `datetime`, by the current schema of its type.
+
+        Fields of type ``number`` or format ``decimal`` become `Decimal`. What Python cannot hold exactly, such as a
+        time with nanoseconds, stays a text.
+        """
+        return (self._schemas.shape(record_type)).decode(content)
 
     def _table(self, record_type: str, private_to: Sequence[str] | None) -> Table:
         holders = None if private_to is None else self._holders(private_to)
@@ -505,7 +573,7 @@ class Ledger:
     def draft_edits(
         self, edits: Sequence[api.Edit], *, attachments: Sequence[str | Path] = (), lifetime: float | None = None
     ) -> Draft:
-        """Sign edits as `revise` does, and send nothing of them. `propose` takes the result."""
+        """Sign edits as `revise` does, and submit nothing. `propose` takes the result."""
         lifetime = self._proposals.lifetime(lifetime)
         signed = self._sign_operation({"revise": edits}, attachments, (), lifetime)
         return aside(Draft._of_signed, signed.signed.item, self.user.genesis, signed._files)
@@ -665,8 +733,26 @@ class Ledger:
             table, Path(path), organisation=organisation, since=since, until=until, disclose=disclose
         )
 
+    def balance_proof(
+        self,
+        book: str,
+        path: str | Path,
+        *,
+        asset: str,
+        account: str = "",
+        since: date | str | None = None,
+        at: date | str | None = None,
+    ) -> Statement:
+        """Like `statement`, for the balance of exactly this account, or else the amount outstanding.
+
+        With `since`, it also proves all `movements`. Times are inclusive, and a date is a whole day in UTC. The ledger
+        must have a block after `at`; the default is the latest state.
+        """
+        names = {"account": text(account, "account"), "asset": text(asset, "asset")}
+        return fetch_balance(self._table(text(book, "book"), None), Path(path), names, since, at)
+
     def entries(self, kind: str) -> list[dict[str, Any]]:
-        """Return all ``users``, ``nodes``, ``organisations``, ``policies``, ``record-types`` or ``contracts``."""
+        """List ``users``, ``nodes``, ``organisations``, ``policies``, ``record-types``, ``books`` or ``contracts``."""
         found: dict[str, Any] = self.connection.json(route(kind))
         return list(next(value for value in found.values() if isinstance(value, list)))
 

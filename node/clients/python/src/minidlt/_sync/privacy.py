@@ -3,19 +3,23 @@
 
 from __future__ import annotations
 
+import json
 import time
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from contextlib import suppress
 from typing import Any
 
 from ..errors import LedgerError
+from ..refusals import RecordDoesNotFit
 from ..user import User
+from ..values import plain
 from ..verifier import ask
 from .connection import Connection
 from .io import aside
 from .node import Node
 
 TYPES_PATH = "/v1/record-types"
+_PREPARE = "/v1/transactions/prepare"
 # Nodes that failed are skipped for this multiple of the time that they cost.
 _BACKOFF = 10
 
@@ -29,6 +33,8 @@ class Privacy:
         self._is_private: dict[str, bool] = {}
         self._initial: list[str] | None = None
         self._retry_at = 0.0
+        self.with_checks: set[str] = set()
+        self._with_moves: set[str] = set()
 
     def types(self, *, retries: bool = True) -> Any:
         """Return the list of types, from a node of the user's organisation if one answers."""
@@ -48,12 +54,41 @@ class Privacy:
             if not found.get(name):
                 raise LedgerError(f"type {name} is private in the genesis file, but not at the node: use another node")
         self._is_private = found
+        self.with_checks = {one["name"] for one in listed["record_types"] if '"checks":' in json.dumps(one)}
+        self._with_moves = {one["name"] for one in listed["record_types"] if (one.get("keyed") or {}).get("moves")}
         return listed
 
     def has_any(self, types: Collection[str]) -> bool:
         """Whether any of these types is private. It is not cached, because a type can become private."""
         self.types()
         return any(map(self._is_private.get, types))
+
+    def need_comparing(self, types: Collection[str]) -> bool:
+        """Whether edits of these types need a node's comparison: for their holders, or for the consent to moves."""
+        return self.has_any(types) or not self._with_moves.isdisjoint(types)
+
+    def check_edits(self, edits: Collection[Mapping[str, Any]]) -> None:
+        """After `has_any`, have a node run the checks of public edits."""
+        if any(one["type"] in self.with_checks for one in edits):
+            revise = [{name: plain(part, name) for name, part in one.items() if name != "documents"} for one in edits]
+            self._run_checks({"revise": revise})
+
+    def check_records(self, name: str | None, records: list[Any], place: str = "") -> bool:
+        """After `check_public`, do the same for records without a key. Return whether they are known to pass."""
+        if name not in self.with_checks:
+            return True
+        return self._run_checks({"record": {"type": name, "contents": [*map(plain, records)]}}, place)
+
+    def _run_checks(self, operation: object, place: str = "") -> bool:
+        request: dict[str, Any] = {"content": json.dumps(operation), "headers": {"content-type": "application/json"}}
+        try:
+            self._connection.first(lambda node: node.ask("POST", _PREPARE, **request), is_enough=lambda: True)
+        except RecordDoesNotFit as error:
+            error.place = place
+            raise
+        except LedgerError:  # left to the submission
+            return False
+        return True
 
     def check_public(self, name: str | None) -> None:
         """Refuse a type that is known to be private. Only an unknown type costs a request."""

@@ -5,7 +5,9 @@ from __future__ import annotations
 
 import json
 import logging
+import time
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
 from functools import partial
 from hashlib import sha256
 from typing import Any, cast
@@ -13,7 +15,7 @@ from typing import Any, cast
 from .. import api
 from ..draft import DAY, Draft
 from ..encoding import parts_of
-from ..errors import BadDraft, LedgerError, Refused
+from ..errors import BadDraft, Failed, LedgerError, Refused
 from ..model import ProposalResult
 from ..notes import sign_note
 from ..refusals import NotFound, PolicyNotMet, PrivateNotHeld
@@ -21,9 +23,9 @@ from ..rows import private_records_in
 from ..user import User
 from .batch import Progress, each_of
 from .connection import Connection, route
-from .io import aside
+from .io import aside, sleep
 from .node import Answer, Node
-from .submission import Submission
+from .submission import Submission, check
 from .upload import Upload
 
 _LIFETIME = 14 * DAY
@@ -34,6 +36,8 @@ _NOT_BINDING = "before version 4 of the rules, whoever has a copy of proposal %s
 # A node waits for a change for 20 s at most.
 _CHANGE_TIMEOUT = 35.0
 _CONFLICT = 409
+_COMMIT_TIMEOUT = 60
+_POLL = 0.2
 
 
 class Proposals:
@@ -151,6 +155,23 @@ class Proposals:
         if self._user.identity in draft.endorsers:
             return found
         return self.propose(aside(draft.endorse, self._user))
+
+    def sign_and_wait(self, transaction: str) -> None:
+        """Also wait for the commit, if it is complete. Only its author's nodes may be allowed to submit it."""
+        if not (self.sign(transaction))["complete"]:
+            return
+        end = time.monotonic() + _COMMIT_TIMEOUT
+        while time.monotonic() < end:
+            sleep(_POLL)
+            with suppress(NotFound):
+                found: Any = self._connection.json(route("transactions", transaction))
+                if check(found)["status"] == "committed":
+                    if found["result"]["status"] == "failed":
+                        raise Failed(transaction, found["height"], found["result"]["reason"], found.get("errors", ()))
+                    return
+        refusal = (self.get(transaction, ended=True))[0].get("refusal")
+        why = refusal["detail"] if refusal else "check it later"
+        raise LedgerError(f"proposal {transaction} is signed, but not committed: {why}")
 
     def withdraw(self, what: str | Draft, **more: bool) -> None:
         """Withdraw the user's own signature, or else a colleague's. Nodes refuse what the user may not withdraw."""

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime
 from pathlib import Path
-from typing import Any, Literal
+from typing import Any, Literal, cast
 
 from .. import api
 from ..errors import LedgerError
@@ -16,10 +16,10 @@ from ..model import RevisionEvent
 from ..parameters import condition, field_names, listed, millis
 from ..proofs import RecordProof
 from ..refusals import NotFound
-from ..sheet import LoadReport, Per, edit_of, read_rows
+from ..sheet import LoadReport, Per, edit_of, keyed_rows, stored_content
 from ..statements import Statement
 from ..user import User
-from ..values import Json, plain, text
+from ..values import Json, plain, text, with_decimals
 from .connection import route
 from .statements import fetch_history
 from .submission import Committed
@@ -41,9 +41,11 @@ class KeyedRecords:
     private records with `private`: by default only in a type that has always been private.
     """
 
-    def __init__(self, table: Table) -> None:
+    def __init__(self, table: Table, *, typed: bool = False) -> None:
         self.record_type = table.record_type
         self._table = table
+        self._schemas = table.ledger._schemas
+        self._is_typed = typed
 
     def define(self, definition: Mapping[str, Json], *, endorsers: Sequence[User] = ()) -> Committed:
         """Set the type, or replace all of it, such as ``define({"schema": schema, "keyed": {"key": ["number"]}})``.
@@ -54,6 +56,7 @@ class KeyedRecords:
         types: api.RecordTypes = ledger.connection.json(route("record-types"))
         revision = next((one["revision"] for one in types["record_types"] if one["name"] == self.record_type), None)
         change = {"set_record_type": {**definition, "name": self.record_type, "revision": revision}}
+        self._schemas.cache.clear()
         return (ledger.send({"change": change}, endorsers=endorsers)).committed()
 
     def accept(self, *, holders: Iterable[str] = (), readers: Iterable[str] = ()) -> Committed:
@@ -96,6 +99,8 @@ class KeyedRecords:
         `lifetime`, `replaces` and `reason` are those of `Ledger.propose_all`. Rows that wait in the user's earlier
         proposals are not proposed again, and declined ones only with `force`. `insist` is its earlier name.
 
+        Without any option, rows match the other party's records, breaks are proposed, and equal proposals are signed.
+
         `attachments` belong to the only row, if it is new or differs. Of a public one, all members get them.
 
         Rows of a private type share transactions; with `private_to` they do only with `batch`. If a holder is down, the
@@ -113,7 +118,7 @@ class KeyedRecords:
             vars(report).update(progress)
             on_progress(report)
 
-        vars(report).update(task.run({"load": how}, read_rows(rows), update))
+        vars(report).update(vars(LoadReport()) | task.run({"load": how}, self._rows(rows), update))
         return report
 
     def compare(
@@ -127,18 +132,43 @@ class KeyedRecords:
     ) -> builtins.list[api.ComparedRow]:
         """Return what `load` would make of each row, and submit nothing."""
         task = Task(self._table.ledger, self._sheet(fields, force or insist, accept_keys))
-        verdicts: builtins.list[api.ComparedRow] = task.run({"compare": {}}, read_rows(rows))
+        verdicts: builtins.list[api.ComparedRow] = task.run({"compare": {}}, self._rows(rows))
         for verdict in verdicts:
             if current := verdict.get("current"):
                 self._table.mark(current)
         return verdicts
+
+    def step(
+        self,
+        state: str,
+        *where: tuple[str, str, Json],
+        fields: Mapping[str, Json] | None = None,
+        check: bool = False,
+        endorsers: Sequence[User] = (),
+    ) -> dict[str, Any]:
+        """Take records to a state, the oldest first, as far as balances cover it. It is safe to repeat.
+
+        `fields` are those of the step. With `check`, only report. Return the number `stepped`, the `transactions`, the
+        `payments`, and in `errors` each skipped record's `name`, `detail` and `kind`, such as ``shortfall``.
+        """
+        how: Json = {"state": text(state, "state"), "where": [condition(*one) for one in where], "check": bool(check)}
+        how |= {"set": (self._rows([fields or {}]))[0], "endorsers": bool(endorsers)}
+        report = Task(self._table.ledger, self._table.sheet, endorsers).run({"step": how}, [])
+        return {**report, "payments": with_decimals(report["payments"])}
+
+    def breaks(self) -> builtins.list[dict[str, Any]]:
+        """Return the open breaks, each with its `proposal`, `author`, `changes` and the record's `name`.
+
+        To find unmatched records, `list` those in the state before the match.
+        """
+        return [*(Task(self._table.ledger, self._table.sheet).run({"breaks": {}}, []))["breaks"]]
 
     def set(
         self, record: str | api.KeyedRecord, fields: Mapping[str, Json], *, endorsers: Sequence[User] = ()
     ) -> Committed:
         """Change some fields of a record, and wait for the commit. One that was read must not have changed since."""
         found = self._record(record)
-        return self._commit(edit_of(found, plain({**found["content"], **fields})), endorsers)
+        return self._commit(edit_of(found, {**stored_content(found), **fields}), endorsers)
 
     def cancel(self, record: str | api.KeyedRecord, *, endorsers: Sequence[User] = ()) -> Committed:
         """Cancel a record for ever, and wait for the commit. One that was read must not have changed since."""
@@ -148,7 +178,7 @@ class KeyedRecords:
         """Return a record, which may be `cancelled`. Raise `NotFound` if there is none."""
         record: api.KeyedRecord = self._table.read(self._path(name), {"height": height, "time": millis(time)})
         self._table.mark(record)
-        return record
+        return cast(api.KeyedRecord, self._typed(record))
 
     def list(
         self,
@@ -168,13 +198,13 @@ class KeyedRecords:
         query = {"where": [condition(*one) for one in where], "owner": plain(owner, "owner"), "cancelled": cancelled}
         query |= {"height": height, "time": millis(time), "limit": _PAGE}
         for record in self._items(route("records", self.record_type), query, "records", scope, partial=partial):
-            yield record
+            yield self._typed(record)
 
     def history(self, name: str) -> Iterator[api.HistoricRecord]:
         """Yield the revisions of a record, the oldest first, with who signed each and what it changed."""
         for revision in self._items(self._path(name, "history"), {}, "revisions"):
             self._table.mark(revision)
-            yield revision
+            yield self._typed(revision)
 
     def links(
         self,
@@ -231,7 +261,19 @@ class KeyedRecords:
         if self._table.holders:
             raise ValueError("a stream cannot select by holders: omit private_to, and give private=True")
         query = {"revisions": self.record_type} | ({} if private is None else {"private": str(bool(private)).lower()})
-        return _revisions(self._table.ledger._frames(query, start, lambda: self._table.is_private(private)), on_omitted)
+        frames = self._table.ledger._frames(query, start, lambda: self._table.is_private(private))
+        return _revisions(frames, on_omitted, self._decode)
+
+    def _rows(self, given: Iterable[Json]) -> builtins.list[Json]:
+        return keyed_rows(self._schemas.rows(self.record_type, given))
+
+    def _decode(self, content: Json) -> Json:
+        return (self._schemas.shape(self.record_type)).decode(content) if self._is_typed else content
+
+    def _typed(self, record: Any) -> Any:
+        if self._is_typed:
+            record.update(content=self._decode(record["content"]), json_content=record["content"])
+        return record
 
     def _sheet(self, fields: Iterable[str] | None, force: bool, accept_keys: bool) -> dict[str, Json]:
         names = None if fields is None else field_names(fields, "fields")
@@ -273,7 +315,9 @@ class KeyedRecords:
 
 
 def _revisions(
-    frames: Iterator[api.RecordEvents], on_omitted: _OmittedHandler | None
+    frames: Iterator[api.RecordEvents],
+    on_omitted: _OmittedHandler | None,
+    decode: Callable[[Json], Json],
 ) -> Iterator[RevisionEvent]:
     for frame in frames:
         if omitted := frame.get("omitted"):
@@ -281,4 +325,5 @@ def _revisions(
                 raise LedgerError(f"the node omitted private revisions of block {frame['height']}: give on_omitted")
             on_omitted(omitted, frame["height"])
         for one in frame["revisions"]:
-            yield RevisionEvent(frame["height"], one["name"], one["revision"], one["cancelled"], one["content"], one)
+            content = decode(one["content"])
+            yield RevisionEvent(frame["height"], one["name"], one["revision"], one["cancelled"], content, one)

@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from datetime import datetime
+from datetime import date, datetime, time, timezone
 from pathlib import Path
 from typing import Any
 
@@ -74,6 +74,27 @@ def fetch_history(table: Table, url: str, name: str, path: Path, disclose: Itera
     return table.find(fetch, True if names else None)
 
 
+def fetch_balance(
+    book: Table, path: Path, names: Mapping[str, str], since: date | str | None, at: date | str | None
+) -> Statement:
+    """Fetch the proof of a balance. `names` are its account and asset."""
+    query = {**names, "since": _bound(since, time.min), "at": _bound(at, time.max)}
+
+    def is_answer(said: Mapping[str, Any]) -> bool:
+        return said["subject"] == "balance" and all(said[name] == value for name, value in query.items())
+
+    return _fetch(book, route("books", book.record_type, "proof"), Scope(query), path, is_answer)
+
+
+def _bound(given: date | str | None, time_of_day: time) -> int | None:
+    if isinstance(given, str):
+        given = datetime.fromisoformat(given.replace("Z", "+00:00")) if ":" in given else date.fromisoformat(given)
+    if given is None:
+        return None
+    exact = given if isinstance(given, datetime) else datetime.combine(given, time_of_day, timezone.utc)
+    return int(millis(exact) or 0)
+
+
 def _fetch(
     table: Table,
     url: str,
@@ -97,7 +118,7 @@ def _fetch(
                 said = reader.end()
             except BadProof as error:
                 raise _BadAnswer(f"{node.url}: its statement does not hold: {error}") from error
-            if said["type"] != table.record_type or not is_answer(said):
+            if said.get("type", said.get("book")) != table.record_type or not is_answer(said):
                 raise _BadAnswer(f"{node.url}: its statement is not the one that was asked for")
         return Statement(path, user.genesis, said)
 

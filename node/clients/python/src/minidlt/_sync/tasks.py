@@ -27,7 +27,8 @@ from ..values import Json
 from ..verifier import own_verifier
 from .io import aside, sleep, together
 from .privacy import TYPES_PATH, Privacy
-from .proposals import check_reason
+from .proposals import Proposals, check_reason
+from .schemas import Schemas
 from .submission import Session, Submission
 
 _AT_ONCE = 4
@@ -38,6 +39,8 @@ class Sender(Session, Protocol):
 
     _lifetime: float
     _privacy: Privacy
+    _proposals: Proposals
+    _schemas: Schemas
 
     def proposal_lifetime(self) -> float: ...
 
@@ -80,6 +83,8 @@ class Task:
         """Return the task's result, or raise its error."""
         ask = aside(own_verifier, ValueError)
         files = [asdict(attachment_of(path)) for path in self.files]
+        if files and "edit" in task:
+            task["edit"]["edit"].setdefault("documents", files)
         sheet = self.sheet | {"author": self.ledger.user.identity._asdict(), "attachments": files}
         name, message = "start", {"sheet": sheet, "task": task, "rows": rows, "seed": secrets.token_hex(32)}
         while True:
@@ -137,13 +142,11 @@ class Task:
             sleep(request["pause"] / 1000)
             return ""
         if http := request.get("http"):
-            if http["path"] == TYPES_PATH and not http["only"]:
-                return json.dumps(self.ledger._privacy.types())
-            body = {"content": http["body"], "headers": {"content-type": "application/json"}} if http["body"] else {}
-            answer = (self.ledger.connection.send(http["method"], http["path"], only=http["only"], **body)).text
-            # Rows of a public type may match private records, too.
-            self._is_private |= bool(http["only"]) or '"private_id":' in answer
-            return answer
+            return self._http(http)
+        if "sign" in request:
+            self.ids[request["id"]] = proposal = str(request["sign"]["proposal"])
+            self.ledger._proposals.sign_and_wait(proposal)
+            return proposal
         lifetime = None if "submit" in request else self.lifetime or self.ledger.proposal_lifetime()
         signed = self.sign(request.get("submit") or request["propose"], lifetime)
         self.ids[request["id"]] = signed.id
@@ -154,6 +157,15 @@ class Task:
         draft = aside(Draft._of_signed, signed.signed.item, self.ledger.user.genesis, signed._files)
         self.ledger.propose(draft, replaces=self.replaces, reason=self.reason)
         return signed.id
+
+    def _http(self, http: Json) -> str:
+        if http["path"] == TYPES_PATH and not http["only"]:
+            return json.dumps(self.ledger._privacy.types())
+        body = {"content": http["body"], "headers": {"content-type": "application/json"}} if http["body"] else {}
+        answer = (self.ledger.connection.send(http["method"], http["path"], only=http["only"], **body)).text
+        # Rows of a public type may match private records, too.
+        self._is_private |= bool(http["only"]) or '"private_id":' in answer
+        return answer
 
     def _error(self, failure: Json) -> Exception:
         if "request" in failure:

@@ -106,6 +106,17 @@ fn check_numbers(yaml: &str) -> Result<(), exact::ExactError> {
         .map_or(Ok(()), Err)
 }
 
+/// The line of a rule that needs quotes. YAML drops a leading `!` as a tag, which would invert the rule.
+fn unquoted_rule(yaml: &str) -> Option<usize> {
+    let is_invalid = yaml_serde::from_str::<yaml_serde::Value>(yaml).is_err();
+    yaml.match_indices("rule:").find_map(|(at, key)| {
+        let (before, rule) = (yaml[..at].rsplit('\n').next()?.trim(), yaml[at + key.len()..].trim_start());
+        let is_key = !before.starts_with('#') && (before.is_empty() || before.ends_with(['-', '{', ',']));
+        let has_colon = is_invalid && !rule.starts_with(['"', '\'']) && rule.lines().next()?.contains(" : ");
+        (is_key && (rule.starts_with('!') || has_colon)).then(|| yaml[..at].split('\n').count())
+    })
+}
+
 /// A schema as its author wrote it, and with the order of its fields noted in it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SchemaFile {
@@ -149,6 +160,10 @@ impl TypeFile {
             ConfigError::key(key, Origin::File(path.to_owned()), Problem::Wrong(one_line(&what)))
         };
         let text = read_text(path, MAX_FILE_BYTES)?;
+        if let Some(line) = unquoted_rule(&text) {
+            let what = format!("line {line}: a rule that starts with ! or contains a colon needs double quotes");
+            return Err(wrong("checks", what));
+        }
         let RawType {
             schema,
             key,
@@ -239,6 +254,11 @@ impl TypeFile {
             for value in one.values().into_iter().flatten().chain(one.each.as_deref()) {
                 one.fields(value).iter().map(|field| fields.check_path(field)).reduce(Result::or).transpose()?;
             }
+            // A column of amounts may be named after its asset, as in `asset: EUR, amount: /EUR`.
+            let is_field = |name: &&String| fields.names().contains(name) && one.amount != format!("/{name}");
+            if let Some(name) = one.asset.as_ref().filter(is_field) {
+                return Err(format!("the asset {name:?} is a constant with the name of a field; write /{name}"));
+            }
         }
         Ok(())
     }
@@ -284,13 +304,14 @@ mod tests {
     fn unit_pointer_names_a_field_of_the_item_or_the_record() {
         let file = tempfile::NamedTempFile::new().unwrap();
         let load = |unit: &str| {
-            let line = json!({"properties": {"unit": {}, "price": {"x-unit": unit}, "part": {"$ref": "#/$defs/line"}}});
+            let line = json!({"properties": {"unit": {"type": "string"}, "price": {"x-unit": unit}, "part": {"$ref": "#/$defs/line"}}});
             let fields =
                 json!({"terms": {"properties": {"currency": {}}}, "lines": {"items": {"$ref": "#/$defs/line"}}});
             fs::write(&file, json!({"schema": {"properties": fields, "$defs": {"line": line}}}).to_string()).unwrap();
             TypeFile::load(file.path()).err().map(|error| error.to_string())
         };
         assert_eq!(["km/h", "/unit", "/terms/currency"].map(load), [None, None, None]);
+        assert!(load("unit").unwrap().contains("write /unit"));
         let said = load("/terms/curency").unwrap();
         assert!(
             said.contains("x-unit of \"price\": the schema has no field \"/terms/curency\"; \"terms\" has"),
@@ -343,6 +364,9 @@ mod tests {
             ("key: [number], private: {holders: [/buyer]}", "no field \"buyer\""),
             ("key: [number], private: {holders: [Org01], converted: true}", "private needs a list"),
             ("key: [number], moves: [{book: b, each: /lines, asset: /lot, to: /ot, amount: 1}]", "\"lines.ot\""),
+            ("checks: [{rule: ! has(self.number)}]", "line 1: a rule that starts with !"),
+            ("checks: [\n{rule: true ? true : false}]", "line 2: a rule that starts with ! or contains a colon"),
+            ("key: [number], moves: [{book: b, asset: number, to: Org01, amount: 1}]", "write /number"),
             ("keys: [number]", "unknown field `keys`"),
             ("fixed: [number]", "it is missing"),
             ("key: [number], states: {field: status, first: [packt], steps: []}", "cannot be \"packt\""),

@@ -153,7 +153,8 @@ fn agreed_terms_bind_both(market: &Market) {
     market.run(HARBOUR, "record cancel trade A-1", 1, &["submitter of Northwind"]);
     market.run(HARBOUR, "record set trade A-1 price=9 total=90", 1, &["submitter of Northwind"]);
     market.run(DEPOSITORY, "record set trade A-1 status=settled price=9 total=90", 1, &["submitter of "]);
-    market.run(HARBOUR, SETTLE, 1, &["submitter of Depository"]);
+    market.run(HARBOUR, SETTLE, 1, &["submitter of Depository", "have them take the step"]);
+    market.run(DEPOSITORY, "record step trade setled", 1, &["its steps lead to", "settled"]);
     market.run(DEPOSITORY, &format!("{SETTLE} --check"), 0, &[]);
     assert_eq!(market.holdings("shares"), OPENING);
     market.run(DEPOSITORY, SETTLE, 0, &[]);

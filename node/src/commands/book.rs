@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use minidlt_protocol::{
     governance::{Change, SetBook},
-    registry::{Book, EntryKey},
+    registry::{Book, EntryKey, Role},
     types::Name,
 };
 
@@ -12,6 +12,7 @@ use crate::{
     change::{author::Author, commit::needs_rules},
     entries::{EntryAction, Kind},
     failure::Failure,
+    say,
 };
 
 /// Define and list books, which keep balances
@@ -48,6 +49,9 @@ impl BookCommand {
             Action::Entry(action) => return action.run(Kind::Book),
         };
         let book = minidlt_config::load_book(&from)?;
+        if let role @ Role::Own(_) = &book.spend {
+            say::warn(format_args!("'spend' is permanent: only users with the custom role '{role}' can pay in {name}"));
+        }
         author.make(async |node| {
             let rules = node.status().await?.rules.version;
             if rules < Book::SINCE {

@@ -239,11 +239,19 @@ impl<'a> Checker<'a> {
         let kinds: Vec<_> = arguments.iter().map(|argument| argument.kinds).collect();
         match (function.result(&kinds, arguments.last().map_or(ANY, |last| last.item().kinds)), function) {
             (0, _) if arguments.is_empty() => refuse(self.source, node.at, "expected an argument"),
+            (0, Index | Has) if kinds[0] == LIST => {
+                let hint = "to read each item, write LIST.map(x, x.FIELD).sum() or LIST.all(x, x.FIELD > 0)";
+                refuse(self.source, node.at, format!("wrong type: expected an object, found a list; {hint}"))
+            }
             (0, Index | Has) => self.require(node, &arguments[0], MAP).map(|()| Type::of(ANY)),
             (0, _) => {
                 let found = arguments.iter().map(Type::name).collect::<Vec<_>>().join(" and ");
                 let hint = "; to convert text, give the field a format, or use decimal() or timestamp()";
-                let hint = if kinds.contains(&TEXT) { hint } else { "" };
+                let hint = match (kinds.contains(&TEXT), kinds.contains(&TIME)) {
+                    (true, _) => hint,
+                    (_, true) => "; write days as duration('30d'), and a date as timestamp('2026-01-31')",
+                    _ => "",
+                };
                 refuse(self.source, node.at, format!("wrong type: this operation does not take {found}{hint}"))
             }
             (_, Index) => self.member(node, &arguments[0]),

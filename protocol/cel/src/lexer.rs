@@ -45,7 +45,9 @@ impl<'a> Lexer<'a> {
         let hint = match (self.rest().chars().next(), word(self.rest())) {
             (None, _) => ", but the rule ends",
             (Some('='), _) => "; to compare, write ==",
-            (Some('&' | '|'), _) | (_, "and" | "or") => "; to combine conditions, write && or ||",
+            (Some('&' | '|'), _) | (_, "and" | "or" | "AND" | "OR") => "; to combine conditions, write && or ||",
+            (Some('>'), _) if self.source[..self.at].ends_with('<') => "; instead of <>, write !=",
+            (Some('‘' | '’' | '“' | '”' | '„'), _) => "; use straight quotes",
             _ => "",
         };
         refuse(self.source, self.at, format!("expected {what}{hint}"))

@@ -171,13 +171,14 @@ impl Parser<'_, '_> {
     }
 
     fn variable(&self, name: &str, at: usize) -> Compiled<Op> {
+        let hint = "use self.FIELD, oldSelf, refs or now, and put text in quotes";
         match (self.names.iter().rposition(|known| *known == name), name) {
             (Some(index), _) => Ok(Op::Variable(index + 1)),
             (_, "self") => Ok(Op::Record),
             (_, "oldSelf") => Ok(Op::OldRecord),
             (_, "refs") => Ok(Op::Refs),
             (_, "now") => Ok(Op::Now),
-            _ => refuse(self.lexer.source, at, format!("unknown name {name:?}; use self.FIELD, oldSelf, refs or now")),
+            _ => refuse(self.lexer.source, at, format!("unknown name {name:?}; {hint}")),
         }
     }
 

@@ -23,13 +23,21 @@ impl Fields {
         check_steps(&document, object, field.split('.'), field)
     }
 
-    /// Refuses a pointer in `x-unit` that names no field of an enclosing object.
+    /// Refuses a pointer in `x-unit` that names no field of an enclosing object, or lacks its slash.
     pub fn check_units(&self) -> Result<(), String> {
         let (document, mut seen) = (Document::new(&self.schema), BTreeSet::new());
         let mut open = vec![("", document.root, Vec::<&Value>::new())];
         while let Some((name, schema, mut enclosing)) = open.pop() {
             let parts = possible(&document, vec![schema]);
-            for unit in parts.iter().filter_map(|part| part["x-unit"].as_str()).filter(|unit| unit.starts_with('/')) {
+            for unit in parts.iter().filter_map(|part| part["x-unit"].as_str()) {
+                if !unit.starts_with('/') {
+                    let is_text = |field: &Value| field["type"] == "string" && field["format"].is_null();
+                    let objects = possible(&document, enclosing.clone());
+                    if unit != name && objects.iter().any(|object| is_text(&object["properties"][unit])) {
+                        return Err(format!("x-unit of {name:?}: {unit:?} is a field, so write /{unit}"));
+                    }
+                    continue;
+                }
                 let steps =
                     Vec::from_iter(unit.split('/').skip(1).map(|step| step.replace("~1", "/").replace("~0", "~")));
                 check_steps(&document, possible(&document, enclosing.clone()), steps.iter().map(String::as_str), unit)

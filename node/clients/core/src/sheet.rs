@@ -283,7 +283,11 @@ impl Sheet {
                 Some(Reason::refused("bad-move", "the record has moves that the row does not state; add their fields"))
             }
             _ if self.options.is_alone && !verdict.waits_for.is_empty() => {
-                Some(Reason::refused("policy-not-met", format!("it needs {}; propose it", verdict.waits_for)))
+                let who = &verdict.waits_for;
+                Some(Reason::refused(
+                    "policy-not-met",
+                    format!("it needs {who}; have them take the step, or propose it as an amendment"),
+                ))
             }
             _ => None,
         }

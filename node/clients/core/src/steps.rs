@@ -1,6 +1,6 @@
 //! Takes a step for all selected records that balances cover. It is a load of rows with only a key and the new fields.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use minidlt_core::{content::Content, types::Name};
 use minidlt_rules::rows::{COMPARED_ROWS, Record, SheetRow};
@@ -96,7 +96,11 @@ impl StepRun {
         let refused = |what: String| Error::<H::Error>::refused("bad-request", what);
         let steps = Vec::from_iter(rules.steps().filter(|step| step.to == *state && step.from != *state));
         let Some(states) = rules.states.as_ref().filter(|_| !steps.is_empty()) else {
-            return Err(refused(format!("type {name} has no step to '{state}'; choose a state from its definition")));
+            let known = BTreeSet::from_iter(rules.steps().filter(|step| step.from != step.to).map(|step| &step.to));
+            return Err(refused(format!(
+                "type {name} has no step to '{state}'; its steps lead to {:?}",
+                Vec::from_iter(known)
+            )));
         };
         if let Some(field) = self.set.keys().find(|field| steps.iter().all(|step| !step.fields.contains(field))) {
             return Err(refused(format!("the step to '{state}' does not set {field}; amend that field separately")));

@@ -22,7 +22,7 @@ use crate::{
 
 /// Move all records that can take a step to a state, as in a settlement run
 ///
-/// Takes the oldest records first, as far as balances cover them, including records that fund each other. Lists the
+/// Takes the longest-waiting records first, as far as balances cover them, also if they fund each other. Lists the
 /// records that are left, and exits with 1 if there are any. It is safe to repeat, also after an interruption.
 #[derive(Debug, clap::Args)]
 pub struct Step {

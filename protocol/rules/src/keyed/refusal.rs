@@ -146,7 +146,7 @@ coded! { EditRefusal:
         "a check reads {target}, which '{field}' names, and your organisation does not hold it; have a holder submit this";
     MoveField(pointer) => "move-field-missing", "a move needs {pointer}, which is missing or empty; fill it in";
     MoveList(pointer) => "bad-move-list", "{pointer} must be a list of objects, each of which makes a move";
-    Amount(pointer) => "bad-amount", "{pointer} must be an exact amount of zero or more; write a long one as text";
+    Amount(pointer) => "bad-amount", "{pointer} must be an exact amount of zero or more; write it without a minus sign, and as text beyond 15 digits";
     Account(pointer) => "bad-account", "{pointer} is not an account; write ORGANISATION or ORGANISATION/NAME";
     Asset(pointer) => "bad-asset", "{pointer} is not an asset; write a short text without spaces around it";
     UnclearAsset(asset) => "unclear-asset",
@@ -157,7 +157,8 @@ coded! { EditRefusal:
     TooManyMoves(limit) => "too-many-moves", "it makes more than {limit} moves; split it";
     PrivateMoves => "private-moves", "its type moves public books, so it cannot be private; leave the holders out";
     NotAMember(account) => "account-not-member",
-        "the account {account} belongs to no current member of the network; check the organisation's name";
+        "the account {account} belongs to no current member of the network; correct the name, or if that organisation \
+         was removed, cancel its unsettled records";
     ConsentForm => "bad-consent", "its `consent` does not fit its moves; submit it with a current client";
     ConsentMissing(party) => "consent-missing", "its `consent` must include {party}; compare it and sign again";
     NotAParty(author) => "not-a-party", "only a party can create it, and it names no account of {author}";

@@ -64,6 +64,10 @@ _OPTIONAL_LISTS = {"checks", "indexes", "moves", "pending", "posted", "readers"}
 _READERS: dict[str, Callable[[Any, str], Any]] = {
     "arguments": content,
     "before": content,
+    # Its `before` is not a record's content.
+    "consent": lambda sides, path: {
+        side: signed_form(one, place) for side, one, place in fields(sides, path, 0) if one is not None
+    },
     "content": content,
     "contents": _contents,
     # A `from` or `to` of None stays, and is refused: without it, the move would issue or consume.

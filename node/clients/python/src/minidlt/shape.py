@@ -45,8 +45,8 @@ class Shape:
         if not isinstance(value, Decimal | datetime):
             return plain(value, path)
         is_decimal = "decimal" in self._formats and (not self._types or "string" in self._types)
-        is_text = isinstance(value, Decimal) and (is_decimal or self._types - {"null"} == {"string"})
-        new = decimal_text(value, path) if is_text else plain(value, path)
+        is_text = is_decimal or self._types - {"null"} == {"string"}
+        new = decimal_text(value, path) if is_text and isinstance(value, Decimal) else plain(value, path)
         # The field may have changed between number and text since.
         fits = isinstance(before, str) == isinstance(new, str) or len(self._types - {"null"}) != 1
         return before if fits and isinstance(was := self.decode(before), Decimal | datetime) and was == value else new
@@ -75,7 +75,8 @@ class Shape:
 
     @cached_property
     def _fields(self) -> dict[str | None, Shape]:
-        maps = self._all("properties") + [{None: one} for one in [{}, *self._all("additionalProperties")]]
+        maps: list[Json] = [*self._all("properties"), {None: {}}]
+        maps += [{None: one} for one in self._all("additionalProperties")]
         return {name: Shape(self._root, [one.get(name) for one in maps]) for name in set[Json]().union(*maps)}
 
     @cached_property

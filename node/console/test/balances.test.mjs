@@ -105,6 +105,7 @@ test("a depository settles a trade, and two firms match theirs", { skip }, async
   await loadTrades(buyer, HEADING, trade("T-901", 30), trade("T-902", 32));
   await buyer.getByText("1 match, 1 break").waitFor();
   await buyer.getByText("Price: 31.00 USD → 32.00 USD").waitFor();
+  await look(buyer, "balances-matching");
   await button(buyer, "Sign and propose").click();
   await payment(buyer, "Northwind pays USD cash once “settled” 6,200.00");
   await look(buyer, "balances-consent");
@@ -114,6 +115,7 @@ test("a depository settles a trade, and two firms match theirs", { skip }, async
   // The seller sees the difference, and accepts it.
   await goTo(seller, "records/trade");
   await part(seller, "Breaks").getByText("Price: 31.00 USD → 32.00 USD").waitFor();
+  await look(seller, "balances-breaks");
   await link(part(seller, "Breaks"), "T-902").click();
   await button(seller, "Read and sign").click();
   await payment(seller, "Harbour receives USD cash once “settled” 3,200.00");

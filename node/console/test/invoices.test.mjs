@@ -35,6 +35,8 @@ async function assertFits(page, name) {
     all.filter((one) => one.scrollWidth > one.clientWidth + 1).map((one) => one.outerHTML.slice(0, 160)),
   );
   assert.deepEqual(overflowing, [], name);
+  const squeezed = (all) => all.filter((one) => one.scrollHeight > one.clientHeight + 1).map((one) => one.textContent);
+  assert.deepEqual(await page.locator(".proposed, .table:not(.records)").evaluateAll(squeezed), [], name);
 }
 
 async function assertRefusedAt(page, pointer, message) {
@@ -105,6 +107,7 @@ test("a supplier and a buyer work on invoices in two currencies", { skip }, asyn
   await button(seller, "Check and sign").click();
   const changes = ["1 changed Gearbox 12 1,040.00 EUR 1,000.00 EUR", "3 added Drive shaft 8 101.125 EUR"];
   assert.deepEqual(await linesIn(seller.getByRole("dialog")), changes);
+  await seller.getByRole("heading", { name: "total 12,643.80 EUR → 12,972.80 EUR" }).waitFor();
   await assertFits(seller, "consent");
   await signDialog(seller);
 

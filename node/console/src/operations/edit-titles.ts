@@ -2,6 +2,7 @@
 
 import { type api, visible, writeJson } from "minidlt/browser";
 
+import { amountText } from "../formats/amounts.js";
 import { clipped, isObject } from "../formats/json.js";
 import { changesOf, keyOf } from "../formats/keys.js";
 import { counted, enumerate } from "../formats/words.js";
@@ -25,7 +26,7 @@ export function typesOf(edits: readonly api.Edit[] = []): readonly string[] {
 export function editsTitle(edits: readonly api.Edit[], keys: Keys): string {
   const [first] = edits;
   if (first && edits.length === 1) {
-    const changes = verbOf(first) === "Amend" ? changesText(changesOf(first.before, first.content)) : "";
+    const changes = verbOf(first) === "Amend" ? changesText(first, keys) : "";
     return `${editName(first, keys)}${changes && `: ${changes}`}`;
   }
   const verbs = edits.map(verbOf);
@@ -43,20 +44,24 @@ export function editsTitle(edits: readonly api.Edit[], keys: Keys): string {
 
 /** Such as "Cancel lot L-0042". */
 export function editName(edit: api.Edit, keys: Keys): string {
-  const key = keyOf(keys.get(edit.type) ?? [], edit.before ?? edit.content);
+  const key = keyOf(keys.get(edit.type)?.keyed?.key ?? [], edit.before ?? edit.content);
   return `${verbOf(edit)} ${key === undefined ? `a record of type ${edit.type}` : `${edit.type} ${plain(key, Infinity)}`}`;
 }
 
 /** Such as `kg 480 → 510, note none → "wet"`. */
-function changesText(whole: readonly api.FieldChange[]): string {
-  const changes = whole.flatMap(innermost);
-  const shown = (value: unknown) => (value === undefined ? "none" : visible(clipped(writeJson(value), LONGEST)));
+function changesText({ type, before, content }: api.Edit, keys: Keys): string {
+  const changes = changesOf(before, content).flatMap(innermost);
+  const shown = (name: string, value: unknown, record: unknown) => {
+    if (value === undefined) return "none";
+    const field = keys.get(type)?.fields.find((one) => one.name === name);
+    return visible(clipped(amountText({ field, value, within: [record] }) ?? writeJson(value), LONGEST));
+  };
   const named = changes
     .slice(0, NAMED)
     .map(({ field, from, to }) =>
       Array.isArray(to) && to.some(isObject)
         ? `${plain(field)} changed`
-        : `${plain(field)} ${shown(from)} → ${shown(to)}`,
+        : `${plain(field)} ${shown(field, from, before)} → ${shown(field, to, content)}`,
     );
   const more = changes.length - named.length;
   return [...named, ...(more > 0 ? [`and ${counted(more, "other field")}`] : [])].join(", ");

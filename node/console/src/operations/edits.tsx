@@ -31,7 +31,7 @@ export function Edits({ of: edits }: { readonly of: readonly api.Edit[] }) {
     const isTable = edits.length > 1 && types.length === 1 && edits.every((edit) => verbOf(edit) === "Create");
     return isTable ? edits.map(({ content }) => content) : undefined;
   }, [edits]);
-  const key = keys.get(types[0] ?? "") ?? [];
+  const key = keys.get(types[0] ?? "")?.keyed?.key ?? [];
   if (created)
     return (
       <Records key={key.join()} of={created} type={types[0]} columns={key.filter((field) => !field.includes("."))} />

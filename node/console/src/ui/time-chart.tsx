@@ -57,7 +57,7 @@ export function Chart({ label, times, lines, write, least, onPoint, isHistory }:
         legend: { show: false },
         cursor: { y: false, sync: { key: "activity" }, drag: { x: false, y: false } },
         scales: {
-          x: { range: (_, from, to) => [Math.min(from, to - LEAST_SPAN), to] },
+          x: { range: (_, from, to) => [isHistory ? from : Math.min(from, to - LEAST_SPAN), to] },
           y: { range: (_, __, most) => [0, Math.max(most * 1.1, least)] },
         },
         axes: [

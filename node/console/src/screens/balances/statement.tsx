@@ -16,6 +16,8 @@ import { Time } from "../../ui/time.js";
 import { Chart } from "../../ui/time-chart.js";
 import { Pages, ROWS } from "./pages.js";
 
+const MIN_MARGIN_MS = 5000;
+
 type StatementProps = Readonly<Record<"book" | "account" | "asset", string> & { assets: api.Book["assets"] }>;
 
 export function AccountStatement({ book, account, asset, assets }: StatementProps) {
@@ -57,9 +59,12 @@ function Movements({ opening, closing, movements, decimals }: api.Movements) {
   const write = (amount: string) => bookAmount(amount, decimals);
   const summary = ({ balance, reserved }: api.Balance) =>
     write(balance) + (reserved === "0" ? "" : `, of which ${write(reserved)} reserved`);
-  // One point for each block, after the opening balance.
-  const points = new Map([[(movements[0]?.created ?? 0) - 1, opening.balance]]);
+  // One point for each block, with margins in which the first and the last balance can be seen.
+  const [first, last] = [movements[0]?.created ?? 0, movements.at(-1)?.created ?? 0];
+  const margin = Math.max((last - first) / 20, MIN_MARGIN_MS);
+  const points = new Map([[first - margin, opening.balance]]);
   for (const { created, after } of movements) points.set(created, after.balance);
+  points.set(last + margin, points.get(last) ?? opening.balance);
   const rows = shown.map(({ created, transaction, type, key, owner, counterparty, amount, reserved, after }, at) => ({
     key: String(at),
     cells: [

@@ -1,6 +1,6 @@
 /** Asks for the fields that go with a step, such as the payment date for “paid”. */
 
-import type { Fields, KeyedRecord, api } from "minidlt/browser";
+import { type Fields, type KeyedRecord, type api, visible } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
 import type { RecordType } from "../../registry/record-types.js";
@@ -37,6 +37,9 @@ export function StepForm({ record: { content, owner, holders }, type, step, chan
     await submit({ ...pick((name) => memberOf(value, name)), ...change });
   };
   return (
-    <RecordForm label={step.to} shape={shape} written={written} set={set} action="Check and sign" submit={check} />
+    <div class="card">
+      <h2>Details for “{visible(step.to)}”</h2>
+      <RecordForm label={step.to} shape={shape} written={written} set={set} action="Check and sign" submit={check} />
+    </div>
   );
 }

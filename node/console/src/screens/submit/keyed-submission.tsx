@@ -30,7 +30,7 @@ export function useKeyedSubmission(): (what: PreviewProps, skipped?: number) => 
     const { sheet, agreed, plan } = what;
     if (plan.problem !== undefined) throw new Error(plan.problem);
     const edits = agreed.map(({ edit }) => edit!);
-    const title = editsTitle(edits, new Map([[sheet.type.name, sheet.type.keyed?.key ?? []]]));
+    const title = editsTitle(edits, new Map([[sheet.type.name, sheet.type]]));
     if (!(await consent({ title, action: "Sign and submit", preview: <Preview {...what} /> }))) return undefined;
     return new Load(ledger, sheet, agreed, skipped, plan.options);
   };

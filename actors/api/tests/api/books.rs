@@ -36,7 +36,7 @@ async fn balances_and_movements_are_paged_now_and_in_the_past() {
         ("asset=A0", json!(["1"])),
         ("asset=A0&zero=true", json!(["0", "1"])),
         ("height=2", json!(["70.5", "10", "20"])),
-        ("at=2001-01-01", json!([])),
+        ("at=1", json!([])),
     ] {
         let path = format!("/v1/books/cash/balances?{query}");
         assert_eq!(all(&ledger, &path, "balances", "/available").await, available, "{query}");
@@ -48,7 +48,7 @@ async fn balances_and_movements_are_paged_now_and_in_the_past() {
     for (period, expected) in [
         (format!("since={second}&until={second}"), json!(["100.5", 2, "70.5"])),
         ("since=2999-01-01".into(), json!(["70.5", 0, "70.5"])),
-        ("until=2001-01-01".into(), json!(["0", 0, "0"])),
+        ("until=1".into(), json!(["0", 0, "0"])),
     ] {
         let page = ledger.found(&format!("{path}&{period}")).await;
         let count = page["movements"].as_array().unwrap().len();

@@ -10,7 +10,7 @@ fn is_strict() -> bool {
 }
 
 fn measure(flags: &[&str]) -> Value {
-    let figures = bench(&flags.join(" "), "4s", &[&["--keys", "ed25519"], flags].concat());
+    let figures = bench(&flags.join(" "), "10s", &[&["--keys", "ed25519"], flags].concat());
     assert!(figure(&figures, "failed") == 0.0 && figure(&figures, "committed_per_s") > 0.0, "{figures}");
     figures
 }

@@ -68,6 +68,8 @@ use crate::interrupt::Interrupts;
 
 /// Transactions that are kept under way if no rate is given.
 const MAX_UNDER_WAY: usize = 4_000;
+/// Keyed records that are kept under way. Gateways execute each on arrival, so more would only delay the first block.
+const MAX_KEYED_UNDER_WAY: usize = 6_000;
 /// Transactions that are signed beforehand if no rate is given, as a multiple of what the bound allows.
 const RESERVE: f64 = 1.1;
 
@@ -125,7 +127,9 @@ async fn measure(mut plan: Plan, tracker: Tracker, notices: &Notices) -> Result<
     let signatures = work.signatures();
     let bound_per_s = cores as f64 / (running.len() as f64 * signatures * verify_time.as_secs_f64());
 
-    let pace = plan.rate_per_s.map_or(Pace::Closed { under_way: MAX_UNDER_WAY }, |per_s| Pace::Open { per_s });
+    let of_keyed = MAX_KEYED_UNDER_WAY.div_ceil(plan.records_per_transaction).min(MAX_UNDER_WAY);
+    let under_way = if plan.keyed.is_some() { of_keyed } else { MAX_UNDER_WAY };
+    let pace = plan.rate_per_s.map_or(Pace::Closed { under_way }, |per_s| Pace::Open { per_s });
     let seconds = (WARM_UP + plan.duration).as_secs_f64();
     let wanted = plan.rate_per_s.unwrap_or(bound_per_s * RESERVE) * seconds;
     tracker.enter(Stage::Signing);

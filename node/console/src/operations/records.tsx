@@ -31,6 +31,7 @@ export function Records({ of: records, columns: order, type, fields: given }: Re
   const [shown, pager, first] = usePage(records, PAGE);
   const [isJson, setJson] = useState(false);
   const columns = useMemo(() => namesIn(records, order), [records]);
+  const hasLines = fields.some((field) => isLines(field) && namesIn(shown)?.includes(field.name) === true);
   return (
     <div class="stack">
       {/* Each page begins at its top. */}
@@ -39,7 +40,7 @@ export function Records({ of: records, columns: order, type, fields: given }: Re
           <Json value={records.length === 1 ? shown[0] : shown} />
         ) : records.length === 1 ? (
           <ExactValue value={shown[0]} fields={fields} />
-        ) : columns && !fields.some(isLines) ? (
+        ) : columns && !hasLines ? (
           <Table columns={columns} fields={fields} records={shown as readonly Fields[]} first={first} />
         ) : (
           <ol class="stack" start={first + 1}>

@@ -108,10 +108,9 @@ pub fn check_number(number: &str) -> Result<(), ExactError> {
         return if is_integer && !fits { Err(ExactError::Integer(shown())) } else { Ok(()) };
     }
     let Ok(float) = number.parse::<f64>() else { return Ok(()) };
-    // Readers get the shortest text that stands for the same float, so this must be the same number. If two such texts
-    // are equally near, Rust writes the upper one, and JSON the even one.
-    let is_same = |shortest: String| decimal(number) == decimal(&shortest);
-    match float.is_finite() && (is_same(format!("{float:e}")) || is_same(Value::from(float).to_string())) {
+    // Readers get the float as JSON writes it, so this must be the same number. Rust's own formatting will not do: of
+    // two shortest texts that are equally near, it writes the upper one, and JSON the even one.
+    match Number::from_f64(float).is_some_and(|kept| decimal(number) == decimal(&kept.to_string())) {
         true => Ok(()),
         false => Err(ExactError::Float(shown())),
     }
@@ -206,7 +205,6 @@ mod tests {
             "0.1",
             "43.791000000000004",
             "1478918008714340.2",
-            "1478918008714340.3",
             "-2.5e-7",
             "1.7976931348623157e308",
             "5e-324",
@@ -237,6 +235,7 @@ mod tests {
         for text in ["0.12345678901234567890", "1e400", "1e-400", "9007199254740993.0", "1e99999999999999999999"] {
             assert!(matches!(parse(text.as_bytes()), Err(ExactError::Float(_))), "{text}");
         }
+        assert!(matches!(parse(b"1478918008714340.3"), Err(ExactError::Float(_))), "it would be read as …340.2");
         for text in
             [r#"{"a":1,"a":2}"#, "", "{", "1 2", "[1-2]", "01", "--1", "\"\\", "nul", "1.e", "\u{feff}\u{feff}1"]
         {

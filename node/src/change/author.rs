@@ -10,7 +10,6 @@ use std::{
 use minidlt_client::{
     ClientError, NodeClient, Session,
     api::attachments::AttachmentFile,
-    api::proposals::is_lack_of_signatures,
     block_on,
     changes::{advice, check_beside, check_ca, write_new_draft},
     proposals::Proposer,
@@ -161,21 +160,7 @@ impl Delivery {
             None if self.propose => {
                 propose(&Proposer { session, node, attached: &self.files, replaces: self.replaces }, draft).await
             }
-            None => {
-                let sent = submit(&session.nodes, draft, &self.files).await;
-                // The node's refusal does not say how to collect signatures.
-                if let Err(failure) = &sent
-                    && let Operation::Custody(change) = &draft.body.operation
-                    && matches!(&**change, CustodyChange::Purge(purge) if purge.holders.contains(&draft.body.author.organisation))
-                    && let Ok(PolicyReport { refusal: Some(refusal), waits_for, .. }) = node.explain(draft).await
-                    && is_lack_of_signatures(&refusal.kind)
-                    && !waits_for.is_empty()
-                {
-                    let what = format!("{failure}; use --propose to collect signatures");
-                    return Err(Failure::failed(ClientError::Usage(what)));
-                }
-                sent
-            }
+            None => submit(&session.nodes, draft, &self.files).await,
         }
     }
 

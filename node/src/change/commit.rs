@@ -24,7 +24,7 @@ use minidlt_protocol::{
     transaction::Operation,
     types::{Hash, Height, Name, RulesVersion},
 };
-use minidlt_wire::{Objection, PolicyReport};
+use minidlt_wire::{Objection, PolicyReport, ProblemKind};
 use thiserror::Error;
 
 use crate::{
@@ -79,10 +79,17 @@ pub async fn submit(nodes: &[NodeClient], draft: &Draft, files: &[AttachmentFile
     let mut interrupts = Interrupts::listen()?;
     let bytes = draft.to_bytes();
     let fate = tokio::select! {
-        fate = decide_with(nodes, &draft.id, &bytes, files) => fate?,
+        fate = decide_with(nodes, &draft.id, &bytes, files) => fate,
         signal = interrupts.next() => {
             return Err(Failure::interrupted(signal, NotDone::Interrupted { signal, id: draft.id }));
         }
+    };
+    let fate = match fate {
+        // Unlike that of a policy, this refusal does not say how to collect signatures.
+        Err(error) if error.is(ProblemKind::PrivateNotHeld) && waits_for_people(nodes, draft).await => {
+            return Err(Failure::failed(ClientError::Usage(format!("{error}; use --propose to collect signatures"))));
+        }
+        fate => fate?,
     };
     let line = described(summary(nodes, &draft.body.operation).await, fate).map_err(Failure::failed)?;
     let standing = match &draft.body.operation {
@@ -93,6 +100,15 @@ pub async fn submit(nodes: &[NodeClient], draft: &Draft, files: &[AttachmentFile
     // It is done. Who sees this fail must know that before repeating it.
     writeln!(say::out(), "{line}").inspect_err(|_| say::note(&line))?;
     Ok(())
+}
+
+async fn waits_for_people(nodes: &[NodeClient], draft: &Draft) -> bool {
+    for node in nodes {
+        if let Ok(report) = node.explain(draft).await {
+            return !report.waits_for.is_empty();
+        }
+    }
+    false
 }
 
 /// Says whether a contract is in force after this transaction deployed or updated it, and if not, what to do. Empty if

@@ -32,8 +32,7 @@ pub async fn get(
     Query(query): Query<ContentsQuery>,
 ) -> Result<HttpResponse, Problem> {
     let id: Hash = part("id", &path)?;
-    let (node, access) = (state.clone(), state.private.access(&caller.identity)?);
-    wait::known(&state, id).await?;
+    let (node, access) = (state.clone(), wait::access(&state, &caller.identity, id).await?);
     in_turn(&state.pages, &caller.identity, move || encode(&page(&node, &access, id, &query)?)).await
 }
 

@@ -6,7 +6,7 @@ use actix_web::{HttpResponse, web};
 use minidlt_protocol::{
     codec,
     private::{ContentId, PrivateContent, PrivateRecord},
-    types::{Hash, Identity},
+    types::Hash,
 };
 use minidlt_services::private_records::Access;
 use minidlt_storage::{ledger::reader::CommittedPrivate, vault::Visibility};
@@ -27,7 +27,7 @@ use crate::{
 pub async fn get(state: web::Data<State>, By(caller): By, path: web::Path<String>) -> Result<HttpResponse, Problem> {
     let id = part("id", &path)?;
     let no_record = move || Problem::not_found(format!("transaction {id} holds no private record"));
-    let access = access(&state, &caller.identity, id).await?;
+    let access = wait::access(&state, &caller.identity, id).await?;
     let turn = Arc::new(state.shown.wait(&caller.identity).await?);
     let node = state.clone();
     let text = read(&state, &turn, access, id, no_record, move |access, found, content| {
@@ -48,7 +48,7 @@ pub async fn secret(
     Query(SecretQuery { to }): Query<SecretQuery>,
 ) -> Result<HttpResponse, Problem> {
     let id = part("id", &path)?;
-    let access = access(&state, &caller.identity, id).await?;
+    let access = wait::access(&state, &caller.identity, id).await?;
     let Some(recipient) = state.private.reading.archive_to.clone().filter(|one| one.fingerprint == to) else {
         let what = "this node gives secrets only for the certificate in its setting private.archive_to, and that is not \
                     the archive's; have its operator set it";
@@ -68,13 +68,6 @@ pub async fn secret(
         recipient.encrypt(&codec::encode(&content)).map_err(|error| Problem::internal(error.to_string()))
     });
     Ok(HttpResponse::Ok().content_type(OCTETS).body(message.await?))
-}
-
-/// The caller's right to see private records. Waits a moment if the transaction is not committed here yet.
-pub async fn access(state: &web::Data<State>, caller: &Identity, id: Hash) -> Result<Access, Problem> {
-    let access = state.private.access(caller)?;
-    wait::known(state, id).await?;
-    Ok(access)
 }
 
 /// Makes something of the content of a committed private record, in the caller's turn. If this node cannot show the

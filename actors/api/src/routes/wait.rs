@@ -4,7 +4,8 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use actix_web::web;
-use minidlt_protocol::types::Hash;
+use minidlt_protocol::types::{Hash, Identity};
+use minidlt_services::private_records::Access;
 use minidlt_storage::ledger::reader::Inclusion;
 use minidlt_wire::{SubmitQuery, limits::COMMITTED_WAIT};
 use tokio::time::Instant;
@@ -55,6 +56,13 @@ pub async fn committed(state: &web::Data<State>, ids: Vec<Hash>, time: Duration)
 /// Waits a moment for a transaction or a private record, of whose commit another node may have told the caller.
 pub async fn known(state: &web::Data<State>, id: Hash) -> Result<(), Problem> {
     until_found(state, vec![id], COMMITTED_WAIT, transaction_of).await.map(drop)
+}
+
+/// The caller's right to see private records. Waits a moment if the transaction is not committed here yet.
+pub async fn access(state: &web::Data<State>, caller: &Identity, id: Hash) -> Result<Access, Problem> {
+    let access = state.private.access(caller)?;
+    known(state, id).await?;
+    Ok(access)
 }
 
 /// The batch that has the private record with this id. Any other id is returned as it is.

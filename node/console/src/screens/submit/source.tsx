@@ -10,6 +10,9 @@ import { type Reading, RefusedFile } from "./reader.js";
 
 const KINDS = ".csv,.tsv,.xlsx,.ods,.json,.jsonl,.ndjson";
 
+/** The codes of the reader's notes that suggest one of the choices. */
+const DOUBTS = new Set("encoding heading first-record total text fraction unknown possible-lines".split(" "));
+
 interface DropZoneProps {
   readonly batch: Batch;
   /** What stands beside its button. */
@@ -58,7 +61,7 @@ export function ReadingNotes({ batch }: { readonly batch: Batch }) {
   const isExpected = (code?: string) => code === "lines" || code === "matched";
   const expected = batch.notes.flatMap(({ code, text }) => (isExpected(code) ? text : []));
   const notes = batch.notes.flatMap(({ code, text }) => (isExpected(code) ? [] : text));
-  const said = [refusal?.message ?? "", ...notes].join(" ");
+  const isInDoubt = refusal instanceof RefusedFile || batch.notes.some(({ code = "" }) => DOUBTS.has(code));
   if (file === undefined) return null;
   return (
     <>
@@ -79,7 +82,7 @@ export function ReadingNotes({ batch }: { readonly batch: Batch }) {
         </div>
       )}
       {!/\.(json|jsonl|ndjson)$/i.test(file.name) && (
-        <details open={said.includes("--")}>
+        <details open={isInDoubt}>
           <summary>How the file is read</summary>
           <div class="stack">
             {expected.map((note) => (

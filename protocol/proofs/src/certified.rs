@@ -31,6 +31,20 @@ pub enum HeaderError {
     Certificate { which: &'static str, reason: CertificateError },
 }
 
+pub(crate) const NETWORK: &str = "network";
+pub(crate) const LAST_HASH: &str = "the last block's hash";
+
+impl HeaderError {
+    /// `None` unless the proof may hold with another genesis file.
+    pub fn code(&self) -> Option<&'static str> {
+        match self {
+            Self::Mismatch { what: NETWORK, .. } => Some("wrong-network"),
+            Self::Mismatch { what: LAST_HASH, .. } | Self::NotCarried { .. } => Some("former-chain"),
+            _ => None,
+        }
+    }
+}
+
 pub(crate) fn same<T: PartialEq + std::fmt::Display>(
     what: &'static str,
     found: &T,

@@ -137,7 +137,8 @@ async function resultOf({ name, verify }: Proof, genesis: Genesis): Promise<Resu
     return { ...finding, item: item("good", "✓ This proof is valid", finding.shown) };
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    return { item: item("bad", "✗ This proof is invalid", [create("p", adviceFor(reason)), create("pre", reason)]) };
+    const advice = adviceFor(error instanceof Error ? error : reason);
+    return { item: item("bad", "✗ This proof is invalid", [create("p", advice), create("pre", reason)]) };
   }
 }
 

@@ -9,6 +9,7 @@ import { BadProof, Proof, encodeJson, messageOf, rootOf, secretKey, sign, verify
 import { encode } from "../dist/encoding/cbor.js";
 import { structure } from "../dist/encoding/operation.js";
 import { contentToSend } from "../dist/encoding/private-content.js";
+import { adviceFor } from "../dist/proofs/explanation.js";
 
 const vectors = JSON.parse(readFileSync(new URL("../../../../protocol/tests/vectors.json", import.meta.url), "utf8"));
 const bytes = (hex) => Uint8Array.from(Buffer.from(hex, "hex"));
@@ -120,6 +121,14 @@ describe("proofs", () => {
     const { id } = await new Proof(vectors.receipt, genesis).verify();
     await new Proof(vectors.receipt, genesis, id).verify();
     await assert.rejects(new Proof(vectors.receipt, genesis, "another").verify(), BadProof);
+  });
+
+  test("of another network get advice by their code, or by their text", async () => {
+    const other = vectors.receipt.replace(/(?<="network": ")\w+/, "0".repeat(64));
+    const error = await verify(other, genesis).catch((error) => error);
+    assert.match(adviceFor(error.message), /another network/);
+    error.message = "reworded";
+    assert.match(adviceFor(error), /another network/);
   });
 
   test("do not hold once they are changed", async () => {

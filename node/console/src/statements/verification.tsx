@@ -25,7 +25,7 @@ export function Verification({ proof, noun, file, again }: VerificationProps) {
   if (checked.state === "failed") {
     return (
       <Notice tone="bad">
-        ✗ This {noun} is invalid. {adviceFor(checked.error.message)} Reason: {checked.error.message}{" "}
+        ✗ This {noun} is invalid. {adviceFor(checked.error)} Reason: {checked.error.message}{" "}
         <button onClick={again}>Try again</button>
       </Notice>
     );

@@ -39,7 +39,7 @@ use thiserror::Error;
 
 use super::{Genesis, GenesisError};
 use crate::{
-    certified::{CertifiedHeader, HeaderError},
+    certified::{CertifiedHeader, HeaderError, LAST_HASH, NETWORK},
     proven::Base64,
     validator_history::{ValidatorHistoryError, ValidatorSetChange},
 };
@@ -288,7 +288,7 @@ impl Genesis {
     /// chain that was carried on.
     pub(crate) fn of_proof(&self, network: &Hash, newest: &CertifiedHeader) -> Result<&Self, HeaderError> {
         let mismatch =
-            || HeaderError::Mismatch { what: "network", found: network.to_string(), expected: self.id().to_string() };
+            || HeaderError::Mismatch { what: NETWORK, found: network.to_string(), expected: self.id().to_string() };
         let (found, last) = self.of_network(network).ok_or_else(mismatch)?;
         match last {
             Some(last) if newest.header.height > last.header.height => {
@@ -296,7 +296,7 @@ impl Genesis {
             }
             Some(last) if newest.header.height == last.header.height && newest.hash != last.hash => {
                 Err(HeaderError::Mismatch {
-                    what: "the last block's hash",
+                    what: LAST_HASH,
                     found: newest.hash.to_string(),
                     expected: last.hash.to_string(),
                 })

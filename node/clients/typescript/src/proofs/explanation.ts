@@ -6,6 +6,7 @@ import { stringify } from "lossless-json";
 import type * as api from "../api.js";
 import { fromBase64, toHex } from "../encoding/bytes.js";
 import { editsIn, privateRecordsIn } from "../encoding/rows.js";
+import { BadProof } from "../errors.js";
 import type { Proven, ProvenEntry, ProvenFields, ProvenRecord, ProvenTransaction } from "./verifier.js";
 
 /** A proof in words. */
@@ -25,12 +26,14 @@ export function explain(proven: Proven | ProvenRecord, network: string): Explana
   return { ...(proven.kind === "state_proof" ? explainEntry(proven) : explainTransaction(proven)), basis };
 }
 
-/** Tells what to do with a proof that does not hold, for this reason. */
-export function adviceFor(reason: string): string {
-  if (/^(receipt: )?network: /.test(reason)) {
+/** Tells what to do with a proof that does not hold. Pass the error itself, because its message may be reworded. */
+export function adviceFor(reason: string | Error): string {
+  const is = (code: string, text: RegExp) =>
+    typeof reason === "string" ? text.test(reason) : reason instanceof BadProof && reason.errors[0]?.code === code;
+  if (is("wrong-network", /^(receipt: )?network: /)) {
     return "It is from another network than the genesis file. Choose the genesis file of its network: after a recovery, the newest.";
   }
-  if (/^(receipt: )?(it rests on block |the last block's hash: )/.test(reason)) {
+  if (is("former-chain", /^(receipt: )?(it rests on block |the last block's hash: )/)) {
     return "It is from the end of a former chain, which the members did not continue. Check it with the genesis file of that time.";
   }
   return "The file was changed, or is damaged. It proves nothing. Ask for it again.";

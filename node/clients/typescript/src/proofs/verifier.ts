@@ -84,7 +84,13 @@ export interface ProvenBody {
 export type Proven = ProvenTransaction | ProvenFields | ProvenEntry;
 
 /** @internal */
-export type ErrorClass = new (message: string) => Error;
+export type ErrorClass = new (message: string, options?: ErrorOptions, errors?: readonly api.ErrorDetail[]) => Error;
+
+interface Answer {
+  readonly ok?: unknown;
+  readonly error?: string;
+  readonly errors?: readonly api.ErrorDetail[];
+}
 
 interface Exports {
   readonly memory: WebAssembly.Memory;
@@ -164,8 +170,8 @@ export class Verifier {
 
 function askerOf({ exports }: WebAssembly.Instance, wrong: ErrorClass, parse: typeof parseJson) {
   return (question: string) => {
-    const answer = parse(exchange(exports as unknown as Exports, question)) as { ok?: unknown; error?: string };
-    if (answer.error !== undefined) throw new wrong(answer.error);
+    const answer = parse(exchange(exports as unknown as Exports, question)) as Answer;
+    if (answer.error !== undefined) throw new wrong(answer.error, undefined, answer.errors);
     return answer.ok;
   };
 }

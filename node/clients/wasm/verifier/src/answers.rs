@@ -6,6 +6,7 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_client_core::{
     differences::KeyFields,
     host::KeyedTypes,
+    privacy::is_private,
     tasks::{Machine, Replies, Start},
 };
 use minidlt_core::{
@@ -26,6 +27,7 @@ use crate::{
     drafts::{self, GivenEndorsement},
     hiding::{Hide, open_field},
     records::{self, RecordName},
+    refusal::Refusal,
     statements, text,
 };
 
@@ -35,8 +37,8 @@ use crate::{
 pub enum Question {
     /// Which network does this genesis file begin?
     Network { genesis: String },
-    /// Which record types does it define as private?
-    PrivateTypes { genesis: String },
+    /// Is this type private, although another organisation's node denies it? Null asks for a state proof.
+    Privacy { genesis: String, name: String, proof: Option<String> },
     /// What does this receipt, disclosure or state proof prove?
     Verify { genesis: String, proof: String },
     /// What does this proof of a record prove? With `about`, it must be of that record.
@@ -82,12 +84,11 @@ fn read(genesis: &str) -> Result<Genesis, String> {
 }
 
 impl Question {
-    pub fn answer(self) -> Result<Value, String> {
-        match self {
-            Self::PrivateTypes { genesis } => {
-                let types = read(&genesis)?.record_types.into_iter();
-                let names: Vec<_> = types.filter_map(|(name, one)| one.keyed?.private.map(|_| name)).collect();
-                Ok(json!({ "names": names }))
+    pub fn answer(self) -> Result<Value, Refusal> {
+        let answer = match self {
+            Self::Privacy { genesis, name, proof } => {
+                let Ok(name) = name.parse() else { return Ok(json!({ "private": false })) };
+                Ok(json!({ "private": is_private(&name, &read(&genesis)?, proof.as_deref())? }))
             }
             Self::Network { genesis } => {
                 let genesis = read(&genesis)?;
@@ -95,23 +96,25 @@ impl Question {
             }
             // These quotation marks would be escaped in the strings of another proof.
             Self::Verify { genesis, proof } if proof.contains("\"minidlt_disclosure\":") => {
-                disclosure(&read(&genesis)?, &proof)
+                Ok(disclosure(&read(&genesis)?, &proof)?)
             }
             Self::Verify { genesis, proof } if proof.contains("\"minidlt_state_proof\":") => {
-                state_proof(&read(&genesis)?, &proof)
+                Ok(state_proof(&read(&genesis)?, &proof)?)
             }
             Self::Verify { proof, .. } if proof.contains("\"minidlt_record_proof\":") => {
                 Err("it is the proof of a record with a key: check it with verify_record, or verifyRecord".into())
             }
-            Self::VerifyRecord { genesis, proof, about } => records::verify(&read(&genesis)?, &proof, about.as_ref()),
+            Self::VerifyRecord { genesis, proof, about } => {
+                Ok(records::verify(&read(&genesis)?, &proof, about.as_ref())?)
+            }
             Self::Verify { genesis, proof } => {
                 let (genesis, receipt) = (read(&genesis)?, Receipt::from_text(&proof).map_err(text)?);
-                receipt.verify(&genesis).map_err(text)?;
+                receipt.verify(&genesis)?;
                 proven("receipt", &receipt)
             }
             Self::BeginStatement { genesis } => Ok(statements::begin(read(&genesis)?)),
-            Self::ReadStatement { bytes, entries } => statements::read(&bytes, entries),
-            Self::EndStatement {} => statements::end(),
+            Self::ReadStatement { bytes, entries } => Ok(statements::read(&bytes, entries)?),
+            Self::EndStatement {} => Ok(statements::end()?),
             Self::Disclose { receipt, content, fields } => {
                 let receipt = Receipt::from_text(&receipt).map_err(text)?;
                 Ok(Disclosure::new(receipt, &content, &fields).map_err(text)?.to_text().into())
@@ -132,7 +135,8 @@ impl Question {
             Self::Resume(replies) => {
                 TASK.with_borrow_mut(|task| Ok(task.as_mut().ok_or("no task is running")?.resume(replies)))
             }
-        }
+        };
+        Ok(answer?)
     }
 }
 
@@ -148,9 +152,9 @@ fn proven(kind: &str, receipt: &Receipt) -> Result<Value, String> {
     }))
 }
 
-fn disclosure(genesis: &Genesis, proof: &str) -> Result<Value, String> {
+fn disclosure(genesis: &Genesis, proof: &str) -> Result<Value, Refusal> {
     let disclosure = Disclosure::from_text(proof).map_err(text)?;
-    let transaction = disclosure.verify(genesis).map_err(text)?;
+    let transaction = disclosure.verify(genesis)?;
     let (mut fields, mut attachments) = (Map::new(), Vec::new());
     for DisclosedField { name, value, attachment, .. } in &disclosure.fields {
         fields.insert(name.clone(), value.to_json().map_err(text)?);
@@ -167,9 +171,9 @@ fn disclosure(genesis: &Genesis, proof: &str) -> Result<Value, String> {
     Ok(answer)
 }
 
-fn state_proof(genesis: &Genesis, proof: &str) -> Result<Value, String> {
+fn state_proof(genesis: &Genesis, proof: &str) -> Result<Value, Refusal> {
     let proof = StateProof::from_text(proof).map_err(text)?;
-    let height: Height = proof.verify(genesis).map_err(text)?;
+    let height: Height = proof.verify(genesis)?;
     let (network, created) = (&proof.network, proof.header.header.created);
     let value = proof.proven.value.as_ref().map(|value| STANDARD.encode(&value.0));
     Ok(json!({

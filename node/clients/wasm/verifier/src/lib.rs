@@ -9,13 +9,14 @@
 //!   answer() → place                  4 bytes: the size, little-endian; then the answer, JSON
 //! ```
 //!
-//! A question is one of [`Question`]. The answer is `{"ok": …}` or `{"error": text}`. Nothing is kept between questions,
-//! except a statement or a task of the client core, from its beginning to its end.
+//! A question is one of [`Question`]. The answer is `{"ok": …}` or `{"error": text, "errors": […]}`. Nothing is kept
+//! between questions, except a statement or a task of the client core, from its beginning to its end.
 
 pub mod answers;
 mod drafts;
 mod hiding;
 mod records;
+mod refusal;
 mod statements;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -43,9 +44,9 @@ pub extern "C" fn question(size: usize) -> *mut u8 {
 pub extern "C" fn answer() -> *const u8 {
     let mut text = buffer();
     let question = serde_json::from_slice::<Question>(&text).map_err(|error| format!("not a question: {error}"));
-    let answer = match question.and_then(Question::answer) {
+    let answer = match question.map_err(Into::into).and_then(Question::answer) {
         Ok(answer) => json!({ "ok": answer }),
-        Err(reason) => json!({ "error": reason }),
+        Err(refusal) => json!(refusal),
     };
     let answer = answer.to_string().into_bytes();
     let size = u32::try_from(answer.len()).unwrap_or_default();

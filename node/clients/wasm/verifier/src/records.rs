@@ -9,7 +9,7 @@ use minidlt_rules::{keyed::RecordId, rows::Record};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::text;
+use crate::{refusal::Refusal, text};
 
 /// Which record somebody has asked for.
 #[derive(Deserialize)]
@@ -35,13 +35,13 @@ impl RecordName {
 }
 
 /// What a sound proof says.
-pub fn verify(genesis: &Genesis, proof: &str, about: Option<&RecordName>) -> Result<Value, String> {
+pub fn verify(genesis: &Genesis, proof: &str, about: Option<&RecordName>) -> Result<Value, Refusal> {
     let proof = RecordProof::from_text(proof).map_err(text)?;
-    let ProvenRecord { height, until, ids, revision, private } = proof.verify(genesis).map_err(text)?;
+    let ProvenRecord { height, until, ids, revision, private } = proof.verify(genesis)?;
     let is_answered = |about: &&RecordName| ids.iter().any(|id| about.is_answered(id, revision.is_some()));
     if let Some(RecordName { record_type, name, .. }) = about.filter(|about| !is_answered(about)) {
         let found: Vec<_> = ids.iter().map(RecordId::to_string).collect();
-        return Err(format!("it is about {}, not about {record_type} {name}", found.join(", ")));
+        return Err(format!("it is about {}, not about {record_type} {name}", found.join(", ")).into());
     }
     let owners: Vec<_> = ids.iter().filter_map(|id| id.owner.as_ref()).collect();
     let mut record = ids.first().zip(revision).map(|(id, revision)| Record::new(id.clone(), revision));

@@ -6,7 +6,7 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_proofs::{genesis::Genesis, statement::Verifier};
 use serde_json::{Value, json};
 
-use crate::text;
+use crate::{refusal::Refusal, text};
 
 const NOT_BEGUN: &str = "no statement is being read";
 
@@ -20,15 +20,15 @@ pub fn begin(genesis: Genesis) -> Value {
     Value::Null
 }
 
-pub fn read(bytes: &str, wants_entries: bool) -> Result<Value, String> {
+pub fn read(bytes: &str, wants_entries: bool) -> Result<Value, Refusal> {
     let (bytes, mut entries) = (STANDARD.decode(bytes).map_err(text)?, Vec::new());
     let take = |entry| entries.extend(wants_entries.then_some(entry));
-    verifier().as_mut().ok_or(NOT_BEGUN)?.read_lines(&bytes, take).map_err(text)?;
-    serde_json::to_value(entries).map_err(text)
+    verifier().as_mut().ok_or_else(|| text(NOT_BEGUN))?.read_lines(&bytes, take)?;
+    Ok(serde_json::to_value(entries).map_err(text)?)
 }
 
-pub fn end() -> Result<Value, String> {
-    let summary = verifier().take().ok_or(NOT_BEGUN)?.finish().map_err(text)?;
+pub fn end() -> Result<Value, Refusal> {
+    let summary = verifier().take().ok_or_else(|| text(NOT_BEGUN))?.finish()?;
     let mut answer = json!(summary);
     (answer["kind"], answer["says"]) = ("statement".into(), summary.to_string().into());
     answer["caveats"] = summary.caveats().into();

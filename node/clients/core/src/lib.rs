@@ -15,6 +15,7 @@ pub mod load;
 pub mod merge;
 pub mod order;
 pub mod payments;
+pub mod privacy;
 pub mod private;
 pub mod proposals;
 pub mod sheet;

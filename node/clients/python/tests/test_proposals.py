@@ -107,6 +107,13 @@ class Proposals(unittest.TestCase):
             self.assertRaisesRegex(ValueError, "type lot is private", ledger.submit, {}, record_type="lot")
         self.assertEqual([path for _, path, _ in own.requests].count("/v1/record-types"), 1)
 
+    def test_another_organisations_node_must_prove_that_a_type_is_public(self):
+        other = FakeNode(self, lambda *_: (200, {"record_types": [{"name": "lot", "keyed": {"key": ["id"]}}]}), "Org02")
+        ledger = self.open(other)
+        self.assertRaisesRegex(BadProof, "no proof that type lot is public", ledger.records("lot").load, [{"id": "A"}])
+        self.assertRaisesRegex(BadProof, "no proof that type lot is public", ledger.submit, {}, record_type="lot")
+        self.assertEqual(other.bodies(), [])
+
     def test_lifetime_is_a_day_before_version_3_of_the_rules(self):
         for status, days in ({}, 1), ({"rules": {"version": 2}}, 1), ({"rules": {"version": 3}}, 14):
             node = FakeNode(self, lambda *_, status=status: (200, status))

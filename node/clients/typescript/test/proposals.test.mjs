@@ -122,3 +122,11 @@ test("the changes of a correction are all that differs, and no more", async () =
   const destroyed = await Draft.ofTransaction((await privateProposal()).transaction, genesis);
   assert.throws(() => changesOf(destroyed, destroyed), BadDraft);
 });
+
+test("another organisation's node must prove that a type is public", async () => {
+  const other = await node(() => status({ record_types: [{ name: "lot", keyed: { key: ["id"] } }] }), "Org02");
+  const ledger = open([other]);
+  await assert.rejects(ledger.records("lot").load([{ id: "A" }]), /no proof that type lot is public/);
+  await assert.rejects(ledger.submit({}, { recordType: "lot" }), /no proof that type lot is public/);
+  assert.ok(other.asked.every(({ method }) => method === "GET"));
+});

@@ -1,23 +1,28 @@
 /** Which record types are private. Another organisation's node could deny it, to be sent their records. */
 
 import type * as api from "../api.js";
-import { askedJson } from "../encoding/json.js";
+import { askedJson, parseJson } from "../encoding/json.js";
 import { LedgerError } from "../errors.js";
-import type { User } from "../platform.js";
+import type { Answer, User } from "../platform.js";
 import { ask } from "../proofs/proof.js";
 import { RecordDoesNotFit } from "../refusals.js";
-import type { Connection, Request } from "../transport/connection.js";
+import { pause } from "../support/pause.js";
+import { type Connection, type Request, route } from "../transport/connection.js";
+import { textOf } from "../transport/problems.js";
 
 export const TYPES_PATH = "/v1/record-types";
 /** Nodes that failed are skipped for this multiple of the time that they cost. */
 const BACKOFF = 10;
 const CHECKED_AT_ONCE = 100;
+/** How long to wait for the header that certifies a new type, and between two questions. */
+const [PROOF_TIMEOUT_MS, PAUSE_MS] = [10_000, 100];
 
 export class Privacy {
   #isPrivate = new Map<string, boolean>();
   #withChecks: readonly string[] = [];
   #withMoves: readonly string[] = [];
-  #initial: readonly string[] | undefined;
+  #isOwnList = false;
+  readonly #proven = new Map<string, boolean>();
   #lookup: Promise<unknown> | undefined;
   #retryAt = 0;
 
@@ -26,11 +31,12 @@ export class Privacy {
     private readonly user: User,
   ) {}
 
-  /** Returns the list of types, from a node of the user's organisation if one answers. */
-  async types(request: Request = {}): Promise<api.RecordTypes> {
-    const get = (more?: Request) => this.connection.json<api.RecordTypes>(TYPES_PATH, { ...request, ...more });
+  /** Returns the list of types, from the user's organisation if it answers. Fails if it denies a private name. */
+  async types(names: readonly string[] = [], request: Request = {}): Promise<api.RecordTypes> {
+    const read = (answer: Answer) => [parseJson(textOf(answer)) as api.RecordTypes, answer.node] as const;
+    const get = (more?: Request) => this.connection.ask("GET", TYPES_PATH, { ...request, ...more }, read);
     const began = performance.now();
-    const listed = await (this.connection.nodes.length === 1 || began < this.#retryAt
+    const [listed, url] = await (this.connection.nodes.length === 1 || began < this.#retryAt
       ? get()
       : get({ only: [this.user.identity.organisation], patienceMs: 0 }).catch((error: unknown) => {
           if (!(error instanceof LedgerError)) throw error;
@@ -38,10 +44,14 @@ export class Privacy {
           return get();
         }));
     const found = new Map(listed.record_types.map(({ name, keyed }) => [name, Boolean(keyed?.private)]));
-    const denied = (await this.#inGenesis()).find((name) => !found.get(name));
-    if (denied)
-      throw new LedgerError(`type ${denied} is private in the genesis file, but not at the node: use another node`);
-    this.#isPrivate = found;
+    const owner = this.user.nodes && (await this.connection.ownerOf(url).catch(() => ""));
+    const isOwn = owner === this.user.identity.organisation;
+    for (const name of names) {
+      if (!isOwn && !found.get(name) && (await this.#isProvablyPrivate(name, found.has(name), request))) {
+        throw new LedgerError(`type ${name} is private, but the node denies it: use another node`);
+      }
+    }
+    [this.#isPrivate, this.#isOwnList] = [found, isOwn];
     this.#withChecks = listed.record_types
       .filter((type) => [type, ...(type.keyed?.states?.steps ?? [])].some(({ checks }) => checks?.length))
       .map(({ name }) => name);
@@ -51,7 +61,7 @@ export class Privacy {
 
   /** Whether any of these types is private. It is not cached, because a type can become private. */
   async hasAny(types: readonly string[]): Promise<boolean> {
-    await this.types();
+    await this.types(types);
     return types.some((name) => this.#isPrivate.get(name));
   }
 
@@ -92,19 +102,34 @@ export class Privacy {
   /** Refuses a type that is known to be private. Only an unknown type costs a request. */
   async #checkPublic(name: string): Promise<void> {
     if (!this.#isPrivate.has(name)) {
-      // Signing works without a node.
-      await (this.#lookup ??= this.types({ patienceMs: 0 }).catch(() => undefined));
+      // Signing works without a node, and before the type exists.
+      await (this.#lookup ??= this.types([], { patienceMs: 0 }).catch(() => undefined));
       this.#lookup = undefined;
     }
-    if (this.#isPrivate.get(name) === true || (await this.#inGenesis()).includes(name)) {
+    const listed = this.#isPrivate.get(name);
+    const request = listed === false ? {} : undefined;
+    if (listed === true || (!this.#isOwnList && (await this.#isProvablyPrivate(name, true, request)))) {
       throw new TypeError(`type ${name} is private: use records(type).load`);
     }
   }
 
-  async #inGenesis(): Promise<readonly string[]> {
+  /** Has the client core decide. If it needs a proof, that is fetched, given a `request`. */
+  async #isProvablyPrivate(name: string, isListed: boolean, request: Request | undefined): Promise<boolean> {
     const { genesis, nodes } = this.user;
     // A page that comes from a node also has its genesis from there.
-    if (!nodes || !genesis.includes("private")) return [];
-    return (this.#initial ??= ((await ask({ private_types: { genesis } })) as { names: string[] }).names);
+    if (!nodes || !genesis) return false;
+    const [path, end] = [route`/v1/record-types/${name}`, performance.now() + PROOF_TIMEOUT_MS];
+    for (let proof: string | undefined; !this.#proven.has(name);) {
+      const found = ((await ask({ privacy: { genesis, name, proof } })) as { private: boolean | null }).private;
+      if (found !== null) this.#proven.set(name, found);
+      if (found !== null || !request) break;
+      if (!isListed) await this.connection.send("GET", path, request); // throws NotFound
+      if (proof !== undefined) {
+        if (performance.now() > end) throw new LedgerError(`no proof that type ${name} is public: use another node`);
+        await pause(PAUSE_MS, this.connection.closing);
+      }
+      proof = textOf(await this.connection.send("GET", path, { ...request, query: { proof: "true" } }));
+    }
+    return this.#proven.get(name) ?? false;
   }
 }

@@ -68,7 +68,7 @@ export async function jsonOfRows(rows: Rows<unknown>): Promise<string> {
 
 export async function runTask<Result, Progress>(
   { connection, privacy }: { readonly connection: Connection; readonly privacy: Privacy },
-  start: { readonly task: object; readonly sheet: { readonly holders: unknown } },
+  start: { readonly task: object; readonly sheet: { readonly type: string; readonly holders: unknown } },
   rows: string,
   { send, sign, onProgress, parse, signal }: Handlers<Progress>,
 ): Promise<Result> {
@@ -83,7 +83,7 @@ export async function runTask<Result, Progress>(
     if (equal) return sign?.(equal.proposal, id);
     if (!http) return pause(ms, connection.closing).then(() => "");
     if (http.path === TYPES_PATH && !http.only) {
-      const { record_types } = await privacy.types({ signal });
+      const { record_types } = await privacy.types([start.sheet.type], { signal });
       return JSON.stringify({ record_types: record_types.map(({ name, keyed }) => ({ name, keyed })) });
     }
     const json = http.body !== null && { type: "application/json", body: http.body };

@@ -159,7 +159,7 @@ class AsyncTask:
 
     async def _http(self, http: Json) -> str:
         if http["path"] == TYPES_PATH and not http["only"]:
-            return json.dumps(await self.ledger._privacy.types())
+            return json.dumps(await self.ledger._privacy.types([self.sheet["type"]]))
         body = {"content": http["body"], "headers": {"content-type": "application/json"}} if http["body"] else {}
         answer = (await self.ledger.connection.send(http["method"], http["path"], only=http["only"], **body)).text
         # Rows of a public type may match private records, too.

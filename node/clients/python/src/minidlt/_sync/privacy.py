@@ -14,14 +14,16 @@ from ..refusals import RecordDoesNotFit
 from ..user import User
 from ..values import plain
 from ..verifier import ask
-from .connection import Connection
-from .io import aside
+from .connection import Connection, route
+from .io import aside, sleep
 from .node import Node
 
 TYPES_PATH = "/v1/record-types"
 _PREPARE = "/v1/transactions/prepare"
 # Nodes that failed are skipped for this multiple of the time that they cost.
 _BACKOFF = 10
+# Seconds to wait for the header that certifies a new type, and between two questions.
+_PROOF_TIMEOUT, _PAUSE = 10, 0.1
 
 
 class Privacy:
@@ -31,36 +33,37 @@ class Privacy:
         self._connection = connection
         self._user = user
         self._is_private: dict[str, bool] = {}
-        self._initial: list[str] | None = None
+        self._is_own_list = False
+        self._proven: dict[str, bool] = {}
         self._retry_at = 0.0
         self.with_checks: set[str] = set()
         self._with_moves: set[str] = set()
 
-    def types(self, *, retries: bool = True) -> Any:
-        """Return the list of types, from a node of the user's organisation if one answers."""
+    def types(self, names: Collection[str] = (), *, retries: bool = True) -> Any:
+        """Return the list of types, from the user's organisation if it answers. Fail if it denies a private name."""
 
-        def get(node: Node) -> Any:
-            return node.json("GET", TYPES_PATH)
+        def get(node: Node) -> tuple[Any, bool]:
+            return node.json("GET", TYPES_PATH), node.owner() == self._user.identity.organisation
 
-        listed, first = None, self._connection.first
+        answer, first = None, self._connection.first
         if len(self._connection.nodes) > 1 and (began := time.monotonic()) >= self._retry_at:
             try:
-                listed = first(get, only=[self._user.identity.organisation], is_enough=lambda: True)
+                answer = first(get, only=[self._user.identity.organisation], is_enough=lambda: True)
             except LedgerError:
                 self._retry_at = began + _BACKOFF * (time.monotonic() - began)
-        listed = listed or first(get, is_enough=lambda: not retries)
+        listed, is_own = answer or first(get, is_enough=lambda: not retries)
         found = {one["name"]: bool((one.get("keyed") or {}).get("private")) for one in listed["record_types"]}
-        for name in self._in_genesis():
-            if not found.get(name):
-                raise LedgerError(f"type {name} is private in the genesis file, but not at the node: use another node")
-        self._is_private = found
+        for name in names:
+            if not (is_own or found.get(name)) and self._is_provably_private(name, name in found):
+                raise LedgerError(f"type {name} is private, but the node denies it: use another node")
+        self._is_private, self._is_own_list = found, is_own
         self.with_checks = {one["name"] for one in listed["record_types"] if '"checks":' in json.dumps(one)}
         self._with_moves = {one["name"] for one in listed["record_types"] if (one.get("keyed") or {}).get("moves")}
         return listed
 
     def has_any(self, types: Collection[str]) -> bool:
         """Whether any of these types is private. It is not cached, because a type can become private."""
-        self.types()
+        self.types(types)
         return any(map(self._is_private.get, types))
 
     def need_comparing(self, types: Collection[str]) -> bool:
@@ -92,16 +95,29 @@ class Privacy:
 
     def check_public(self, name: str | None) -> None:
         """Refuse a type that is known to be private. Only an unknown type costs a request."""
-        if name and name not in self._is_private:
-            # Signing works without a node.
+        if not name:
+            return
+        if name not in self._is_private:
+            # Signing works without a node, and before the type exists.
             with suppress(LedgerError):
                 self.types(retries=False)
-        if name and (self._is_private.get(name) or name in self._in_genesis()):
+        listed = self._is_private.get(name)
+        if listed or (not self._is_own_list and self._is_provably_private(name, True, may_ask=listed is False)):
             raise ValueError(f"type {name} is private: use records(type).load")
 
-    def _in_genesis(self) -> list[str]:
-        if self._initial is None:
-            genesis = self._user.genesis
-            found = aside(ask, {"private_types": {"genesis": genesis}}) if "private" in genesis else {"names": []}
-            self._initial = list(found["names"])
-        return self._initial
+    def _is_provably_private(self, name: str, is_listed: bool, *, may_ask: bool = True) -> bool:
+        """Have the client core decide, and fetch the proof if it needs one."""
+        path, proof, end = route("record-types", name), None, time.monotonic() + _PROOF_TIMEOUT
+        while name not in self._proven:
+            question = {"genesis": self._user.genesis, "name": name, "proof": proof}
+            if (found := (aside(ask, {"privacy": question}))["private"]) is not None:
+                return self._proven.setdefault(name, bool(found))
+            if not may_ask:
+                return False
+            if not is_listed:
+                self._connection.send("GET", path)  # raises NotFound
+            if proof and time.monotonic() > end:
+                raise LedgerError(f"no proof that type {name} is public: use another node")
+            sleep(_PAUSE if proof else 0)
+            proof = (self._connection.send("GET", path, params={"proof": "true"})).text
+        return self._proven[name]

@@ -160,7 +160,7 @@ class Task:
 
     def _http(self, http: Json) -> str:
         if http["path"] == TYPES_PATH and not http["only"]:
-            return json.dumps(self.ledger._privacy.types())
+            return json.dumps(self.ledger._privacy.types([self.sheet["type"]]))
         body = {"content": http["body"], "headers": {"content-type": "application/json"}} if http["body"] else {}
         answer = (self.ledger.connection.send(http["method"], http["path"], only=http["only"], **body)).text
         # Rows of a public type may match private records, too.

@@ -5,13 +5,14 @@ use std::{
     time::{Duration, Instant},
 };
 
+use minidlt_client_core::privacy::is_private;
 use minidlt_import::Fields;
 use minidlt_protocol::{genesis::Genesis, record_type::RecordType, registry::EntryKey, types::Name};
 use serde::Deserialize as _;
 use serde_json::Value;
 use tokio::time::sleep;
 
-use super::state_proofs;
+use super::state_proofs::{ENTRY_TIME, StateKey, fetch};
 use crate::{error::ClientError, transport::node::NodeClient};
 
 /// How long to wait for the next header. It certifies what the last block changed, and comes soon by itself.
@@ -47,30 +48,31 @@ pub async fn existing_type(node: &NodeClient, name: &Name) -> Result<RecordType,
     Ok(record_type(node, name).await?.ok_or_else(missing)?.0)
 }
 
-/// Whether any of these types is private. Another organisation's node could deny that to get rows and keys, so its
-/// denial needs the genesis or a proof. Neither rules out that a public type has become private since.
+/// Whether any of these types is private. Only the user's organisation is believed if it denies that.
 pub async fn is_any_private(node: &NodeClient, names: &[&Name], genesis: &Genesis) -> Result<bool, ClientError> {
     let (list, foreign): (Value, _) = node.told("/v1/record-types").await?;
-    let founding = foreign.map(|_| genesis.registry());
     for name in BTreeSet::from_iter(names.iter().copied()) {
         let mut listed = list["record_types"].as_array().into_iter().flatten();
-        let is_private = match &founding {
-            _ if listed.any(|one| one["name"] == name.as_str() && one["keyed"]["private"].is_object()) => true,
-            None => false,
-            Some(registry) if registry.record_types.contains_key(name) => registry.privacy(name).is_some(),
-            Some(_) => {
-                // This waits until a new type can be proved.
-                existing_type(node, name).await?;
-                let key = EntryKey::RecordType(name.clone());
-                let proven = node.read(async |node| state_proofs::entry::<RecordType>(node, &key, genesis).await);
-                proven.await?.privacy().is_some()
-            }
-        };
-        if is_private {
+        if listed.any(|one| one["name"] == name.as_str() && one["keyed"]["private"].is_object())
+            || (foreign.is_some() && is_provably_private(node, name, genesis).await?)
+        {
             return Ok(true);
         }
     }
     Ok(false)
+}
+
+async fn is_provably_private(node: &NodeClient, name: &Name, genesis: &Genesis) -> Result<bool, ClientError> {
+    let decide = |proof: Option<&str>| is_private(name, genesis, proof).map_err(|what| node.unexpected(&what));
+    if let Some(found) = decide(None)? {
+        return Ok(found);
+    }
+    // This waits until a new type can be proved.
+    existing_type(node, name).await?;
+    let key = EntryKey::RecordType(name.clone());
+    let state_key = StateKey::Entry(key.clone());
+    let proof = node.read(async |node| node.within(ENTRY_TIME, fetch(node, &state_key, genesis)).await).await?;
+    decide(Some(&proof))?.ok_or_else(|| ClientError::NoEntry { url: node.url().to_string(), key })
 }
 
 /// The fields of a type, for the columns of tables.

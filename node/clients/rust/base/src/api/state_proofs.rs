@@ -24,7 +24,7 @@ use crate::{
 };
 
 /// Limit: the time for the proof of an entry. Then another node is asked.
-const ENTRY_TIME: Duration = Duration::from_secs(30);
+pub(super) const ENTRY_TIME: Duration = Duration::from_secs(30);
 
 /// A key of the state that nodes prove.
 #[derive(Debug, Clone, PartialEq, Eq)]

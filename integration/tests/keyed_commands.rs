@@ -236,14 +236,12 @@ fn people_are_asked_in_words(chain: &Chain) {
     chain.write("late.csv", "number,dispatched\nS-1,2026-08-09\n");
     chain.run("farmer", "submit ./late.csv --type shipment --amend", 1, &["submitter of Mill", "--propose"]);
     let public = "amends shipment S-1: dispatched \"2026-08-07\" → \"2026-08-09\"";
-    // The list does not look up the content that a private amendment replaces.
-    let words = chain.either(public, "\"2026-08-09\"");
     chain.run("farmer", "submit ./late.csv --type shipment --amend --out ./late.json", 0, &["once it is sent"]);
     chain.run("miller", "endorse ./late.json", 0, &[public]);
     let said = chain.run("farmer", "submit ./late.csv --type shipment --amend --propose", 0, &["submitter of Mill"]);
     let id = &said.split_once("proposals sign ").expect("an id").1[..64];
     until("the proposal arrives", || chain.0.request(1, "miller", &format!("/v1/proposals/{id}"), &[]).0 == 200);
-    chain.run("miller", "proposals list --mine", 0, &[words]);
+    chain.run("miller", "proposals list --mine", 0, &[public]);
     chain.run("miller", &format!("proposals sign {id}"), 0, &[public, "the shipment amended in block"]);
     chain.run(
         "miller",

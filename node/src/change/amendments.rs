@@ -2,14 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use minidlt_client::{
-    ClientError, NodeClient, counted,
-    keyed::{Keys, differences},
-};
+use minidlt_client::{ClientError, NodeClient, counted, keyed::Keys};
+use minidlt_client_core::sheet::replacement;
 use minidlt_protocol::{
     draft::Draft,
     keyed::Edit,
-    private::{CustodyChange, PrivateEdit},
+    private::{CustodyChange, PrivateContent, PrivateEdit},
     transaction::Operation,
     types::Hash,
 };
@@ -28,8 +26,13 @@ pub async fn describe(draft: &Draft, connect: impl AsyncFnOnce() -> Result<NodeC
     if count == 0 {
         return Vec::new();
     }
-    let compared = async { compare(draft, &connect().await?).await }.await;
-    let (mut lines, cause) = match compared {
+    let compared = async {
+        let node = connect().await?;
+        let keys = Keys::from(node.keyed_types().await?);
+        let edits = private_edits((&draft.body.operation, draft.contents()), &keys, &node).await?;
+        Ok::<_, ClientError>(Vec::from_iter(edits.iter().map(|edit| keys.tell(edit, &draft.body.author.organisation))))
+    };
+    let (mut lines, cause) = match compared.await {
         Ok(lines) => (lines, "the node lacks the revision before, or would not accept this change from you".into()),
         Err(error) => (Vec::new(), error.to_string()),
     };
@@ -47,9 +50,15 @@ async fn purged(id: &Hash, node: &NodeClient) -> Option<String> {
     Some(format!("purges all revisions of {name} {}, created by {}", key?, owner?))
 }
 
-async fn compare(draft: &Draft, node: &NodeClient) -> Result<Vec<String>, ClientError> {
+/// The private amendments of an operation as edits, with the contents that they replace. It leaves out those that the
+/// node cannot compare.
+pub async fn private_edits<'a>(
+    (operation, contents): (&Operation, impl IntoIterator<Item = &'a PrivateContent>),
+    keys: &Keys,
+    node: &NodeClient,
+) -> Result<Vec<Edit>, ClientError> {
     let mut groups = BTreeMap::<_, Vec<_>>::new();
-    for (private, content) in draft.body.operation.private_records().iter().zip(draft.contents()) {
+    for (private, content) in operation.private_records().iter().zip(contents) {
         let (Some(name), Some(keyed @ PrivateEdit::Amend { .. })) = (&private.record_type, private.keyed) else {
             continue;
         };
@@ -58,10 +67,9 @@ async fn compare(draft: &Draft, node: &NodeClient) -> Result<Vec<String>, Client
         let rows = [None].into_iter().chain(owners.iter().cloned().map(Some)).map(|owner| (keyed, content, owner));
         groups.entry((name, private.holders_before())).or_default().extend(rows);
     }
-    let (types, mut lines) = (node.keyed_types().await?, Vec::new());
-    let keys = Keys::from(types.clone());
+    let mut edits = Vec::new();
     for ((name, holders), tried) in groups {
-        let private = types.get(name).is_some_and(|rules| rules.private.is_some());
+        let private = keys.types().get(name).is_some_and(|rules| rules.private.is_some());
         let rows = Vec::from_iter(tried.iter().map(|(keyed, content, owner)| SheetRow {
             content: content.record.clone(),
             revision: keyed.replaces(),
@@ -74,14 +82,8 @@ async fn compare(draft: &Draft, node: &NodeClient) -> Result<Vec<String>, Client
             let is_it = verdict.private.is_some_and(|fields| fields.keyed == Some(keyed)) && last != Some(keyed);
             let Some(current) = verdict.current.filter(|_| is_it) else { continue };
             last = Some(keyed);
-            lines.push(if private {
-                let (owner, before) = (Some(current.owner), Some(current.content));
-                let edit = Edit { owner, before, ..Edit::create(name.clone(), content.record.clone()) };
-                keys.tell(&edit, &draft.body.author.organisation)
-            } else {
-                format!("amends {}: {}", verdict.name.unwrap_or_default(), differences(&verdict.changes))
-            });
+            edits.push(Edit { content: Some(content.record.clone()), ..replacement(&current, None) });
         }
     }
-    Ok(lines)
+    Ok(edits)
 }

@@ -21,7 +21,7 @@ use minidlt_protocol::{
     keyed::{Edit, Matching, matching_of},
     proposals::NoteKind,
     transaction::Operation,
-    types::{Identity, Name},
+    types::{Hash, Identity, Name},
 };
 use minidlt_wire::{DisplayNames, Folder, ProblemKind, WaitingProposals};
 use serde::Deserialize as _;
@@ -32,7 +32,7 @@ use super::{
     words::{does, outcome, review_text, said},
 };
 use crate::{
-    change::commit::invitation,
+    change::{amendments::private_edits, commit::invitation},
     failure::Failure,
     flags::connect::ConnectNode,
     output::{nobody_reads, to_device},
@@ -78,7 +78,7 @@ impl List {
         let session = self.connect.session()?;
         let node = session.clone().into_node().await?;
         let folder = if self.ended { Some(Folder::Ended) } else { self.mine.then_some(Folder::AsksYou) };
-        let (mut known, mut before) = (None, BTreeMap::new());
+        let (mut known, mut before, mut private) = (None, BTreeMap::new(), BTreeMap::new());
         loop {
             let WaitingProposals { changes, proposals, .. } = tokio::select! {
                 found = node.proposals_in(folder, known) => found?,
@@ -86,14 +86,18 @@ impl List {
             };
             let keys = if self.breaks { node.keyed_types().await?.into() } else { Keys::of_node(&node).await };
             let mut proposals = self.chosen(proposals, &node).await?;
-            proposals.retain(|one| !self.breaks || !breaks(one, &keys).is_empty());
+            if self.breaks || self.out.is_none() {
+                private = amendments(&proposals, private, &keys, &node).await?;
+            }
+            let private_of = |one: &Proposal| private.get(&one.id).map_or(&[][..], Vec::as_slice);
+            proposals.retain(|one| !self.breaks || !breaks(one, private_of(one), &keys).is_empty());
             if let Some(path) = &self.out {
                 return write_review(&proposals, path, (&node, &session), &keys).await;
             }
             let names = node.display_names().await?;
             let (mut out, mut now) = (say::lines(), BTreeMap::new());
             for proposal in &proposals {
-                let entry = entry(proposal, &keys, &names);
+                let entry = entry(proposal, private_of(proposal), &keys, &names);
                 if before.remove(&proposal.id).as_ref() != Some(&entry) {
                     writeln!(out, "{entry}")?;
                 }
@@ -102,7 +106,7 @@ impl List {
             for gone in before.keys() {
                 match node.proposal_or_ended(gone).await {
                     Ok(whole) if whole.proposal.ended.is_some() => {
-                        writeln!(out, "{}", entry(&whole.proposal, &keys, &names))?
+                        writeln!(out, "{}", entry(&whole.proposal, &[], &keys, &names))?
                     }
                     Err(error) if !error.is(ProblemKind::NotFound) => return Err(error.into()),
                     _ => {}
@@ -128,8 +132,15 @@ impl List {
         proposals.retain(|one| (one.asks_you || !self.mine) && one.ended.is_some() == self.ended);
         proposals.retain(|one| self.author.as_ref().is_none_or(|author| *author == one.author));
         let needs_operation = self.breaks || self.record_type.is_some();
-        for large in proposals.iter_mut().filter(|one| needs_operation && one.operation.is_none()) {
-            large.operation = node.proposal_or_ended(&large.id).await?.proposal.operation;
+        let lacks_content = |one: &Proposal| {
+            let is_private = operation_of(one).is_some_and(|operation| !operation.private_records().is_empty());
+            self.breaks && is_private && one.content.is_none() && one.contents.is_empty()
+        };
+        for large in
+            proposals.iter_mut().filter(|one| needs_operation && (one.operation.is_none() || lacks_content(one)))
+        {
+            let Proposal { operation, content, contents, .. } = node.proposal_or_ended(&large.id).await?.proposal;
+            (large.operation, large.content, large.contents) = (operation, content, contents);
         }
         let Some(name) = &self.record_type else { return Ok(proposals) };
         proposals.retain(|one| match one.operation.as_ref().map(Operation::deserialize) {
@@ -172,16 +183,47 @@ async fn write_review(
     Ok(())
 }
 
+fn operation_of(proposal: &Proposal) -> Option<Operation> {
+    Operation::deserialize(proposal.operation.as_ref()?).ok()
+}
+
+/// The private amendments of the waiting proposals. Those that are `known` are not compared again.
+async fn amendments(
+    proposals: &[Proposal],
+    mut known: BTreeMap<Hash, Vec<Edit>>,
+    keys: &Keys,
+    node: &NodeClient,
+) -> Result<BTreeMap<Hash, Vec<Edit>>, ClientError> {
+    let compare = async |(one, known): (&Proposal, Option<Vec<Edit>>)| {
+        let Some(operation) = operation_of(one).filter(|_| known.as_ref().is_none_or(Vec::is_empty)) else {
+            return Ok((one.id, known.unwrap_or_default()));
+        };
+        match private_edits((&operation, one.content.iter().chain(&one.contents)), keys, node).await {
+            Err(error @ ClientError::Refused { .. }) => {
+                say::note(format_args!("{} cannot be compared with its records: {error}", one.id));
+                Ok((one.id, Vec::new()))
+            }
+            edits => edits.map(|edits| (one.id, edits)),
+        }
+    };
+    let waiting = proposals.iter().filter(|one| one.ended.is_none()).map(|one| (one, known.remove(&one.id)));
+    stream::iter(waiting).map(&compare).buffered(UNDER_WAY).try_collect().await
+}
+
 /// A line for each break in a proposal, with all fields that differ.
-fn breaks(proposal: &Proposal, keys: &Keys) -> Vec<String> {
-    let operation = proposal.operation.as_ref().and_then(|operation| Operation::deserialize(operation).ok());
+fn breaks(proposal: &Proposal, private: &[Edit], keys: &Keys) -> Vec<String> {
+    let operation = operation_of(proposal);
     let matching = |edit: &Edit| matching_of(keys.types().get(&edit.record_type)?, edit);
-    let edits = operation.iter().flat_map(Operation::edits).filter(|edit| matching(edit) == Some(Matching::Break));
+    let edits = operation
+        .iter()
+        .flat_map(Operation::edits)
+        .chain(private)
+        .filter(|edit| matching(edit) == Some(Matching::Break));
     edits.map(|edit| format!("break: {}", one_line(&keys.tell(edit, &proposal.author.organisation)))).collect()
 }
 
-/// The lines about one proposal.
-fn entry(proposal: &Proposal, keys: &Keys, names: &DisplayNames) -> String {
+/// The lines about one proposal, whose private amendments are `private`.
+fn entry(proposal: &Proposal, private: &[Edit], keys: &Keys, names: &DisplayNames) -> String {
     let Proposal { id, author, .. } = proposal;
     let what = match proposal.operation.as_ref().map(|operation| (Operation::deserialize(operation), operation)) {
         Some((Ok(operation), _)) => does(&operation, proposal.content.iter().chain(&proposal.contents), author, keys),
@@ -191,10 +233,13 @@ fn entry(proposal: &Proposal, keys: &Keys, names: &DisplayNames) -> String {
     };
     let when = proposal.ended.as_ref().map_or_else(|| format!("until {}", rfc3339(proposal.expires)), outcome);
     let mut lines = vec![format!("{id}  {}  {when}", names.show(author))];
-    lines.push(
-        what.char_indices().nth(LISTED_CHARS).map_or_else(|| what.clone(), |(end, _)| format!("{}…", &what[..end])),
-    );
-    lines.extend(breaks(proposal, keys));
+    let amended = Vec::from_iter(private.iter().map(|edit| keys.tell(edit, &author.organisation)));
+    for text in [what, one_line(&amended.join("; "))].into_iter().filter(|text| !text.is_empty()) {
+        lines.push(
+            text.char_indices().nth(LISTED_CHARS).map_or_else(|| text.clone(), |(end, _)| format!("{}…", &text[..end])),
+        );
+    }
+    lines.extend(breaks(proposal, private, keys));
     lines.extend(proposal.replaces.map(|former| format!("replaces {former}")));
     let notes = proposal.notes.iter().map(|signed| &signed.note);
     lines.extend(notes.filter(|note| note.kind != NoteKind::Replace).map(|note| said(note, names)));
@@ -217,6 +262,25 @@ mod tests {
     use super::*;
 
     #[test]
+    fn private_break_is_listed_with_its_differences() {
+        let proposal = json!({
+            "id": Hash::ZERO, "author": {"name": "a", "organisation": "Org01"}, "created": 0, "expires": 0,
+            "endorsers": [], "complete": false, "asks_you": true, "policies": [],
+        });
+        let states = json!({"field": "s", "first": ["new"], "steps": [{"from": "new", "to": "agreed", "match": true}]});
+        let types = json!({"trade": {"key": ["id"], "common": true, "states": states}});
+        let keys = Keys::from(BTreeMap::deserialize(types).unwrap());
+        let listed = |sum: u64| {
+            let (before, content) =
+                (json!({"id": "A", "s": "new", "sum": 700}), json!({"id": "A", "s": "agreed", "sum": sum}));
+            let edit = Edit::deserialize(json!({"type": "trade", "replaces": 1, "before": before, "content": content}));
+            entry(&Proposal::deserialize(&proposal).unwrap(), &[edit.unwrap()], &keys, &DisplayNames::default())
+        };
+        assert!(listed(70).contains(r#"break: amends trade A: s "new" → "agreed", sum 700 → 70"#), "{}", listed(70));
+        assert!(listed(700).contains("amends trade A") && !listed(700).contains("break"));
+    }
+
+    #[test]
     fn listed_proposal_of_an_earlier_release_says_whom_it_waits_for() {
         let proposal = |asks_you: bool| {
             let leaf = |met: bool, rule: &str| json!({"met": met, "rule": rule});
@@ -228,7 +292,7 @@ mod tests {
             }))
             .unwrap()
         };
-        let line_of = |proposal: &Proposal| entry(proposal, &Keys::default(), &DisplayNames::default());
+        let line_of = |proposal: &Proposal| entry(proposal, &[], &Keys::default(), &DisplayNames::default());
         let line = line_of(&proposal(false));
         assert_eq!(
             line,

@@ -50,7 +50,7 @@ function isNoticeable(change: DraftChange): boolean {
   return !(isUntil(change) && Math.abs(Number(change.to) - Number(change.from)) < MINUTE_MS);
 }
 
-function described(
+export function described(
   before: Draft,
   after: Draft,
   changes: readonly DraftChange[],

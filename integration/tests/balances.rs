@@ -157,6 +157,8 @@ fn agreed_terms_bind_both(market: &Market) {
     market.run(DEPOSITORY, "record step trade setled", 1, &["its steps lead to", "settled"]);
     market.run(DEPOSITORY, &format!("{SETTLE} --check"), 0, &[]);
     assert_eq!(market.holdings("shares"), OPENING);
+    market.run(DEPOSITORY, &format!("{SETTLE} --where quantity:gt:10"), 0, &[]);
+    assert_eq!(market.trades(), "A-1:matched A-2:matched A-3:matched A-4:settled");
     market.run(DEPOSITORY, SETTLE, 0, &[]);
     market.run(HARBOUR, "record cancel trade A-1", 1, &["submitter of Northwind"]);
     assert_eq!(market.holdings("shares"), "Harbour:599900 Northwind:400100");

@@ -91,7 +91,7 @@ impl<'a> Value<'a> {
             Item::Text(text) => {
                 let plain = Self::Text(Text::Borrowed(text));
                 let Some(field) = place().field().filter(|field| field.format != 0) else { return plain };
-                let number = || Ok(Self::Number(text.parse()?));
+                let number = || Ok(Self::Number(Decimal::from_amount(text)?));
                 let parsed = if field.format & TIME != 0 { Self::timestamp(text) } else { Err(WrongType) };
                 let parsed = parsed.or_else(|kind| if field.format & NUMBER != 0 { number() } else { Err(kind) });
                 parsed.unwrap_or_else(|kind| if field.kinds & TEXT != 0 { plain } else { Self::Invalid(kind) })

@@ -37,7 +37,7 @@ def operand() -> str | float:
     edges = [0, 10**digits - 1, 10 ** (digits - 1), 2 ** random.randrange(126), 5 ** random.randrange(54)]
     units = random.choice(edges) if random.random() < 0.4 else random.randrange(10**digits)
     number = Decimal(random.choice([units, -units])).scaleb(-random.randint(0, random.choice([4, 19, 38])))
-    return float(number) if 1e-20 < abs(number) < 2**52 and random.random() < 0.5 else str(number)
+    return float(number) if 1e-20 < abs(number) < 2**52 and random.random() < 0.5 else f"{number:f}"
 
 
 def case(source: str, operation: Operation) -> tuple[dict[str, str | float], str | None]:

@@ -85,6 +85,15 @@ fn failure_names_field_and_values() {
 }
 
 #[test]
+fn text_that_queries_do_not_read_is_no_amount() {
+    let rule = compile("self.total == 1250", &shape(), &[]).unwrap();
+    for total in ["1.25e3", "+1250", "01250", "1250.", &format!("1250.{}", "0".repeat(92))] {
+        let failure = evaluate(&rule, &shape(), &json!({ "total": total }), 0).result.unwrap_err();
+        assert_eq!(failure.kind, FailureKind::WrongType, "{total}");
+    }
+}
+
+#[test]
 fn bad_rule_is_refused_with_its_position() {
     for (source, position, reason) in [
         ("'é' == self.curency", 13, "did you mean \"currency\"?"),
@@ -209,12 +218,10 @@ fn decimals_convert_exactly_or_not_at_all() {
     let read = |value: Value| Decimal::try_from(&value);
     for (text, shown) in [("-123456.50", "-123,456.5"), ("+.5", "0.5"), ("007.", "7"), ("1E3", "1,000"), ("-0e99", "0")]
     {
-        assert_eq!(read(json!(text)).unwrap().grouped(), shown);
+        assert_eq!(text.parse::<Decimal>().unwrap().grouped(), shown);
     }
-    assert_eq!(["", ".", "1e", "--1", "1,5", " 1", "NaN"].map(|text| read(json!(text))), [Err(Syntax); 7]);
-    assert_eq!(
-        [json!("1e38"), json!("1e-39"), json!("1e-2147483648"), json!(2f64.powi(53))].map(read),
-        [Err(Overflow); 4]
-    );
+    assert_eq!(["", ".", "1e", "--1", "1,5", " 1", "NaN"].map(str::parse::<Decimal>), [Err(Syntax); 7]);
+    assert_eq!(["1e38", "1e-39", "1e-2147483648"].map(str::parse::<Decimal>), [Err(Overflow); 3]);
+    assert_eq!([json!(2f64.powi(53)), json!("1e3")].map(read), [Err(Overflow), Err(Syntax)]);
     assert_eq!([0, 2, 39].map(|places| read(json!(2.5)).unwrap().to_units(places)), [None, Some(250), None]);
 }

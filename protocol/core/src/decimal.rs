@@ -11,6 +11,8 @@ use DecimalError::{DivisionByZero, Overflow, Syntax};
 
 /// Limit: most digits of a number in a check, before and after the point together.
 pub const MAX_DECIMAL_DIGITS: u32 = 38;
+/// Limit: the longest text that counts as a decimal number.
+pub const MAX_AMOUNT_BYTES: usize = 96;
 /// Leaves 20 digits for the whole part and for a following multiplication.
 const QUOTIENT_PLACES: u32 = 18;
 const UNITS_END: u128 = 10u128.pow(MAX_DECIMAL_DIGITS);
@@ -65,6 +67,11 @@ impl Decimal {
             return Err(Overflow);
         }
         Ok(Self { units: if is_negative { -(units as i128) } else { units as i128 }, places })
+    }
+
+    /// Reads a text of a record, which must pass [`is_amount`].
+    pub fn from_amount(text: &str) -> Result<Self, DecimalError> {
+        if is_amount(text) { text.parse() } else { Err(Syntax) }
     }
 
     pub fn from_units(units: i128, places: u32) -> Result<Self, DecimalError> {
@@ -155,6 +162,18 @@ impl Decimal {
     }
 }
 
+/// The one grammar of amounts in records, such as `-1250.00`: a JSON number without an exponent. So `007` and `12E3`
+/// are not amounts.
+pub fn is_amount(text: &str) -> bool {
+    let unsigned = text.strip_prefix('-').unwrap_or(text);
+    let (whole, fraction) = unsigned.split_once('.').unwrap_or((unsigned, "0"));
+    let is_digits = |part: &str| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit());
+    text.len() <= MAX_AMOUNT_BYTES
+        && is_digits(whole)
+        && is_digits(fraction)
+        && (whole == "0" || !whole.starts_with('0'))
+}
+
 fn shifted(units: u128, digits: u32) -> Result<u128, DecimalError> {
     if units == 0 { Ok(0) } else { 10u128.checked_pow(digits).and_then(|ten| units.checked_mul(ten)).ok_or(Overflow) }
 }
@@ -231,11 +250,11 @@ impl TryFrom<&Value> for Decimal {
     type Error = DecimalError;
 
     fn try_from(value: &Value) -> Result<Self, DecimalError> {
-        value.as_number().map_or_else(|| value.as_str().ok_or(Syntax)?.parse(), Self::try_from)
+        value.as_number().map_or_else(|| Self::from_amount(value.as_str().ok_or(Syntax)?), Self::try_from)
     }
 }
 
-/// Also reads `+5`, `.5`, `5.`, `007` and `1E-7`, as Python does.
+/// Also reads `+5`, `.5`, `5.`, `007` and `1E-7`, as Python does. For records, use [`Decimal::from_amount`].
 impl FromStr for Decimal {
     type Err = DecimalError;
 

@@ -57,6 +57,7 @@ class Amounts(unittest.TestCase):
 
     def test_decimals_are_numbers_or_text_by_the_schema(self):
         given, expected = TYPED | {"code": Decimal("4.10"), "other": Decimal("0.5")}, JSON | {"other": 0.5}
+        given["rates"], expected["rates"] = {"KRW": Decimal("1E+3")}, {"KRW": "1000"}
         with localcontext() as context:
             context.prec = 2
             self.ledger.submit(given, record_type="bill")

@@ -2,8 +2,8 @@
 
 use serde_json::{Number, Value};
 
-/// Limit: the longest text that counts as a decimal number.
-pub const MAX_AMOUNT_BYTES: usize = 96;
+pub use minidlt_core::decimal::MAX_AMOUNT_BYTES;
+use minidlt_core::decimal::is_amount;
 
 const ZERO: u8 = 0x80;
 const POSITIVE: u8 = 0x81;
@@ -15,13 +15,8 @@ const EXPONENT_BIAS: i32 = 0x8000;
 pub struct Amount(Vec<u8>);
 
 impl Amount {
-    /// Reads a text such as `-1250.00`: a JSON number without an exponent. So `007` and `12E3` are not amounts.
     pub fn parse(text: &str) -> Option<Self> {
-        let unsigned = text.strip_prefix('-').unwrap_or(text);
-        let (whole, fraction) = unsigned.split_once('.').unwrap_or((unsigned, "0"));
-        let is_digits = |part: &str| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit());
-        let is_decimal = text.len() <= MAX_AMOUNT_BYTES && is_digits(whole) && is_digits(fraction);
-        (is_decimal && (whole == "0" || !whole.starts_with('0'))).then(|| Self::new(text, 0))
+        is_amount(text).then(|| Self::new(text, 0))
     }
 
     pub fn of(value: &Value) -> Option<Self> {

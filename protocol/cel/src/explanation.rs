@@ -36,11 +36,9 @@ impl Path {
             Op::Refs => Some(Self("refs".into(), None)),
             Op::Variable(level) => {
                 let Binding { value, origin, .. } = bindings.get(level - 1)?;
-                let ((mut list, at), mut is_filtered) = ((*origin)?, false);
-                while matches!(list.op, Op::Loop(Loop::Filter)) {
-                    (list, is_filtered) = (&list.arguments[0], true);
-                }
-                let path = Self::of(list, bindings, record)?;
+                let (list, at) = (*origin)?;
+                let path = Self::of(unfiltered(list), bindings, record)?;
+                let is_filtered = matches!(list.op, Op::Loop(Loop::Filter));
                 if is_filtered { path.1.and(Self::root().find(record, value.cursor()?)) } else { path.join(&index(at)) }
             }
             Op::Call(Index | Has) => {
@@ -49,6 +47,17 @@ impl Path {
                     _ => node.arguments[1].literal()?,
                 })
             }
+            _ => None,
+        }
+    }
+
+    /// Follows only literal keys, and loops over the lists that these lead to.
+    fn literal(node: &Node, bindings: &[Binding]) -> Option<Self> {
+        match &node.op {
+            Op::Record => Some(Self::root()),
+            Op::OldRecord | Op::Refs => Some(Self(String::new(), None)),
+            Op::Variable(level) => Self::literal(unfiltered(bindings.get(level - 1)?.origin?.0), bindings),
+            Op::Call(Index) => Self::literal(&node.arguments[0], bindings)?.join(node.arguments[1].literal()?),
             _ => None,
         }
     }
@@ -70,6 +79,10 @@ impl Path {
     }
 }
 
+fn unfiltered(list: &Node) -> &Node {
+    if matches!(list.op, Op::Loop(Loop::Filter)) { unfiltered(&list.arguments[0]) } else { list }
+}
+
 fn index(at: usize) -> Value<'static> {
     Value::Number((at as u64).into())
 }
@@ -86,7 +99,9 @@ pub fn explain(source: &str, input: &Input, cause: &Cause) -> Failure {
     let operands = || cause.operands.iter().map(|operand| operand.0);
     let field = operands().find_map(|node| path(node)?.1).or_else(|| operands().find_map(|node| within(node, &path)));
     let field = field.filter(|pointer| (1..=MAX_POINTER_BYTES).contains(&pointer.len()));
-    Failure { kind: cause.kind, field, left: operand(0), right: operand(1) }
+    let literal_path =
+        operands().next().and_then(|node| Some(Path::literal(node, &cause.bindings)?.1.unwrap_or_default()));
+    Failure { kind: cause.kind, field, literal_path, left: operand(0), right: operand(1) }
 }
 
 /// The first field of `self` in an expression, outside the bodies of its loops.

@@ -94,6 +94,9 @@ pub struct Failure {
     pub kind: FailureKind,
     /// A JSON pointer into the record.
     pub field: Option<String>,
+    /// If no value of a record chooses where the first operand is: its pointer, without the positions of loops. It is
+    /// empty in `oldSelf` and `refs`.
+    pub literal_path: Option<String>,
     pub left: Option<Operand>,
     pub right: Option<Operand>,
 }

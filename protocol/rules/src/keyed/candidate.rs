@@ -160,11 +160,13 @@ impl<'a> Candidate<'a> {
     /// cannot set. It is older if it no longer fits the schema, or would fail in the same way without any change.
     fn is_exempt(&self, check: &CompiledCheck, failure: &Failure, input: Input<'_>, fuel: &mut u64) -> bool {
         let is_cause = |field: &&str| {
-            failure.field.as_ref().is_some_and(|at| is_within(at, field))
+            failure.field.iter().chain(&failure.literal_path).any(|at| is_within(at, field))
                 || check.rule.uses().refs.iter().any(|name| name == *field || name.split('.').next() == Some(*field))
         };
         match failure.kind {
             _ if self.step_fields.is_empty() || self.step_fields.iter().any(is_cause) => false,
+            // The step may have chosen where to look, as in `self.prices[self.method]`.
+            FailureKind::MissingValue if failure.literal_path.is_none() => false,
             FailureKind::MissingValue if self.step_fit().is_some() => true,
             // Checks with `oldSelf` never ran on a new record, so their failure says nothing about its age.
             FailureKind::MissingValue | FailureKind::WrongType if check.step.is_none() && !check.rule.uses().old => {

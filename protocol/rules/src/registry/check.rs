@@ -71,7 +71,7 @@ impl fmt::Debug for CheckCache {
 
 impl CompiledCheck {
     /// Its code and values are hashed in results.
-    pub(crate) fn error(&self, Failure { kind, field, left, right }: Failure) -> ErrorDetail {
+    pub(crate) fn error(&self, Failure { kind, field, left, right, .. }: Failure) -> ErrorDetail {
         let one_line = |text: &str| text.split_ascii_whitespace().collect::<Vec<_>>().join(" ");
         let [left, right] = [left, right].map(|operand| operand.map_or((None, None), |it| (Some(it.name), it.value)));
         let values = [
@@ -113,6 +113,7 @@ pub(crate) fn check_message(kind: FailureKind, values: &BTreeMap<String, String>
     let [number, rule] = ["check", "rule"].map(|name| value(name).unwrap_or_default());
     let failed = || format!("check {} (`{rule}`) failed", check_name(&number, values.get("step")));
     let start = value("message").filter(|_| kind != FailureKind::Cost).unwrap_or_else(failed);
-    let cause = Failure { kind, field: None, left: operand("left"), right: operand("right") }.to_string();
+    let cause =
+        Failure { kind, field: None, literal_path: None, left: operand("left"), right: operand("right") }.to_string();
     if cause.is_empty() { start } else { format!("{}: {cause}", start.trim_end_matches('.')) }
 }

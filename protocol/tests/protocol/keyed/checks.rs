@@ -232,6 +232,31 @@ fn old_records_take_their_steps_and_can_be_cancelled() {
 }
 
 #[test]
+fn step_of_an_old_record_cannot_choose_a_missing_value() {
+    let missing = "check-missing-value";
+    for (rule, bank, expected) in [
+        ("self.paid == self.prices[self.bank]", json!("card"), "ok"),
+        ("self.paid == self.prices[self.bank]", json!("nonsense"), missing),
+        ("self.bank.all(k, self.prices[k] > 0)", json!(["nonsense"]), missing),
+        ("self.paid == (self.bank + self.credits).map(p, p.amount).sum()", json!([{}]), missing),
+        ("self.bank.filter(p, true).all(p, p > 0)", json!([null]), missing),
+        ("self.paid == self.prices.cheque", json!("card"), "ok"),
+        ("self.paid == self.lines.filter(l, l.price > 0).map(l, l.tax).sum()", json!("card"), "ok"),
+        ("self.paid == oldSelf.prices.cheque", json!("card"), "ok"),
+    ] {
+        let mut food = orders(&["true"]);
+        let old = json!({"prices": {"card": 5}, "credits": [], "paid": 0, "bank": "cash"});
+        assert_eq!(food.commit(FARM, vec![order(old)]), "ok");
+        change_type(&mut food, "order", |set| {
+            set["schema"] =
+                json!({"required": ["note"], "properties": {"credits": {"maxItems": 9}}, "additionalProperties": {}});
+            (set["checks"], set["keyed"]["states"]) = (checks(&[rule]), states(&["true"]));
+        });
+        assert_eq!(amend(&food, json!({"status": "paid", "paid": 5, "bank": bank})), expected, "{rule}");
+    }
+}
+
+#[test]
 fn old_content_in_another_spelling_cannot_free_its_links() {
     let mut food = chain(json!({"schema": true, "keyed": {"key": ["number"], "references": {"lot": "lot"}}}));
     assert_eq!(food.commit(FARM, vec![lot("7", 1), order(json!({"lot": 7}))]), "ok");

@@ -250,6 +250,33 @@ mod tests {
         }
     }
 
+    /// These are hashed, and are found by their messages. A rewording must leave them as they are.
+    #[test]
+    fn causes_keep_their_codes_and_values() {
+        let read = |(code, phrase): (&str, &str)| {
+            let names = parts(phrase).1.into_iter().map(|(name, _)| name.trim_end_matches(":?"));
+            let values: Values = names.map(|name| (name.into(), name.into())).collect();
+            assert_eq!(first_cause(&fill(phrase, &values)), Some((code, values.clone())));
+            values.keys().fold(code.to_owned(), |text, name| format!("{text}:{name}"))
+        };
+        let pinned = "\
+            policy-too-deep:limit bad-at-least:at_least:count empty-policy no-contents:entry bad-pointer:entry \
+            policy-too-large:count:limit too-many-named:count:limit unmeetable:cause bad-count:count:limit \
+            count-of-nodes:role unheld-role:role list-length:count:least:list:most entry-repeated:entry:list \
+            bad-name:entry:limit:list name-is-pointer:entry:list unknown-target:name fixed-state key-changed \
+            stays-private pointer-removed:entry unknown-party:entry not-added:entry moves-changed no-moves \
+            private-moves match-key nothing-posted unknown-state:entry unknown-book:name \
+            bad-move-value:entry:list bad-move-form no-asset:name record-asset:name open-amount \
+            book-decimals:limit book-changed no-issuer asset-type:name private-key no-certificate \
+            several-certificates unreadable not-self-signed not-a-ca may-not-issue member:organisation:role \
+            members:count:organisation:role:signed majority:count:least:role:signed role:role more:count \
+            contract-or-policy:name:policy contract-and-policy:name:policy contract:name call network \
+            unknown-organisation:organisation no-member:organisation:role \
+            too-few-members:count:found:organisation:role majority-too-large:count:least:limit \
+            no-majority:count:found:role too-few-parts:cause:count:least";
+        assert_eq!(Vec::from_iter(CAUSES.concat().into_iter().map(read)), Vec::from_iter(pinned.split(' ')));
+    }
+
     #[test]
     fn every_message_is_read_back_as_its_code_and_values() {
         for (templates, frame, _) in GROUPS {

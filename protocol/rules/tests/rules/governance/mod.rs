@@ -3,6 +3,7 @@
 mod any_changes;
 pub mod blocks;
 mod cas;
+mod causes;
 mod rules_version;
 mod validators;
 

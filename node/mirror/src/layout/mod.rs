@@ -18,6 +18,10 @@ const STEPS: [[&str; 2]; 2] = [
         concat!(include_str!("2-sqlite.sql"), include_str!("2.sql")),
     ],
 ];
+/// The indexes and triggers that users have added to the tables that SQLite rebuilds for layout 2, as a script.
+const ADDED_TO_REBUILT: &str = "select coalesce(group_concat(sql || char(10) || ';', ''), '') from sqlite_master \
+    where type in ('index', 'trigger') and lower(tbl_name) in ('ledger_commitments', 'ledger_holders') \
+    and name != 'ledger_commitments_by_tag'";
 pub const PRIVATE_STEP: &str = include_str!("private.sql");
 pub const PRIVATE_KEYS_STEP: &str = include_str!("private-2.sql");
 
@@ -74,12 +78,16 @@ pub const CHAIN: [Table; 12] = [
 
 /// Makes the tables, or brings them to today's layout: wholly, or not at all.
 pub async fn migrate(database: &Database) -> Result<(), MirrorError> {
-    let steps = &STEPS[version(database).await?..];
+    let (found, is_sqlite) = (version(database).await?, database.dialect() == Dialect::Sqlite);
+    let steps = &STEPS[found..];
     if steps.is_empty() {
         return Ok(());
     }
-    let script: String = steps.iter().map(|step| step[usize::from(database.dialect() == Dialect::Sqlite)]).collect();
-    database.execute_atomically(&database.dialect().of(&script)).await
+    let mut script = database.dialect().of(&steps.iter().map(|step| step[usize::from(is_sqlite)]).collect::<String>());
+    if is_sqlite && found == 1 {
+        script += &database.value::<String>(ADDED_TO_REBUILT).await?.unwrap_or_default();
+    }
+    database.execute_atomically(&script).await
 }
 
 /// For those who only read.
@@ -142,6 +150,20 @@ mod tests {
     use minidlt_protocol::merkle::leaf_hash;
 
     use super::*;
+    use crate::database::{Access, Target};
+
+    #[test]
+    fn migration_keeps_the_indexes_of_users() {
+        let directory = tempfile::tempdir().unwrap();
+        minidlt_client_base::block_on(async {
+            let database = Database::open(&Target::Sqlite(directory.path().join("db")), Access::Write).await.unwrap();
+            let own = "create index mine1 on ledger_holders (record); create index mine2 on ledger_commitments (root);";
+            database.execute_atomically(&(Dialect::Sqlite.of(STEPS[0][1]) + own)).await.unwrap();
+            migrate(&database).await.unwrap();
+            let kept = database.value("select count(*) from sqlite_master where name like 'mine_'").await.unwrap();
+            assert_eq!((version(&database).await.unwrap(), kept), (2, Some(2_usize)));
+        });
+    }
 
     /// If this fails for a released step, undo the change, and add a step.
     #[test]

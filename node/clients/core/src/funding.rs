@@ -137,9 +137,15 @@ impl Funding {
         groups(&named).into_iter().filter(|group| group.len() > 1).map(|group| sorted(group).collect()).collect()
     }
 
-    /// Those of these rows that are covered if they share a transaction.
+    /// Those of these rows that are covered if they share a transaction. Finding such a set is as hard as subset sum,
+    /// so only two orders are tried: an early row may claim the credit that later ones need to net.
     fn netted(&self, rows: &[usize]) -> Vec<usize> {
-        let (mut rows, mut count) = (rows.to_vec(), 0);
+        let group = self.netted_in_order(rows.to_vec());
+        if group.is_empty() { self.netted_in_order(rows.iter().rev().copied().collect()) } else { group }
+    }
+
+    fn netted_in_order(&self, mut rows: Vec<usize>) -> Vec<usize> {
+        let mut count = 0;
         while mem::replace(&mut count, rows.len()) != rows.len() {
             let mut budgets = BTreeMap::new();
             for &(at, change) in rows.iter().flat_map(|row| &self.changes[row]) {

@@ -103,14 +103,19 @@ impl<'a> Inbox<'a> {
         Ok(Self { known, own, proposals, rows })
     }
 
-    /// Notes one of the user's changes, and returns whether any proposal has it.
-    pub fn add(&mut self, Change { row, edit, private, .. }: &Change) -> bool {
-        let forms = if private.holders.is_empty() {
-            vec![public(edit, self.own, &self.known), agreed(edit, json!(edit.content), &self.known)]
-        } else {
-            let record = private.record(&edit.record_type, Hash::ZERO);
-            vec![held(record, content_of(edit).as_ref(), &attachments(private, &edit.documents), &self.known)]
-        };
+    /// Notes one of the user's changes, and returns whether any proposal has it. With `only_matches`, the proposed edit
+    /// must take a match step: an old file must not sign an amendment that restores its terms.
+    pub fn add(&mut self, Change { row, edit, private, matching, .. }: &Change, only_matches: bool) -> bool {
+        let is_public = private.holders.is_empty();
+        let mut forms = Vec::from_iter(is_public.then(|| agreed(edit, json!(edit.content), &self.known)));
+        if !only_matches || takes_step(*matching) {
+            forms.push(if is_public {
+                public(edit, self.own, &self.known)
+            } else {
+                let record = private.record(&edit.record_type, Hash::ZERO);
+                held(record, content_of(edit).as_ref(), &attachments(private, &edit.documents), &self.known)
+            });
+        }
         forms.iter().filter_map(|form| self.rows.get_mut(form).map(|rows| rows.push(*row))).count() > 0
     }
 
@@ -145,7 +150,7 @@ pub async fn offers<'a, H: Host>(
     let mut changes = changes.into_iter().peekable();
     let Some(first) = changes.peek() else { return Ok(vec![]) };
     let mut inbox = Inbox::read(host, &first.edit.record_type, types, own).await?;
-    changes.for_each(|change| _ = inbox.add(change));
+    changes.for_each(|change| _ = inbox.add(change, false));
     Ok(inbox.offers())
 }
 

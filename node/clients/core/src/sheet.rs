@@ -53,6 +53,9 @@ pub struct Options {
     /// The user's organisation, if rows may sign equal proposals.
     #[serde(skip)]
     pub signer: Option<Name>,
+    /// Whether the user did not ask to propose. Rows then sign only proposals of match steps.
+    #[serde(skip)]
+    pub only_commits: bool,
     /// Whether rows that need other people are refused.
     #[serde(skip)]
     pub is_alone: bool,

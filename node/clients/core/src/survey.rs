@@ -206,7 +206,8 @@ pub async fn survey<H: Host>(
             let may_accept_break = sheet.is_matching() && matches!(reason, Some(Reason::Differs {}));
             let may_sign = (reason.is_none() || may_accept_break) && replaced(&verdict).is_some();
             let is_candidate = match &mut inbox {
-                Some(inbox) if may_sign => inbox.add(&sheet.change(row.clone(), verdict.clone())?),
+                Some(inbox) if may_sign => inbox
+                    .add(&sheet.change(row.clone(), verdict.clone())?, may_accept_break || sheet.options.only_commits),
                 _ => false,
             };
             let is_acceptable = reason.is_none() && !is_candidate;

@@ -95,9 +95,8 @@ impl Submit {
             documents: if holders.is_none() { attached } else { &[] },
         };
         let mut progress = Meter::new("records");
-        let is_matching = record_type.keyed.as_ref().is_some_and(|rules| rules.match_steps().next().is_some());
-        let may_sign = (self.propose || is_matching) && self.out.is_none() && self.replaces.is_none();
-        let survey = sheet.survey_with((self.accept_keys, batch, may_sign), &mut progress).await;
+        let may_sign = self.out.is_none() && self.replaces.is_none();
+        let survey = sheet.survey_with((self.accept_keys, batch, may_sign, self.propose), &mut progress).await;
         progress.finish();
         let survey = survey.map_err(|error| match error {
             ClientError::Record(error) => list_faults(error),

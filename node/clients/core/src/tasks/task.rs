@@ -138,8 +138,9 @@ async fn run(mut job: Job, task: Task, rows: Vec<Content>) -> Result<Value, Fail
     job.is_private = job.sheet.is_private();
     // A waiting proposal would lack the endorsers' signatures, and replace nothing.
     let may_sign = !matches!(&task, Task::Load(it) | Task::ProposeAll(it) if it.endorsers || it.replaces);
-    let only_commits = matches!(&task, Task::Load(it) if !it.propose) && !job.sheet.is_matching();
-    job.sheet.options.signer = (may_sign && !only_commits).then(|| job.author.organisation.clone());
+    job.sheet.options.only_commits = matches!(&task, Task::Load(it) if !it.propose);
+    let may_sign = may_sign && (!job.sheet.options.only_commits || job.sheet.is_matching());
+    job.sheet.options.signer = may_sign.then(|| job.author.organisation.clone());
     match task {
         Task::Step(run) => {
             let commit = async |part: &[Change]| job.commit(part).await.map(|(_, id)| id);

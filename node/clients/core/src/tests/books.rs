@@ -198,6 +198,15 @@ fn run_settles_chains_and_cycles_once() {
 }
 
 #[test]
+fn older_row_does_not_keep_later_ones_from_netting() {
+    let mut node = Node::default();
+    let row = |(id, from, to, sum)| json!({"id": id, "from": from, "to": to, "sum": sum, "state": "matched"});
+    node.add([("a", "X", "Y", 4), ("b", "X", "Y", 7), ("c", "Y", "X", 7)].map(row));
+    let done = &node.run(json!({"step": {"state": "settled"}}), &json!([]))["done"];
+    assert_eq!(json!([done["stepped"], names(&done["errors"])]), json!([2, ["a"]]));
+}
+
+#[test]
 fn single_edits_get_consent_and_fund_each_other() {
     let edits = Vec::from_iter(transfers("settled").iter().map(|it| json!({"edit": {"type": "lot", "content": it}})));
     let apply = |edits: &[Value]| Node::default().run(json!({"apply": {"edits": edits}}), &json!([]));
@@ -243,6 +252,21 @@ fn corrected_row_signs_only_a_break_whose_bytes_are_equal() {
     let id = node.propose("Org02", &json!([edit("a", 2)]));
     assert_eq!(node.load(&rows)["done"]["signed"], 1);
     assert_eq!(node.signed, [id]);
+}
+
+#[test]
+fn old_row_signs_an_amendment_only_with_propose_and_amend() {
+    let paid = |sum: i64, state: &str| json!({"id": "a", "from": "A", "to": "B", "sum": sum, "state": state});
+    for state in ["reported", "matched", "settled"] {
+        let mut node = Node { has_reported: true, waits_for: "Org02", ..Node::default() };
+        node.add([paid(7, state)]);
+        node.propose("Org02", &json!([amendment(&paid(7, state), &paid(70, state))]));
+        for (amend, propose, signed) in [("none", false, 0), ("none", true, 0), ("all", false, 0), ("all", true, 1)] {
+            let (task, rows) = (json!({"load": {"propose": propose}}), json!([paid(70, "reported")]));
+            run(json!({"amend": amend}), task, &rows, |request| node.answer(request));
+            assert_eq!(node.signed.len(), signed, "{state}, {amend}, {propose}");
+        }
+    }
 }
 
 #[test]

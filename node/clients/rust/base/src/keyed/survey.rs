@@ -58,14 +58,15 @@ pub struct Survey {
 impl Sheet<'_> {
     /// Compares all rows with the ledger. Rows that cannot even be read are an error.
     pub async fn survey(&self, progress: &mut dyn Progress) -> Result<Survey, ClientError> {
-        self.survey_with((false, false, false), progress).await
+        self.survey_with((false, false, false, false), progress).await
     }
 
     /// The same. With `accept_keys`, a row may have a suspicious key even without `insist`. With `batch`, private rows
-    /// of any type share transactions. With `may_sign`, the caller must have the load sign equal proposals.
+    /// of any type share transactions. With `may_sign`, the caller must have the load sign equal proposals:
+    /// all with `propose`, and otherwise those of match steps.
     pub async fn survey_with(
         &self,
-        (accept_keys, batch, may_sign): (bool, bool, bool),
+        (accept_keys, batch, may_sign, propose): (bool, bool, bool, bool),
         progress: &mut dyn Progress,
     ) -> Result<Survey, ClientError> {
         let (columns, holders) = (self.layout.merged_columns(), self.holders.map(|holders| holders.names.clone()));
@@ -76,6 +77,7 @@ impl Sheet<'_> {
             let what = format!("type {} is private; use a node of your organisation", self.record_type);
             return Err(ClientError::Usage(what));
         }
+        let may_sign = may_sign && (propose || rules.match_steps().next().is_some());
         let signer = self.node.asker.as_ref().filter(|_| may_sign).map(|asker| asker.organisation.clone());
         let options = Options {
             holders,
@@ -88,6 +90,7 @@ impl Sheet<'_> {
             amend,
             attachments,
             signer,
+            only_commits: !propose,
             is_alone: false,
         };
         let sheet = sheet::Sheet { record_type: self.record_type.clone(), options };

@@ -1,9 +1,12 @@
 //! Executes edits: all of a transaction, or none. The rule of blocks has checked them against their types.
 
-use std::{borrow::Cow, collections::BTreeMap};
+use std::{
+    borrow::Cow,
+    collections::{BTreeMap, BTreeSet},
+};
 
 use super::{
-    books::{self, BookTable, RecordTransfers},
+    books::{self, BookTable, Moves, RecordTransfers},
     candidate::{Candidate, needs_ledger},
     changes::is_same,
     edit::{Edit, keyed_type},
@@ -16,7 +19,7 @@ use super::{
     table::RecordTable,
     targets::Targets,
 };
-use crate::registry::Registry;
+use crate::registry::{KeyRules, Registry};
 use minidlt_core::{
     codec,
     content::Content,
@@ -141,12 +144,39 @@ impl<R: StateReader + ?Sized> Journal<'_, R> {
             held.map_err(|error| EditRefusal::Schema(error).of(at, &id))?;
         }
         for (at, (id, rules, links)) in moving {
+            if let Some(key) = self.shadowing_asset(&edits[at], (&id, rules), &links)? {
+                return Err(EditRefusal::UnclearAsset(key).of(at, &id).into());
+            }
             let transfers = RecordTransfers::of((at, &edits[at]), (&id, rules), &links, registry);
             moved.push(transfers.map_err(|error| error.of(at, &id))?);
         }
         // This comes last, because it is not undone.
         let table = BookTable::at(self.reader, self.origin.head);
         Ok(books.post((self.origin.transaction, moved.as_slice()), &table, registry)??)
+    }
+
+    /// A new asset that is written without its owner, and means the record of the edit's owner although others have that
+    /// key, too. A counterparty would take it for one of theirs.
+    fn shadowing_asset(
+        &self,
+        edit: &Edit,
+        (id, rules): (&RecordId, &KeyRules),
+        [old, new]: &[Vec<RecordId>; 2],
+    ) -> Result<Option<String>, StateError> {
+        let (owner, books) = (edit.owner(&self.origin.author.organisation), &self.origin.registry.books);
+        let mut own = new.iter().filter(|link| link.owner.as_ref() == Some(owner) && !old.contains(link)).peekable();
+        let moves = own.peek().and(edit.content.as_ref()).and_then(|content| Moves::of(rules, id, content).ok());
+        let Some(moves) = moves.filter(|moves| moves.parties().iter().any(|party| party != owner)) else {
+            return Ok(None);
+        };
+        let assets = moves.transfers.iter().filter_map(|it| Some((books.get(&it.book)?.assets.as_ref()?, &it.asset)));
+        let assets: BTreeSet<_> = assets.collect();
+        for link in own.filter(|link| assets.contains(&(&link.record_type, &link.key))) {
+            if self.table().entries_of(&RecordId { owner: None, ..link.clone() })?.keys().any(|other| other != link) {
+                return Ok(Some(link.key.clone()));
+            }
+        }
+        Ok(None)
     }
 
     /// Keeps the current revision under its number. Returns it with its digest.

@@ -86,6 +86,7 @@ pub enum EditRefusal {
     Account(String),
     Asset(String),
     UnclearAsset(String),
+    CircularAsset(String),
     Decimals { amount: String, book: Name, limit: u32 },
     Overflow(Name),
     TooManyMoves(usize),
@@ -151,6 +152,7 @@ coded! { EditRefusal:
     Asset(pointer) => "bad-asset", "{pointer} is not an asset; write a short text without spaces around it";
     UnclearAsset(asset) => "unclear-asset",
         "the asset {asset} is not exactly one of the records that it refers to; write it as KEY@OWNER";
+    CircularAsset(asset) => "circular-asset", "{asset} would be made of itself; name other records as its inputs";
     Decimals { amount, book, limit } => "too-many-decimals",
         "book '{book}' allows {limit} decimals, and {amount} has more; round it";
     Overflow(book) => "amount-overflow", "an amount would be too large for book '{book}'; use a smaller one";
@@ -220,6 +222,7 @@ impl EditRefusal {
             | Self::Account(_)
             | Self::Asset(_)
             | Self::UnclearAsset(_)
+            | Self::CircularAsset(_)
             | Self::Decimals { .. }
             | Self::Overflow(_)
             | Self::TooManyMoves(_)

@@ -66,24 +66,27 @@ impl RecordType {
 
     /// Whether each field that decides the amount is fixed, or changes only with a countersignature.
     fn limits_issue(&self, one: &Move, rules: &KeyRules) -> bool {
-        let to_amend = rules.amend.as_ref().map_or(1 + self.policy.as_ref().map_or(0, parties), parties);
+        // An organisation that `policy` names may be the owner.
+        let by_default = self.policy.as_ref().map_or(1, |it| parties(it, 1) + usize::from(it.looks_into_records()));
+        let to_amend = rules.amend.as_ref().map_or(by_default, |amend| parties(amend, 2));
         one.each.iter().chain([&one.amount]).filter(|value| value.starts_with('/')).all(|pointer| {
             let is_among = |fields: &[String]| fields.iter().any(|field| points_into(pointer, field));
             let mut steps = rules.steps().filter(|step| is_among(&step.fields));
             is_among(&rules.fixed)
                 || (to_amend > 1
-                    && steps.all(|step| step.policy.as_ref().map_or(!step.is_match(), |it| parties(it) > 1)))
+                    && steps.all(|step| step.policy.as_ref().map_or(!step.is_match(), |it| parties(it, 2) > 1)))
         })
     }
 }
 
-/// The fewest parties whose people meet a policy. An organisation that the record cannot choose counts as two.
-fn parties(policy: &Policy) -> usize {
+/// The fewest parties whose people meet a policy. An organisation that the record cannot choose counts as `named`.
+fn parties(policy: &Policy, named: usize) -> usize {
     match policy.role() {
         Some(SignerRole::Node(_)) => 0,
-        Some(SignerRole::User(_)) => 2 - usize::from(policy.looks_into_records()),
+        Some(SignerRole::User(_)) if policy.looks_into_records() => 1,
+        Some(SignerRole::User(_)) => named,
         None => {
-            let mut parts: Vec<usize> = policy.parts().iter().map(parties).collect();
+            let mut parts: Vec<usize> = policy.parts().iter().map(|part| parties(part, named)).collect();
             parts.sort_unstable();
             parts.iter().take(policy.least()).sum()
         }

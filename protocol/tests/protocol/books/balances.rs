@@ -93,6 +93,34 @@ fn lot_is_consumed_only_up_to_its_weight() {
 }
 
 #[test]
+fn lot_is_not_made_of_itself() {
+    let mut market = Market::new();
+    let lot = |id: &str, input: &str| {
+        create("lot", json!({"id": id, "at": "Org02", "kg": 50_000, "inputs": [{"lot": input}]}))
+    };
+    for own in ["F", "F@Org02"] {
+        let answer = market.send(&[BUYER], lot("F", own), &[BUYER]);
+        assert!(answer == "circular-asset" || answer.contains("made of itself"), "{answer}");
+    }
+    let circle = [lot("F", "G"), lot("G", "H"), lot("H", "F")].map(|edit| market.consented(edit, &[BUYER]));
+    says(market.submit(&[BUYER], circle.into()), "made of itself");
+    let wheat = market.consented(create("lot", json!({"id": "H", "at": "Org02", "kg": 50_000})), &[]);
+    let chain = [lot("F", "G"), lot("G", "H")].map(|edit| market.consented(edit, &[BUYER]));
+    assert_eq!(market.submit(&[BUYER], chain.into_iter().chain([wheat]).collect()), "ok");
+}
+
+#[test]
+fn counterparty_is_not_given_a_namesake_of_the_asset() {
+    let mut market = Market::new();
+    for owner in [OTHER, SELLER] {
+        market.must(&[owner], create("lot", json!({"id": "L", "at": "Org02", "kg": 480})), &[]);
+    }
+    let flour = |input: &str| create("lot", json!({"id": "F", "at": "Org02", "kg": 1, "inputs": [{"lot": input}]}));
+    says(market.send(BOTH, flour("L"), &[BUYER]), "write it as KEY@OWNER");
+    assert_eq!(market.send(BOTH, flour("L@Org03"), &[BUYER]), "ok");
+}
+
+#[test]
 fn busy_account_commits_to_all_its_movements_and_lists_are_paged() {
     let mut market = Market::new();
     let (opened, id) = (market.0.now(), BalanceId::new(&name("bonds"), "Org01", "X"));

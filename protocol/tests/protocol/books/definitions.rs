@@ -58,7 +58,14 @@ fn no_change_alters_what_existing_records_move() {
     for amend in [Value::Null, json!({"organisation_in": "/at", "role": "admin"}), json!({"majority": "peer"})] {
         says(market.change_type("lot", "/keyed", json!({"fixed": [], "amend": amend})), "could raise the amount");
     }
+    let mut keyed = json!(market.0.ledger.registry.record_types[&name("lot")].keyed);
+    keyed["fixed"] = json!([]);
+    says(market.change_type("lot", "", json!({"policy": admin_of(SELLER), "keyed": keyed})), "could raise the amount");
     assert_eq!(market.change_type("lot", "/keyed", json!({"fixed": [], "amend": admin_of(OTHER)})), "ok");
+    market.must(&[SELLER], create("lot", json!({"id": "L", "at": "Org01", "kg": 480})), &[]);
+    let heavier = market.0.set("lot", "L@Org01", json!({"kg": 50_000}));
+    assert_eq!(market.send(&[OTHER], heavier.clone(), &[]), "unsigned", "the owner signs for its amount");
+    assert_eq!(market.send(&[OTHER, SELLER], heavier, &[]), "ok");
 }
 
 #[test]

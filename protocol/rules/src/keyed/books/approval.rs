@@ -58,6 +58,10 @@ impl Approval {
             }
         }
         after.since(&before)?.iter().try_for_each(|change| approval.add(change, registry))?;
+        // Otherwise a majority could name one of its own in `amend`, and raise the amounts of others' records.
+        if after.raises_own_issue(&before, id, registry) {
+            approval.policies.insert(("issue of the record".into(), member(edit.owner(author), Role::Submitter)));
+        }
         if step.is_some_and(Step::is_match) {
             approval.add_match();
         } else if edit.before.is_none() && rules.match_steps().next().is_some() {

@@ -1,6 +1,6 @@
 //! Gathers what the transactions of one block do to balances, and writes each balance once at the end.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -94,6 +94,9 @@ impl Journal {
         table: &BookTable<'_, R>,
         registry: &Registry,
     ) -> Result<Result<(), EditRefused>, StateError> {
+        if let Some(of) = made_of_itself(records, registry) {
+            return Ok(Err(EditRefusal::CircularAsset(of.record.name()).of(of.index, &of.record)));
+        }
         let sides =
             records.iter().flat_map(|of| of.transfers.iter().flat_map(Transfer::sides).map(move |side| (side, of)));
         let mut sides: Vec<_> = sides.collect();
@@ -140,6 +143,33 @@ impl Journal {
         }
         Ok(())
     }
+}
+
+/// A record whose issue is spent on its own inputs, through other records of the transaction. Credits come first, so
+/// such a circle could state any amount.
+fn made_of_itself<'a>(records: &'a [RecordTransfers], registry: &Registry) -> Option<&'a RecordTransfers> {
+    let moved = |of: &'a RecordTransfers, is_issue: bool| {
+        let all = of.transfers.iter().filter(move |it| it.from.is_none() == is_issue && it.amount > Decimal::ZERO);
+        let of_records = all.filter(|it| registry.books.get(&it.book).is_some_and(|book| book.assets.is_some()));
+        of_records.map(|it| (&it.book, &it.asset))
+    };
+    let issuers: BTreeMap<_, usize> =
+        records.iter().enumerate().flat_map(|(at, of)| moved(of, true).map(move |asset| (asset, at))).collect();
+    let (mut inputs, mut users) = (BTreeMap::new(), BTreeMap::<usize, Vec<usize>>::new());
+    for &at in issuers.values() {
+        let sources = moved(&records[at], false).filter_map(|asset| issuers.get(&asset).copied());
+        let sources = BTreeSet::from_iter(sources.filter(|source| *source != at));
+        sources.iter().for_each(|source| users.entry(*source).or_default().push(at));
+        inputs.insert(at, sources);
+    }
+    let mut sound = Vec::from_iter(inputs.iter().filter(|(_, sources)| sources.is_empty()).map(|(at, _)| *at));
+    while let Some(source) = sound.pop() {
+        for user in users.remove(&source).unwrap_or_default() {
+            let is_last = inputs.get_mut(&user).is_some_and(|sources| sources.remove(&source) && sources.is_empty());
+            sound.extend(is_last.then_some(user));
+        }
+    }
+    inputs.into_iter().find(|(_, sources)| !sources.is_empty()).map(|(at, _)| &records[at])
 }
 
 /// The amount outstanding is the sum of all others. So only it can overflow, and only they can fall short.

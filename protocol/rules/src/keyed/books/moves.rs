@@ -79,12 +79,20 @@ impl Moves {
             if count > MAX_RECORD_MOVES {
                 return Err(EditRefusal::TooManyMoves(MAX_RECORD_MOVES));
             }
-            let Some(items) = items else {
-                moves.add(one, id, shared)?;
-                continue;
+            let first = moves.transfers.len();
+            match items {
+                None => moves.add(one, id, shared)?,
+                Some(items) => items.into_iter().try_for_each(|item| {
+                    moves.add(one, id, std::array::from_fn(|at| find(item, one.values()[at]?).or(shared[at])))
+                })?,
+            }
+            let names_own_type = |asset: &String| {
+                one.fields(asset).iter().any(|field| rules.references.get(field) == Some(&id.record_type))
             };
-            for item in items {
-                moves.add(one, id, std::array::from_fn(|at| find(item, one.values()[at]?).or(shared[at])))?;
+            if one.asset.as_ref().is_some_and(|asset| !rules.references.is_empty() && names_own_type(asset))
+                && moves.transfers[first..].iter().any(|it| it.asset == id.name())
+            {
+                return Err(EditRefusal::CircularAsset(id.name()));
             }
         }
         Ok(moves)
@@ -144,6 +152,9 @@ impl Moves {
             if let Some(assets) = referenced_type(transfer, id, registry) {
                 let link = named.get(&(assets, transfer.asset.clone())).copied().flatten();
                 transfer.asset = link.ok_or_else(|| EditRefusal::UnclearAsset(transfer.asset.clone()))?.name();
+                if link == Some(id) {
+                    return Err(EditRefusal::CircularAsset(id.name()));
+                }
             }
         }
         Ok(self)
@@ -171,6 +182,20 @@ impl Moves {
             Transfer { book, asset, from, to, amount, reserved }
         });
         Ok(changed.collect())
+    }
+
+    /// Whether the record `id` states more of its own asset than `before` did, in a book without an issuer.
+    pub(super) fn raises_own_issue(&self, before: &Self, id: &RecordId, registry: &Registry) -> bool {
+        let issued = |moves: &Self, book: &Name| {
+            let own = moves.transfers.iter().filter(|it| it.book == *book && it.from.is_none());
+            own.map(|it| it.amount).reduce(|sum, amount| sum.checked_add(amount).unwrap_or(sum))
+        };
+        let books = BTreeSet::from_iter(before.transfers.iter().map(|it| &it.book));
+        books.into_iter().any(|name| {
+            let book = registry.books.get(name).filter(|book| book.issue.is_none());
+            book.is_some_and(|book| book.assets.as_ref() == Some(&id.record_type))
+                && issued(before, name).is_some_and(|old| issued(self, name) > Some(old))
+        })
     }
 
     /// The organisations whose accounts they name.

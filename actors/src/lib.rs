@@ -13,6 +13,7 @@ pub use minidlt_api::{self as api, readiness};
 pub use minidlt_services::{clock, clocks, log_limit, members, messages, metrics, panic_hook, programs, quota, tls};
 pub use minidlt_storage::{fatal, fork, index, panics, restore, succession, vault, vote_log};
 
+pub mod bookkeeper;
 mod check_queue;
 pub mod consensus;
 pub mod custody;

@@ -133,7 +133,7 @@ fn type_line(listed: &ListedRecordType) -> String {
 }
 
 fn book_line(NamedEntry { name, entry }: &NamedEntry<Book>) -> String {
-    let Book { decimals, issue, spend, assets, revision } = entry;
+    let Book { decimals, issue, spend, assets, keeper: _, revision } = entry;
     let issue = names(issue.iter().map(|policy| json!(policy)));
     let assets = assets.as_ref().map(|of| format!("  assets {of}")).unwrap_or_default();
     format!("{name}  decimals {decimals}  issue {issue}  spend {spend}{assets}  revision {revision}")

@@ -10,10 +10,12 @@
 //! that, a user gets at most three quarters of what the rest of the organisation leaves, and never more than
 //! [`MEMPOOL_USER_SHARE`] allows. So an organisation can submit nearly everything, but even one with thousands of users
 //! leaves room to the others, and a few users leave room to their admin.
+//!
+//! A transaction that needs a keeper's decision leaves only together with that, in the turn of the decision's author.
 
 use std::{
     cmp::Reverse,
-    collections::{BTreeMap, BinaryHeap, HashMap},
+    collections::{BTreeMap, BTreeSet, BinaryHeap, HashMap},
 };
 
 use crate::{
@@ -21,7 +23,7 @@ use crate::{
     limits::{MAX_BLOCK_TRANSACTIONS, MEMPOOL_BYTES, MEMPOOL_TRANSACTIONS, MEMPOOL_USER_SHARE},
     load::BlockUsage,
     registry::Registry,
-    transaction::{BlockWithdrawals, Refusal},
+    transaction::{BlockWithdrawals, Refusal, Transaction},
     types::{Hash, Identity, Name, Timestamp},
 };
 
@@ -55,10 +57,13 @@ impl Own {
     /// The transactions that a block created at `created` may contain, oldest first, and since when the author waits for
     /// each.
     fn line(&self, created: Timestamp) -> impl Iterator<Item = (u64, &SharedTransaction)> {
-        let valid =
-            self.by_arrival.iter().filter(move |(_, one)| one.check_time(created).is_ok() && created <= one.deadline());
+        let valid = self.by_arrival.iter().filter(move |(_, one)| is_due(one, created) && !one.needs_decision());
         valid.map(|(arrival, one)| (self.served.max(*arrival), one))
     }
+}
+
+fn is_due(transaction: &Transaction, created: Timestamp) -> bool {
+    transaction.check_time(created).is_ok() && created <= transaction.deadline()
 }
 
 /// The room that some transactions take.
@@ -85,6 +90,12 @@ pub struct Mempool {
     by_expiry: BTreeMap<(Timestamp, u64), Hash>,
     by_author: BTreeMap<Identity, Own>,
     by_organisation: BTreeMap<Name, Usage>,
+    /// Those that need a decision, in the order of arrival.
+    undecided: BTreeMap<u64, SharedTransaction>,
+    /// The latest decision of each node of a keeper.
+    decisions: BTreeMap<Identity, SharedTransaction>,
+    /// What the next decision of each keeper follows.
+    follows: BTreeMap<Name, Hash>,
     bytes: usize,
     /// Counts arrivals and commits, to tell who has waited longest.
     arrivals: u64,
@@ -110,6 +121,48 @@ impl Mempool {
 
     pub fn get(&self, id: &Hash) -> Option<&SharedTransaction> {
         self.entries.get(id).map(|entry| &entry.transaction)
+    }
+
+    /// The transactions that wait for a keeper, the oldest first.
+    pub fn undecided(&self) -> impl Iterator<Item = &SharedTransaction> {
+        self.undecided.values()
+    }
+
+    /// Whether a block created now would take a transaction, or end the wait of an expired one.
+    pub fn has_work(&self, now: Timestamp, registry: &Registry) -> bool {
+        self.len() > self.undecided.len() + self.decisions.len()
+            || self.by_expiry.first_key_value().is_some_and(|((deadline, _), _)| *deadline < now)
+            || self.decisions.values().any(|decision| self.decided_by(decision, now, registry).is_some())
+    }
+
+    /// The keepers that have a decision here.
+    pub fn deciding(&self) -> BTreeSet<Name> {
+        self.decisions.keys().map(|node| node.organisation.clone()).collect()
+    }
+
+    /// Notes what a keeper's next decision follows.
+    pub fn set_follows(&mut self, keeper: Name, last: Hash) {
+        self.follows.insert(keeper, last);
+    }
+
+    /// Removes the decisions that follow something else, or have expired. Their keepers decide again.
+    pub fn drop_stale_decisions(&mut self, now: Timestamp) {
+        let stale = self.decisions.values().filter(|one| !self.is_current(one) || one.deadline() < now);
+        Vec::from_iter(stale.map(|one| one.id)).iter().for_each(|id| drop(self.remove(id)));
+    }
+
+    fn is_current(&self, transaction: &Transaction) -> bool {
+        let last = self.follows.get(&transaction.author.organisation).unwrap_or(&Hash::ZERO);
+        transaction.decision().is_some_and(|decision| decision.follows == *last)
+    }
+
+    /// The transactions of a decision, if a block created at this time may have it and all of them.
+    fn decided_by(&self, by: &Transaction, created: Timestamp, registry: &Registry) -> Option<Vec<&SharedTransaction>> {
+        let ids = by.decision().filter(|_| self.is_current(by) && is_due(by, created))?.transactions.iter();
+        let all: Vec<_> = ids.map(|id| self.get(id).filter(|one| is_due(one, created))).collect::<Option<_>>()?;
+        let load = all.iter().fold(BlockUsage::of(by, registry), |load, one| load.plus(BlockUsage::of(one, registry)));
+        let is_valid = by.check_decided(&Vec::from_iter(all.iter().map(|one| &****one)), registry).is_ok();
+        (is_valid && load.fits()).then_some(all)
     }
 
     pub fn by_leaf(&self, leaf: &Hash) -> Option<&SharedTransaction> {
@@ -141,6 +194,17 @@ impl Mempool {
         let size = transaction.waiting_size();
         self.admits(&transaction.id, &transaction.author, size)?;
         let (id, arrival) = (transaction.id, self.arrivals);
+        if transaction.needs_decision() {
+            self.undecided.insert(arrival, transaction.clone());
+        } else if transaction.decision().is_some() {
+            // A node decides again only if its last decision cannot be committed.
+            let earlier = self.decisions.get(&transaction.author).map(|earlier| (earlier.id, earlier.created));
+            if earlier.is_some_and(|(_, created)| created > transaction.created) {
+                return Err(Refusal::AlreadyPending);
+            }
+            earlier.iter().for_each(|(id, _)| drop(self.remove(id)));
+            self.decisions.insert(transaction.author.clone(), transaction.clone());
+        }
         self.arrivals += 1;
         self.bytes += size;
         let own = self.by_author.entry(transaction.author.clone()).or_default();
@@ -171,6 +235,10 @@ impl Mempool {
         let size = transaction.waiting_size();
         self.bytes -= size;
         self.by_leaf.remove(&transaction.leaf);
+        self.undecided.remove(&arrival);
+        if transaction.decision().is_some() {
+            self.decisions.remove(&transaction.author);
+        }
         self.by_expiry.remove(&(transaction.deadline(), arrival));
         if let Some(own) = self.by_author.get_mut(&transaction.author) {
             own.bytes -= size;
@@ -213,27 +281,45 @@ impl Mempool {
     /// `fuel` is a budget that only the first call may exceed.
     pub fn pick(&self, fuel: u64, created: Timestamp, registry: &Registry) -> Vec<SharedTransaction> {
         let mut lines: Vec<_> = self.by_author.values().map(|own| own.line(created).peekable()).collect();
-        let first = lines.iter_mut().enumerate().filter_map(|(at, line)| line.peek().map(|(since, _)| (0, *since, at)));
-        let mut turns: BinaryHeap<_> = first.map(Reverse).collect();
+        let heads = lines.iter_mut().enumerate().filter_map(|(at, line)| line.peek().map(|(since, _)| (0, *since, at)));
+        let mut turns: BinaryHeap<_> = heads.map(Reverse).collect();
         let (mut picked, mut load) = (Vec::new(), BlockUsage::default());
-        while picked.len() < MAX_BLOCK_TRANSACTIONS
+        let (mut first, mut keepers) = (Vec::new(), BTreeSet::new());
+        while first.len() + picked.len() < MAX_BLOCK_TRANSACTIONS
             && let Some(Reverse((so_far, _, at))) = turns.pop()
         {
             let Some((_, transaction)) = lines[at].next() else { continue };
-            let own = BlockUsage::of(transaction, registry);
+            let (keeper, room) =
+                (&transaction.author.organisation, MAX_BLOCK_TRANSACTIONS - first.len() - picked.len());
+            let decided = match transaction.decision().map(|_| self.decided_by(transaction, created, registry)) {
+                None => vec![],
+                Some(Some(decided)) if decided.len() < room && !keepers.contains(keeper) => decided,
+                Some(_) => {
+                    turns.extend(lines[at].peek().map(|(since, _)| Reverse((so_far, *since, at))));
+                    continue;
+                }
+            };
+            let usage = |one: &SharedTransaction| BlockUsage::of(one, registry);
+            let own = decided.iter().fold(usage(transaction), |own, one| own.plus(usage(one)));
             let is_over_budget = own.fuel > 0 && load.fuel > 0 && load.plus(own).fuel > fuel;
             if is_over_budget || !load.plus(own).fits() {
                 continue;
             }
             load = load.plus(own);
-            picked.push(transaction.clone());
+            if decided.is_empty() {
+                picked.push(transaction.clone());
+            } else {
+                keepers.insert(keeper);
+                first.extend([transaction].into_iter().chain(decided).cloned());
+            }
             if let Some((since, _)) = lines[at].peek() {
                 turns.push(Reverse((so_far + own.weight(), *since, at)));
             }
         }
         let mut withdrawals = BlockWithdrawals::default();
         picked.retain(|transaction| withdrawals.admit(transaction, registry).is_ok());
-        picked
+        first.extend(picked);
+        first
     }
 }
 

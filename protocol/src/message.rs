@@ -26,7 +26,7 @@ use crate::{
     limits::{CLOCK_WINDOW_MILLIS, MAX_BLOCK_TRANSACTIONS, MAX_FRAME_BYTES},
     membership::{MAX_MEMBERSHIP_PROOF_BYTES, MembershipProof, MembershipProofError},
     merkle,
-    private::PrivateContent,
+    private::{PrivateContent, PrivateContents},
     proposals::ProposalMessage,
     registry::Registry,
     transaction::TransactionBytes,
@@ -141,6 +141,10 @@ pub enum PrivateMessage {
     },
     /// One of them.
     Piece { record: Hash, attachment: Hash, number: u64, bytes: ByteBuf },
+    /// From a node of a keeper: requests the contents of these transactions, which wait for its decision.
+    GetUndecided(Vec<Hash>),
+    /// The answer.
+    GotUndecided(Vec<(Hash, PrivateContents)>),
 }
 
 /// Messages about the next block.

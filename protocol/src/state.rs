@@ -11,7 +11,7 @@
 
 mod contracts;
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 use minidlt_core::{
     codec, merkle,
@@ -23,11 +23,12 @@ use minidlt_proofs::genesis::{Genesis, PREDECESSOR_KEY};
 use minidlt_rules::{
     block::{Head, Header},
     books,
+    decision::{Decision, DecisionEntry, KeeperEntry},
     detail::ErrorDetail,
     evidence::{self, EvidenceRecord, UnverifiedEvidence},
     failure::Failure,
     governance::{self, Change},
-    keyed::{Moment, Origin},
+    keyed::{EditRefusal, Moment, Origin},
     private::{CustodyChange, PrivateRecord},
     registry::{EntryKey, Registry},
     tagged::TagTable,
@@ -85,6 +86,7 @@ pub fn execute<'a, R: RecordReader + Send + Sync + 'static>(
         head,
         writes: registry.unwritten.clone(),
         books: books::Journal::default(),
+        refused: BTreeMap::new(),
         before: registry,
         registry: registry.clone(),
         created: header.created,
@@ -97,6 +99,7 @@ pub fn execute<'a, R: RecordReader + Send + Sync + 'static>(
             // Records do not change the state. Being in the block is their effect.
             Effect::Records { .. } => ExecutionResult::Ok,
             Effect::Revise { .. } => state.revise(transaction)?,
+            Effect::Decide(decision) => state.decide(decision, transaction)?,
             Effect::Custody(change) => state.custody(change, transaction)?,
             Effect::Evidence(accusation) => state.record(accusation, head.height.next(), transaction.id)?,
             Effect::Change(change) => state.change(change, transaction, position),
@@ -137,6 +140,8 @@ struct PendingState<'a, R> {
     writes: Writes,
     /// Balances join the writes at the end of the block.
     books: books::Journal,
+    /// The transactions that a decision of this block refuses, each with the keeper.
+    refused: BTreeMap<Hash, Name>,
     before: &'a Arc<Registry>,
     registry: Arc<Registry>,
     created: Timestamp,
@@ -188,10 +193,31 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
     fn revise(&mut self, transaction: &Transaction) -> Result<ExecutionResult, StateError> {
         let edits = transaction.edits().map_err(|error| StateError(error.to_string()))?;
         let origin = origin(transaction, self.head, self.created, self.before);
+        if let Some(keeper) = self.refused.remove(&transaction.id) {
+            // A conflict is no secret, and tells its author to compare again.
+            let conflict = transaction.private_rows(&origin, &**self.reader, &self.writes)?.err();
+            return Ok(
+                self.failed(conflict.map_or_else(|| EditRefusal::KeeperRefused(keeper).details(), |it| it.details()))
+            );
+        }
         Ok(match transaction.revise(&edits, &origin, &**self.reader, (&mut self.writes, &mut self.books))? {
             Ok(()) => ExecutionResult::Ok,
             Err(conflict) => self.failed(conflict.details()),
         })
+    }
+
+    /// Notes a keeper's decision. The rules of blocks have checked it.
+    fn decide(&mut self, decision: &Decision, transaction: &Transaction) -> Result<ExecutionResult, StateError> {
+        let keeper = &transaction.author.organisation;
+        let entry =
+            DecisionEntry { transaction: transaction.id, height: self.head.height.next(), created: self.created };
+        decision.execute(keeper, self.keeper(keeper)?, entry, &mut self.writes);
+        self.refused.extend(decision.refused.iter().map(|id| (*id, keeper.clone())));
+        Ok(ExecutionResult::Ok)
+    }
+
+    fn keeper(&self, keeper: &Name) -> Result<KeeperEntry, StateError> {
+        KeeperEntry::of(self.get(&KeeperEntry::key(keeper))?)
     }
 
     /// Checks a change of who holds a private record against that record. The ledger shows this change; the state has
@@ -239,6 +265,11 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
     }
 
     fn note_purge(&mut self, (id, private): (&Hash, &PrivateRecord), transaction: Hash) -> Result<(), StateError> {
+        // A decision that is under way may accept an amendment of the record, so it must be made again.
+        if let Some(keeper) = private.record_type.as_ref().and_then(|name| self.before.keeper_of(name)) {
+            let entry = KeeperEntry { last: transaction, ..self.keeper(keeper)? };
+            self.writes.insert(KeeperEntry::key(keeper), Some(codec::encode(&entry)));
+        }
         let tally = private.record_type.as_ref().and_then(|name| self.before.record_types.get(name)?.tally_since);
         let key = purge_key(id, private).into_bytes();
         if tally.is_some() && self.get(&key)?.is_none() {

@@ -55,6 +55,8 @@ pub trait Ledger: Send + Sync + 'static {
     fn state_proof(&self, key: &str) -> Result<Option<StateProof>, ReadError>;
     /// The head's header, and what leads to it from the genesis. `None` before the first block.
     fn certified_head(&self) -> Result<Option<CertifiedHead>, ReadError>;
+    /// The same for an earlier header, which certifies this version of the state.
+    fn certified_at(&self, height: Height, version: u64) -> Result<Option<CertifiedHead>, ReadError>;
     /// The membership proof of all members, `me` first. `None` before the first block.
     fn membership_proof(&self, me: &Identity) -> Result<Option<Arc<MembershipProof>>, ReadError>;
     /// The transactions that changed the value of a key of the state, the oldest first: at most `limit`, after `after`.
@@ -89,6 +91,10 @@ impl Ledger for Reader {
 
     fn heads(&self) -> watch::Receiver<Head> {
         self.heads()
+    }
+
+    fn certified_at(&self, height: Height, version: u64) -> Result<Option<CertifiedHead>, ReadError> {
+        self.certified_at(height, version)
     }
 
     fn locate(&self, id: &Hash) -> Result<Option<Inclusion>, ReadError> {

@@ -133,6 +133,12 @@ metrics! {
         pub endorsements_collected: Counter,
         /// Private records that this node should hold and has not got yet, counted up to 10,000.
         pub private_lacking: Gauge,
+        /// Keepers of this organisation's private books of which no peer is connected. Their books wait.
+        pub keepers_unreachable: Gauge,
+        /// How long the oldest transaction that this organisation holds has waited for a keeper's decision.
+        pub decision_wait_seconds: Gauge,
+        /// Private books in which this node has found a decision that its records contradict.
+        pub book_differences: Gauge,
         /// Faults of the program that ended a request or a connection. The log says where: please report it.
         pub panics: Counter,
         /// Connections with other nodes that failed before they were established. If the first message does not hold,

@@ -3,7 +3,7 @@
 use actix::{ActorFutureExt, AsyncContext, Context, WrapFuture};
 use log::warn;
 use minidlt_protocol::{
-    block::{CompactBlock, SharedTransaction, check_withdrawals},
+    block::{CompactBlock, SharedTransaction, check_against_state},
     consensus::{Core, Input},
     types::Hash,
 };
@@ -95,7 +95,7 @@ impl Consensus {
     fn check(&self, block: &CompactBlock, transactions: &[SharedTransaction]) -> Result<(), String> {
         let parsed = transactions.iter().map(|transaction| &***transaction);
         block.header.check_transactions(parsed, &self.registry).map_err(|reason| reason.to_string())?;
-        let allowed = check_withdrawals(transactions, &*self.links.reader.state(), &self.registry);
+        let allowed = check_against_state(transactions, &*self.links.reader.state(), &self.registry);
         allowed.unwrap_or_else(|error| fatal::stop(error)).map_err(|reason| reason.to_string())?;
         let ids: Vec<Hash> = transactions.iter().map(|transaction| transaction.id).collect();
         let committed = self.links.reader.contain(&ids).unwrap_or_else(|error| fatal::stop(error));

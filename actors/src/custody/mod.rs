@@ -13,6 +13,7 @@
 
 mod fetch;
 mod refill;
+mod undecided;
 mod vault;
 mod worker;
 
@@ -35,6 +36,7 @@ use minidlt_services::{
     log_limit::LogLimit,
     members::Members,
     messages::{
+        mempool::ListUndecided,
         network::{Class, FromPeer, PeerChanged},
         signer::SignMessage,
     },
@@ -65,6 +67,7 @@ pub struct Links {
     pub vault: Arc<Vault>,
     pub members: Members,
     pub signer: Recipient<SignMessage>,
+    pub undecided: Recipient<ListUndecided>,
 }
 
 pub struct Custody {
@@ -83,6 +86,8 @@ pub struct Custody {
     all_asked: bool,
     /// How often all that is lacking was asked for without success. It selects the next node.
     rounds: usize,
+    /// The same for the contents of undecided transactions.
+    undecided_rounds: usize,
     /// Whether the timer for asking again runs.
     is_timed: bool,
     /// The nodes with a message of each kind that is being worked on. Another one is ignored: its sender asks again.
@@ -98,6 +103,8 @@ enum MessageKind {
     Get,
     Got,
     GetPieces,
+    GetUndecided,
+    GotUndecided,
 }
 
 impl Custody {
@@ -113,6 +120,7 @@ impl Custody {
             ask_again: false,
             all_asked: false,
             rounds: 0,
+            undecided_rounds: 0,
             is_timed: false,
             under_way: BTreeSet::new(),
             fetching: Fetches::default(),
@@ -307,6 +315,8 @@ impl Handler<FromPeer<PrivateMessage>> for Custody {
         let (kind, count_of) = match &content {
             PrivateMessage::Get(ids) => (MessageKind::Get, ids.len()),
             PrivateMessage::Got(got) => (MessageKind::Got, got.len()),
+            PrivateMessage::GetUndecided(ids) => (MessageKind::GetUndecided, ids.len()),
+            PrivateMessage::GotUndecided(got) => (MessageKind::GotUndecided, got.len()),
             PrivateMessage::GetPieces { .. } => (MessageKind::GetPieces, 1),
             PrivateMessage::Piece { .. } => {
                 let PrivateMessage::Piece { record, attachment, number, bytes } = content else { return };
@@ -320,6 +330,8 @@ impl Handler<FromPeer<PrivateMessage>> for Custody {
             match content {
                 PrivateMessage::Get(ids) => self.give(peer, ids, ctx),
                 PrivateMessage::Got(got) => self.take(peer, got, ctx),
+                PrivateMessage::GetUndecided(ids) => self.give_undecided(peer, ids, ctx),
+                PrivateMessage::GotUndecided(got) => self.take_undecided(peer, got, ctx),
                 PrivateMessage::GetPieces { record, attachment, from } => {
                     self.give_pieces(peer, ContentId { record, root: attachment }, from, ctx);
                 }

@@ -149,6 +149,11 @@ impl Worker {
                 if let Kind::Custody(change) = transaction.effect.kind() {
                     events.extend(self.changed(transaction.id, change, head)?);
                 }
+                if let Some(decision) = transaction.decision() {
+                    events.extend(
+                        self.extracts(decision.records(transaction.id, &transaction.author.organisation), head),
+                    );
+                }
                 events.extend(self.event_of_documents(|| transaction.id, transaction.documents())?);
             }
             return Ok(events);
@@ -160,6 +165,8 @@ impl Worker {
             let id = || id_of(&body.network, &signed.body);
             if let Kind::Custody(change) = body.operation.kind() {
                 events.extend(self.changed(id(), change, head)?);
+            } else if let Kind::Decide = body.operation.kind() {
+                events.extend(self.extracts(body.stored(id()), head));
             } else if !body.operation.private_records().is_empty() {
                 let id = id();
                 events.extend(self.events_of_private(&id, body.operation.private_ids(id), head)?);
@@ -182,6 +189,11 @@ impl Worker {
             return Ok(ours.map(|(id, _)| Event::Purged(id)).collect());
         }
         Ok(ours.filter_map(|(id, private)| Self::held(id, private, head)).collect())
+    }
+
+    fn extracts(&self, all: impl IntoIterator<Item = (Hash, PrivateRecord)>, head: &Head) -> Vec<Event> {
+        let ours = all.into_iter().filter(|(_, extract)| extract.recipients().any(|one| *one == self.organisation));
+        ours.filter_map(|(id, extract)| Self::held(id, &extract, head)).collect()
     }
 
     /// All organisations hold documents for ever, unless their transaction has failed.

@@ -144,7 +144,7 @@ impl Handler<Collect> for Endorsement {
         let refused: Vec<Option<Refusal>> = transactions
             .into_iter()
             .map(|transaction| {
-                let checked = self.links.keeper.check_custody(&transaction);
+                let checked = self.links.contents.check_custody(&transaction);
                 match checked.and_then(|()| self.collecting.room_for(&caller, &transaction)) {
                     Ok(room) => {
                         rooms.push(room);

@@ -104,10 +104,11 @@ impl Endorsement {
     ) -> ResponseActFuture<Self, Vec<Answer>> {
         let registry = self.links.members.registry();
         let (mut answers, mut willing, mut holding) = (Vec::new(), Vec::new(), Vec::new());
-        let find = self.links.keeper.find_record.clone();
+        let find = self.links.contents.find_record.clone();
         let type_of = |record: &Hash| find(record).unwrap_or_else(|error| fatal::stop(error))?.record_type;
         for (transaction, content) in transactions {
-            match may_endorse(&self.me, &registry, &self.endorse, &transaction, type_of) {
+            let purges = || self.links.contents.check_purge(&transaction, &registry).map_err(|it| Reason::from(&it));
+            match may_endorse(&self.me, &registry, &self.endorse, &transaction, type_of).and_then(|()| purges()) {
                 Ok(()) => match transaction.contents_for(&self.me.organisation) {
                     ids if ids.is_empty() => willing.push(transaction),
                     ids => holding.push((ids, transaction, content)),
@@ -115,7 +116,7 @@ impl Endorsement {
                 Err(reason) => answers.push(self.refusal(&transaction, reason)),
             }
         }
-        let held = self.links.keeper.clone().hold(self.links.members.clone(), holding, gateway).into_actor(self);
+        let held = self.links.contents.clone().hold(self.links.members.clone(), holding, gateway).into_actor(self);
         Box::pin(held.then(move |held, actor, _| {
             for (transaction, held) in held {
                 match held {

@@ -10,7 +10,8 @@ use minidlt_protocol::{
     contract::SharedReader,
     endorsement::Reason,
     keyed::Moment,
-    private::{ContentId, PrivateContents, PrivateRecord, PrivateRefused},
+    private::{ContentId, CustodyChange, PrivateContents, PrivateRecord, PrivateRefused, Purge},
+    registry::Registry,
     tagged::TagTable,
     transaction::{Effect, Refusal, Transaction},
     types::{Hash, Identity},
@@ -64,6 +65,14 @@ impl ContentStore {
         let current = record.as_ref().map(|record| TagTable::at(&self.state, Moment::LATEST).holders_of(record));
         let current = current.transpose().unwrap_or_else(|error| fatal::stop(error)).unwrap_or_default();
         Ok(change.check_record(record.as_ref(), &current, &transaction.author).map_err(PrivateRefused::Custody)?)
+    }
+
+    /// Checks a purge against the content here. One of an unknown record fails at its execution.
+    pub fn check_purge(&self, transaction: &Transaction, registry: &Registry) -> Result<(), Refusal> {
+        let Effect::Custody(change) = &transaction.effect else { return Ok(()) };
+        let CustodyChange::Purge(Purge { record: id, .. }) = &**change else { return Ok(()) };
+        let Some(record) = (self.find_record)(id).unwrap_or_else(|error| fatal::stop(error)) else { return Ok(()) };
+        self.vault.check_purge((id, &record), &self.state, registry).unwrap_or_else(|error| fatal::stop(error))
     }
 
     /// Checks and keeps contents that `gateway` sent, and fetches their attachments from there.

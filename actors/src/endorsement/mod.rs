@@ -62,7 +62,7 @@ pub struct Links {
     pub sign: Recipient<SignEndorsements>,
     pub mempool: Recipient<SubmitEndorsed>,
     pub members: Members,
-    pub keeper: ContentStore,
+    pub contents: ContentStore,
 }
 
 /// Time limits. Tests set shorter ones if they would have to wait.
@@ -136,7 +136,7 @@ impl Endorsement {
     fn flush(&mut self, peer: &Identity, ctx: &mut Context<Self>) {
         let collecting = &self.collecting;
         let Some(outbox) = self.outboxes.get_mut(peer) else { return };
-        let vault = &self.links.keeper.vault;
+        let vault = &self.links.contents.vault;
         let read = |ids: &[ContentId]| vault.get_all(ids).unwrap_or_else(|error| fatal::stop(error));
         let Some(content) = outbox.next(|id| collecting.expects(id, peer), read) else { return };
         if !matches!(content, EndorsementContent::Answers(_)) {

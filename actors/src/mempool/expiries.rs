@@ -80,7 +80,7 @@ impl Expiries {
         }
     }
 
-    fn insert(&mut self, id: Hash, expires: Timestamp, cause: Cause) {
+    pub fn insert(&mut self, id: Hash, expires: Timestamp, cause: Cause) {
         self.causes.insert(id, (expires, cause));
         self.order.push_back(id);
         if self.order.len() > MAX_EXPIRED {

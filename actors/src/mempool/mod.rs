@@ -8,12 +8,14 @@
 //! | `SelectTransactions`, `ReassembleBlock` | Consensus | Answered with the transactions of this node's block, or of another node's. |
 //! | `PoolContent::Get`, `Got` | Session | Bring the transactions of a proposed block that a pool lacks. |
 //! | `HeightEnded` | Consensus | Committed, withdrawn and expired transactions leave the pool. |
+//! | `ListUndecided` | the Bookkeeper | Answered with the transactions that wait for a keeper. |
 //! | `PeerChanged` | Listener | The first validator to connect gets again what was submitted here. |
 //!
 //! While one batch of gossip is being signed, the next one gathers. So a single transaction leaves at once, and a
 //! thousand leave in one message. Checks and gossip are served in turns, so no user and no node delays the others.
 
 mod assembly;
+mod decisions;
 mod expiries;
 mod gossip;
 mod module_check;
@@ -22,7 +24,7 @@ mod repeater;
 mod withdrawals;
 
 use std::{
-    collections::{BTreeSet, HashMap},
+    collections::{BTreeMap, BTreeSet, HashMap},
     sync::Arc,
 };
 
@@ -44,7 +46,7 @@ use minidlt_services::{
     messages::{
         consensus::Work,
         mempool::{
-            Admission, FindPending, GetMempoolStatus, HeightEnded, MempoolStatus, PinTransactions, PoolStatus,
+            Admission, Cause, FindPending, GetMempoolStatus, HeightEnded, MempoolStatus, PinTransactions, PoolStatus,
             SelectTransactions, Submit, SubmitEndorsed,
         },
         network::FromPeer,
@@ -60,6 +62,7 @@ use minidlt_storage::{
     fatal,
     ledger::reader::Reader,
 };
+use tokio::sync::watch;
 
 use crate::{
     check_queue::{Amount, CheckQueue, CheckResults, MAX_CHECKING, Owner},
@@ -112,6 +115,7 @@ pub struct Mempool {
     rejected: Rejections,
     /// The registry against which the waiting transactions were checked.
     registry: Arc<Registry>,
+    undecided: watch::Sender<()>,
 }
 
 /// Gives the Mempool the address of Consensus, which starts later.
@@ -140,6 +144,7 @@ impl Mempool {
             assembling: None,
             answering: BTreeSet::new(),
             rejected: Rejections::default(),
+            undecided: watch::Sender::default(),
             me,
         }
     }
@@ -218,12 +223,20 @@ impl Mempool {
         let insert = || self.pool.insert(transaction.clone(), now);
         self.links.members.cpu_shares().prepay_fuel(&transaction, is_relayed, insert)?;
         self.rejected.forget(&id);
+        if transaction.decision().is_some() {
+            self.follow_keeper(&transaction.author.organisation);
+        } else if transaction.keeper(&self.registry) == Some(&self.me.organisation) {
+            self.undecided.send_replace(());
+        }
         Ok(id)
     }
 
     fn after_admissions(&mut self, ctx: &mut Context<Self>) {
         self.show();
-        if self.waking || self.pool.is_empty() {
+        if self.waking
+            || self.pool.is_empty()
+            || !self.pool.has_work(self.links.members.ledger_clock().now, &self.registry)
+        {
             return;
         }
         let Some(consensus) = &self.consensus else { return };
@@ -242,7 +255,13 @@ impl Actor for Mempool {
     type Context = Context<Self>;
 
     fn started(&mut self, ctx: &mut Self::Context) {
-        ctx.run_interval(REPEAT_EVERY, Self::repeat_gossip);
+        ctx.run_interval(REPEAT_EVERY, |actor, ctx| {
+            actor.repeat_gossip(ctx);
+            // Only a block ends the wait of a transaction that no keeper has decided.
+            if actor.pool.undecided().next().is_some() {
+                actor.after_admissions(ctx);
+            }
+        });
     }
 }
 
@@ -412,12 +431,17 @@ impl Handler<HeightEnded> for Mempool {
         block.transactions.iter().for_each(|transaction| self.pool.commit(transaction));
         self.held.clear();
         self.drop_assembly(ctx);
+        let now = self.links.members.ledger_clock().now;
+        self.follow_decisions(now.max(head.created));
         let expired = self.pool.expire(head.created);
         self.metrics.transactions_dumped.inc_by(expired.len() as u64);
         let proposer = block.header.proposer.clone();
-        let now = self.links.members.ledger_clock().now;
         let height = Height { created: head.created, proposer, now, stalls, fetched };
-        self.dumped.add(height, expired.iter().map(|transaction| (transaction.id, transaction.expires)));
+        let (undecided, others): (Vec<_>, Vec<_>) = expired.iter().partition(|one| one.needs_decision());
+        self.dumped.add(height, others.iter().map(|transaction| (transaction.id, transaction.expires)));
+        for (transaction, keeper) in undecided.iter().filter_map(|one| Some((one, one.keeper(&registry)?))) {
+            self.dumped.insert(transaction.id, transaction.expires, Cause::Keeper(keeper.clone()));
+        }
         self.follow(registry);
         self.follow_withdrawals(&block, now);
         self.tidy_repeating();
@@ -467,6 +491,10 @@ impl Handler<GetMempoolStatus> for Mempool {
     type Result = MessageResult<GetMempoolStatus>;
 
     fn handle(&mut self, _: GetMempoolStatus, _: &mut Self::Context) -> Self::Result {
-        MessageResult(MempoolStatus { transactions: self.pool.len(), bytes: self.pool.bytes() })
+        let mut undecided = BTreeMap::new();
+        for keeper in self.pool.undecided().filter_map(|one| one.keeper(&self.registry)) {
+            *undecided.entry(keeper.clone()).or_default() += 1;
+        }
+        MessageResult(MempoolStatus { transactions: self.pool.len(), bytes: self.pool.bytes(), undecided })
     }
 }

@@ -25,7 +25,7 @@ use minidlt_protocol::{
     message::{Content, Message, Recipient, UnsignedMessage},
     sync::VoteRecord,
     transaction::{Body, Operation, SignedTransaction},
-    types::{Hash, Height, Identity, Round, RulesVersion},
+    types::{Hash, Height, Identity, Round, RulesVersion, Timestamp},
     vote::{Phase, Proposal, SignedProposal, SignedVote, Vote},
 };
 pub use minidlt_services::messages::signer::HeldKeys;
@@ -35,8 +35,8 @@ use minidlt_services::{
     messages::{
         network::OutgoingFrame,
         signer::{
-            Entries, Publish, ReadLog, SignEndorsements, SignEvidence, SignFrame, SignMessage, SignNaming,
-            SignPrepared, SignProposal, SignVote, VoteFrom,
+            Entries, Publish, ReadLog, SignDecision, SignEndorsements, SignEvidence, SignFrame, SignMessage,
+            SignNaming, SignPrepared, SignProposal, SignVote, VoteFrom,
         },
     },
 };
@@ -310,9 +310,26 @@ impl Handler<SignEvidence> for Signer {
 
     fn handle(&mut self, request: SignEvidence, _: &mut Self::Context) -> Self::Result {
         let SignEvidence { evidence, created, expires } = request;
-        let (network, author, operation) = (self.network, self.me.clone(), Operation::Evidence(evidence.into()));
-        let body = Body { network, author, created, expires, nonce: 0, operation };
-        MessageResult(SignedTransaction::sign(&body, self.keys.of_transactions()))
+        MessageResult(self.sign_own(Operation::Evidence(evidence.into()), created, expires))
+    }
+}
+
+impl Handler<SignDecision> for Signer {
+    type Result = MessageResult<SignDecision>;
+
+    fn handle(
+        &mut self,
+        SignDecision { decision, created, expires }: SignDecision,
+        _: &mut Self::Context,
+    ) -> Self::Result {
+        MessageResult(self.sign_own(Operation::Decide(decision.into()), created, expires))
+    }
+}
+
+impl Signer {
+    fn sign_own(&self, operation: Operation, created: Timestamp, expires: Timestamp) -> SignedTransaction {
+        let body = Body { network: self.network, author: self.me.clone(), created, expires, nonce: 0, operation };
+        SignedTransaction::sign(&body, self.keys.of_transactions())
     }
 }
 

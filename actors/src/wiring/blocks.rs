@@ -1,5 +1,5 @@
 //! What brings transactions into blocks: Mempool, Endorsement, Reporter, Consensus and Sync. Custody, too, which keeps
-//! what private records hold, and Proposals, where transactions wait for people.
+//! what private records hold, the Bookkeeper, and Proposals, where transactions wait for people.
 
 use std::time::Duration;
 
@@ -17,6 +17,7 @@ use tokio::sync::watch;
 
 use super::{Arbiters, Node, StartError, network::Network};
 use crate::{
+    bookkeeper::{self, Bookkeeper},
     consensus::{self, Consensus, Follow, SignerLinks},
     custody::{self, Custody},
     endorsement::{self, Endorsement},
@@ -52,15 +53,17 @@ pub async fn start(
     settings: Settings,
 ) -> Result<Blocks, StartError> {
     let Settings { store, endorse, pool } = settings;
-    let mempool = start_mempool(node, arbiters, network, pool);
+    let (mempool, arrivals) = start_mempool(node, arbiters, network, pool);
     let custody_links = custody::Links {
         reader: node.reader.clone(),
         vault: node.vault.clone(),
         members: node.members.clone(),
         signer: network.signer.clone().recipient(),
+        undecided: mempool.clone().recipient(),
     };
     let custody = Custody::new(node.me.clone(), custody_links, node.metrics.clone());
     let custody = Custody::start_in_arbiter(&arbiters.endorsement.handle(), |_| custody);
+    start_bookkeeper(node, arbiters, network, (&mempool, &custody), arrivals);
     let endorsement = start_endorsement(node, arbiters, network, (&mempool, &custody), endorse);
     let (progress, told_progress) = watch::channel(Progress::Unknown);
     let proposals = start_proposals(node, arbiters, network, (&mempool, &endorsement, &custody), told_progress.clone());
@@ -79,7 +82,12 @@ pub async fn start(
     Ok(Blocks { mempool, endorsement, custody, proposals, consensus, sync, progress: told_progress })
 }
 
-fn start_mempool(node: &Node, arbiters: &Arbiters, network: &Network, bounds: Bounds) -> Addr<Mempool> {
+fn start_mempool(
+    node: &Node,
+    arbiters: &Arbiters,
+    network: &Network,
+    bounds: Bounds,
+) -> (Addr<Mempool>, watch::Receiver<()>) {
     let links = mempool::Links {
         verifiers: network.verifiers.bulk.clone().recipient(),
         near: network.verifiers.mempool.clone().recipient(),
@@ -90,7 +98,30 @@ fn start_mempool(node: &Node, arbiters: &Arbiters, network: &Network, bounds: Bo
         compiler: node.reader.compiler(),
     };
     let mempool = Mempool::new(node.me.clone(), Pool::new(bounds), links, node.metrics.clone());
-    Mempool::start_in_arbiter(&arbiters.mempool.handle(), |_| mempool)
+    let arrivals = mempool.undecided();
+    (Mempool::start_in_arbiter(&arbiters.mempool.handle(), |_| mempool), arrivals)
+}
+
+fn start_bookkeeper(
+    node: &Node,
+    arbiters: &Arbiters,
+    network: &Network,
+    (mempool, custody): (&Addr<Mempool>, &Addr<Custody>),
+    arrivals: watch::Receiver<()>,
+) {
+    let links = bookkeeper::Links {
+        reader: node.reader.clone(),
+        vault: node.vault.clone(),
+        members: node.members.clone(),
+        undecided: mempool.clone().recipient(),
+        arrivals,
+        submit: mempool.clone().recipient(),
+        signer: network.signer.clone().recipient(),
+        custody: custody.clone().recipient(),
+        peers: network.listener.clone().recipient(),
+    };
+    let bookkeeper = Bookkeeper::new(node.me.clone(), links, node.metrics.clone());
+    arbiters.endorsement.spawn_fn(|| drop(actix_rt::spawn(bookkeeper.run())));
 }
 
 fn start_endorsement(
@@ -107,7 +138,7 @@ fn start_endorsement(
         sign: network.signer.clone().recipient(),
         mempool: mempool.clone().recipient(),
         members: node.members.clone(),
-        keeper: endorsement::ContentStore {
+        contents: endorsement::ContentStore {
             vault: node.vault.clone(),
             find_record: endorsement::find_record(node.reader.clone()),
             state: node.reader.state(),

@@ -133,7 +133,7 @@ pub fn descriptors(settings: &Settings) -> u64 {
     let sign_in = if settings.sign_in.is_some() { minidlt_api::limits::SIGN_IN_CONNECTIONS } else { 0 };
     let connections =
         api.workers * api.connections_per_worker + sign_in + health::CONNECTIONS + settings.limits.sessions;
-    let private = vault::MAX_OPEN_FILES + vault::sorted_set::MAX_OPEN_FILES;
+    let private = vault::MAX_OPEN_FILES + vault::sorted_set::MAX_OPEN_FILES + vault::books::MAX_OPEN_FILES;
     (connections + ledger::MAX_OPEN_FILES + index::MAX_OPEN_FILES + private + OTHER_FILES) as u64
 }
 

@@ -237,7 +237,7 @@ impl World {
             sign: mock.clone().recipient(),
             mempool: mock.clone().recipient(),
             members,
-            keeper: ContentStore {
+            contents: ContentStore {
                 vault: vault.clone(),
                 find_record: Arc::new(move |_| Ok(record.clone())),
                 state: Arc::new(minidlt_protocol::state::Empty),

@@ -16,9 +16,9 @@ use crate::{Endpoint, NamedEntry, ProblemKind, limits::PAGE_BALANCES, registry::
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     let of_book =
         |id, path, summary| {
-            Endpoint::new(id, &format!("GET /v1/books/{{book}}/{path}"), summary)
-                .variable::<Name>("A book.")
-                .problems([ProblemKind::NotFound, ProblemKind::AmbiguousKey, ProblemKind::NotReady])
+            Endpoint::new(id, &format!("GET /v1/books/{{book}}/{path}"), summary).variable::<Name>("A book.").problems(
+                [ProblemKind::Forbidden, ProblemKind::NotFound, ProblemKind::AmbiguousKey, ProblemKind::NotReady],
+            )
         };
     let endpoints = [
         of_book("listBalances", "balances", "Balances, as they are or as they were")
@@ -72,6 +72,9 @@ pub struct Balances {
     pub height: Height,
     /// Those of the book.
     pub decimals: u32,
+    /// In a private book of which this node has only one organisation's accounts: that organisation.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub accounts_of: Option<Name>,
     pub balances: Vec<AccountBalance>,
     /// Null on the last page.
     pub next: Option<String>,

@@ -1,8 +1,12 @@
 //! A node and its caller: `/v1/status`, `/v1/activity`, `/v1/me`, `/v1/genesis`.
 
-use std::{collections::BTreeSet, fmt};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+};
 
 use minidlt_protocol::{
+    bookkeeping::Difference,
     evidence::EvidenceRecord,
     genesis::{Genesis, Origin, Recovery},
     receipt::CertifiedHeader,
@@ -31,6 +35,26 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .answers::<Map<String, Value>>(200, "OpenAPI 3.1."),
     ];
     tagged("node", endpoints)
+}
+
+/// A private book, and what this node has found in checking its keeper.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct PrivateBook {
+    pub name: Name,
+    pub keeper: Name,
+    /// Whether a peer of the keeper is connected, or is this node. If not, the book waits.
+    pub keeper_connected: bool,
+    /// Whether this node has all accounts. Otherwise it has and checks those of its organisation.
+    pub whole: bool,
+    /// The keeper's decisions that this node has yet to follow.
+    pub behind: u64,
+    /// The decisions on this book that it has checked against their records.
+    pub checked: u64,
+    /// Those that it has checked only against the keeper's extracts, because records were purged.
+    pub from_extracts: u64,
+    /// The first that it has found.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub difference: Option<Difference>,
 }
 
 /// A node's status.
@@ -64,6 +88,9 @@ pub struct Status {
     /// Private records that the node should hold and has not got yet, counted up to 10,000.
     #[serde(default)]
     pub private_lacking: u64,
+    /// The private books. Left out if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub books: Vec<PrivateBook>,
     /// Left out if the node cannot measure it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk: Option<Disk>,
@@ -241,10 +268,13 @@ pub struct Validity {
 }
 
 /// The transactions that wait for a block.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct MempoolStatus {
     pub transactions: usize,
     pub bytes: usize,
+    /// How many of them wait for the decision of each keeper. Left out if none does.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub undecided: BTreeMap<Name, usize>,
 }
 
 /// The indexes by which transactions are found.

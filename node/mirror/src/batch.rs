@@ -172,7 +172,7 @@ impl Batch {
                 }
             }
             Operation::Contract(_) | Operation::Invoke(_) => self.add_events(place, &body.operation, result),
-            Operation::Evidence(_) | Operation::Withdraw(_) => {}
+            Operation::Evidence(_) | Operation::Withdraw(_) | Operation::Decide(_) => {}
         }
         Ok(())
     }

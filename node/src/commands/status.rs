@@ -67,6 +67,7 @@ fn report(status: &Status) -> String {
         indexes,
         evidence,
         private_lacking,
+        books: _,
         disk,
         uptime_s,
         version,

@@ -13,7 +13,7 @@ pub fn leaf_hash(bytes: &[u8]) -> Hash {
     sha256(&[&[0], bytes])
 }
 
-pub(crate) fn inner_hash(left: &Hash, right: &Hash) -> Hash {
+pub fn inner_hash(left: &Hash, right: &Hash) -> Hash {
     sha256(&[&[1], left.as_bytes(), right.as_bytes()])
 }
 

@@ -153,6 +153,11 @@ impl PrivateContent {
         Ok(root_by(&self.author, &merkle::root(&self.leaves()?)))
     }
 
+    /// A value that only those who have the whole content know. No disclosure reveals it.
+    pub fn secret(&self) -> Hash {
+        self.salt(u64::MAX)
+    }
+
     fn salt(&self, at: u64) -> Hash {
         sha256(&[self.seed.as_bytes(), &at.to_be_bytes()])
     }

@@ -11,7 +11,7 @@ use minidlt_core::{
 use minidlt_rules::{
     books::{Balance, BalanceId, BookTable, Journal, OUTSTANDING, organisation_of},
     keyed::Moment,
-    registry::EntryKey,
+    registry::{Book, EntryKey},
 };
 use minidlt_state::{self as state, StateError, StateRow, Writes};
 
@@ -79,10 +79,12 @@ impl Overlay {
         }
     }
 
-    /// `None` if the book did not exist at `head`, or if the account is malformed.
+    /// `None` if the book did not exist at `head` or is private, or if the account is malformed.
     pub fn balance(&self, id: &BalanceId, head: Moment) -> Result<Option<Balance>, StateError> {
         let is_account = id.account == OUTSTANDING || organisation_of(&id.account).is_some();
-        if !is_account || self.get(&EntryKey::Book(id.book.clone()).to_bytes())?.is_none() {
+        let book = self.get(&EntryKey::Book(id.book.clone()).to_bytes())?;
+        let book = book.and_then(|bytes| minidlt_core::codec::decode::<Book>(&bytes, bytes.len()).ok());
+        if !is_account || book.is_none_or(|book| book.keeper.is_some()) {
             return Ok(None);
         }
         self.books.balance(id).map_or_else(|| BookTable::at(&*self.reader, head).balance(id), Ok).map(Some)

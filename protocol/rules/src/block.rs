@@ -13,7 +13,7 @@ use crate::{
     load::{self, BlockUsage},
     record_type::MAX_BLOCK_CHECK_COST,
     registry::{Registry, UnfitRules},
-    transaction::{BlockWithdrawals, Refusal, Transaction, TransactionBytes},
+    transaction::{BlockWithdrawals, Refusal, Transaction, TransactionBytes, check_decisions},
 };
 use minidlt_core::limits::contracts::{MAX_FUEL_PER_BLOCK, MAX_MODULE_BYTES_PER_BLOCK, MAX_WORK_PER_BLOCK};
 use minidlt_core::{
@@ -226,6 +226,8 @@ impl Header {
         let load =
             transactions.clone().map(|one| BlockUsage::of(one, registry)).fold(BlockUsage::default(), BlockUsage::plus);
         check_load(load)?;
+        let in_order = check_decisions(&Vec::from_iter(transactions.clone()), registry);
+        in_order.map_err(|(position, reason)| BlockError::Transaction { position, reason })?;
         let mut seen = HashSet::with_capacity(leaves.len());
         let mut withdrawals = BlockWithdrawals::default();
         for (position, transaction) in transactions.enumerate() {
@@ -264,15 +266,15 @@ fn check_load(load: BlockUsage) -> Result<(), BlockError> {
 /// A transaction with verified signatures, shared by the mempool, proposals and answers.
 pub type SharedTransaction = Arc<Verified<Transaction>>;
 
-/// Checks that no earlier block has withdrawn a signature of these transactions. It is the one rule of blocks that reads
-/// the state, so [`Header::check_transactions`] leaves it out. `reader` must end at the previous block.
-pub fn check_withdrawals(
+/// Checks that no earlier block has withdrawn a signature of these transactions, or made a decision stale. These rules of
+/// blocks read the state, so [`Header::check_transactions`] leaves them out. `reader` must end at the previous block.
+pub fn check_against_state(
     transactions: &[SharedTransaction],
     reader: &(impl StateReader + ?Sized),
     registry: &Registry,
 ) -> Result<Result<(), BlockError>, StateError> {
     for (position, transaction) in transactions.iter().enumerate() {
-        if let Some(reason) = transaction.withdrawn(reader, registry)? {
+        if let Some(reason) = transaction.withdrawn(reader, registry)?.or(transaction.stale(reader)?) {
             return Ok(Err(BlockError::Transaction { position, reason }));
         }
     }

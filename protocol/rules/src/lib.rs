@@ -12,6 +12,7 @@
 
 pub mod block;
 pub mod contract;
+pub mod decision;
 pub mod detail;
 pub mod draft;
 pub mod evidence;

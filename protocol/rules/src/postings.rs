@@ -138,10 +138,14 @@ pub trait PostingLog: fmt::Display + Sized {
 }
 
 fn row(log: &impl PostingLog, reader: &(impl StateReader + ?Sized), number: u64) -> Result<PostingRow, StateError> {
-    let row = state::value(reader, u64::MAX, &log.row_key(number))?;
-    decode(&row.ok_or_else(|| StateError(format!("posting {number} of {log} is missing")))?)
+    latest(reader, &log.row_key(number))?.ok_or_else(|| StateError(format!("posting {number} of {log} is missing")))
 }
 
 pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, StateError> {
     codec::decode(bytes, MAX_FRAME_BYTES).map_err(|error| StateError(format!("a tally or a balance: {error}")))
+}
+
+/// The latest value of a key, decoded.
+pub fn latest<T: DeserializeOwned>(reader: &(impl StateReader + ?Sized), key: &[u8]) -> Result<Option<T>, StateError> {
+    state::value(reader, u64::MAX, key)?.as_deref().map(decode).transpose()
 }

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::refusal::PrivateRefused;
 use crate::{
-    keyed,
+    keyed::{self, EditRefusal, RecordConsent},
     record_type::{self, TypeRefused},
     registry::{Check, NodeRole, Policy, Privacy, RecordType, Registry, Role, SignerRole, policies},
 };
@@ -61,6 +61,10 @@ pub struct PrivateRecord {
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
     #[schemars(with = "Timestamp")]
     pub deadline: Option<Timestamp>,
+    /// Who has agreed to its terms. Only if its type has moves, which requires it.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
+    #[schemars(with = "RecordConsent")]
+    pub consent: Option<RecordConsent>,
 }
 
 /// What a private record of a type with a key does. `tag` stands for the key, and `replaces` is the current revision. A
@@ -179,6 +183,7 @@ impl PrivateRecord {
             joining,
             leaving,
             deadline: None,
+            consent: None,
         }
     }
 
@@ -205,6 +210,8 @@ impl PrivateRecord {
             Err("`readers`, `first_holders`, `joining` or `leaving` is too long, is not in order, or has a name twice")
         } else if !readers.is_empty() && keyed.is_none_or(|keyed| keyed.tag().is_none()) {
             Err("only a record with a key has `readers`")
+        } else if self.consent.is_some() && keyed.is_none_or(|keyed| keyed.tag().is_none()) {
+            Err("only a record with a key has `consent`")
         } else if readers.iter().any(|reader| holders.contains(reader)) {
             Err("a holder is among its `readers`")
         } else if first_holders == holders || (!first_holders.is_empty() && self.replaces().is_none()) {
@@ -278,9 +285,7 @@ impl PrivateRecord {
         }
         self.endorsers(registry).iter().try_for_each(|holder| check_holder(holder, registry))?;
         let Some(name) = &self.record_type else { return Ok(()) };
-        if registry.record_types.get(name).is_some_and(|found| !found.moves().is_empty()) {
-            return Err(keyed::EditRefusal::PrivateMoves.into());
-        }
+        self.permit_moves(name, registry)?;
         let privacy = registry.privacy(name).filter(|_| !self.is_secret());
         if self.readers != privacy.map(|it| it.readers_for(&self.holders, registry)).unwrap_or_default() {
             return Err(PrivateRefused::Readers);
@@ -295,6 +300,24 @@ impl PrivateRecord {
             let missing = policy.check_meetable_by(&self.holders, registry);
             missing.map_err(|missing| PrivateRefused::TypeHolders { name: name.clone(), missing })
         })
+    }
+
+    /// Checks what all members can see of a record's moves. Its holders check the rest.
+    fn permit_moves(&self, name: &Name, registry: &Registry) -> Result<(), EditRefusal> {
+        let Some(of) = registry.record_types.get(name).filter(|found| !found.moves().is_empty()) else {
+            return if self.consent.is_some() { Err(EditRefusal::ConsentForm) } else { Ok(()) };
+        };
+        let keeper = registry.keeper_of(name).ok_or(EditRefusal::PrivateMoves)?;
+        let stays = self.holders_before().contains(keeper) && !self.leaving.contains(keeper);
+        match &self.consent {
+            _ if !stays || !registry.is_active(keeper) => Err(EditRefusal::NoKeeper(keeper.clone())),
+            None if self.is_secret() => Ok(()),
+            Some(RecordConsent { terms, .. }) if *terms != of.terms => {
+                Err(EditRefusal::StaleTerms { named: *terms, found: of.terms })
+            }
+            Some(RecordConsent { parties, .. }) if parties.len() <= self.holders.len() => Ok(()),
+            _ => Err(EditRefusal::ConsentForm),
+        }
     }
 
     /// The policies that the holders' signatures must meet, each with a name.

@@ -11,8 +11,8 @@
 //! | [`Transaction::authorise`] | the registry | on arrival, and in every block |
 //! | [`Transaction::verify`] | the registry | on arrival, once on each node |
 //!
-//! A user needs a role for most operations. Evidence needs none, so that anybody can submit it. It is also the only
-//! operation that a node may author, because nodes report what they see.
+//! A user needs a role for most operations. Evidence needs none, so that anybody can submit it. A node may author only
+//! that, because nodes report what they see, and the decisions of a keeper.
 //!
 //! | module | holds |
 //! |---|---|
@@ -23,6 +23,7 @@
 //! | [`endorsements`] | which endorsements it needs, and which it has |
 //! | [`cost`] | how much of a block's and the mempool's limits it uses |
 //! | [`private`] | the content of its private record, which comes with it |
+//! | [`decisions`] | whether a keeper must decide it, and where it then stands in a block |
 //! | [`documents`] | the files that belong to its public records |
 //! | [`records`] | its public records without a key |
 //! | [`revise`] | its edits of records with a key |
@@ -34,6 +35,7 @@
 
 mod batch;
 mod cost;
+mod decisions;
 mod documents;
 mod effect;
 mod endorsements;
@@ -56,6 +58,7 @@ pub(crate) use self::private::check_count;
 pub use self::{
     batch::Batch,
     cost::{MAX_OBJECTS, Weight},
+    decisions::check_decisions,
     documents::DOCUMENTS_SINCE,
     effect::Effect,
     kind::Kind,
@@ -203,6 +206,7 @@ impl Transaction {
             Effect::Evidence(accusation) => drop(accusation.voter_key(registry)?),
             Effect::Revise { .. } => {
                 self.permit_private(registry)?;
+                self.permit_kept(registry)?;
                 self.effect.edits().map_or(Ok(()), |edits| revise::permit(edits, registry))?;
             }
             Effect::Change(change) if registry.rules < Book::SINCE && change.uses_books() => {
@@ -224,6 +228,7 @@ impl Transaction {
                 }
             }
             Effect::Custody(change) => change.permit(registry)?,
+            Effect::Decide(_) => self.permit_decision(registry)?,
             Effect::Withdraw(withdrawal) => withdrawal.permit(&self.author, registry)?,
             Effect::Records { .. } | Effect::Contract(_) | Effect::Invoke(_) => {}
         }
@@ -541,7 +546,7 @@ impl Transaction {
     fn try_on(&self, registry: &Registry, now: Timestamp) -> Result<(), Refusal> {
         match &self.effect {
             Effect::Records { .. } => self.check_records_at(registry, now),
-            Effect::Revise { .. } | Effect::Custody(_) | Effect::Evidence(_) => Ok(()),
+            Effect::Revise { .. } | Effect::Custody(_) | Effect::Evidence(_) | Effect::Decide(_) => Ok(()),
             Effect::Change(change) => {
                 self.check_schema(registry)?;
                 self.check_bounds(registry)?;

@@ -22,7 +22,7 @@ pub use self::{
     checksum::{verify_checksum, with_checksum},
     current::{StateRow, for_each_with_prefix, range, value},
     memory::Memory,
-    row::version_of,
+    row::{encode as encode_row, version_of},
     tree::{
         NOTHING, RECORDS, RECORDS_ROOT, REVISIONS, RecordPath, Stale, StateUpdate, is_of_records, leaf_version,
         proof_from, prove, siblings, specification, stale, update, written,

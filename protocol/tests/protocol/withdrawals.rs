@@ -1,7 +1,7 @@
 //! Withdrawals on the ledger: who may withdraw what, and which of a withdrawal and its transaction wins.
 
 use minidlt_protocol::{
-    block::{DecidedBlock, SharedTransaction, check_withdrawals},
+    block::{DecidedBlock, SharedTransaction, check_against_state},
     genesis::Genesis,
     mempool::Mempool,
     proposals::{Outcome, Proposal},
@@ -51,7 +51,7 @@ impl Market {
     /// Checks a block that all validators have signed.
     fn check(&self, transactions: &[SharedTransaction]) -> Result<DecidedBlock, String> {
         let Ledger { head, state, registry, .. } = &self.ledger;
-        check_withdrawals(transactions, state, registry).expect("read").map_err(|error| error.to_string())?;
+        check_against_state(transactions, state, registry).expect("read").map_err(|error| error.to_string())?;
         let certified = self.network.certified(head, transactions, &[0, 1, 2, 3]);
         DecidedBlock::certified(certified, &self.network.id, head, registry).map_err(|error| error.to_string())
     }

@@ -1,21 +1,27 @@
-//! Balances and account statements. They are read from the state, so they need no index.
+//! Balances and account statements. They are read from the state, or from the node's copy of a private book.
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_protocol::{
-    books::{BalanceEntry, BalanceId, BookTable, OUTSTANDING, organisation_of},
+    bookkeeping::BookView,
+    books::{BalanceEntry, BalanceId, BookTable, Movement, OUTSTANDING, organisation_of},
     calendar::{parse_end, parse_time},
     decimal::Decimal,
-    keyed::{Lookup, Moment, RecordTable, check_key, keyed_type},
+    keyed::{Lookup, Moment, check_key, keyed_type},
+    state::StateReader,
     tally::PostingLog,
-    types::{Name, Timestamp},
+    types::{Identity, Name, Timestamp},
 };
-use minidlt_storage::index::records::AsOf;
+use minidlt_storage::{index::records::AsOf, vault::Visibility};
 use minidlt_wire::{
     AccountBalance, AccountMovement, Balances, BalancesQuery, Movements, MovementsQuery, RecordQuery,
     limits::{PAGE_BALANCES, SCANNED_BALANCES},
 };
 
-use super::records::{ambiguous, cursor::Pages};
+use super::{
+    contents::key_and_owner,
+    private_books::BookAccess,
+    records::{ambiguous, cursor::Pages, selection::Selection},
+};
 use crate::{
     State,
     server::{
@@ -46,13 +52,25 @@ pub async fn balances(
     }
     let (book, decimals) = find_book(&state, &book, account.as_deref())?;
     let pages = Pages::<BalanceId>::of(&state, &request, RecordQuery { height, time }, after.as_deref())?;
-    let (node, own, AsOf { moment, height }) = (state.clone(), caller.identity.organisation.clone(), pages.as_of);
+    let (node, who, AsOf { moment, height }) = (state.clone(), caller.identity.clone(), pages.as_of);
+    let private = BookAccess::of(&state, &who, &book).await?;
     in_turn(&state.pages, &caller.identity, move || {
-        let asset = asset.map(|asset| whole_name(&node, &book, asset, &own, moment)).transpose()?;
-        let (reader, account) = (node.api.ledger.state(), account.as_deref().or(outstanding.then_some(OUTSTANDING)));
+        let asset = asset.map(|asset| whole_name(&node, &book, asset, &who, moment)).transpose()?;
+        let accounts_of = match private.as_ref().map(|private| &private.view) {
+            Some(BookView::Accounts(own)) => Some(own.clone()),
+            _ => None,
+        };
+        let account =
+            account.as_deref().or(outstanding.then_some(OUTSTANDING)).or(accounts_of.as_ref().map(Name::as_str));
+        private
+            .iter()
+            .zip(account)
+            .try_for_each(|(private, account)| private.check(&BalanceId::new(&book, account, "")))?;
+        let ledger = node.api.ledger.state();
+        let reader: &dyn StateReader = if private.is_some() { &node.api.vault.books } else { &ledger };
         let (mut balances, mut after) = (Vec::new(), pages.begin.clone());
         'page: for _ in 0..SCANNED_BALANCES / ROWS_AT_ONCE {
-            let rows = BookTable::at(&*reader, moment).list(&book, account, after.as_ref(), ROWS_AT_ONCE)?;
+            let rows = BookTable::at(reader, moment).list(&book, account, after.as_ref(), ROWS_AT_ONCE)?;
             for (id, entry) in &rows {
                 let found = entry.as_ref().map(BalanceEntry::balance).filter(|it| zero || it.balance != Decimal::ZERO);
                 if let Some(found) = found.filter(|_| asset.as_ref().is_none_or(|asset| *asset == id.asset)) {
@@ -68,7 +86,7 @@ pub async fn balances(
                 break;
             }
         }
-        encode(&Balances { height, decimals, balances, next: after.map(|last| pages.cursor(last)) })
+        encode(&Balances { height, decimals, accounts_of, balances, next: after.map(|last| pages.cursor(last)) })
     })
     .await
 }
@@ -99,27 +117,33 @@ pub async fn movements(
     // A page begins with a posting, and a position in it.
     let pages =
         Pages::<(u64, usize)>::of(&state, &request, RecordQuery { height: None, time: until }, after.as_deref())?;
-    let (node, own, AsOf { moment, height }) = (state.clone(), caller.identity.organisation.clone(), pages.as_of);
+    let (node, who, AsOf { moment, height }) = (state.clone(), caller.identity.clone(), pages.as_of);
+    let private = BookAccess::of(&state, &who, &book).await?;
     in_turn(&state.pages, &caller.identity, move || {
-        let id = BalanceId::new(&book, &account.unwrap_or_default(), &whole_name(&node, &book, asset, &own, moment)?);
-        let reader = node.api.ledger.state();
-        let last = BookTable::at(&*reader, moment).entry(&id)?;
+        let id = BalanceId::new(&book, &account.unwrap_or_default(), &whole_name(&node, &book, asset, &who, moment)?);
+        private.iter().try_for_each(|private| private.check(&id))?;
+        let ledger = node.api.ledger.state();
+        let reader: &dyn StateReader = if private.is_some() { &node.api.vault.books } else { &ledger };
+        let last = BookTable::at(reader, moment).entry(&id)?;
         let (end, closing) = last.map(|last| (last.count, last.balance())).unwrap_or_default();
-        let first = id.count_while(&*reader, end, |posting| Some(posting.created) < since)?;
+        let first = id.count_while(reader, end, |posting| Some(posting.created) < since)?;
         let before = |number: u64| {
-            let previous = number.min(end).checked_sub(1).map(|previous| id.posting(&*reader, previous)).transpose();
+            let previous = number.min(end).checked_sub(1).map(|previous| id.posting(reader, previous)).transpose();
             previous.map(|posting| posting.and_then(|it| it.balance).unwrap_or_default())
         };
         let mut page = Movements { height, decimals, opening: before(first)?, closing, movements: vec![], next: None };
         let begin = pages.begin.unwrap_or((first, 0));
         let mut after = before(begin.0)?;
         for number in begin.0..end {
-            let (posting, movements) = id.movements(&*reader, number)?;
-            for (at, movement) in movements.into_iter().enumerate() {
+            let (posting, movements) = id.movements(reader, number)?;
+            for (at, mut movement) in movements.into_iter().enumerate() {
                 if page.movements.len() == limit {
                     return encode(&Movements { next: Some(pages.cursor((number, at))), ..page });
                 }
                 after = after.plus(movement.change()).ok_or_else(|| Problem::internal(format!("{id} overflows")))?;
+                if let Some(private) = private.as_ref().filter(|_| (number, at) >= begin) {
+                    name_record(&node, private, &mut movement)?;
+                }
                 let line = AccountMovement { movement, height: posting.height, created: posting.created, after };
                 page.movements.extend(((number, at) >= begin).then_some(line));
             }
@@ -127,6 +151,20 @@ pub async fn movements(
         encode(&page)
     })
     .await
+}
+
+/// A private book has the private id of a revision in place of its key. A purged record keeps that.
+fn name_record(state: &State, private: &BookAccess, movement: &mut Movement) -> Result<(), Problem> {
+    let Ok(id) = movement.key.parse() else { return Ok(()) };
+    let Some(found) = state.api.ledger.private_record(&id)? else { return Ok(()) };
+    if let Visibility::Content(content) = private.records.view().content(&id, &found.record)?
+        && let Some((key, owner)) = key_and_owner(state, &found.record, &content.record, &found.by)?
+    {
+        private.records.log(&id);
+        let is_common = keyed_type(&movement.record_type, &state.api.members.registry()).is_ok_and(|(_, it)| it.common);
+        (movement.key, movement.owner) = (key, Some(owner).filter(|_| !is_common));
+    }
+    Ok(())
 }
 
 type TimeParser = fn(&str) -> Result<Timestamp, String>;
@@ -150,14 +188,15 @@ fn find_book(state: &State, book: &str, account: Option<&str>) -> Result<(Name, 
 }
 
 /// An asset that is a record may be named by its key alone, as in the routes of records.
-fn whole_name(state: &State, book: &Name, asset: String, own: &Name, moment: Moment) -> Result<String, Problem> {
+fn whole_name(state: &State, book: &Name, asset: String, caller: &Identity, moment: Moment) -> Result<String, Problem> {
     asset.rsplitn(2, '@').try_for_each(check_key).map_err(|why| wrong("asset", &asset, format_args!("it {why}")))?;
-    let (registry, reader) = (state.api.members.registry(), state.api.ledger.state());
-    let assets = registry.books.get(book).and_then(|book| book.assets.as_ref());
-    let Some(of) = assets.and_then(|name| Some((name, keyed_type(name, &registry).ok()?.1))) else { return Ok(asset) };
-    match RecordTable::at(&*reader, moment).find(of, &asset, own, &registry)? {
+    let Some(of) = state.api.members.registry().books.get(book).and_then(|book| book.assets.clone()) else {
+        return Ok(asset);
+    };
+    let selection = Selection::new(state, caller, &of, vec![], None)?;
+    match selection.read(state, moment, |view, _| Ok(view.identify(&of, &asset, &caller.organisation)?))? {
         Lookup::Found(id, _) => Ok(id.name()),
         Lookup::Missing => Ok(asset),
-        Lookup::Ambiguous(ids) => Err(ambiguous(of.0, &asset, &ids)),
+        Lookup::Ambiguous(ids) => Err(ambiguous(&of, &asset, &ids)),
     }
 }

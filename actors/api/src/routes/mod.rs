@@ -17,6 +17,7 @@ mod history;
 mod me;
 mod prepare;
 mod private;
+mod private_books;
 mod proposals;
 mod query;
 mod records;

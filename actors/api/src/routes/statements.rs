@@ -10,7 +10,10 @@ use actix_web::{
 use futures_util::stream;
 use minidlt_parse::names;
 use minidlt_protocol::{
+    block::Head,
+    books::{BalanceId, BalanceOpening, BalanceTree},
     contract::SharedReader,
+    decision::DecisionEntry,
     private::{PrivateContent, PrivateRecord},
     record_proof::ProveError,
     state::{StateError, StateReader},
@@ -26,7 +29,11 @@ use minidlt_storage::{
 };
 use minidlt_wire::{BalanceProofQuery, OCTETS, ProblemKind, RecordStatementQuery, StatementQuery};
 
-use super::{records::Target, wait};
+use super::{
+    private_books::{BookAccess, caught_up},
+    records::Target,
+    wait,
+};
 use crate::{
     State, blocking,
     server::{
@@ -38,6 +45,7 @@ use crate::{
 
 /// A piece ends with the part with which it has so many bytes.
 const PIECE_BYTES: usize = 256 << 10;
+const OPENING_ATTEMPTS: usize = 16;
 
 pub async fn of_period(
     state: web::Data<State>,
@@ -87,7 +95,37 @@ pub async fn of_balance(
 ) -> Result<HttpResponse, Problem> {
     let (book, caller): (Name, _) = (part("book", &book)?, &caller.identity);
     let (view, span) = (View::new(&state, caller, false)?, query.span(&book));
-    respond(view, caller, &book, move |view| Ok(Writer::balance(&*view, span)?)).await
+    let Some(private) = BookAccess::of(&state, caller, &book).await? else {
+        return respond(view, caller, &book, move |view| Ok(Writer::balance(&*view, span)?)).await;
+    };
+    private.check(&span.id())?;
+    let (opening, head) = open(&state, &private.keeper, span.id()).await?;
+    respond(View { before: Some(head), ..view }, caller, &book, move |view| {
+        Ok(Writer::private_balance(&*view, span, &private.keeper, opening)?)
+    })
+    .await
+}
+
+/// The way to a private balance, and a head whose state has its root. The node keeps no earlier trees, so a decision
+/// in between takes another attempt.
+async fn open(state: &web::Data<State>, keeper: &Name, id: BalanceId) -> Result<(BalanceOpening, Head), Problem> {
+    for _ in 0..OPENING_ATTEMPTS {
+        let (head, node, keeper, id) = (state.api.ledger.head(), state.clone(), keeper.clone(), id.clone());
+        caught_up(state, &keeper).await?;
+        let (opening, decision) = blocking(move || {
+            let (reader, organisation) = (&node.api.vault.books, &id.organisation(&keeper));
+            let _unchanged = reader.hold();
+            let opened = BalanceTree { reader, book: &id.book, organisation }.open(&id)?;
+            let unused = || format!("there was no movement of {id}, and a private book proves only what was moved");
+            let (opening, number) = opened.ok_or_else(|| Problem::not_found(unused()))?;
+            Ok((opening, DecisionEntry::read(&*node.api.ledger.state(), &keeper, number)?))
+        })
+        .await?;
+        if decision.is_some_and(|decision| decision.height <= head.height) {
+            return Ok((opening, head));
+        }
+    }
+    Err(Problem::not_ready("the balances changed during each attempt to prove them; try again"))
 }
 
 async fn respond(
@@ -117,12 +155,14 @@ struct View {
     node: web::Data<State>,
     tables: SharedReader,
     access: Option<Access>,
+    /// For a private balance: the head whose state is proven.
+    before: Option<Head>,
 }
 
 impl View {
     fn new(state: &web::Data<State>, caller: &Identity, discloses: bool) -> Result<Self, Problem> {
         let access = discloses.then(|| state.private.access(caller)).transpose()?;
-        Ok(Self { node: state.clone(), tables: state.api.ledger.state(), access })
+        Ok(Self { node: state.clone(), tables: state.api.ledger.state(), access, before: None })
     }
 }
 
@@ -136,7 +176,19 @@ impl Source for View {
     }
 
     fn head(&self) -> Result<Option<CertifiedHead>, StateError> {
-        self.node.api.ledger.certified_head().map_err(unread)
+        let ledger = &self.node.api.ledger;
+        match &self.before {
+            Some(head) if head.certified_version == head.state_version => {
+                ledger.certified_at(head.height, head.state_version)
+            }
+            Some(head) => ledger.certified_at(head.height.next(), head.state_version),
+            None => ledger.certified_head(),
+        }
+        .map_err(unread)
+    }
+
+    fn books(&self) -> &dyn StateReader {
+        if self.before.is_some() { &self.node.api.vault.books } else { &self.tables }
     }
 
     fn transaction(&self, height: Height, position: u32) -> Result<Option<TransactionBytes>, StateError> {
@@ -155,7 +207,7 @@ impl From<WriteError> for Problem {
     fn from(error: WriteError) -> Self {
         let kind = match error {
             WriteError::State(error) => return ReadError::from(error).into(),
-            WriteError::NoBlock | WriteError::AfterHead(_) => ProblemKind::NothingCertified,
+            WriteError::NoBlock | WriteError::AfterHead(_) | WriteError::OtherRoot => ProblemKind::NothingCertified,
             WriteError::Unknown(_) | WriteError::NoTally(_) => ProblemKind::NotFound,
             WriteError::BeforeTally(..) | WriteError::Empty | WriteError::Fields | WriteError::Span(_) => {
                 ProblemKind::BadRequest

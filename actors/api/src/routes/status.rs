@@ -22,6 +22,7 @@ use minidlt_wire::{
     RecordedEvidence, RulesStatus, Status, Validity,
 };
 
+use super::private_books;
 use crate::{State, blocking, server::problem::Problem};
 
 pub async fn get(state: web::Data<State>) -> Result<HttpResponse, Problem> {
@@ -33,7 +34,8 @@ pub async fn get(state: web::Data<State>) -> Result<HttpResponse, Problem> {
         state.ask("sync", &api.sync, GetSyncStatus),
     )?;
     let asked = state.clone();
-    let evidence = blocking(move || evidence(&asked)).await?;
+    let (evidence, books, peers) =
+        blocking(move || Ok((evidence(&asked)?, private_books::statuses(&asked, &peers)?, peers))).await?;
     let head = api.ledger.head();
     let certificates = api.tls.certificates();
     Ok(HttpResponse::Ok().json(Status {
@@ -67,6 +69,7 @@ pub async fn get(state: web::Data<State>) -> Result<HttpResponse, Problem> {
         indexes: indexes(&api.index.progress()),
         evidence,
         private_lacking: api.metrics.private_lacking.get().unsigned_abs(),
+        books,
         disk: disk::status(&api.metrics),
         uptime_s: state.started.elapsed().as_secs(),
         version: env!("CARGO_PKG_VERSION").into(),

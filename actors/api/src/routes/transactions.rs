@@ -69,6 +69,11 @@ pub fn dumped(id: Hash, expires: Timestamp, cause: &Cause) -> DumpedStatus {
             );
             (DumpReason::NobodyMissing, nobody, because)
         }
+        Cause::Keeper(keeper) => {
+            let because =
+                format!("{keeper}, the keeper of its books, did not decide it; submit it again when that is back");
+            (DumpReason::AcceptanceMissing, nobody, because)
+        }
         Cause::NobodyMissing => {
             let because = "nobody's acceptance was missing: its life was too short for what was waiting before it";
             (DumpReason::NobodyMissing, nobody, because.to_owned())

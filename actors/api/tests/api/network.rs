@@ -297,6 +297,10 @@ impl Chain {
 }
 
 impl Ledger for Chain {
+    fn certified_at(&self, _: Height, _: u64) -> Result<Option<minidlt_protocol::statement::CertifiedHead>, ReadError> {
+        unreachable!("only private books ask, and this chain has no keeper")
+    }
+
     fn private_record(&self, id: &Hash) -> Result<Option<CommittedPrivate>, ReadError> {
         let Some(stored) = Ledger::transaction(self, id)? else { return Ok(None) };
         Ok(CommittedPrivate::all(*id, stored)?.remove(id))

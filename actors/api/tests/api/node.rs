@@ -175,7 +175,7 @@ impl Handler<GetMempoolStatus> for Fake {
     type Result = MessageResult<GetMempoolStatus>;
 
     fn handle(&mut self, _: GetMempoolStatus, _: &mut Context<Self>) -> Self::Result {
-        MessageResult(MempoolStatus { transactions: self.pending.len(), bytes: 0 })
+        MessageResult(MempoolStatus { transactions: self.pending.len(), bytes: 0, ..Default::default() })
     }
 }
 

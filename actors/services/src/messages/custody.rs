@@ -1,7 +1,7 @@
 //! Messages to the Custody actor, from other parts of this node.
 
 use actix::Message;
-use minidlt_protocol::{private::ContentId, types::Identity};
+use minidlt_protocol::{block::SharedTransaction, private::ContentId, types::Identity};
 
 /// Fetches the attachments that are not here of a content that is. Answers when all have come, or cannot be had now:
 /// whether this node has room for them.
@@ -12,3 +12,8 @@ pub struct FetchAttachments {
     /// The node that has them.
     pub from: Identity,
 }
+
+/// Asks other holders for the contents of transactions that this node is to decide.
+#[derive(Debug, Clone, Message)]
+#[rtype(result = "()")]
+pub struct FetchUndecided(pub Vec<SharedTransaction>);

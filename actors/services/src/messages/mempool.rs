@@ -6,7 +6,7 @@ use actix::Message;
 use minidlt_protocol::{
     block::{CompactBlock, SharedTransaction},
     transaction::{Refusal, TransactionBytes},
-    types::{Hash, Identity, Timestamp},
+    types::{Hash, Identity, Name, Timestamp},
 };
 pub use minidlt_wire::MempoolStatus;
 
@@ -81,6 +81,16 @@ pub struct ReassembleBlock {
 #[rtype(result = "()")]
 pub struct PinTransactions(pub Vec<SharedTransaction>);
 
+/// Asks for the transactions that wait for a keeper's decision, the oldest first, up to [`MAX_LISTED_UNDECIDED`].
+#[derive(Debug, Clone, Message)]
+#[rtype(result = "Vec<SharedTransaction>")]
+pub struct ListUndecided {
+    /// Only those that this organisation holds.
+    pub holder: Name,
+}
+
+pub const MAX_LISTED_UNDECIDED: usize = 4_096;
+
 /// Asks whether a transaction is waiting, or was found lately to be impossible to commit.
 #[derive(Debug, Clone, Copy, Message)]
 #[rtype(result = "PoolStatus")]
@@ -107,6 +117,8 @@ pub enum Cause {
     /// By this node's clock it had not expired yet, but the time of the ledger is ahead of this clock. A block of this
     /// proposer moved the ledger's time there, if this node saw it.
     Clock { ahead_millis: u64, proposer: Option<Identity> },
+    /// This keeper did not decide it.
+    Keeper(Name),
     /// Consensus waited for nobody.
     NobodyMissing,
     /// Other nodes decided without this node, so it does not know what they waited for.

@@ -7,6 +7,7 @@ use bytes::Bytes;
 use minidlt_protocol::{
     block::SharedTransaction,
     crypto::{PublicKey, Signature},
+    decision::Decision,
     display_names::{Naming, SignedNaming},
     evidence::Evidence,
     message::{Content, Recipient, UnsignedMessage},
@@ -53,6 +54,15 @@ pub struct SignProposal {
 #[rtype(result = "SignedTransaction")]
 pub struct SignEvidence {
     pub evidence: Evidence,
+    pub created: Timestamp,
+    pub expires: Timestamp,
+}
+
+/// The same with the decision of a keeper.
+#[derive(Debug, Clone, Message)]
+#[rtype(result = "SignedTransaction")]
+pub struct SignDecision {
+    pub decision: Decision,
     pub created: Timestamp,
     pub expires: Timestamp,
 }

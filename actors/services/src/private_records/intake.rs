@@ -166,6 +166,9 @@ impl PrivateRecords {
         if self.vault.is_purged(change.record())? {
             return refused("the record was destroyed");
         }
+        if let (CustodyChange::Purge(purge), Some(private)) = (change, &private) {
+            return Ok(self.vault.check_purge((&purge.record, private), &state, &self.members.registry())?);
+        }
         if let CustodyChange::Share(share) = change {
             let until = private.as_ref().and_then(|private| private.until);
             if until.is_some_and(|until| until < self.members.ledger_clock().now) {

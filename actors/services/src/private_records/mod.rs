@@ -7,14 +7,18 @@ mod intake;
 use std::sync::Arc;
 
 use minidlt_config::PrivateReading;
-use minidlt_protocol::types::Identity;
+use minidlt_protocol::{
+    registry::{NodeRole, Registry},
+    types::{Identity, Name},
+};
 use minidlt_storage::vault::Vault;
+use minidlt_wire::PeerState;
 
 pub use self::{
     access::{Absence, Access, AccessRefusal},
     intake::Upload,
 };
-use crate::{ledger::Ledger, members::Members};
+use crate::{ledger::Ledger, members::Members, messages::network::Peer};
 
 pub struct PrivateRecords {
     pub me: Identity,
@@ -23,4 +27,11 @@ pub struct PrivateRecords {
     pub ledger: Arc<dyn Ledger>,
     /// Who may see private records here.
     pub reading: PrivateReading,
+}
+
+/// Whether this node, or one that is connected to it, can decide for a keeper.
+pub fn keeper_is_connected(keeper: &Name, me: &Identity, peers: &[Peer], registry: &Registry) -> bool {
+    let connected = peers.iter().filter(|peer| peer.state == PeerState::Connected).map(|peer| &peer.identity);
+    let mut nodes = connected.chain([me]).filter(|node| node.organisation == *keeper);
+    nodes.any(|node| registry.active_node(node).is_some_and(|node| node.roles.contains(&NodeRole::Peer)))
 }

@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use minidlt_protocol::{
-    block::{BlockError, DecidedBlock, Head, check_withdrawals},
+    block::{BlockError, DecidedBlock, Head, check_against_state},
     codec,
     contract::Engine,
     genesis::{RecoveryGenesisError, carry_on},
@@ -92,7 +92,7 @@ impl Writer {
         let transactions = block.transactions.iter().map(|transaction| &***transaction);
         let before = self.registry();
         let mut stopwatch = Stopwatch::start(&*self.observer);
-        check_withdrawals(&block.transactions, &self.database, &before)??;
+        check_against_state(&block.transactions, &self.database, &before)??;
         let execution = state::execute(&self.state, &before, &head, &block.header, transactions, &self.engine)?;
         stopwatch.lap("execute");
         let failed = execution.outcomes.iter().filter(|outcome| !outcome.is_ok()).count();

@@ -7,11 +7,13 @@ use std::{
 };
 
 use minidlt_protocol::{
+    bookkeeping::Bookkeeping,
     contract::SharedReader,
     limits::MAX_PROPOSED_BYTES,
-    private::{ContentId, PrivateContent},
+    private::{ContentId, PrivateContent, PrivateRecord},
     registry::Registry,
-    tagged::Holdings,
+    state::StateError,
+    tagged::{Holdings, check_purge},
     transaction::{Refusal, Transaction},
     types::Hash,
 };
@@ -42,6 +44,29 @@ impl RecentChecks {
 }
 
 impl Vault {
+    /// Checks the purge of the private record `id`, as far as that needs its content.
+    pub fn check_purge(
+        &self,
+        (id, private): (&Hash, &PrivateRecord),
+        state: &SharedReader,
+        registry: &Registry,
+    ) -> Result<Result<(), Refusal>, VaultError> {
+        let content = private.consent.as_ref().map(|_| self.get(&ContentId { record: *id, root: private.root }));
+        let checked = check_purge(private, content.transpose()?.flatten().as_ref(), state, registry);
+        Ok(checked.map_err(|error| self.failed(error))?.map_err(Refusal::from))
+    }
+
+    /// Reads this node's copy of private books.
+    pub fn bookkeeping<T>(
+        &self,
+        ledger: &SharedReader,
+        registry: &Registry,
+        read: impl FnOnce(&Bookkeeping<'_>) -> T,
+    ) -> T {
+        let contents = &|id: &ContentId| self.get(id).map_err(|error| StateError(error.to_string()));
+        read(&Bookkeeping { own: &self.own, ledger, registry, books: &self.books, contents })
+    }
+
     /// Checks contents against their transaction, their types, the revisions that they replace, and this node's limits.
     pub fn check(
         &self,

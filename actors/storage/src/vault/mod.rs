@@ -14,6 +14,7 @@
 
 mod access;
 mod attachments;
+pub mod books;
 mod check;
 mod cipher;
 mod completion;
@@ -131,6 +132,7 @@ pub struct Vault {
     pub(crate) own: Name,
     pub(crate) index: index::PrivateIndex,
     pub checks: check::RecentChecks,
+    pub books: books::BookStore,
     db: DB,
     keys: Keys,
     network: Hash,
@@ -142,6 +144,7 @@ pub struct Vault {
     path: PathBuf,
     attachments: PathBuf,
     /// The height up to which the ledger was searched since the node started.
+    /// It is also sent when contents arrive.
     searched: watch::Sender<Height>,
 }
 
@@ -181,9 +184,22 @@ impl Vault {
         let room = Mutex::new(DiskSpace::new(limits));
         let (min_free_bytes, searched) = (MIN_FREE_BYTES, watch::Sender::default());
         let index = index::PrivateIndex::open(data_dir).map_err(|error| failed(format!("its index: {error}")))?;
-        let checks = check::RecentChecks::default();
-        let vault =
-            Self { own, index, checks, db, keys, network, limits, room, min_free_bytes, path, attachments, searched };
+        let (checks, books) = (check::RecentChecks::default(), books::BookStore::open(data_dir));
+        let vault = Self {
+            own,
+            index,
+            checks,
+            books,
+            db,
+            keys,
+            network,
+            limits,
+            room,
+            min_free_bytes,
+            path,
+            attachments,
+            searched,
+        };
         vault.forget_other_networks()?;
         vault.take_stock()?;
         Ok(vault)
@@ -438,7 +454,10 @@ impl Vault {
         if !keys.is_empty() {
             self.keys.put(&keys).map_err(|error| self.failed(error))?;
         }
-        self.write(batch, true).inspect(|()| self.index.arrived(fresh.iter().map(|one| one.id)))
+        self.write(batch, true)?;
+        self.index.arrived(fresh.iter().map(|one| one.id));
+        self.searched.send_modify(|_| ());
+        Ok(())
     }
 
     /// Whether a content or an attachment is here.

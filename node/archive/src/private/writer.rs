@@ -203,7 +203,7 @@ pub(super) fn holdings((certified, results): &Entry, network: &Hash, own: &Name)
     for (position, (bytes, _)) in done {
         let Ok((signed, body)) = open(bytes.as_slice()) else { continue };
         let place = (block.header.height, position);
-        for (record, private) in body.operation.private_ids(id_of(network, &signed.body)) {
+        for (record, private) in body.stored(id_of(network, &signed.body)) {
             if private.recipients().any(|one| one == own) {
                 held.push(Holding { place, record, root: private.root, is_secret: private.is_secret() });
             }

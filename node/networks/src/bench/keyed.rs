@@ -106,7 +106,8 @@ impl Series {
         if self.keyed.accounts.is_some() {
             let (spend, asset, to) = (Role::Submitter, Some(BOOK.into()), Some("/buyer".into()));
             let issue = Some(Policy::Leaf { organisation: self.organisation.clone(), role: spend.into() });
-            let book = SetBook { name: name(BOOK), revision: None, decimals: 0, issue, spend, assets: None };
+            let book =
+                SetBook { keeper: None, name: name(BOOK), revision: None, decimals: 0, issue, spend, assets: None };
             all.push((EntryKey::Book(name(BOOK)), Change::SetBook(book)));
             trades.moves = vec![Move { book: name(BOOK), asset, from: None, to, amount: "/volume".into(), each: None }];
             all.push(record_type(&name(ISSUE_TYPE), trades.clone(), vec![]));

@@ -51,7 +51,8 @@ use minidlt_core::{
     types::{Hash, Height, Name, Timestamp},
 };
 use minidlt_rules::{
-    books::{BalanceEntry, Movement},
+    books::{BalanceEntry, BalanceOpening, Movement},
+    decision::DecisionEntry,
     keyed::RecordId,
     tally::{Posting, Tally},
 };
@@ -161,9 +162,22 @@ pub struct BalanceProof {
     /// The organisation, only of an account without an entry: a removed one keeps its balances.
     pub member: Option<ProvenEntry>,
     pub entry: Option<BalanceEntry>,
+    /// To the entry; in a private book, to the last decision that changed it.
     pub path: RecordPath,
     pub previous: Option<Neighbour>,
     pub next: Option<Neighbour>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub private: Option<PrivateBalance>,
+}
+
+/// What ties a balance in a private book to the ledger.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct PrivateBalance {
+    /// The keeper's root of the organisation's balances.
+    pub root: ProvenEntry,
+    pub opening: BalanceOpening,
+    pub decision: DecisionEntry,
 }
 
 /// A posting beside a period, and the roots of the subtrees beyond it.

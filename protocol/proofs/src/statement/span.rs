@@ -23,7 +23,7 @@ pub struct BalanceSpan {
 }
 
 impl BalanceSpan {
-    pub(super) fn id(&self) -> BalanceId {
+    pub fn id(&self) -> BalanceId {
         BalanceId::new(&self.book, &self.account, &self.asset)
     }
 

@@ -97,6 +97,9 @@ pub struct BalanceSummary {
     pub span: BalanceSpan,
     /// Those of the book.
     pub decimals: u32,
+    /// Of a private book.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub keeper: Option<Name>,
     /// Equals `closing` if the span has no `since`.
     pub opening: Balance,
     pub closing: Balance,
@@ -223,7 +226,10 @@ impl Summary {
                 let others = "Sub-accounts and other accounts of the same organisation are not included.".into();
                 let times = "Times are those of blocks, in UTC. Later movements and corrections are not included.";
                 let others = (of.span.account != OUTSTANDING).then_some(others);
-                (!of.used).then_some(unused).into_iter().chain(others).chain([times.into()]).collect()
+                let keeper = of.keeper.as_ref().map(|keeper| {
+                    format!("The book is private: its keeper {keeper} vouches for this balance. Movements name their records by private ids.")
+                });
+                (!of.used).then_some(unused).into_iter().chain(keeper).chain(others).chain([times.into()]).collect()
             }
             Subject::Record { holders, .. } => {
                 let others = "Later revisions, and other records with the same key, are not in it.";

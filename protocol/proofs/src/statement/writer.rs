@@ -6,7 +6,7 @@ use thiserror::Error;
 
 use super::{
     Anchor, BalanceProof, BalanceSpan, CertifiedHead, History, MAGIC, MAX_DISCLOSED_FIELDS, MAX_DISCLOSED_NAMES_BYTES,
-    Part, Period, RecordName, certified_by, may_disclose, neighbours, period::Definition,
+    Part, Period, PrivateBalance, RecordName, certified_by, may_disclose, neighbours, period::Definition,
 };
 use crate::{disclosure::DisclosedField, proven::ProvenEntry};
 use minidlt_core::{
@@ -17,7 +17,8 @@ use minidlt_core::{
     types::{Hash, Height, Name, Timestamp},
 };
 use minidlt_rules::{
-    books::{BalanceId, BookTable, OUTSTANDING, organisation_of},
+    books::{BalanceId, BalanceOpening, BookTable, OUTSTANDING, organisation_of},
+    decision::{DecisionEntry, balances_key},
     keyed::{Moment, RecordId, RecordTable, Revision},
     private::PrivateRecord,
     registry::EntryKey,
@@ -35,6 +36,10 @@ pub trait Source {
     fn transaction(&self, height: Height, position: u32) -> Result<Option<TransactionBytes>, StateError>;
     /// The content of the private record with this id, if the reader may see it.
     fn content(&self, id: &Hash, private: &PrivateRecord) -> Result<Option<PrivateContent>, StateError>;
+    /// The tables that have the balances: for a private book, the node's copy.
+    fn books(&self) -> &dyn StateReader {
+        self.state()
+    }
 }
 
 /// Why there is no such statement.
@@ -62,6 +67,8 @@ pub enum WriteError {
     Fields,
     #[error("{0}")]
     Span(&'static str),
+    #[error("the keeper's root is not that of this node's balances; run `minidlt book check`, and ask the keeper")]
+    OtherRoot,
 }
 
 enum Work {
@@ -164,7 +171,7 @@ impl Writer {
 
     pub fn balance(source: &impl Source, span: BalanceSpan) -> Result<Self, WriteError> {
         span.check().map_err(WriteError::Span)?;
-        let ((mut writer, moment), reader, id) = (Self::new(source, &[])?, source.state(), span.id());
+        let ((writer, moment), reader, id) = (Self::new(source, &[])?, source.state(), span.id());
         let present = |key| writer.present(reader, key).map(|(proven, _)| proven);
         let (definition, table) = (present(EntryKey::Book(id.book.clone()))?, BookTable::at(reader, moment));
         // A misspelt asset would prove a balance of zero.
@@ -172,17 +179,45 @@ impl Writer {
         table
             .entry(&BalanceId::new(&id.book, OUTSTANDING, &id.asset))?
             .ok_or_else(|| WriteError::Unknown(unknown()))?;
-        if !span.is_covered(moment.created) {
-            return Err(WriteError::AfterHead(moment.created));
-        }
         let (entry, path) = (table.entry(&id)?, RecordPath::of(reader, writer.version, &id.key())?);
         let member = organisation_of(&id.account).filter(|_| entry.is_none()).map(EntryKey::Organisation);
-        let (member, count) = (member.map(present).transpose()?, entry.as_ref().map_or(0, |entry| entry.count));
-        let first = id.count_while(reader, count, |posting| span.is_early(posting.created))?;
-        let postings = first..id.count_while(reader, count, |posting| !span.is_late(posting.created))?;
-        let [previous, next] = neighbours::around(&id, reader, &postings, count)?;
-        writer.write(&Part::Balance(BalanceProof { span, definition, member, entry, path, previous, next }.into()));
-        Ok(Self { work: Work::Balance(id, postings), ..writer })
+        let member = member.map(present).transpose()?;
+        let proof = BalanceProof { span, definition, member, entry, path, previous: None, next: None, private: None };
+        writer.with_postings(reader, proof, moment)
+    }
+
+    /// `opening` must lead to the root that the source's head certifies.
+    pub fn private_balance(
+        source: &impl Source,
+        span: BalanceSpan,
+        keeper: &Name,
+        opening: BalanceOpening,
+    ) -> Result<Self, WriteError> {
+        span.check().map_err(WriteError::Span)?;
+        let ((writer, moment), reader, id) = (Self::new(source, &[])?, source.state(), span.id());
+        let (definition, _) = writer.present(reader, EntryKey::Book(id.book.clone()))?;
+        let root = ProvenEntry::of(reader, writer.version, &balances_key(&id.book, &id.organisation(keeper)))?;
+        let is_root = |own: Hash| root.value.as_ref().is_some_and(|value| value.0 == codec::encode(&own));
+        let decision = DecisionEntry::read(reader, keeper, opening.leaf.decision)?;
+        let decision = decision.filter(|_| opening.root(&id).is_some_and(is_root)).ok_or(WriteError::OtherRoot)?;
+        let path = RecordPath::of(reader, writer.version, &DecisionEntry::key(keeper, opening.leaf.decision))?;
+        let (entry, private) =
+            (opening.leaf.entry(decision.moment()), Some(PrivateBalance { root, opening, decision }));
+        let proof = BalanceProof { span, definition, member: None, entry, path, previous: None, next: None, private };
+        writer.with_postings(source.books(), proof, moment)
+    }
+
+    fn with_postings(mut self, books: &dyn StateReader, proof: BalanceProof, head: Moment) -> Result<Self, WriteError> {
+        let (span, count) = (&proof.span, proof.entry.as_ref().map_or(0, |entry| entry.count));
+        if !span.is_covered(head.created) {
+            return Err(WriteError::AfterHead(head.created));
+        }
+        let id = span.id();
+        let first = id.count_while(books, count, |posting| span.is_early(posting.created))?;
+        let postings = first..id.count_while(books, count, |posting| !span.is_late(posting.created))?;
+        let [previous, next] = neighbours::around(&id, books, &postings, count)?;
+        self.write(&Part::Balance(BalanceProof { previous, next, ..proof }.into()));
+        Ok(Self { work: Work::Balance(id, postings), ..self })
     }
 
     fn present(&self, reader: &dyn StateReader, key: EntryKey) -> Result<(ProvenEntry, Vec<u8>), WriteError> {
@@ -239,7 +274,7 @@ impl Writer {
             }
             Work::Balance(id, postings) => {
                 let Some(number) = postings.next() else { return Ok(None) };
-                let (posting, movements) = id.movements(reader, number)?;
+                let (posting, movements) = id.movements(source.books(), number)?;
                 Some(Part::Movements { height: posting.height, created: posting.created, movements })
             }
             Work::Done => None,

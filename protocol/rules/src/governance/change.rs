@@ -281,11 +281,13 @@ pub struct SetBook {
     pub spend: Role,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub assets: Option<Name>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub keeper: Option<Name>,
 }
 
 impl SetBook {
-    pub fn new(name: Name, revision: Option<u64>, Book { decimals, issue, spend, assets, .. }: Book) -> Self {
-        Self { name, revision, decimals, issue, spend, assets }
+    pub fn new(name: Name, revision: Option<u64>, Book { decimals, issue, spend, assets, keeper, .. }: Book) -> Self {
+        Self { name, revision, decimals, issue, spend, assets, keeper }
     }
 }
 

@@ -251,10 +251,10 @@ fn accept_record_type(accept: &AcceptRecordType, registry: &Registry) -> Result<
 }
 
 fn set_book(set: &SetBook, registry: &Registry) -> Result<Entry, ChangeRefused> {
-    let SetBook { name, revision, decimals, issue, spend, assets } = set.clone();
+    let SetBook { name, revision, decimals, issue, spend, assets, keeper } = set.clone();
     let (before, key) = (registry.books.get(&name), || EntryKey::Book(set.name.clone()));
     let revision = next_revision(key, revision, before.map(|it| (MemberStatus::Active, it.revision)))?;
-    let after = Book { decimals, issue, spend, assets, revision };
+    let after = Book { decimals, issue, spend, assets, keeper, revision };
     after.check_definition(&name, registry).map_err(|reason| ChangeRefused::BadBook { name: name.clone(), reason })?;
     if before.is_some_and(|before| before.issue == after.issue) {
         return Err(ChangeRefused::Nothing(key()));

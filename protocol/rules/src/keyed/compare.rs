@@ -9,7 +9,7 @@ use super::{
     candidate::{Candidate, NO_DEADLINE},
     changes::{FieldChange, changes, is_same},
     consent::{Demand, check_parties, demands},
-    edit::{Edit, check_size, keyed_type},
+    edit::{Edit, RecordConsent, check_size, keyed_type},
     id::RecordId,
     links::{EarlierLinks, Reference, references, resolve},
     refusal::EditRefusal,
@@ -166,6 +166,8 @@ pub struct Comparison {
     pub read: usize,
     /// Until when its checks hold.
     pub deadline: Timestamp,
+    /// Who would then have agreed to its terms. [`Sheet::preview`] sets this, if its type has moves.
+    pub consent: Option<RecordConsent>,
 }
 
 /// The `read` and `deadline` of the row that is being compared.
@@ -180,6 +182,7 @@ impl<T: Revisions> Sheet<'_, T> {
             Err(error) => {
                 return Ok(Comparison {
                     id: None,
+                    consent: None,
                     current: None,
                     changes: vec![],
                     kept: vec![],
@@ -219,6 +222,7 @@ impl<T: Revisions> Sheet<'_, T> {
             .unwrap_or_default();
         Ok(Comparison {
             id: Some(id),
+            consent: None,
             current,
             changes,
             kept,

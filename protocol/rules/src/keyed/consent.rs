@@ -126,7 +126,7 @@ fn revisions(sizes: &Edits, registry: &Registry) -> impl Iterator<Item = Option<
 }
 
 /// The [`demands`] of an edit, and those of its moves.
-pub(super) fn all_demands(
+pub(crate) fn all_demands(
     (edit, id): (&Edit, &RecordId),
     (of, rules): (&RecordType, &KeyRules),
     author: &Name,

@@ -52,7 +52,7 @@ pub struct Edit {
 }
 
 /// Who has agreed to the terms of a record with moves.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RecordConsent {
     /// The `terms` that its type had then.

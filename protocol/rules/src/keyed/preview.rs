@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use super::{
     apply::Failure,
-    books::{Approval, Balance, BalanceId, BookTable, Funds, OUTSTANDING, RecordTransfers, Transfer},
+    books::{Approval, Balance, BalanceId, BookTable, Funds, OUTSTANDING, RecordTransfers, Transfer, requires},
     compare::{Comparison, RowToCompare, Sheet, Verdict, json},
     consent::Demand,
     edit::{Edit, EditConsent, RecordConsent, keyed_type},
@@ -15,7 +15,7 @@ use super::{
     revision::{Moment, Revision},
     table::{RecordTable, split_name},
 };
-use crate::registry::{KeyRules, Policy, Registry, SignerRole};
+use crate::registry::{KeyRules, Registry, SignerRole};
 use minidlt_core::{
     content::Content,
     types::{Identity, Name},
@@ -24,6 +24,9 @@ use minidlt_state::{StateError, StateReader};
 
 /// About what a transfer and its funds add to an answer.
 const TRANSFER_BYTES: usize = 512;
+
+/// The balances in private books. `None` for one that the caller may not see.
+pub type PrivateBalances<'a> = dyn Fn(&BalanceId) -> Result<Option<Balance>, StateError> + 'a;
 
 /// Empty unless a row is new or changed, and its type has moves.
 #[derive(Debug, Default)]
@@ -45,7 +48,7 @@ impl Preview {
         (edit, id): (&Edit, &RecordId),
         current: Option<&Revision>,
         (author, demands): (&Identity, &mut Vec<Demand>),
-        (reader, moment): (&R, Moment),
+        (reader, moment, private): (&R, Moment, &PrivateBalances<'_>),
         registry: &Registry,
     ) -> Result<Self, Failure<EditRefusal>> {
         let Ok((of, rules)) = keyed_type(&edit.record_type, registry) else { return Ok(Self::default()) };
@@ -68,7 +71,11 @@ impl Preview {
             *sum = sum.plus(change).ok_or(EditRefusal::Overflow(id.book))?;
         }
         for (id, change) in changes {
-            let (available, change) = (BookTable::at(reader, moment).balance(&id)?.available(), change.available());
+            let balance = match rules.private {
+                Some(_) => private(&id)?,
+                None => Some(BookTable::at(reader, moment).balance(&id)?),
+            };
+            let Some((available, change)) = balance.map(|it| (it.available(), change.available())) else { continue };
             funds.push(Funds { book: id.book, account: id.account, asset: id.asset, available, change });
         }
         Ok(Self { consent: Some(EditConsent { before, after }.into()), transfers, funds })
@@ -81,7 +88,7 @@ impl<T> Sheet<'_, T> {
         &self,
         (row, compared): (&RowToCompare, &mut Comparison),
         author: &Identity,
-        state: (&R, Moment),
+        state: (&R, Moment, &PrivateBalances<'_>),
     ) -> Result<Preview, StateError> {
         let (name, _, rules) = self.record_type;
         let id = compared.id.as_ref().filter(|_| !rules.moves.is_empty());
@@ -100,6 +107,7 @@ impl<T> Sheet<'_, T> {
         match Preview::of((&edit, id), compared.current.as_ref(), (author, demands), state, self.registry) {
             Ok(preview) => {
                 compared.read += preview.transfers.len() * TRANSFER_BYTES;
+                compared.consent = preview.consent.as_ref().map(|consent| consent.after.clone());
                 Ok(preview)
             }
             Err(Failure::State(error)) => Err(error),
@@ -130,14 +138,6 @@ fn consenting(approval: &Approval, author: &Identity, demands: &[Demand], regist
         approval.required.contains(*party) || roles.iter().all(|role| signs(party, (*role).into()))
     });
     parties.map(|(party, _)| party.clone()).collect()
-}
-
-/// Whether a policy cannot be met without this signature.
-fn requires(policy: &Policy, party: &Name, role: SignerRole) -> bool {
-    match policy.role() {
-        Some(asked) => asked == role && policy.organisations().any(|it| it == party),
-        None => policy.parts().iter().filter(|part| !requires(part, party, role)).count() < policy.least(),
-    }
 }
 
 /// The links after an edit. A record that is not there yet is taken to be the owner's: another row may bring it.

@@ -91,6 +91,10 @@ pub enum EditRefusal {
     Overflow(Name),
     TooManyMoves(usize),
     PrivateMoves,
+    NoKeeper(Name),
+    MixedKeepers(Name),
+    NotAHolder(String),
+    KeeperRefused(Name),
     NotAMember(String),
     ConsentForm,
     ConsentMissing(Name),
@@ -158,6 +162,16 @@ coded! { EditRefusal:
     Overflow(book) => "amount-overflow", "an amount would be too large for book '{book}'; use a smaller one";
     TooManyMoves(limit) => "too-many-moves", "it makes more than {limit} moves; split it";
     PrivateMoves => "private-moves", "its type moves public books, so it cannot be private; leave the holders out";
+    NoKeeper(keeper) => "keeper-no-holder",
+        "{keeper} keeps the books that it moves, so it must be a member, and hold every revision";
+    MixedKeepers(keeper) => "mixed-keepers",
+        "{keeper} must decide it, so it cannot share a transaction with records that move none of its books; submit \
+         them separately";
+    NotAHolder(account) => "account-not-holder",
+        "it moves the account {account}, whose organisation would not hold it; list that field among the type's holders";
+    KeeperRefused(keeper) => "refused-by-keeper",
+        "{keeper}, the keeper of its books, refused it: an account has too little, or its asset exists already; check \
+         your balances, and ask the other party to check theirs";
     NotAMember(account) => "account-not-member",
         "the account {account} belongs to no current member of the network; correct the name, or if that organisation \
          was removed, cancel its unsettled records";
@@ -226,9 +240,12 @@ impl EditRefusal {
             | Self::Decimals { .. }
             | Self::Overflow(_)
             | Self::TooManyMoves(_)
+            | Self::NoKeeper(_)
+            | Self::MixedKeepers(_)
+            | Self::NotAHolder(_)
             | Self::PrivateMoves => "bad-move",
             Self::ConsentForm | Self::ConsentMissing(_) | Self::NotAParty(_) => "bad-consent",
-            Self::Shortfall { .. } => "shortfall",
+            Self::Shortfall { .. } | Self::KeeperRefused(_) => "shortfall",
             Self::PrivateType => "type-is-private",
             Self::Nothing => "no-change",
             Self::Fixed(_) => "fixed-field",

@@ -93,6 +93,8 @@ pub enum PrivateRefused {
     Outsiders,
     #[error("a check of its type stops holding before the transaction expires; sign it with a shorter lifetime")]
     Lifetime,
+    #[error("it moves more than one decision of its keeper can hold; submit fewer rows at once, or split the record")]
+    ManyMoves,
     /// `at` counts the edits of a batch, and then its private records.
     #[error("record {at}: {reason}")]
     Row { at: usize, reason: Box<Self> },
@@ -129,6 +131,9 @@ impl PrivateRefused {
     pub fn redacted(&self) -> String {
         match self {
             Self::Row { at, reason } => format!("record {at}: {}", reason.redacted()),
+            Self::Edit(edit) if matches!(**edit, EditRefusal::NoKeeper(_) | EditRefusal::MixedKeepers(_)) => {
+                edit.to_string()
+            }
             Self::Edit(_) | Self::Ambiguous(_) => {
                 "the rules of its type do not allow this content of the private record".into()
             }
@@ -174,6 +179,7 @@ impl PrivateRefused {
             Self::Row { at: 1.., reason } if matches!(&**reason, Self::Edit(edit) if edit.is_out_of_fuel()) => {
                 "oversized-transaction"
             }
+            Self::ManyMoves => "oversized-transaction",
             Self::Row { reason, .. } => reason.kind(),
         }
     }

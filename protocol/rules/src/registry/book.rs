@@ -31,6 +31,10 @@ pub struct Book {
     /// The type whose records are its assets. If left out, any text is one. Never changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub assets: Option<Name>,
+    /// Makes it private: this organisation sees all of it and decides its moves, and each party sees its own accounts.
+    /// Never changes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub keeper: Option<Name>,
     #[serde(default)]
     pub revision: u64,
 }
@@ -47,14 +51,20 @@ impl Book {
         amount.to_units(self.decimals).is_some_and(|units| units < 10_i128.pow(MAX_BOOK_DIGITS))
     }
 
+    fn permanent(&self) -> (u32, Role, Option<&Name>, Option<&Name>) {
+        (self.decimals, self.spend, self.assets.as_ref(), self.keeper.as_ref())
+    }
+
     /// Checks it as the book `name`.
     pub fn check_definition(&self, name: &Name, registry: &Registry) -> Result<(), DefinitionError> {
         let before = registry.books.get(name).unwrap_or(self);
         let asset_type = self.assets.as_ref().and_then(|assets| registry.record_types.get_key_value(assets));
         if self.decimals > MAX_BOOK_DECIMALS {
             Err(DefinitionError::Decimals(MAX_BOOK_DECIMALS))
-        } else if (before.decimals, before.spend, &before.assets) != (self.decimals, self.spend, &self.assets) {
+        } else if Self::permanent(before) != self.permanent() {
             Err(DefinitionError::OtherBook)
+        } else if let Some(keeper) = self.keeper.as_ref().filter(|it| !registry.organisations.contains_key(*it)) {
+            Err(DefinitionError::UnknownKeeper(keeper.clone()))
         } else if self.issue.is_none() && (self.assets.is_none() || before.issue.is_some()) {
             Err(DefinitionError::NoIssuer)
         } else if let Some((assets, found)) = asset_type
@@ -69,5 +79,12 @@ impl Book {
     /// Checks `issue` when it is set. It is no invariant, or an issuer could never be removed from the network.
     pub fn check_policy(&self, registry: &Registry) -> Result<(), PolicyError> {
         self.issue.iter().try_for_each(|policy| policy.check(false).and_then(|()| policy.check_meetable(registry)))
+    }
+}
+
+impl Registry {
+    /// The keeper of the books that a type moves. They all have the same.
+    pub fn keeper_of(&self, record_type: &Name) -> Option<&Name> {
+        self.books.get(&self.record_types.get(record_type)?.moves().first()?.book)?.keeper.as_ref()
     }
 }

@@ -113,7 +113,11 @@ pub enum DefinitionError {
     NotAdded(String),
     OtherMoves,
     NoMoves,
-    PrivateMoves,
+    PrivateMoves(Name),
+    PublicMoves(Name),
+    OtherKeeper(Name),
+    KeeperNoHolder(Name),
+    UnknownKeeper(Name),
     MatchKey,
     NothingPosted,
     UnknownState(String),
@@ -153,7 +157,12 @@ coded! { DefinitionError:
         "only a new type can get 'moves', and they, their references and the meaning of existing states never change; \
          keep them, or make a type with another name";
     NoMoves => "no-moves", "'pending', 'posted' and 'match' need 'moves'; add moves, or leave these out";
-    PrivateMoves => "private-moves", "a private type cannot have 'moves', because books are public; leave one out";
+    PrivateMoves(name) => "private-moves",
+        "all members read book '{name}', so it would reveal what a private type moves; use a book with a 'keeper'";
+    PublicMoves(name) => "public-moves", "book '{name}' has a keeper, so only a type with 'private' can move it";
+    OtherKeeper(name) => "other-keeper", "book '{name}' has another keeper than the type's first book; one must decide all";
+    KeeperNoHolder(name) => "keeper-not-listed", "{name} keeps the books that it moves; add it to 'holders' in 'private'";
+    UnknownKeeper(name) => "unknown-keeper", "its 'keeper' is {name}, which is no organisation; write the exact name";
     MatchKey => "match-key", "a step with 'match' needs 'common: true', so that all parties mean the same record";
     NothingPosted => "nothing-posted", "its moves would never count; list the states in which they do as 'posted'";
     UnknownState(entry) => "unknown-state", "{entry:?} is pending or posted, but not in 'first' or a step; correct it";
@@ -169,7 +178,7 @@ coded! { DefinitionError:
         "an owner could raise the amount that its record issues; list that field in 'fixed', or require a person of \
          another party in 'amend'";
     Decimals(limit) => "book-decimals", "'decimals' must be from 0 to {limit}";
-    OtherBook => "book-changed", "'decimals', 'spend' and 'assets' never change; make a book with another name";
+    OtherBook => "book-changed", "'decimals', 'spend', 'assets' and 'keeper' never change; make a book with another name";
     NoIssuer => "no-issuer", "it needs 'issue', the policy for new amounts; only a new book with 'assets' can lack it";
     AssetType(name) => "asset-type", "the type '{name}' has no move in it; set the book first, and then a new type";
 }

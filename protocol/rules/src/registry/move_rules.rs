@@ -32,7 +32,6 @@ impl RecordType {
             _ if count > MAX_TYPE_MOVES => {
                 Err(DefinitionError::Count { list: "moves", count, least: 0, most: MAX_TYPE_MOVES })
             }
-            _ if rules.private.is_some() => Err(DefinitionError::PrivateMoves),
             _ if rules.match_steps().next().is_some() && !rules.common => Err(DefinitionError::MatchKey),
             Some(states) if states.posted.is_empty() => Err(DefinitionError::NothingPosted),
             _ => rules.moves.iter().try_for_each(|one| self.check_move(one, (name, rules), registry)),
@@ -47,6 +46,7 @@ impl RecordType {
     ) -> Result<(), DefinitionError> {
         let book = registry.books.get(&one.book).ok_or_else(|| DefinitionError::UnknownBook(one.book.clone()))?;
         check_values(one, book, registry)?;
+        check_keeper((&one.book, book), rules, registry)?;
         if (one.from.is_none() && one.to.is_none()) || rules.states.iter().any(|states| one.reads(&states.field)) {
             return Err(DefinitionError::MoveForm);
         }
@@ -105,6 +105,18 @@ fn keeps_meaning(before: &KeyRules, after: &KeyRules) -> bool {
             (Some(old), Some(new)) => keeps_states(old, new),
             (old, new) => old == new,
         }
+}
+
+fn check_keeper((name, book): (&Name, &Book), rules: &KeyRules, registry: &Registry) -> Result<(), DefinitionError> {
+    let first = rules.moves.first().and_then(|first| registry.books.get(&first.book));
+    match (&book.keeper, &rules.private) {
+        (None, None) => Ok(()),
+        (None, Some(_)) => Err(DefinitionError::PrivateMoves(name.clone())),
+        (Some(_), None) => Err(DefinitionError::PublicMoves(name.clone())),
+        _ if first.is_some_and(|first| first.keeper != book.keeper) => Err(DefinitionError::OtherKeeper(name.clone())),
+        (Some(keeper), Some(privacy)) if privacy.holders.iter().any(|holder| holder == keeper.as_str()) => Ok(()),
+        (Some(keeper), Some(_)) => Err(DefinitionError::KeeperNoHolder(keeper.clone())),
+    }
 }
 
 fn check_values(one: &Move, book: &Book, registry: &Registry) -> Result<(), DefinitionError> {

@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use super::{
     Registry,
-    policy::{name_at, value_at},
+    policy::{party_at, value_at},
 };
 use minidlt_core::{
     private::is_false,
@@ -22,7 +22,7 @@ use minidlt_core::{
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Privacy {
-    /// Organisations, or JSON pointers to fields that name one. An empty field names nobody.
+    /// Organisations, or JSON pointers to fields that name one, or one of its accounts. An empty field names nobody.
     pub holders: Vec<String>,
     /// Organisations that get each revision after its commit.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -100,7 +100,7 @@ impl Privacy {
     /// The entries of `holders` that name a member, each with it.
     fn members(&self, content: &Value, registry: &Registry) -> Vec<(&str, Name)> {
         let member = |entry: &str| match is_pointer(entry) {
-            true => name_at(content, entry).filter(|name| registry.organisations.contains_key(name)),
+            true => party_at(content, entry, true).filter(|name| registry.organisations.contains_key(name)),
             false => entry.parse().ok().filter(|name| registry.is_active(name)),
         };
         self.holders.iter().filter_map(|entry| Some((entry.as_str(), member(entry)?))).collect()
@@ -115,7 +115,8 @@ impl Privacy {
     ) -> Option<(&str, &'a Value)> {
         let mut values = self.pointers().filter_map(|pointer| Some((pointer, value_at(content, pointer)?)));
         values.find(|&(pointer, value)| {
-            let is_member = name_at(content, pointer).is_some_and(|name| registry.organisations.contains_key(&name));
+            let is_member =
+                party_at(content, pointer, true).is_some_and(|name| registry.organisations.contains_key(&name));
             !(is_member || value.is_null() || *value == "" || value_at(before, pointer) == Some(value))
         })
     }

@@ -11,8 +11,9 @@ use super::{
 };
 use crate::{
     keyed::{
-        Candidate, Edit, EditRefusal, Moment, RecordId, Targets, are_same, check_size, demands, json, keyed_type,
-        needs_ledger, references,
+        Candidate, Edit, EditConsent, EditRefusal, Moment, RecordId, Targets, all_demands, are_same,
+        books::{ExtractSizes, Moves, check_joining},
+        check_size, json, keyed_type, needs_ledger, references,
     },
     private::{PrivateEdit, PrivateRecord, PrivateRefused},
     registry::{KeyRules, MAX_CHECK_FUEL, Policy, RecordType},
@@ -48,9 +49,14 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
             other => other,
         };
         let (mut batch, mut revised, mut fuel) = (BTreeMap::new(), Vec::new(), MAX_CHECK_FUEL);
+        let mut sizes = ExtractSizes::default();
         for (at, row) in rows.iter().enumerate() {
             let checked = self.check_row(*row, author, lifetime).map_err(|error| in_row(at, error))?;
             let Some((id, edit, held)) = checked else { continue };
+            self.check_moves(row.0, (&id, &edit), &mut sizes).map_err(|refused| in_row(at, refused.into()))?;
+            if edit.content.is_none() {
+                continue;
+            }
             if batch.insert(id, &row.1.record).is_some() {
                 return Err(in_row(at, PrivateRefused::Duplicate.into()));
             }
@@ -64,6 +70,24 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
             let from = Referrer { edit, held, author, holders, batch: &batch, moment: Moment::LATEST };
             self.check_content(rows[*at], &from, lifetime, &mut fuel).map_err(|error| in_row(*at, error))
         })
+    }
+
+    /// Checks what a row's moves need because they are private.
+    fn check_moves(
+        &self,
+        private: &PrivateRecord,
+        (id, edit): (&RecordId, &Edit),
+        sizes: &mut ExtractSizes,
+    ) -> Result<(), PrivateRefused> {
+        let (Some(consent), Ok((_, rules))) = (&private.consent, keyed_type(&id.record_type, self.registry)) else {
+            return Ok(());
+        };
+        let [before, after] = Moves::around(rules, id, edit)?;
+        after.check_private(id, &private.holders_after(), self.registry)?;
+        if private.joining.contains(self.own) {
+            check_joining(self.own, &after, (consent, private.needs.as_ref()), self.registry)?;
+        }
+        sizes.add(&after.since(&before)?).then_some(()).ok_or(PrivateRefused::ManyMoves)
     }
 
     /// Checks the references of a creation or an amendment, and runs its type's checks on fuel from the `pool`.
@@ -103,7 +127,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         Ok(())
     }
 
-    /// Returns a creation or an amendment, which still needs [`Self::check_content`]. Other rows are checked in full.
+    /// Returns a revision, which still needs [`Self::check_moves`] and [`Self::check_content`]. Other rows are checked in full.
     fn check_row(
         &self,
         row @ (private, content): Row<'_>,
@@ -117,8 +141,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         let tag = private.keyed.as_ref().and_then(PrivateEdit::tag);
         match (Scope::of(private).zip(tag), &record_type.keyed) {
             (Some((scope, tag)), Some(rules)) => {
-                let checked = self.check_revision(row, (scope, *tag), (record_type, rules), author)?;
-                return Ok(Some(checked).filter(|(_, edit, _)| edit.content.is_some()));
+                return self.check_revision(row, (scope, *tag), (record_type, rules), author).map(Some);
             }
             _ if !private.is_secret() => {
                 let candidate = Candidate::new(record_type, None, &content.record, self.registry.rules);
@@ -173,7 +196,9 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
                 return Err(PrivateRefused::OtherHolders.into());
             }
         }
-        let demands = demands(&edit, record_type, rules, author, registry.rules)?;
+        let before = held.as_ref().and_then(|held| held.last.consent.clone());
+        edit.consent = private.consent.clone().map(|after| EditConsent { before, after }.into());
+        let demands = all_demands((&edit, &id), (record_type, rules), author, registry)?;
         check_needs(row, &id.record_type, demands.into_iter().map(|demand| demand.policy), author)?;
         Ok((id, edit, held))
     }

@@ -14,11 +14,14 @@ use super::{
     view::RecordView,
 };
 use crate::{
-    keyed::{Comparison, EditRefusal, RecordId, RowToCompare, Sheet, Verdict, json, merged},
+    keyed::{
+        Comparison, EditRefusal, RecordConsent, RecordId, RowToCompare, Sheet, Verdict, books::Moves, json, merged,
+    },
     private::{PrivateEdit, PrivateRecord, PrivateRefused, without},
     registry::Policy,
 };
 use minidlt_core::{
+    content::Content,
     limits::{MAX_HOLDERS, MAX_LIFETIME_MILLIS, PROPOSAL_LIFETIME_MILLIS},
     private::Attachment,
     types::{Hash, Identity, Name, Timestamp},
@@ -56,6 +59,9 @@ pub struct PrivateFields {
     /// The files that the content must repeat for a joining holder. The node has them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub attachments: Vec<Attachment>,
+    /// Only in a type with moves.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub consent: Option<RecordConsent>,
 }
 
 impl PrivateFields {
@@ -67,7 +73,8 @@ impl PrivateFields {
 
     /// The record whose content has this root.
     pub fn record(&self, record_type: &Name, root: Hash) -> PrivateRecord {
-        let Self { keyed, needs, holders, readers, first_holders, joining, leaving, deadline, .. } = self.clone();
+        let Self { keyed, needs, holders, readers, first_holders, joining, leaving, deadline, consent, .. } =
+            self.clone();
         let record_type = Some(record_type.clone());
         PrivateRecord {
             root,
@@ -81,6 +88,7 @@ impl PrivateFields {
             joining,
             leaving,
             deadline,
+            consent,
         }
     }
 }
@@ -118,7 +126,15 @@ impl<R: StateReader + ?Sized> Sheet<'_, RecordView<'_, R>> {
         }
         fields.readers = rules.private.iter().flat_map(|it| it.readers_for(&fields.holders, self.registry)).collect();
         fields.needs = needs(name, demands.iter().map(|demand| demand.policy.clone()), &fields.holders, self.author)?;
-        fields.record(name, Hash::ZERO).permit(author, self.registry)?;
+        fields.consent.clone_from(&compared.consent);
+        let record = fields.record(name, Hash::ZERO);
+        record.permit(author, self.registry)?;
+        if !rules.moves.is_empty() && !self.cancel {
+            let old = compared.current.as_ref().map(|current| json(&current.content));
+            let new = old.map(|old| Content::from_json(&merged(self.fields.as_ref(), &old, &json(&row.content))));
+            let moves = Moves::of(rules, id, new.as_ref().unwrap_or(&row.content))?;
+            moves.check_private(id, &record.holders_after(), self.registry)?;
+        }
         Ok(Some(fields.holding_until(compared.deadline, self.now)))
     }
 

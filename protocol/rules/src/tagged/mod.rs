@@ -17,6 +17,7 @@
 //! | `parties` | who holds a revision, and what a new holder gets |
 //! | `targets` | which records a private one may name |
 //! | `check` | what a holder checks before it endorses |
+//! | `purge` | the same for a purge |
 //! | `view` | public and private records together |
 //! | `fields` | what a compared row needs to become a private record |
 
@@ -25,6 +26,7 @@ mod fields;
 mod holdings;
 mod needs;
 mod parties;
+mod purge;
 mod table;
 mod targets;
 mod view;
@@ -33,6 +35,7 @@ pub use self::{
     fields::PrivateFields,
     holdings::{Contents, HeldRecord, Holdings, HoldingsError, Location, MAX_LOOKBACK},
     needs::needs,
+    purge::check_purge,
     table::{MAX_SCOPES, Scope, Standing, TagEntry, TagTable},
     view::{PrivateRevision, RecordView, ViewedRecord},
 };

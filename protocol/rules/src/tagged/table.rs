@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
 use crate::{
-    keyed::{EditRefusal, Moment, Origin, TAGS},
+    keyed::{EditRefusal, Moment, Origin, RecordConsent, TAGS},
     private::{ContentId, PrivateEdit, PrivateRecord, PrivateRefused, private_id},
 };
 use minidlt_core::{
@@ -18,6 +18,8 @@ use minidlt_state::{self as state, StateError, StateReader, StateRow, Writes};
 /// Limit: most lists of holders of one type in which a node looks for the key of a row that is to be public. It does not
 /// look in further ones.
 pub const MAX_SCOPES: usize = 4_096;
+
+pub(super) const NOT_CURRENT: &str = "a record with moves is purged by naming its current revision";
 
 /// The records among which a key is unique, and which have one secret.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -118,6 +120,9 @@ pub struct TagEntry {
     /// Its position among the private records of a batch.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub index: Option<u16>,
+    /// Only in a type with moves.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub consent: Option<RecordConsent>,
 }
 
 impl TagEntry {
@@ -137,6 +142,7 @@ impl TagEntry {
             holders,
             readers: vec![],
             index: None,
+            consent: None,
         }
     }
 
@@ -231,8 +237,9 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
         }
         let standing = if matches!(keyed, PrivateEdit::Cancel { .. }) { Standing::Cancelled } else { Standing::Active };
         let holders = Some(private.holders_after()).filter(|after| *after != scope.holders).unwrap_or_default();
-        let readers = private.readers.clone();
-        let entry = TagEntry { holders, readers, index, ..TagEntry::after(last, standing, private.root, origin) };
+        let (readers, consent) = (private.readers.clone(), private.consent.clone());
+        let entry =
+            TagEntry { holders, readers, index, consent, ..TagEntry::after(last, standing, private.root, origin) };
         Ok(Ok(Some(write(&scope, keyed.tag(), &entry))))
     }
 
@@ -248,6 +255,10 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
             return Ok(Err("that transaction failed, so it is no private record"));
         }
         let last = self.last(&scope, keyed.tag())?.filter(|last| last.standing != Standing::Purged);
+        // Its holders have checked that the named revision reserves nothing.
+        if private.consent.is_some() && last.as_ref().is_some_and(|last| last.revision != keyed.revision()) {
+            return Ok(Err(NOT_CURRENT));
+        }
         let end = last.map(|last| TagEntry::after(Some(last), Standing::Purged, Hash::ZERO, origin));
         Ok(Ok(end.map(|end| write(&scope, keyed.tag(), &end))))
     }

@@ -56,7 +56,7 @@ impl ViewedRecord {
     }
 
     fn private(held: &HeldRecord, (entry, content): (TagEntry, PrivateContent), is_latest: bool) -> Self {
-        let TagEntry { revision, owner, standing, author, transaction, height, created, .. } = entry.clone();
+        let TagEntry { revision, owner, standing, author, transaction, height, created, consent, .. } = entry.clone();
         let superseded_by = Some(held.last.revision).filter(|last| is_latest && *last > revision);
         let (cancelled, content) = (standing == Standing::Cancelled, content.record);
         let (links, documents, previous) = Default::default();
@@ -72,7 +72,7 @@ impl ViewedRecord {
             height,
             created,
             previous,
-            consent: None,
+            consent: consent.map(Box::new),
         };
         Self {
             id: held.id.clone(),

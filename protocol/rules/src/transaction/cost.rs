@@ -161,6 +161,7 @@ impl Transaction {
             | Effect::Revise { .. }
             | Effect::Custody(_)
             | Effect::Evidence(_)
+            | Effect::Decide(_)
             | Effect::Withdraw(_)
             | Effect::Change(_) => 0,
         }
@@ -174,6 +175,7 @@ impl Transaction {
             Effect::Withdraw(_)
             | Effect::Custody(_)
             | Effect::Evidence(_)
+            | Effect::Decide(_)
             | Effect::Change(_)
             | Effect::Contract(_)
             | Effect::Invoke(_) => 0,
@@ -205,7 +207,7 @@ impl Transaction {
             Effect::Change(_) if registry.rules.is_first() => 0,
             Effect::Change(_) => CHANGE_COST,
             Effect::Custody(_) | Effect::Withdraw(_) => CUSTODY_COST,
-            Effect::Records { record_type: None, .. } | Effect::Evidence(_) => 0,
+            Effect::Records { record_type: None, .. } | Effect::Evidence(_) | Effect::Decide(_) => 0,
             Effect::Contract(_) | Effect::Invoke(_) => 0,
         }
     }
@@ -220,7 +222,7 @@ impl Transaction {
         let decoded = match &self.effect {
             Effect::Invoke(invoke) => invoke.input.len(),
             Effect::Revise { private, .. } if self.is_batch() => self.size() + size_of_val(&private[..]),
-            Effect::Change(_) | Effect::Contract(_) => self.size(),
+            Effect::Change(_) | Effect::Contract(_) | Effect::Decide(_) => self.size(),
             _ => 0,
         };
         let of_demand = |Demand { policy, .. }: &Demand| {

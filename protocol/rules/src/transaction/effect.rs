@@ -3,6 +3,7 @@
 use super::{Content, Operation, Refusal};
 use crate::{
     contract::{ContractChange, Invocation},
+    decision::Decision,
     evidence::UnverifiedEvidence,
     governance::{self, Change},
     keyed::Edits,
@@ -36,6 +37,7 @@ pub enum Effect {
     Contract(Box<ContractChange>),
     Invoke(Box<Invocation>),
     Withdraw(Box<Withdrawal>),
+    Decide(Box<Decision>),
 }
 
 impl Effect {
@@ -61,6 +63,10 @@ impl Effect {
             Operation::Custody(change) => {
                 change.check_form().map_err(Refusal::Malformed)?;
                 Ok(Self::Custody(change))
+            }
+            Operation::Decide(decision) => {
+                decision.check_form().map_err(Refusal::Malformed)?;
+                Ok(Self::Decide(decision))
             }
             Operation::Evidence(evidence) => Ok(Self::Evidence(Box::new(evidence.accuse(network)?))),
             Operation::Change(_) | Operation::Withdraw(_) if size > MAX_TRANSACTION_BYTES => {
@@ -105,7 +111,7 @@ impl Effect {
         match self {
             Self::Records { .. } | Self::Revise { .. } => &[Role::Submitter],
             Self::Custody(change) => governance::roles_for(change.kind()),
-            Self::Evidence(_) | Self::Invoke(_) => &[],
+            Self::Evidence(_) | Self::Invoke(_) | Self::Decide(_) => &[],
             Self::Withdraw(_) => Withdrawal::roles(author, registry),
             Self::Change(change) => change.roles(author, registry),
             Self::Contract(change) => governance::roles_for(change.kind()),
@@ -125,7 +131,7 @@ impl Effect {
 
     /// Whether a node may be the author.
     pub(super) fn is_for_nodes(&self) -> bool {
-        matches!(self, Self::Evidence(_))
+        matches!(self, Self::Evidence(_) | Self::Decide(_))
     }
 }
 

@@ -40,7 +40,10 @@ impl Transaction {
                     missing => Err(PrivateRefused::NotHeld { missing: missing.join(", ") }.into()),
                 }
             }
-            Effect::Records { record_type: None, .. } | Effect::Evidence(_) | Effect::Withdraw(_) => Ok(()),
+            Effect::Records { record_type: None, .. }
+            | Effect::Evidence(_)
+            | Effect::Withdraw(_)
+            | Effect::Decide(_) => Ok(()),
             Effect::Change(change) => Ok(governance::permit(change, &self.signers(registry), registry)?),
             Effect::Contract(change) => Ok(contract::permit(change, &self.signers(registry), registry)?),
             Effect::Invoke(invoke) => Ok(contract::permit_call(invoke, &self.signers(registry), registry).map(drop)?),
@@ -83,7 +86,7 @@ impl Transaction {
                 let public = demands.map(|demand| (demand.name(), demand.explain(&signers, registry)));
                 public.chain(self.explain_private(registry)).collect()
             }
-            Effect::Evidence(_) | Effect::Withdraw(_) => vec![],
+            Effect::Evidence(_) | Effect::Withdraw(_) | Effect::Decide(_) => vec![],
             Effect::Change(change) => {
                 let explained = governance::explain(change, &self.signers(registry), registry);
                 explained.into_iter().map(|(name, explanation)| (name.to_owned(), explanation)).collect()
@@ -142,7 +145,7 @@ impl Transaction {
                 edits.types().any(of_type) || before.books != now.books
             }
             Effect::Invoke(invoke) => of_contract(&invoke.contract),
-            Effect::Withdraw(_) => false,
+            Effect::Withdraw(_) | Effect::Decide(_) => false,
             // The holders are organisations, whose standing and nodes count.
             Effect::Revise { .. }
             | Effect::Custody(_)

@@ -24,6 +24,7 @@ pub enum Kind<'a> {
     Contract(&'a ContractChange),
     Invoke { contract: &'a Name },
     Withdraw,
+    Decide,
 }
 
 impl<'a> Kind<'a> {
@@ -47,6 +48,7 @@ impl<'a> Kind<'a> {
             Self::Contract(change) => ("contract", Some(change.kind())),
             Self::Invoke { .. } => ("invoke", None),
             Self::Withdraw => ("withdraw", None),
+            Self::Decide => ("decide", None),
         };
         let edits = matches!(self, Self::Batch { has_edits: true, .. }).then_some("revise");
         [Some(kind), change, edits].into_iter().flatten()
@@ -63,7 +65,8 @@ impl<'a> Kind<'a> {
             | Self::Change(_)
             | Self::Contract(_)
             | Self::Invoke { .. }
-            | Self::Withdraw => vec![],
+            | Self::Withdraw
+            | Self::Decide => vec![],
         }
     }
 
@@ -73,7 +76,7 @@ impl<'a> Kind<'a> {
             Self::Contract(change) => Some(change.name()),
             Self::Invoke { contract } => Some(contract),
             Self::Record { .. } | Self::Revise { .. } | Self::Private(_) | Self::Custody(_) => None,
-            Self::Batch { .. } | Self::Evidence | Self::Change(_) | Self::Withdraw => None,
+            Self::Batch { .. } | Self::Evidence | Self::Change(_) | Self::Withdraw | Self::Decide => None,
         }
     }
 }
@@ -94,6 +97,7 @@ impl Operation {
             }
             Self::Invoke(invoke) => Kind::Invoke { contract: &invoke.contract },
             Self::Withdraw(_) => Kind::Withdraw,
+            Self::Decide(_) => Kind::Decide,
         }
     }
 }
@@ -113,6 +117,7 @@ impl Effect {
             },
             Self::Invoke(invocation) => Kind::Invoke { contract: &invocation.contract },
             Self::Withdraw(_) => Kind::Withdraw,
+            Self::Decide(_) => Kind::Decide,
         }
     }
 }

@@ -90,16 +90,18 @@ impl Transaction {
     pub(super) fn distinct_private(&self) -> impl Iterator<Item = (usize, &PrivateRecord)> {
         let mut seen = BTreeSet::new();
         self.private_records().iter().enumerate().filter(move |&(_, private)| {
-            let PrivateRecord { record_type, keyed, needs, readers, joining, .. } = private;
+            let PrivateRecord { record_type, keyed, needs, readers, joining, leaving, consent, .. } = private;
             let is_new = keyed.is_none_or(|keyed| keyed.replaces().is_none());
-            seen.insert((record_type, is_new, needs, readers, joining, private.has_parties()))
+            seen.insert((record_type, is_new, needs, readers, (joining, leaving), consent, private.has_parties()))
         })
     }
 
     /// Checks its private records against the registry. This is a rule of blocks.
     pub(super) fn permit_private(&self, registry: &Registry) -> Result<(), Refusal> {
         self.distinct_private().try_for_each(|(at, private)| {
-            if registry.rules < Privacy::SINCE && (self.is_batch() || private.has_parties()) {
+            if registry.rules < Privacy::SINCE
+                && (self.is_batch() || private.has_parties() || private.consent.is_some())
+            {
                 return Err(EditRefused::PrivateTypes(registry.rules).into());
             }
             if registry.rules < keyed::SINCE && (private.keyed.is_some() || private.needs.is_some()) {

@@ -13,7 +13,7 @@ use crate::{
     tagged::TagTable,
 };
 use minidlt_core::types::{Name, Timestamp};
-use minidlt_state::{StateError, StateReader, Writes};
+use minidlt_state::{StateError, StateReader, StateRow, Writes};
 
 impl Transaction {
     /// The edits. Empty for other operations.
@@ -103,6 +103,21 @@ impl Transaction {
         reader: &(impl StateReader + ?Sized),
         (writes, books): (&mut Writes, &mut Journal),
     ) -> Result<Result<(), Refusal>, StateError> {
+        let rows = match self.private_rows(origin, reader, writes)? {
+            Ok(rows) => rows,
+            Err(conflict) => return Ok(Err(conflict)),
+        };
+        let applied = keyed::apply(edits, self.check_fuel(origin.registry), origin, reader, (&mut *writes, books))?;
+        Ok(applied.map(|()| writes.extend(rows)).map_err(Refusal::from))
+    }
+
+    /// What its private records would write after these writes, or why one of them fails.
+    pub fn private_rows(
+        &self,
+        origin: &Origin<'_>,
+        reader: &(impl StateReader + ?Sized),
+        writes: &Writes,
+    ) -> Result<Result<Vec<StateRow>, Refusal>, StateError> {
         let (table, mut rows) = (TagTable::at(reader, origin.head).with(writes), Vec::new());
         // The records are distinct, so none reads what another writes.
         for (at, private) in self.private_records().iter().enumerate() {
@@ -111,8 +126,7 @@ impl Transaction {
                 Err(refused) => return Ok(Err(refused.in_row(self.row(at)).into())),
             }
         }
-        let applied = keyed::apply(edits, self.check_fuel(origin.registry), origin, reader, (&mut *writes, books))?;
-        Ok(applied.map(|()| writes.extend(rows)).map_err(Refusal::from))
+        Ok(Ok(rows))
     }
 }
 

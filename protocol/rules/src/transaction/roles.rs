@@ -40,7 +40,7 @@ impl Effect {
             },
             Self::Invoke(invoke) => invoke.needs.iter().collect(),
             Self::Revise { private, .. } => private.iter().flat_map(|private| &private.needs).collect(),
-            Self::Records { .. } | Self::Custody(_) | Self::Evidence(_) | Self::Withdraw(_) => vec![],
+            Self::Records { .. } | Self::Custody(_) | Self::Evidence(_) | Self::Withdraw(_) | Self::Decide(_) => vec![],
         }
     }
 }

@@ -9,6 +9,7 @@ use serde_bytes::ByteBuf;
 use super::{Batch, Refusal};
 use crate::{
     contract::{ContractChange, Invoke},
+    decision::Decision,
     evidence::Evidence,
     governance::Change,
     keyed::Edit,
@@ -73,6 +74,8 @@ pub enum Operation {
     Withdraw(Box<Withdrawal>),
     /// Revises several private records, or private and public ones. From version 4 of the rules on.
     Batch(Box<Batch>),
+    /// Accepts or refuses transactions that move private books. From version 4 of the rules on.
+    Decide(Box<Decision>),
 }
 
 impl Operation {
@@ -112,6 +115,16 @@ impl Operation {
         let is_batch = matches!(self, Self::Batch(_));
         let all = self.private_records().iter().zip(0..u16::MAX);
         all.map(move |(private, index)| (private_id(&transaction, is_batch.then_some(index)), private))
+    }
+}
+
+impl Body {
+    /// All that its holders store for it, with the ids: its private records, or the extracts of a decision.
+    pub fn stored(&self, transaction: Hash) -> Vec<(Hash, PrivateRecord)> {
+        match &self.operation {
+            Operation::Decide(decision) => decision.records(transaction, &self.author.organisation).collect(),
+            other => other.private_ids(transaction).map(|(id, private)| (id, private.clone())).collect(),
+        }
     }
 }
 

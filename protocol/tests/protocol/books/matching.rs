@@ -19,7 +19,7 @@ fn load(market: &Market, (user, _): Signer, of: &str, row: Value) -> (Option<Mat
         Sheet { table, registry, record_type, formats, author, fields: None, insist: false, cancel: false, now: NOW };
     let mut row = RowToCompare { content: Content::from_json(&row), revision: None, owner: None };
     let (mut compared, matching) = sheet.compare_matching(&mut row).unwrap();
-    let preview = sheet.preview((&row, &mut compared), &user, (state, Moment::LATEST)).unwrap();
+    let preview = sheet.preview((&row, &mut compared), &user, (state, Moment::LATEST, &|_| Ok(None))).unwrap();
     let edit = match compared.verdict {
         Verdict::New(_) => Edit::create(of.clone(), row.content),
         Verdict::Changed(_) => compared.current.unwrap().edit(of.clone(), Some(row.content)),

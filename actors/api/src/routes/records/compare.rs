@@ -34,6 +34,7 @@ use crate::{
     routes::{
         catch_up::is_up_to_date,
         prepare::{Turn, with_json},
+        private_books,
     },
     server::{
         auth::By,
@@ -57,18 +58,31 @@ pub async fn post(
     let name: Name = part("name", &path)?;
     let body = body::read(&state, &caller.identity, &request, payload, PREPARATION_BYTES).await?;
     is_up_to_date(&state).await?;
+    let keeper = state.api.members.registry().keeper_of(&name).cloned();
+    // Without its books, the node leaves a shortfall to the keeper.
+    let has_books = match keeper {
+        Some(keeper) => private_books::caught_up(&state, &keeper).await.is_ok(),
+        None => false,
+    };
     let turn = Turn::wait(&state, &caller.identity).await?;
     let (node, author, bytes) = (state.clone(), caller.identity.clone(), body.bytes.clone());
     let text = blocking(move || {
         // Held by the work, not by the request: the work continues if the caller disconnects.
         let _turn = turn;
         let looks = node.api.members.registry().record_types.get(&name).map_or(1, RecordType::looks_per_value);
-        with_json(&node, &author, &bytes, looks, |asked| encode(&compare(&node, &author, &name, member("", &asked)?)?))
+        with_json(&node, &author, &bytes, looks, |asked| {
+            encode(&compare(&node, &author, (&name, has_books), member("", &asked)?)?)
+        })
     });
     Ok(json_text(text.await?))
 }
 
-fn compare(state: &State, caller: &Identity, name: &Name, asked: Rows) -> Result<ComparedRows, Problem> {
+fn compare(
+    state: &State,
+    caller: &Identity,
+    (name, has_books): (&Name, bool),
+    asked: Rows,
+) -> Result<ComparedRows, Problem> {
     let Rows { rows, fields, insist, accept_keys, cancel, holders, private, skip_references, attach, matching } = asked;
     if rows.len() > COMPARED_ROWS {
         return Err(Problem::payload_too_large(format!("{} rows; at most {COMPARED_ROWS} are compared", rows.len())));
@@ -97,6 +111,8 @@ fn compare(state: &State, caller: &Identity, name: &Name, asked: Rows) -> Result
     let (record_type, author) = ((name, record_type, rules), &caller.organisation);
     let fields = fields.map(BTreeSet::from_iter);
     let mut new_keys = (!insist && !accept_keys).then(|| NewKeys::new(rules));
+    let known = (has_books && selection.access.is_some()).then(|| private_books::balances(state, moment));
+    let balances = |id: &_| known.as_ref().map_or(Ok(None), |known| known(id));
     selection.read(state, moment, |all, _| {
         let table = View { private: all.private.filter(|_| has_private), ..*all };
         let sheet = Sheet { table, registry, record_type, formats, author, fields, insist, cancel, now };
@@ -125,7 +141,7 @@ fn compare(state: &State, caller: &Identity, name: &Name, asked: Rows) -> Result
                 let demands = keyed::demands(&edit, record_type.1, rules, author, registry.rules);
                 comparison.verdict = demands.map_or_else(Verdict::Refused, Verdict::Changed);
             }
-            let preview = sheet.preview((&*row, &mut comparison), caller, (all.reader, all.moment));
+            let preview = sheet.preview((&*row, &mut comparison), caller, (all.reader, all.moment, &balances));
             let preview = preview.map_err(HoldingsError::State)?;
             let existing = comparison.id.as_ref().filter(|_| has_private && comparison.current.is_some());
             let current = existing.map(|id| sheet.table.get(id)).transpose()?.flatten().map(|it| selection.show(it));

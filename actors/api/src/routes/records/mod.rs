@@ -6,7 +6,7 @@ pub mod history;
 pub mod lists;
 mod new_keys;
 mod references;
-mod selection;
+pub mod selection;
 
 use actix_web::{HttpResponse, http::header, web};
 use minidlt_protocol::{

@@ -298,7 +298,12 @@ impl Reader {
 
     /// The head's header, and what leads to it from the genesis. `None` before the first block.
     pub fn certified_head(&self) -> Result<Option<CertifiedHead>, ReadError> {
-        let Head { height, certified_version: version, .. } = self.head();
+        let Head { height, certified_version, .. } = self.head();
+        self.certified_at(height, certified_version)
+    }
+
+    /// The same for an earlier header, which certifies this version of the state.
+    pub fn certified_at(&self, height: Height, version: u64) -> Result<Option<CertifiedHead>, ReadError> {
         let Some(header) = self.certified_header(height)? else { return Ok(None) };
         let (network, voter_changes) = (self.lineage().network_at(height), self.voter_changes(height)?);
         Ok(Some(CertifiedHead { network, voter_changes, header, version }))

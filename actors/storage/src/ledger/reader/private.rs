@@ -18,7 +18,7 @@ const CACHED_BATCHES: usize = 16;
 
 pub(super) type BatchCache = Mutex<VecDeque<BTreeMap<Hash, CommittedPrivate>>>;
 
-/// A private record on the ledger.
+/// A private record on the ledger, or the extract of a decision.
 #[derive(Clone)]
 pub struct CommittedPrivate {
     pub transaction: Hash,
@@ -38,10 +38,8 @@ impl CommittedPrivate {
         let (_, body) =
             open(bytes.as_slice()).map_err(|error| ReadError(format!("transaction {transaction}: {error}")))?;
         let (by, is_ok) = (&body.author.organisation, inclusion.outcome.is_ok());
-        let records = body.operation.private_ids(transaction);
-        Ok(records
-            .map(|(id, record)| (id, Self { transaction, by: by.clone(), is_ok, record: record.clone() }))
-            .collect())
+        let records = body.stored(transaction).into_iter();
+        Ok(records.map(|(id, record)| (id, Self { transaction, by: by.clone(), is_ok, record })).collect())
     }
 }
 

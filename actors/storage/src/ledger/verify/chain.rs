@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use minidlt_protocol::{
-    block::{DecidedBlock, Head, check_withdrawals},
+    block::{DecidedBlock, Head, check_against_state},
     contract::Engine,
     genesis::{Lineage, carry_on},
     registry::Registry,
@@ -188,7 +188,7 @@ impl Replica for Chain<'_> {
         }
         let (before, header, height) = (&self.at.head, &block.header, block.header.height);
         let failed = |error| failed(&self.state, height, error);
-        let allowed = check_withdrawals(&block.transactions, &self.state, &self.registry).map_err(failed)?;
+        let allowed = check_against_state(&block.transactions, &self.state, &self.registry).map_err(failed)?;
         allowed.map_err(|error| bad(height, error))?;
         let transactions = block.transactions.iter().map(|transaction| &***transaction);
         let execution = state::execute(&self.state, &self.registry, before, header, transactions, &self.engine);

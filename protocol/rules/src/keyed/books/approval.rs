@@ -12,7 +12,7 @@ use crate::{
         links::references,
         refusal::EditRefusal,
     },
-    registry::{KeyRules, Policy, RecordType, Registry, Role, Step, organisation_of, points_into},
+    registry::{KeyRules, Phase, Policy, RecordType, Registry, Role, SignerRole, Step, organisation_of, points_into},
 };
 use minidlt_core::{content::Content, decimal::Decimal, types::Name};
 
@@ -111,6 +111,32 @@ impl Approval {
             self.required.remove(party);
         }
         self.required.pop_first().map_or(Ok(self.policies), |party| Err(EditRefusal::ConsentMissing(party)))
+    }
+}
+
+/// What a holder that joins a private record checks of its own consent. It lacks the old content, in which it had no part.
+pub fn check_joining(
+    own: &Name,
+    moves: &Moves,
+    (consent, needs): (&RecordConsent, Option<&Policy>),
+    registry: &Registry,
+) -> Result<(), EditRefusal> {
+    let is_own = |account: &String| organisation_of(account).as_ref() == Some(own);
+    let pays = moves.phase != Phase::Idle && moves.transfers.iter().any(|it| it.from.as_ref().is_some_and(is_own));
+    // Every joining holder signs as a submitter.
+    let signs = |role: &Role| *role == Role::Submitter || needs.is_some_and(|it| requires(it, own, (*role).into()));
+    match consent.parties.contains(own) {
+        true if roles(moves, registry).get(own).is_some_and(|roles| roles.iter().all(signs)) => Ok(()),
+        false if !pays => Ok(()),
+        _ => Err(EditRefusal::ConsentMissing(own.clone())),
+    }
+}
+
+/// Whether a policy cannot be met without this signature.
+pub fn requires(policy: &Policy, party: &Name, role: SignerRole) -> bool {
+    match policy.role() {
+        Some(asked) => asked == role && policy.organisations().any(|it| it == party),
+        None => policy.parts().iter().filter(|part| !requires(part, party, role)).count() < policy.least(),
     }
 }
 

@@ -38,7 +38,7 @@ pub struct RecordTransfers {
 }
 
 impl RecordTransfers {
-    /// The links are those of the record before and after the edit.
+    /// The links are those of the record before and after the edit. A private one has none.
     pub fn of(
         (index, edit): (usize, &Edit),
         (id, rules): (&RecordId, &KeyRules),
@@ -48,7 +48,10 @@ impl RecordTransfers {
         let [before, after] = Moves::around(rules, id, edit)?;
         let written = before.transfers.iter().chain(&after.transfers).take_while(|_| !old.is_empty());
         let written: Vec<String> = written.map(|it| it.asset.clone()).collect();
-        let (before, after) = (before.linked(id, old, registry)?, after.linked(id, new, registry)?);
+        let (before, after) = match rules.private {
+            None => (before.linked(id, old, registry)?, after.linked(id, new, registry)?),
+            Some(_) => (before, after),
+        };
         // Consent compares assets as they are written, so a name that changed its link would move amounts unsigned.
         let mut meanings = BTreeMap::new();
         for (name, Transfer { book, asset, .. }) in written.iter().zip(before.transfers.iter().chain(&after.transfers))
@@ -79,6 +82,14 @@ impl OpenBalance {
         let opening = self.entry.as_ref().map(BalanceEntry::balance);
         self.movements.last().map(|(_, after)| *after).or(opening).unwrap_or_default()
     }
+
+    /// The encoded movements of each new posting, and the balance after them.
+    fn postings(&self) -> impl Iterator<Item = (Vec<u8>, Balance)> {
+        self.movements.chunks(MAX_POSTING_MOVEMENTS).map(|chunk| {
+            let encoded = codec::encode(&Vec::from_iter(chunk.iter().map(|(movement, _)| movement)));
+            (encoded, chunk.last().map(|(_, after)| *after).unwrap_or_default())
+        })
+    }
 }
 
 impl Journal {
@@ -97,45 +108,53 @@ impl Journal {
         if let Some(of) = made_of_itself(records, registry) {
             return Ok(Err(EditRefusal::CircularAsset(of.record.name()).of(of.index, &of.record)));
         }
-        let sides =
-            records.iter().flat_map(|of| of.transfers.iter().flat_map(Transfer::sides).map(move |side| (side, of)));
-        let mut sides: Vec<_> = sides.collect();
-        // With credits first, a balance falls below zero only if it would end there.
-        sides.sort_by_key(|((_, change, _), _)| change.balance < change.reserved);
-        for (done, ((id, change, counterparty), of)) in sides.iter().enumerate() {
-            let open = match self.0.get_mut(id) {
-                Some(open) => open,
-                None => self.0.entry(id.clone()).or_insert(OpenBalance { entry: table.entry(id)?, movements: vec![] }),
-            };
-            let after = match changed(id, open.balance(), *change, registry) {
-                Ok(after) => after,
-                Err(refusal) => {
-                    for ((id, ..), _) in &sides[..done] {
-                        _ = self.0.get_mut(id).and_then(|open| open.movements.pop());
-                    }
-                    return Ok(Err(refusal.of(of.index, &of.record)));
-                }
-            };
-            let (RecordId { record_type, key, owner }, revision) = (of.record.clone(), of.revision);
-            let (Balance { balance: amount, reserved }, counterparty) = (*change, counterparty.cloned());
-            let movement = Movement { record_type, key, owner, revision, transaction, counterparty, amount, reserved };
-            open.movements.push((movement, after));
+        let mut done = Vec::new();
+        for (id, movement, of) in movements(transaction, records) {
+            let added = self.add(&id, movement, table, registry)?;
+            done.push(id);
+            if let Err(refusal) = added {
+                done.iter().for_each(|id| _ = self.0.get_mut(id).and_then(|open| open.movements.pop()));
+                return Ok(Err(refusal.of(of.index, &of.record)));
+            }
         }
         Ok(Ok(()))
     }
 
+    /// Adds a movement in any case. The refusal says why it should not have been made.
+    pub fn add<R: StateReader + ?Sized>(
+        &mut self,
+        id: &BalanceId,
+        movement: Movement,
+        table: &BookTable<'_, R>,
+        registry: &Registry,
+    ) -> Result<Result<(), EditRefusal>, StateError> {
+        let open = match self.0.get_mut(id) {
+            Some(open) => open,
+            None => self.0.entry(id.clone()).or_insert(OpenBalance { entry: table.entry(id)?, movements: vec![] }),
+        };
+        let (before, change) = (open.balance(), movement.change());
+        open.movements.push((movement, before.plus(change).unwrap_or(before)));
+        Ok(check_change(id, before, change, registry))
+    }
+
+    /// The balances that it has touched, and that had no entry before.
+    pub fn opened(&self) -> impl Iterator<Item = &BalanceId> {
+        self.0.iter().filter(|(_, open)| open.entry.is_none()).map(|(id, _)| id)
+    }
+
+    /// Each balance that has movements: its entry before them, and the digest and the balance of each new posting.
+    pub(super) fn changes(&self) -> impl Iterator<Item = (&BalanceId, Option<&BalanceEntry>, Vec<(Hash, Balance)>)> {
+        self.0.iter().filter(|(_, open)| !open.movements.is_empty()).map(|(id, open)| {
+            (id, open.entry.as_ref(), open.postings().map(|(encoded, after)| (digest(&encoded), after)).collect())
+        })
+    }
+
     pub fn write(self, Moment { created, height }: Moment, writes: &mut Writes) -> Result<(), StateError> {
-        for (id, OpenBalance { entry, movements }) in self.0 {
-            let frontier = entry.map_or(Some(Frontier::default()), |entry| entry.frontier());
+        for (id, open) in self.0 {
+            let frontier = open.entry.as_ref().map_or(Some(Frontier::default()), BalanceEntry::frontier);
             let mut frontier = frontier.ok_or_else(|| StateError(format!("the entry of {id} lacks a hash")))?;
-            for chunk in movements.chunks(MAX_POSTING_MOVEMENTS) {
-                let encoded = codec::encode(&Vec::from_iter(chunk.iter().map(|(movement, _)| movement)));
-                let last = Posting {
-                    height,
-                    created,
-                    digest: digest(&encoded),
-                    balance: chunk.last().map(|(_, after)| *after),
-                };
+            for (encoded, after) in open.postings() {
+                let last = Posting { height, created, digest: digest(&encoded), balance: Some(after) };
                 id.append(&mut frontier, (last, encoded), writes);
                 let entry = BalanceEntry { last, count: frontier.count(), peaks: frontier.peaks().to_vec() };
                 writes.insert(id.key(), Some(codec::encode(&entry)));
@@ -143,6 +162,22 @@ impl Journal {
         }
         Ok(())
     }
+}
+
+/// What a transaction does to each balance, in order. With credits first, a balance falls below zero only if it would end
+/// there.
+pub fn movements(
+    transaction: Hash,
+    records: &[RecordTransfers],
+) -> impl Iterator<Item = (BalanceId, Movement, &RecordTransfers)> {
+    let sides = records.iter().flat_map(|of| of.transfers.iter().flat_map(Transfer::sides).map(move |side| (side, of)));
+    let mut sides: Vec<_> = sides.collect();
+    sides.sort_by_key(|((_, change, _), _)| change.balance < change.reserved);
+    sides.into_iter().map(move |((id, Balance { balance: amount, reserved }, counterparty), of)| {
+        let (RecordId { record_type, key, owner }, revision) = (of.record.clone(), of.revision);
+        let counterparty = counterparty.cloned();
+        (id, Movement { record_type, key, owner, revision, transaction, counterparty, amount, reserved }, of)
+    })
 }
 
 /// A record whose issue is spent on its own inputs, through other records of the transaction. Credits come first, so
@@ -173,13 +208,13 @@ fn made_of_itself<'a>(records: &'a [RecordTransfers], registry: &Registry) -> Op
 }
 
 /// The amount outstanding is the sum of all others. So only it can overflow, and only they can fall short.
-fn changed(id: &BalanceId, before: Balance, change: Balance, registry: &Registry) -> Result<Balance, EditRefusal> {
+fn check_change(id: &BalanceId, before: Balance, change: Balance, registry: &Registry) -> Result<(), EditRefusal> {
     let fits = |amount: Decimal| registry.books.get(&id.book).is_some_and(|book| book.holds(amount));
     match before.plus(change) {
         Some(after) if id.account != OUTSTANDING && after.balance < after.reserved => {
             Err(id.shortfall(before.available(), -change.available()))
         }
-        Some(after) if id.account != OUTSTANDING || fits(after.balance) => Ok(after),
+        Some(after) if id.account != OUTSTANDING || fits(after.balance) => Ok(()),
         _ => Err(EditRefusal::Overflow(id.book.clone())),
     }
 }

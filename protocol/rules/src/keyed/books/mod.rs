@@ -10,16 +10,23 @@
 //! | `moves` | what a content moves, and what an edit changes of that |
 //! | `approval` | who must consent to an edit, and who must sign it |
 //! | `journal` | what a block does to balances |
+//! | `tree` | the root of one organisation's balances in a private book |
 
 mod approval;
 mod journal;
 mod moves;
 mod table;
+mod tree;
 
-pub(super) use self::approval::{Approval, keeps_terms, step};
+pub(crate) use self::approval::check_joining;
+pub(super) use self::approval::{Approval, keeps_terms, requires, step};
 pub use self::{
-    journal::{Journal, MAX_POSTING_MOVEMENTS, RecordTransfers},
-    moves::{Moves, Transfer},
+    journal::{Journal, MAX_POSTING_MOVEMENTS, RecordTransfers, movements},
+    moves::{ExtractSizes, MAX_EXTRACT_BYTES, Moves, Transfer},
     table::{BalanceEntry, BalanceId, BookTable, Funds, Movement, OUTSTANDING},
+    tree::{BalanceLeaf, BalanceOpening, BalanceTree},
 };
-pub use crate::{postings::Balance, registry::organisation_of};
+pub use crate::{
+    postings::{Balance, latest},
+    registry::organisation_of,
+};

@@ -68,9 +68,7 @@ pub struct Moves {
 impl Moves {
     /// An asset that is another record is named as it is written.
     pub fn of(rules: &KeyRules, id: &RecordId, content: &Content) -> Result<Self, EditRefusal> {
-        let record = in_place(content)?;
-        let phase =
-            rules.states.as_ref().map_or(Phase::Posted, |states| states.phase(&state_of(record, &states.field)));
+        let (record, phase) = (in_place(content)?, Self::phase_of(rules, content)?);
         let (mut moves, mut count) = (Self { phase, ..Self::default() }, 0);
         for one in &rules.moves {
             let shared = one.values().map(|value| find(record, value?));
@@ -98,12 +96,17 @@ impl Moves {
         Ok(moves)
     }
 
+    pub fn phase_of(rules: &KeyRules, content: &Content) -> Result<Phase, EditRefusal> {
+        let record = in_place(content)?;
+        Ok(rules.states.as_ref().map_or(Phase::Posted, |states| states.phase(&state_of(record, &states.field))))
+    }
+
     /// Those before and after an edit by this organisation.
     pub fn of_edit(rules: &KeyRules, edit: &Edit, author: &Name) -> Result<[Self; 2], EditRefusal> {
         Self::around(rules, &edit.id(rules, author)?, edit)
     }
 
-    pub(super) fn around(rules: &KeyRules, id: &RecordId, edit: &Edit) -> Result<[Self; 2], EditRefusal> {
+    pub fn around(rules: &KeyRules, id: &RecordId, edit: &Edit) -> Result<[Self; 2], EditRefusal> {
         let of =
             |content: Option<&Content>| content.map_or(Ok(Self::default()), |content| Self::of(rules, id, content));
         Ok([of(edit.before.as_ref())?, of(edit.content.as_ref())?])
@@ -160,6 +163,21 @@ impl Moves {
         Ok(self)
     }
 
+    /// Checks those of the private record `id`. It has no links, so an asset that is another record has its whole name.
+    pub fn check_private(&self, id: &RecordId, holders: &[Name], registry: &Registry) -> Result<(), EditRefusal> {
+        self.transfers.iter().try_for_each(|transfer| {
+            let is_held = |account: &&str| organisation_of(account).is_some_and(|name| holders.contains(&name));
+            let assets = referenced_type(transfer, id, registry).and_then(|name| keyed_type(name, registry).ok());
+            match transfer.accounts().find(|account| !is_held(account)) {
+                Some(account) => Err(EditRefusal::NotAHolder(account.into())),
+                None if assets.is_some_and(|(_, rules)| !rules.common) && !transfer.asset.contains('@') => {
+                    Err(EditRefusal::UnclearAsset(transfer.asset.clone()))
+                }
+                None => Ok(()),
+            }
+        })
+    }
+
     /// What changes if these replace `before`, once for each book, asset, payer and receiver.
     pub fn since(&self, before: &Self) -> Result<Vec<Transfer>, EditRefusal> {
         let mut sums = BTreeMap::new();
@@ -201,6 +219,27 @@ impl Moves {
     /// The organisations whose accounts they name.
     pub fn parties(&self) -> BTreeSet<Name> {
         self.transfers.iter().flat_map(Transfer::accounts).filter_map(organisation_of).collect()
+    }
+}
+
+/// Limit: most bytes that the moves of one transaction, or of one decision, take in the extracts of a private book. A move
+/// takes about 800.
+pub const MAX_EXTRACT_BYTES: usize = 1 << 20;
+/// The most that a line of an extract takes besides its accounts and its asset.
+const LINE_BYTES: usize = 384;
+
+/// The most that some transfers take in the extracts of each book.
+#[derive(Debug, Clone, Default)]
+pub struct ExtractSizes(BTreeMap<Name, usize>);
+
+impl ExtractSizes {
+    /// Returns whether they still fit.
+    pub fn add(&mut self, transfers: &[Transfer]) -> bool {
+        transfers.iter().all(|transfer| {
+            let size = self.0.entry(transfer.book.clone()).or_default();
+            *size += 2 * (LINE_BYTES + transfer.asset.len() + transfer.accounts().map(str::len).sum::<usize>());
+            *size <= MAX_EXTRACT_BYTES
+        })
     }
 }
 

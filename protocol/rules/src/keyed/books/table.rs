@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     keyed::{refusal::EditRefusal, revision::Moment},
     postings::{Balance, Posting, PostingLog, decode},
+    registry::organisation_of,
 };
 use minidlt_core::{
     decimal::Decimal,
@@ -95,6 +96,11 @@ impl BalanceEntry {
 impl BalanceId {
     pub fn new(book: &Name, account: &str, asset: &str) -> Self {
         Self { book: book.clone(), account: account.into(), asset: asset.into() }
+    }
+
+    /// Whose account it is. The amount outstanding belongs to the book's keeper.
+    pub fn organisation(&self, keeper: &Name) -> Name {
+        organisation_of(&self.account).unwrap_or_else(|| keeper.clone())
     }
 
     /// The key of its entry in the state.

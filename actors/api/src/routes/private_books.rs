@@ -1,0 +1,120 @@
+//! A private book as one caller may read it: the node's own copy, once that has followed the ledger.
+
+use std::{cell::RefCell, collections::BTreeMap, time::Duration};
+
+use actix_web::web;
+use minidlt_protocol::{
+    bookkeeping::{BookAudit, BookView, Bookkeeping},
+    books::{Balance, BalanceId, BookTable, OUTSTANDING},
+    decision::KeeperEntry,
+    keyed::Moment,
+    state::StateError,
+    types::{Identity, Name},
+};
+use minidlt_services::{
+    messages::network::Peer,
+    private_records::{Access, keeper_is_connected},
+};
+use minidlt_wire::PrivateBook;
+use tokio::time::{Instant, timeout_at};
+
+use crate::{State, blocking, server::problem::Problem};
+
+/// Limit: how long a request waits until the node's private books have followed the ledger. Beyond it: 503.
+const BOOKS_WAIT: Duration = Duration::from_secs(2);
+
+/// The right to read a private book at this node.
+pub struct BookAccess {
+    pub keeper: Name,
+    pub view: BookView,
+    pub records: Access,
+}
+
+impl BookAccess {
+    /// `None` for a public book.
+    pub async fn of(state: &web::Data<State>, caller: &Identity, book: &Name) -> Result<Option<Self>, Problem> {
+        let Some(keeper) = state.api.members.registry().books.get(book).and_then(|book| book.keeper.clone()) else {
+            return Ok(None);
+        };
+        let records = state.private.access(caller)?;
+        caught_up(state, &keeper).await?;
+        let (node, book) = (state.clone(), book.clone());
+        let view = blocking(move || read(&node, |books| books.view(&book))).await?;
+        Ok(Some(Self { keeper, view, records }))
+    }
+
+    /// Refuses another's account. It must not look empty.
+    pub fn check(&self, id: &BalanceId) -> Result<(), Problem> {
+        let (BookView::Accounts(own), false) = (&self.view, self.view.has(id)) else { return Ok(()) };
+        let what = if id.account == OUTSTANDING { "the amounts outstanding" } else { "other accounts" };
+        Err(Problem::forbidden(format!(
+            "book '{}' is private, and this node has only the accounts of {own}; ask its keeper {} for {what}",
+            id.book, self.keeper
+        )))
+    }
+}
+
+fn read<T>(state: &State, read: impl FnOnce(&Bookkeeping<'_>) -> Result<T, StateError>) -> Result<T, Problem> {
+    let vault = &state.api.vault;
+    match vault.bookkeeping(&state.api.ledger.state(), &state.api.members.registry(), read) {
+        Err(_) if vault.books.is_damaged() => Err(Problem::not_ready("this node is rebuilding its private books")),
+        found => Ok(found?),
+    }
+}
+
+/// How many of a keeper's first decisions the node has yet to follow.
+fn behind(books: &Bookkeeping<'_>, keeper: &Name, decisions: u64) -> Result<u64, StateError> {
+    Ok(if books.follows(keeper)? { decisions.saturating_sub(books.position(keeper)?.decisions) } else { 0 })
+}
+
+/// Waits until the node has followed all decisions of a keeper that are committed by now.
+pub async fn caught_up(state: &web::Data<State>, keeper: &Name) -> Result<(), Problem> {
+    let (deadline, mut changes, mut known) = (Instant::now() + BOOKS_WAIT, state.api.vault.books.changes(), None);
+    loop {
+        changes.borrow_and_update();
+        let (node, name) = (state.clone(), keeper.clone());
+        let look = move |books: &Bookkeeping<'_>| {
+            let decisions = known.map_or_else(|| KeeperEntry::read(books.ledger, &name).map(|it| it.decisions), Ok)?;
+            Ok((decisions, behind(books, &name, decisions)?))
+        };
+        let (decisions, left) = blocking(move || read(&node, look)).await?;
+        known = Some(decisions);
+        if left == 0 {
+            return Ok(());
+        }
+        if !matches!(timeout_at(deadline, changes.changed()).await, Ok(Ok(()))) {
+            return Err(Problem::not_ready(format!(
+                "this node has yet to check {left} decisions of {keeper}, and may be fetching their records; try again"
+            )));
+        }
+    }
+}
+
+/// What an account has, if this node knows. For previews.
+pub fn balances(state: &State, moment: Moment) -> impl Fn(&BalanceId) -> Result<Option<Balance>, StateError> {
+    let views = RefCell::new(BTreeMap::new());
+    move |id| {
+        let mut views = views.borrow_mut();
+        let view = views.entry(id.book.clone()).or_insert_with(|| read(state, |books| books.view(&id.book)).ok());
+        let table = BookTable::at(&state.api.vault.books, moment);
+        Ok(view.as_ref().filter(|view| view.has(id)).and_then(|_| table.balance(id).ok()))
+    }
+}
+
+pub fn statuses(state: &State, peers: &[Peer]) -> Result<Vec<PrivateBook>, Problem> {
+    let registry = state.api.members.registry();
+    let private = registry.books.iter().filter_map(|(name, book)| Some((name.clone(), book.keeper.clone()?)));
+    let status = |(name, keeper): (Name, Name)| {
+        let decisions = KeeperEntry::read(&*state.api.ledger.state(), &keeper)?.decisions;
+        let found = read(state, |books| {
+            // Read first, so that the rest is at least as recent.
+            let behind = behind(books, &keeper, decisions)?;
+            Ok((behind, books.view(&name)? == BookView::Whole, books.audit(&name)?))
+        });
+        let (behind, whole, BookAudit { checked, from_extracts, difference, .. }) =
+            found.unwrap_or((decisions, false, BookAudit::default()));
+        let keeper_connected = keeper_is_connected(&keeper, &state.api.me, peers, &registry);
+        Ok(PrivateBook { name, keeper, keeper_connected, whole, behind, checked, from_extracts, difference })
+    };
+    private.map(status).collect()
+}

@@ -1,0 +1,234 @@
+//! The Bookkeeper: keeps this node's copy of private books, checks their keepers, and decides if its organisation is one.
+//!
+//! ```text
+//! committed decision ─▶ recomputed from the records ─▶ the node's books ─▶ API
+//!                                                            │
+//! Mempool ── undecided ──▶ decision ◀────────────────────────┘
+//!    ▲                        │ its extracts go to the vault first
+//!    └──────── Signer ◀───────┘
+//! ```
+//!
+//! A node has one decision under way. If two nodes of a keeper decide at once, the ledger takes one of them.
+
+mod follower;
+
+use std::{
+    collections::BTreeSet,
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+use actix::{MailboxError, Recipient};
+use actix_rt::task::spawn_blocking;
+use minidlt_protocol::{
+    block::SharedTransaction,
+    bookkeeping::{DecisionDraft, Round},
+    decision::KeeperEntry,
+    private::ContentId,
+    registry::{NodeRole, Registry},
+    state::StateError,
+    transaction::{TransactionBytes, id_of},
+    types::{Hash, Identity, Timestamp},
+};
+use minidlt_services::{
+    log_limit::LogLimit,
+    members::Members,
+    messages::{
+        custody::FetchUndecided,
+        mempool::{Admission, ListUndecided, Submit},
+        network::GetPeers,
+        signer::SignDecision,
+    },
+    metrics::Metrics,
+    private_records::keeper_is_connected,
+};
+use minidlt_storage::{
+    fatal,
+    ledger::reader::Reader,
+    vault::{New, Vault},
+};
+use tokio::{sync::watch, time::sleep_until};
+
+use self::follower::Follower;
+
+/// Limit: how long a keeper's decision may wait for a block. Then its transactions are decided again.
+const DECISION_LIFETIME_MILLIS: u64 = 60_000;
+/// The time between two requests for the contents of undecided transactions, and between two updates of the metrics.
+const TICK: Duration = Duration::from_secs(1);
+
+pub struct Links {
+    pub reader: Reader,
+    pub vault: Arc<Vault>,
+    pub members: Members,
+    pub undecided: Recipient<ListUndecided>,
+    /// Changes with the transactions that this organisation is to decide.
+    pub arrivals: watch::Receiver<()>,
+    pub submit: Recipient<Submit>,
+    pub signer: Recipient<SignDecision>,
+    pub custody: Recipient<FetchUndecided>,
+    pub peers: Recipient<GetPeers>,
+}
+
+pub struct Bookkeeper {
+    me: Identity,
+    links: Links,
+    metrics: Arc<Metrics>,
+    under_way: Option<OwnDecision>,
+    /// The transactions for which the last round lacked a content.
+    lacking: BTreeSet<Hash>,
+    /// The transaction that has waited longest for a keeper, and since when this node knows that.
+    oldest: Option<(Hash, Instant)>,
+    warnings: LogLimit,
+}
+
+struct OwnDecision {
+    follows: Hash,
+    transactions: Vec<Hash>,
+    expires: Timestamp,
+}
+
+impl Bookkeeper {
+    pub fn new(me: Identity, links: Links, metrics: Arc<Metrics>) -> Self {
+        Self {
+            me,
+            links,
+            metrics,
+            under_way: None,
+            lacking: BTreeSet::new(),
+            oldest: None,
+            warnings: LogLimit::default(),
+        }
+    }
+
+    pub async fn run(mut self) {
+        let has_keeper = |registry: &Arc<Registry>| registry.books.values().any(|book| book.keeper.is_some());
+        if self.links.reader.registries().wait_for(has_keeper).await.is_ok() {
+            // Another actor ends only when the node does.
+            let _ended = self.work().await;
+        }
+    }
+
+    async fn work(&mut self) -> Result<(), MailboxError> {
+        let (mut searched, mut tick) = (self.links.vault.searched(), tokio::time::Instant::now());
+        let mut follower = Follower::new(self.links.reader.clone(), self.links.vault.clone());
+        loop {
+            let height = *searched.borrow_and_update();
+            let has_more;
+            (has_more, follower) = blocking(move || (follower.step(height), follower)).await;
+            self.links.arrivals.borrow_and_update();
+            if !has_more {
+                self.decide().await?;
+            }
+            if tick <= tokio::time::Instant::now() {
+                self.look_around(&follower).await?;
+                tick = tokio::time::Instant::now() + TICK;
+            }
+            if !has_more {
+                tokio::select! {
+                    _ = searched.changed() => {}
+                    changed = self.links.arrivals.changed() => changed.map_err(|_| MailboxError::Closed)?,
+                    () = sleep_until(tick) => {}
+                }
+            }
+        }
+    }
+
+    async fn waiting(&self) -> Result<Vec<SharedTransaction>, MailboxError> {
+        self.links.undecided.send(ListUndecided { holder: self.me.organisation.clone() }).await
+    }
+
+    async fn decide(&mut self) -> Result<(), MailboxError> {
+        let (registry, own) = (self.links.reader.registry(), &self.me.organisation);
+        let is_peer = registry.active_node(&self.me).is_some_and(|node| node.roles.contains(&NodeRole::Peer));
+        if !is_peer || registry.books.values().all(|book| book.keeper.as_ref() != Some(own)) {
+            return Ok(());
+        }
+        let (mut waiting, now) = (self.waiting().await?, self.links.members.ledger_clock().now);
+        waiting.retain(|one| one.check_time(now).is_ok());
+        if waiting.is_empty() || self.is_under_way(&waiting, now) {
+            return Ok(());
+        }
+        let (vault, reader, me) = (self.links.vault.clone(), self.links.reader.clone(), self.me.clone());
+        let round = blocking(move || -> Result<Round, StateError> {
+            // The Mempool learns of a block after the Bookkeeper may have.
+            let committed = reader.contain(&Vec::from_iter(waiting.iter().map(|one| one.id)));
+            let committed = committed.unwrap_or_else(|error| fatal::stop(error));
+            let open = waiting.iter().zip(committed).filter(|(_, is_committed)| !is_committed);
+            vault.bookkeeping(&reader.state(), &registry, |books| books.decide(&me, open.map(|(one, _)| &***one), now))
+        });
+        match round.await {
+            Ok(Round { draft, lacking }) => {
+                self.lacking = lacking.into_iter().collect();
+                let Some(draft) = draft else { return Ok(()) };
+                self.send(draft, now).await
+            }
+            // The next step of the follower rebuilds them.
+            Err(_) if self.links.vault.books.is_damaged() => Ok(()),
+            Err(error) => fatal::stop(error),
+        }
+    }
+
+    /// Whether this node's last decision can still be committed.
+    fn is_under_way(&self, waiting: &[SharedTransaction], now: Timestamp) -> bool {
+        let Some(OwnDecision { follows, transactions, expires }) = &self.under_way else { return false };
+        let keeper = KeeperEntry::read(&*self.links.reader.state(), &self.me.organisation);
+        let waiting = BTreeSet::from_iter(waiting.iter().map(|one| &one.id));
+        keeper.unwrap_or_else(|error| fatal::stop(error)).last == *follows
+            && now <= *expires
+            && transactions.iter().all(|id| waiting.contains(id))
+    }
+
+    async fn send(
+        &mut self,
+        DecisionDraft { decision, extracts }: DecisionDraft,
+        now: Timestamp,
+    ) -> Result<(), MailboxError> {
+        let (own, expires) = (&self.me.organisation, now.plus_millis(DECISION_LIFETIME_MILLIS));
+        let signed = self.links.signer.send(SignDecision { decision: decision.clone(), created: now, expires }).await?;
+        let records = decision.records(id_of(&self.links.reader.network(), &signed.body), own).zip(extracts);
+        let new = Vec::from_iter(records.map(|((record, private), content)| New {
+            id: ContentId { record, root: private.root },
+            by: own.clone(),
+            expires,
+            content,
+        }));
+        let vault = self.links.vault.clone();
+        let failure = if blocking(move || vault.keep(&new)).await.unwrap_or_else(|error| fatal::stop(error)).is_empty()
+        {
+            let submit = Submit { caller: self.me.clone(), transactions: vec![TransactionBytes::from(&signed)] };
+            let answer = self.links.submit.send(submit).await?.pop();
+            answer.and_then(|answer| answer.and_then(Admission::admitted).err()).map(|refusal| refusal.to_string())
+        } else {
+            Some("there is no room for its extracts; free the disk, or raise limits.private.organisation_bytes".into())
+        };
+        let mut expires = expires;
+        if let Some(error) = failure {
+            expires = now.plus_millis(TICK.as_millis() as u64);
+            if let Some(more) = self.warnings.allow() {
+                log::warn!(error, held_back = more; "a decision on private books cannot be sent: {error}{more}");
+            }
+        }
+        self.under_way = Some(OwnDecision { follows: decision.follows, transactions: decision.transactions, expires });
+        Ok(())
+    }
+
+    /// Asks for the contents that are lacking, and sets the metrics.
+    async fn look_around(&mut self, follower: &Follower) -> Result<(), MailboxError> {
+        let (mut waiting, peers) = (self.waiting().await?, self.links.peers.send(GetPeers).await?);
+        let first = waiting.first().map(|one| one.id);
+        self.oldest = self.oldest.filter(|(id, _)| waiting.iter().any(|one| one.id == *id));
+        self.oldest = self.oldest.or(first.map(|id| (id, Instant::now())));
+        let registry = self.links.reader.registry();
+        let is_away =
+            |keeper: &&_| registry.is_active(keeper) && !keeper_is_connected(keeper, &self.me, &peers, &registry);
+        self.metrics.decision_wait_seconds.set(self.oldest.map_or(0, |(_, since)| since.elapsed().as_secs() as i64));
+        self.metrics.keepers_unreachable.set(follower.keepers.iter().filter(is_away).count() as i64);
+        self.metrics.book_differences.set(follower.differences as i64);
+        waiting.retain(|one| self.lacking.contains(&one.id));
+        if waiting.is_empty() { Ok(()) } else { self.links.custody.send(FetchUndecided(waiting)).await }
+    }
+}
+
+async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
+    spawn_blocking(work).await.unwrap_or_else(|error| fatal::stop(error))
+}

@@ -1,0 +1,33 @@
+//! What a holder checks before it endorses the purge of a record with moves.
+
+use super::table::{NOT_CURRENT, Scope, Standing, TagTable};
+use crate::{
+    keyed::{Moment, books::Moves, keyed_type},
+    private::{PrivateRecord, PrivateRefused},
+    registry::{Phase, Registry},
+};
+use minidlt_core::private::PrivateContent;
+use minidlt_state::{StateError, StateReader};
+
+/// Nothing could release a reservation afterwards. `private` is the named revision, and `content` its content.
+pub fn check_purge(
+    private: &PrivateRecord,
+    content: Option<&PrivateContent>,
+    reader: &(impl StateReader + ?Sized),
+    registry: &Registry,
+) -> Result<Result<(), PrivateRefused>, StateError> {
+    let kept = Scope::of(private).zip(private.keyed).filter(|_| private.consent.is_some());
+    let Some((scope, keyed)) = kept else { return Ok(Ok(())) };
+    let last = TagTable::at(reader, Moment::LATEST).last(&scope, keyed.tag())?;
+    let rules = keyed_type(&scope.record_type, registry).ok().map(|(_, rules)| rules);
+    let phase = rules.zip(content).and_then(|(rules, content)| Moves::phase_of(rules, &content.record).ok());
+    Ok(match (last.map(|last| (last.revision, last.standing)), phase) {
+        (Some((_, Standing::Purged)), _) => Ok(()),
+        (Some((revision, _)), _) if revision != keyed.revision() => Err(PrivateRefused::Custody(NOT_CURRENT)),
+        (Some((_, Standing::Cancelled)), _) | (_, Some(Phase::Idle | Phase::Posted)) => Ok(()),
+        (_, Some(Phase::Pending)) => {
+            Err(PrivateRefused::Custody("the record reserves an amount; settle or cancel it first"))
+        }
+        (_, None) => Err(PrivateRefused::NotHere),
+    })
+}

@@ -1,0 +1,101 @@
+//! Transactions that a keeper must decide, and where they stand in a block: first, each after its
+//! [decision](crate::decision). Nothing before them can then change what the keeper has judged.
+
+use std::collections::BTreeSet;
+
+use super::{Effect, Refusal, Transaction};
+use crate::{
+    decision::{Decision, KeeperEntry},
+    keyed::EditRefusal,
+    private::PrivateRefused,
+    registry::{Book, NodeRole, Registry},
+};
+use minidlt_core::types::Name;
+use minidlt_state::{StateError, StateReader};
+
+impl Transaction {
+    pub fn decision(&self) -> Option<&Decision> {
+        if let Effect::Decide(decision) = &self.effect { Some(decision) } else { None }
+    }
+
+    /// Whether it is valid only with a keeper's decision.
+    pub fn needs_decision(&self) -> bool {
+        self.private_records().iter().any(|private| private.consent.is_some())
+    }
+
+    /// Who decides it.
+    pub fn keeper<'a>(&self, registry: &'a Registry) -> Option<&'a Name> {
+        let kept = self.private_records().iter().find(|private| private.consent.is_some())?;
+        registry.keeper_of(kept.record_type.as_ref()?)
+    }
+
+    /// Each book that its types move, with each of its holders. They do not tell whose balances change.
+    pub fn extracts<'a>(&'a self, registry: &'a Registry) -> BTreeSet<(&'a Name, &'a Name)> {
+        let types = self.effect.kind().record_types().into_iter().filter_map(|name| registry.record_types.get(name));
+        let books = types.flat_map(|found| found.moves()).map(|one| &one.book);
+        books.flat_map(|book| self.holders().unwrap_or_default().iter().map(move |holder| (book, holder))).collect()
+    }
+
+    /// A keeper must be able to tell whether it succeeds, so it has nothing that others can change meanwhile.
+    pub(super) fn permit_kept(&self, registry: &Registry) -> Result<(), Refusal> {
+        let Some(keeper) = self.keeper(registry) else { return Ok(()) };
+        let mut types = self.effect.kind().record_types().into_iter();
+        match types.all(|name| registry.keeper_of(name) == Some(keeper)) && self.effect.edits().is_none() {
+            true => Ok(()),
+            false => Err(PrivateRefused::from(EditRefusal::MixedKeepers(keeper.clone())).into()),
+        }
+    }
+
+    pub(super) fn permit_decision(&self, registry: &Registry) -> Result<(), Refusal> {
+        let is_peer = registry.active_node(&self.author).is_some_and(|node| node.roles.contains(&NodeRole::Peer));
+        let keeps = registry.books.values().any(|book| book.keeper.as_ref() == Some(&self.author.organisation));
+        match registry.rules >= Book::SINCE && is_peer && keeps {
+            true => Ok(()),
+            false => Err(malformed("only a peer of a book's keeper can decide")),
+        }
+    }
+
+    /// Checks a decision against the transactions that it names. So a keeper changes the root of an organisation's
+    /// balances only with a transaction that a peer of that organisation has signed.
+    pub fn check_decided(&self, decided: &[&Self], registry: &Registry) -> Result<(), Refusal> {
+        let Some(Decision { transactions, refused, extracts, .. }) = self.decision() else { return Ok(()) };
+        let refused = BTreeSet::from_iter(refused);
+        let accepted = decided.iter().filter(|one| !refused.contains(&one.id));
+        let expected = BTreeSet::from_iter(accepted.flat_map(|one| one.extracts(registry)));
+        if !decided.iter().map(|one| &one.id).eq(transactions) {
+            Err(malformed("the transactions that a decision names must follow it, in its order"))
+        } else if decided.iter().any(|one| one.keeper(registry) != Some(&self.author.organisation)) {
+            Err(malformed("it decides a transaction of which its author is not the keeper"))
+        } else if !extracts.iter().map(|one| (&one.book, &one.organisation)).eq(expected) {
+            Err(malformed("its extracts are not those of the transactions that it accepts"))
+        } else {
+            Ok(())
+        }
+    }
+
+    /// The refusal of a decision that does not follow the latest state. A rule of blocks.
+    pub fn stale(&self, reader: &(impl StateReader + ?Sized)) -> Result<Option<Refusal>, StateError> {
+        let Some(decision) = self.decision() else { return Ok(None) };
+        let last = KeeperEntry::read(reader, &self.author.organisation)?.last;
+        Ok((decision.follows != last).then(|| malformed("the decision does not follow the last one of its keeper")))
+    }
+}
+
+/// Checks the order of a block's transactions. The error has a position.
+pub fn check_decisions(all: &[&Transaction], registry: &Registry) -> Result<(), (usize, Refusal)> {
+    let (mut at, mut keepers) = (0, BTreeSet::new());
+    while let Some((first, decision)) = all.get(at).and_then(|first| Some((first, first.decision()?))) {
+        let end = all.len().min(at + 1 + decision.transactions.len());
+        first.check_decided(&all[at + 1..end], registry).map_err(|refusal| (at, refusal))?;
+        if !keepers.insert(&first.author.organisation) {
+            return Err((at, malformed("a block has one decision of each keeper")));
+        }
+        at = end;
+    }
+    let stray = all[at..].iter().position(|one| one.decision().is_some() || one.needs_decision());
+    stray.map_or(Ok(()), |stray| Err((at + stray, malformed("decisions and their transactions must come first"))))
+}
+
+fn malformed(what: &str) -> Refusal {
+    Refusal::Malformed(what.into())
+}

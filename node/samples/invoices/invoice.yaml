@@ -34,7 +34,7 @@ amend:
   all: [{organisation_in: /supplier, role: submitter}, {organisation_in: /buyer, role: submitter}]
 fixed: [supplier, buyer]
 private:
-  holders: [/supplier, /buyer]
+  holders: [Registry, /supplier, /buyer]
 references: {order: order}
 indexes: [due, status]
 checks:
@@ -49,11 +49,20 @@ checks:
   - rule: oldSelf.status == 'issued' || self.lines == oldSelf.lines
     message: The lines of an approved invoice cannot change.
     field: lines
+moves:
+  - {book: claims, to: /supplier, amount: "1"}
 states:
   field: status
   first: [issued]
+  posted: [approved, paid]
   steps:
-    - {from: issued, to: approved, policy: {organisation_in: /buyer, role: submitter}}
+    - from: issued
+      to: approved
+      policy: {organisation_in: /buyer, role: submitter}
+      checks:
+        # A holder skips a check whose target it lacks. Here the buyer is the author, and must have the order.
+        - rule: self.currency == refs.order.currency
+          message: The currency must be that of the order.
     - from: approved
       to: paid
       policy: {organisation_in: /buyer, role: submitter}

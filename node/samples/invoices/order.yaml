@@ -1,4 +1,4 @@
-# The buyer places an order. Changing it needs both parties.
+# The buyer places an order, whose total limits the deliveries. Changing it needs both parties.
 schema:
   title: Order
   type: object
@@ -29,9 +29,11 @@ amend:
   all: [{organisation_in: /supplier, role: submitter}, {organisation_in: /buyer, role: submitter}]
 fixed: [supplier, buyer]
 private:
-  holders: [/supplier, /buyer]
+  holders: [Registry, /supplier, /buyer]
 checks:
   # The quotes keep YAML from reading the colon.
   - rule: "self.total == self.lines.map(l, round(l.quantity * l.price, self.currency == 'JPY' ? 0 : 2)).sum()"
     message: The total must be the sum of the lines.
     field: total
+moves:
+  - {book: ordered, to: /supplier, amount: /total}

@@ -13,5 +13,7 @@ run:
 shortfall: T-560
 suggest:
   - [registrar, the holdings, balance list shares]
+  - [harbour, what a firm sees, balance list shares]
   - [registrar, the break, proposals list --breaks]
   - [harbour, a statement, balance history cash --account Harbour --asset USD]
+  - [regulator, checking the depository, book check]

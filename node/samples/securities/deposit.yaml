@@ -9,5 +9,9 @@ schema:
   required: [number, account, amount]
   additionalProperties: false
 key: [number]
+fixed: [account]
+private:
+  holders: [Depository, Northwind, /account]
+  readers: [Regulator]
 moves:
   - {book: cash, asset: USD, to: /account, amount: /amount}

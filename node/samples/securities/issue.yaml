@@ -10,5 +10,9 @@ schema:
   required: [number, isin, account, quantity]
   additionalProperties: false
 key: [number]
+fixed: [account]
+private:
+  holders: [Depository, /account]
+  readers: [Regulator]
 moves:
   - {book: shares, asset: /isin, to: /account, amount: /quantity}

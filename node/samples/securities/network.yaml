@@ -1,18 +1,25 @@
-# A depository and seven firms. Two firms run a node, and the others use the depository's.
+# A depository, seven firms and a regulator. Each needs a node to hold its private records, and four of these validate.
 network: securities
-organisations: [Depository, Baltic, Fjord, Harbour, Larkspur, Meridian, Northwind, Quayside]
+organisations: [Depository, Baltic, Fjord, Harbour, Larkspur, Meridian, Northwind, Quayside, Regulator]
 nodes:
   - organisation: Depository
   - organisation: Harbour
   - organisation: Northwind
+  - organisation: Regulator
+  - {organisation: Baltic, roles: [peer]}
+  - {organisation: Fjord, roles: [peer]}
+  - {organisation: Larkspur, roles: [peer]}
+  - {organisation: Meridian, roles: [peer]}
+  - {organisation: Quayside, roles: [peer]}
 users:
   - {name: registrar, organisation: Depository, roles: &all [admin, userinvoker, nodeinvoker, policyinvoker, contractinvoker, submitter]}
-  - {name: baltic, organisation: Baltic, roles: *all, gateways: [node0]}
-  - {name: fjord, organisation: Fjord, roles: *all, gateways: [node0]}
+  - {name: baltic, organisation: Baltic, roles: *all}
+  - {name: fjord, organisation: Fjord, roles: *all}
   - {name: harbour, organisation: Harbour, roles: *all}
-  - {name: larkspur, organisation: Larkspur, roles: *all, gateways: [node0]}
-  - {name: meridian, organisation: Meridian, roles: *all, gateways: [node0]}
+  - {name: larkspur, organisation: Larkspur, roles: *all}
+  - {name: meridian, organisation: Meridian, roles: *all}
   - {name: northwind, organisation: Northwind, roles: *all}
-  - {name: quayside, organisation: Quayside, roles: *all, gateways: [node0]}
+  - {name: quayside, organisation: Quayside, roles: *all}
+  - {name: regulator, organisation: Regulator, roles: *all}
 books: {shares: shares.yaml, cash: cash.yaml}
 record_types: {issue: issue.yaml, deposit: deposit.yaml, trade: trade.yaml}

@@ -14,8 +14,12 @@ schema:
     status: {title: Status, type: string, enum: [reported, matched, settled]}
   required: [reference, date, isin, seller, buyer, quantity, price, total]
   additionalProperties: false
-key: [reference]
+# With the parties in the key, nobody can take a reference that others are going to use.
+key: [reference, seller, buyer]
 common: true
+private:
+  holders: [Depository, /seller, /buyer]
+  readers: [Regulator]
 indexes: [date, status]
 checks:
   - rule: self.total == round(self.quantity * self.price, 2)

@@ -23,9 +23,9 @@ use crate::{failure::Failure, say};
 pub enum Example {
     /// A farm, a mill, a bakery and a shop, with lots and shipments
     Food,
-    /// A supplier, a buyer and two banks, with private orders and invoices
+    /// A supplier, a buyer, two banks and a registry, with private invoices that are financed only once
     Invoices,
-    /// A depository and seven firms, who match and settle the sample trades
+    /// A depository, a regulator and seven firms, who match and settle the sample trades in private
     Securities,
     /// The food chain with balances: nobody ships, mills or delivers more than they have
     MassBalance,
@@ -64,7 +64,8 @@ impl Example {
                 "farm-lots.csv", "farm-lots-week-2.csv", "farm-shipments.csv", "mill-lots.csv", "mill-shipments.csv",
                 "bakery-lots.csv", "bakery-shipments.csv"),
             Self::Invoices => folder!("invoices": "network.yaml", "order.yaml", "invoice.yaml", "en16931.yaml",
-                "orders.csv", "invoices.csv", "approvals.csv", "payments.csv", "wrong-total.csv"),
+                "ordered.yaml", "claims.yaml", "delivery.yaml", "financing.yaml", "orders.csv", "deliveries.csv",
+                "invoices.csv", "approvals.csv", "payments.csv", "offers.csv", "wrong-total.csv"),
             Self::Securities => folder!("securities": "network.yaml", "shares.yaml", "cash.yaml", "issue.yaml",
                 "deposit.yaml", "trade.yaml", "issues.csv", "deposits.csv", "top-up.csv", "baltic.csv", "fjord.csv",
                 "harbour.csv", "larkspur.csv", "meridian.csv", "northwind.csv", "quayside.csv"),

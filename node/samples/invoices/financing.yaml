@@ -1,0 +1,31 @@
+# The supplier offers an invoice to a bank. By accepting, the bank takes the invoice's one claim, so no other bank can.
+schema:
+  title: Financing
+  type: object
+  properties:
+    number: {title: Number, type: string}
+    supplier: {title: Supplier, type: string, minLength: 1}
+    bank: {title: Bank, type: string, minLength: 1}
+    invoice: {title: Invoice, type: string}
+    advance: {title: Advance, type: number, exclusiveMinimum: 0}
+    status: {title: Status, type: string, enum: [offered, accepted]}
+  required: [number, supplier, bank, invoice, advance, status]
+  additionalProperties: false
+key: [number]
+policy: {organisation_in: /supplier, role: submitter}
+fixed: [supplier, bank, invoice, advance]
+private:
+  holders: [Registry, /supplier, /bank]
+references: {invoice: invoice}
+checks:
+  # The bank does not hold the invoice, and relies on the registry for this.
+  - rule: refs.invoice.status == 'approved' && self.advance <= refs.invoice.total
+    message: The invoice must be approved and unpaid, and cover the advance.
+moves:
+  - {book: claims, asset: /invoice, from: /supplier, to: /bank, amount: "1"}
+states:
+  field: status
+  first: [offered]
+  posted: [accepted]
+  steps:
+    - {from: offered, to: accepted, policy: {organisation_in: /bank, role: submitter}}

@@ -9,7 +9,7 @@ use minidlt_core::types::Name;
 use minidlt_rules::{
     keyed::FieldChange,
     private::PrivateRecord,
-    registry::{KeyRules, Policy},
+    registry::{KeyRules, Policy, organisation_of},
     rows::PrivateFields,
     transaction::Operation,
 };
@@ -92,6 +92,7 @@ pub fn outsiders(rules: &KeyRules, changes: &[FieldChange], holders: &[Name]) ->
     let after: Value = changes.iter().map(|change| (&change.field, json!(change.to))).collect();
     let pointers = rules.policies().flat_map(Policy::pointers).chain(rules.private.iter().flat_map(|it| it.pointers()));
     let changed = pointers.filter(|pointer| before.pointer(pointer) != after.pointer(pointer));
-    let named = changed.filter_map(|pointer| after.pointer(pointer)?.as_str()?.parse::<Name>().ok());
+    let party = |text: &str| if rules.moves.is_empty() { text.parse().ok() } else { organisation_of(text) };
+    let named = changed.filter_map(|pointer| party(after.pointer(pointer)?.as_str()?));
     named.filter(|name| !holders.is_empty() && !holders.contains(name)).collect()
 }

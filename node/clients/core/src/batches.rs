@@ -7,7 +7,7 @@ use minidlt_core::{codec, limits::MAX_BULK_TRANSACTION_BYTES};
 use minidlt_rules::keyed::Edit;
 
 use crate::{
-    error::{Error, Result},
+    error::{Error, REFUSED_BY_KEEPER, Result},
     order::groups,
     sheet::Change,
 };
@@ -18,6 +18,8 @@ pub const CONTENT_BYTES: usize = MAX_BULK_TRANSACTION_BYTES / 4 * 3;
 const EDIT_BYTES: usize = 64;
 /// Room for the root, the seed and the author of a private record.
 const PRIVATE_BYTES: usize = 160;
+/// Limit: how often the parts of one transaction are halved because its keeper refuses them. Each takes a block.
+const REFUSED_HALVINGS: usize = 64;
 
 pub fn bytes(edit: &Edit) -> usize {
     EDIT_BYTES + edit.before.iter().chain(&edit.content).map(|content| content.as_bytes().len()).sum::<usize>()
@@ -83,7 +85,8 @@ pub fn cut(batches: &[Vec<Change>], most: usize) -> Vec<&[Change]> {
 }
 
 /// Sends transactions while it `continues`, and reports each outcome. Those under way are always awaited. Only a node
-/// knows what records cost to check, so a transaction that it finds too large is halved.
+/// knows what records cost to check, so a transaction that it finds too large is halved. So is one that its keeper
+/// refuses, which does not tell the row.
 pub async fn send_all<T, E>(
     parts: Vec<&[Change]>,
     (at_once, may_halve): (usize, bool),
@@ -92,10 +95,13 @@ pub async fn send_all<T, E>(
     report: impl Fn(&[Change], Result<T, E>),
 ) {
     let send_part = async |part: &[Change]| {
-        let mut open = vec![part];
+        let (mut open, mut refusals) = (vec![part], 0);
         while let Some(part) = open.pop().filter(|_| continues()) {
             let outcome = send(part).await;
-            let must_halve = may_halve && outcome.as_ref().is_err_and(Error::is_oversized);
+            let is_refused = outcome.as_ref().is_err_and(|error| error.is(REFUSED_BY_KEEPER));
+            refusals += usize::from(is_refused && part.len() > 1);
+            let is_oversized = outcome.as_ref().is_err_and(Error::is_oversized);
+            let must_halve = may_halve && (is_oversized || (is_refused && refusals <= REFUSED_HALVINGS));
             let cuts = (1..part.len()).filter(|at| must_halve && !part[at - 1].is_tied);
             match cuts.min_by_key(|at| at.abs_diff(part.len() / 2)) {
                 Some(middle) => open.extend([&part[middle..], &part[..middle]]),

@@ -73,7 +73,8 @@ impl HeldEdit {
             }
         }
         if replaced(&verdict) == Some(edit.replaces.unwrap_or(0)) {
-            let private = fields_of::<H::Error>(&verdict, &holders, private)?;
+            let mut private = fields_of::<H::Error>(&verdict, &holders, private)?;
+            private.consent = private.consent.map(|found| edit.consent.as_ref().map_or(found, |it| it.after.clone()));
             return Ok(Change { private, ..Change::new(0, edit, verdict) });
         }
         Err(verdict.refusal.map(Error::Refused).unwrap_or_else(|| match verdict.status {
@@ -113,9 +114,10 @@ pub async fn prepare<H: Host, T>(
     }
     check_holders::<H::Error>(&changes)?;
     let mut funding = Funding::default();
-    changes.iter().for_each(|change| funding.add(change.row, &change.name, &change.funds));
+    changes.iter().for_each(|change| funding.add(change.row, &change.name, &change.funds, &[]));
     // What an edit with its own consent pays is not known.
-    if let Some(short) = funding.cover(|_, _| ()).pop().filter(|_| edits.iter().all(|one| one.edit.consent.is_none())) {
+    if let Some(short) = funding.cover().shortfalls.pop().filter(|_| edits.iter().all(|one| one.edit.consent.is_none()))
+    {
         let mut refusal = short.reason.into_objection();
         refusal.detail = format!("{}: {}", short.name.unwrap_or_default(), refusal.detail);
         return Err(Error::Refused(refusal));

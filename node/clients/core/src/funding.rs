@@ -5,7 +5,7 @@ use std::{
     mem, slice,
 };
 
-use minidlt_core::decimal::Decimal;
+use minidlt_core::{decimal::Decimal, types::Name};
 use minidlt_rules::{
     books::{BalanceId, Funds},
     detail::ErrorDetail,
@@ -25,6 +25,19 @@ pub(crate) struct Funding {
     open: BTreeMap<usize, Option<String>>,
     /// What each row adds to accounts.
     changes: BTreeMap<usize, Vec<(usize, Decimal)>>,
+    /// The rows of each set of holders. Only these can share a transaction.
+    sets: BTreeMap<Vec<Name>, Vec<usize>>,
+    covered: Covered,
+}
+
+#[derive(Default)]
+pub(crate) struct Covered {
+    pub shortfalls: Vec<RowError>,
+    /// Each row with one that it must not precede.
+    pub links: Vec<(usize, usize)>,
+    /// The rows that must share a transaction, each with its wave. Only earlier waves fund it, so all transactions of
+    /// one wave can be sent at once.
+    pub groups: Vec<(Vec<usize>, usize)>,
 }
 
 struct Account {
@@ -35,6 +48,25 @@ struct Account {
     last_row: Option<usize>,
     /// The rows that wait for a credit.
     blocked: Vec<usize>,
+    /// What is left to spend in `wave`, which is the earliest for its next debit.
+    usable: Decimal,
+    wave: usize,
+    /// The rest of what is available, by the first wave that can spend it.
+    later: BTreeMap<usize, Decimal>,
+}
+
+impl Account {
+    /// Returns the first wave in which the debit is covered.
+    fn spend(&mut self, change: Decimal) -> usize {
+        add(&mut self.usable, change);
+        while self.usable < Decimal::ZERO
+            && let Some((wave, credit)) = self.later.pop_first()
+        {
+            add(&mut self.usable, credit);
+            self.wave = self.wave.max(wave);
+        }
+        self.wave
+    }
 }
 
 /// A sum that overflows is left for the ledger to refuse.
@@ -43,7 +75,11 @@ fn add(sum: &mut Decimal, amount: Decimal) {
 }
 
 impl Funding {
-    pub fn add(&mut self, row: usize, name: &Option<String>, funds: &[Funds]) {
+    /// `funds` lack the accounts of a private book that the node does not have. Those are left to the keeper.
+    pub fn add(&mut self, row: usize, name: &Option<String>, funds: &[Funds], holders: &[Name]) {
+        if !funds.is_empty() {
+            self.sets.entry(holders.to_vec()).or_default().push(row);
+        }
         for funds @ &Funds { available, change, .. } in funds {
             let at = *self.numbers.entry(funds.id()).or_insert(self.accounts.len());
             if at == self.accounts.len() {
@@ -53,6 +89,9 @@ impl Funding {
                     lowest: available,
                     last_row: None,
                     blocked: vec![],
+                    usable: available,
+                    wave: 0,
+                    later: BTreeMap::new(),
                 });
             }
             add(&mut self.accounts[at].lowest, change.min(Decimal::ZERO));
@@ -61,28 +100,32 @@ impl Funding {
         }
     }
 
-    /// Returns the shortfalls; earlier rows have priority. `link` gets a row and one that it must not precede.
-    pub fn cover(mut self, mut link: impl FnMut(usize, usize)) -> Vec<RowError> {
+    /// Earlier rows have priority.
+    pub fn cover(mut self) -> Covered {
+        let mut sets = Vec::from_iter(mem::take(&mut self.sets).into_values());
+        sets.iter_mut().for_each(|rows| rows.sort_unstable());
         let mut due = BTreeSet::from_iter(self.open.keys().copied());
         loop {
             while let Some(row) = due.pop_first() {
                 match self.lack(row) {
                     _ if !self.open.contains_key(&row) => {}
                     Some((at, _)) => self.accounts[at].blocked.push(row),
-                    None => due.extend(self.take(slice::from_ref(&row), &mut link)),
+                    None => due.extend(self.take(slice::from_ref(&row))),
                 }
             }
-            let (all, mut is_done) = (Vec::from_iter(self.open.keys().copied()), true);
+            sets.iter_mut().for_each(|rows| rows.retain(|row| self.open.contains_key(row)));
+            sets.retain(|rows| !rows.is_empty());
+            let (cycles, mut is_done) = (Vec::from_iter(sets.iter().flat_map(|rows| self.cycles(rows))), true);
             // Cycles come first: a row outside of one could claim the amount that it passes around.
-            for cycle in self.cycles(&all).iter().flat_map(|cycle| cycle.chunks(COMPARED_ROWS)) {
+            for cycle in cycles.iter().flat_map(|cycle| cycle.chunks(COMPARED_ROWS)) {
                 let group = self.netted(cycle);
                 is_done &= group.is_empty();
-                due.extend(self.take(&group, &mut link));
+                due.extend(self.take(&group));
             }
             if is_done {
-                let mut netted = all.chunks(COMPARED_ROWS).map(|rows| self.netted(rows));
+                let mut netted = sets.iter().flat_map(|rows| rows.chunks(COMPARED_ROWS)).map(|rows| self.netted(rows));
                 let Some(group) = netted.find(|group| !group.is_empty()) else { break };
-                due.extend(self.take(&group, &mut link));
+                due.extend(self.take(&group));
             }
         }
         let shortfall = |(&row, name): (&usize, &Option<String>)| {
@@ -92,7 +135,7 @@ impl Funding {
             let refusal = Objection { kind: refusal.kind().into(), detail: refusal.to_string(), errors };
             Some(RowError { row, name: name.clone(), changes: vec![], reason: Reason::Refused(refusal) })
         };
-        self.open.iter().filter_map(shortfall).collect()
+        Covered { shortfalls: self.open.iter().filter_map(shortfall).collect(), ..self.covered }
     }
 
     fn lack(&self, row: usize) -> Option<(usize, Decimal)> {
@@ -100,24 +143,29 @@ impl Funding {
     }
 
     /// Applies the rows of one transaction, and returns those that they may fund.
-    fn take(&mut self, group: &[usize], link: &mut impl FnMut(usize, usize)) -> Vec<usize> {
-        let mut funded = Vec::new();
+    fn take(&mut self, group: &[usize]) -> Vec<usize> {
+        let (mut funded, mut sums) = (Vec::new(), BTreeMap::new());
         for (&row, &next) in group.iter().zip(group.iter().cycle().skip(1)) {
             self.open.remove(&row);
             if row != next {
-                link(row, next);
+                self.covered.links.push((row, next));
             }
             for &(at, change) in &self.changes[&row] {
                 let account = &mut self.accounts[at];
                 add(&mut account.available, change);
+                add(sums.entry(at).or_default(), change);
                 if let Some(last) = account.last_row.replace(row).filter(|_| account.lowest < Decimal::ZERO) {
-                    link(row, last);
+                    self.covered.links.push((row, last));
                 }
                 if change > Decimal::ZERO {
                     funded.append(&mut account.blocked);
                 }
             }
         }
+        let (debits, credits): (Vec<_>, _) = sums.into_iter().partition(|(_, sum)| *sum < Decimal::ZERO);
+        let wave = debits.into_iter().map(|(at, sum)| self.accounts[at].spend(sum)).max().unwrap_or(0);
+        credits.into_iter().for_each(|(at, sum)| add(self.accounts[at].later.entry(wave + 1).or_default(), sum));
+        self.covered.groups.push((group.to_vec(), wave));
         funded
     }
 

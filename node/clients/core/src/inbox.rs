@@ -26,7 +26,7 @@ use crate::{
     differences::fingerprint,
     error::{Error, Result},
     host::{Host, KeyedTypes},
-    private::{attachments, content_of},
+    private::{attachments, content_of, edits_of},
     proposals::{UNDER_WAY, items, list, private_rows},
     sheet::{Change, Sheet, takes_step},
 };
@@ -93,12 +93,13 @@ impl<'a> Inbox<'a> {
         };
         let known = Definitions { types, of: of.clone(), formats: Formats::of(&found["value"]["schema"]) };
         let is_match = |edit: &Edit| types.get(&edit.record_type).is_some_and(|it| takes_step(matching_of(it, edit)));
-        let read = |draft: Draft, asks_you| {
+        let read = |draft: Draft, edits: Vec<Option<Edit>>, asks_you| {
+            let forms = forms(&draft, &edits, &known);
             // By their positions, until the rows are known.
-            let matches = draft.body.operation.edits().iter().cloned().enumerate().filter(|(_, edit)| is_match(edit));
-            (Offer { proposal: draft.id, rows: vec![], asks_you, matches: matches.collect() }, forms(&draft, &known))
+            let matches = edits.into_iter().enumerate().filter_map(|(at, edit)| Some((at, edit.filter(is_match)?)));
+            (Offer { proposal: draft.id, rows: vec![], asks_you, matches: matches.collect() }, forms)
         };
-        let proposals = drafts(host, listed, read).await?;
+        let proposals = drafts((host, types), listed, read).await?;
         let rows = proposals.iter().flat_map(|(_, edits)| edits).flatten().map(|form| (*form, vec![])).collect();
         Ok(Self { known, own, proposals, rows })
     }
@@ -106,14 +107,13 @@ impl<'a> Inbox<'a> {
     /// Notes one of the user's changes, and returns whether any proposal has it. With `only_matches`, the proposed edit
     /// must take a match step: an old file must not sign an amendment that restores its terms.
     pub fn add(&mut self, Change { row, edit, private, matching, .. }: &Change, only_matches: bool) -> bool {
-        let is_public = private.holders.is_empty();
-        let mut forms = Vec::from_iter(is_public.then(|| agreed(edit, json!(edit.content), &self.known)));
+        let record = (!private.holders.is_empty()).then(|| private.record(&edit.record_type, Hash::ZERO));
+        let files = attachments(private, &edit.documents);
+        let mut forms = vec![agreed(edit, json!(edit.content), (record.as_ref(), &files), &self.known)];
         if !only_matches || takes_step(*matching) {
-            forms.push(if is_public {
-                public(edit, self.own, &self.known)
-            } else {
-                let record = private.record(&edit.record_type, Hash::ZERO);
-                held(record, content_of(edit).as_ref(), &attachments(private, &edit.documents), &self.known)
+            forms.push(match record {
+                None => public(edit, self.own, &self.known),
+                Some(record) => held(record, content_of(edit).as_ref(), &files, &self.known),
             });
         }
         forms.iter().filter_map(|form| self.rows.get_mut(form).map(|rows| rows.push(*row))).count() > 0
@@ -193,15 +193,18 @@ pub async fn sign_crossed<H: Host>(
 }
 
 /// Those of each edit of a proposal. Empty if it does anything that rows cannot.
-fn forms(draft: &Draft, known @ Definitions { types, .. }: &Definitions<'_>) -> Vec<Forms> {
+fn forms(draft: &Draft, edits: &[Option<Edit>], known @ Definitions { types, .. }: &Definitions<'_>) -> Vec<Forms> {
     let (operation, author) = (&draft.body.operation, &draft.body.author.organisation);
-    let of_edit = |edit: &Edit| {
+    let of_match = |edit: &Edit, kept: (Option<&PrivateRecord>, &[Attachment])| {
         let as_row =
             |rules: &KeyRules, steps| matching_row(rules, Some(&json!(edit.before)), json!(edit.content), steps);
         let rules = types.get(&edit.record_type).filter(|rules| matching_of(rules, edit).is_some());
         // The fields of other steps are not compared, so a break must leave them as they are.
         let row = rules.filter(|rules| as_row(rules, true) == json!(edit.content)).map(|rules| as_row(rules, false));
-        row.map(|row| agreed(edit, row, known)).into_iter().chain([public(edit, author, known)]).collect::<Forms>()
+        row.map(|row| agreed(edit, row, kept, known))
+    };
+    let of_edit = |edit: &Edit| {
+        Forms::from_iter(of_match(edit, (None, &edit.documents)).into_iter().chain([public(edit, author, known)]))
     };
     match operation {
         Operation::Record { record_type: Some(name), contents, documents } if documents.is_empty() => {
@@ -211,8 +214,10 @@ fn forms(draft: &Draft, known @ Definitions { types, .. }: &Definitions<'_>) -> 
         _ if operation.private_records().len() != draft.contents().len() => vec![],
         _ => {
             let private = operation.private_records().iter().zip(draft.contents());
-            let private =
-                private.map(|(record, it)| vec![held(record.clone(), Some(&it.record), &it.attachments, known)]);
+            let private = private.zip(&edits[operation.edits().len()..]).map(|((record, it), edit)| {
+                let matched = edit.as_ref().and_then(|edit| of_match(edit, (Some(record), &it.attachments)));
+                matched.into_iter().chain([held(record.clone(), Some(&it.record), &it.attachments, known)]).collect()
+            });
             operation.edits().iter().map(of_edit).chain(private).collect()
         }
     }
@@ -225,10 +230,16 @@ fn public(edit: &Edit, author: &Name, known @ Definitions { types, .. }: &Defini
 }
 
 /// A corrected row takes no match step, and yet equals the break that has its terms.
-fn agreed(edit: &Edit, row: Value, known: &Definitions<'_>) -> [u8; 32] {
+fn agreed(
+    edit: &Edit,
+    row: Value,
+    (private, files): (Option<&PrivateRecord>, &[Attachment]),
+    known: &Definitions<'_>,
+) -> [u8; 32] {
     let row = known.normal(&edit.record_type, row);
     let terms = edit.consent.as_ref().map(|consent| consent.after.terms);
-    fingerprint(&json!([edit.record_type, edit.replaces, edit.before, edit.documents, terms, row]))
+    let private = private.map(|record| held(PrivateRecord { consent: None, ..record.clone() }, None, &[], known));
+    fingerprint(&json!([edit.record_type, edit.replaces, edit.before, files, terms, row, private]))
 }
 
 /// The holders check `needs` and `deadline`, which depend on the author and the time.
@@ -244,14 +255,25 @@ async fn waiting<H: Host>(host: &H, of: &Name, is_wanted: impl Fn(&Value) -> boo
     list(host, "/v1/proposals", |one| is_wanted(one) && may_have(&one["operation"])).await
 }
 
-/// Reads the signed bytes of listed proposals. `read` also gets whether the user is asked.
-async fn drafts<H: Host, T>(host: &H, listed: Vec<Value>, read: impl Fn(Draft, bool) -> T) -> Result<Vec<T>, H::Error> {
+/// Reads the signed bytes of listed proposals. `read` also gets the edits, and whether the user is asked. The private
+/// edits come last, and are `None` unless they may take a match step.
+async fn drafts<H: Host, T>(
+    (host, types): (&H, &KeyedTypes),
+    listed: Vec<Value>,
+    read: impl Fn(Draft, Vec<Option<Edit>>, bool) -> T,
+) -> Result<Vec<T>, H::Error> {
+    let mut matching = types.clone();
+    matching.retain(|_, rules| rules.match_steps().next().is_some());
     let fetch = async |listed: Value| -> Result<Option<T>, H::Error> {
         let id = Hash::deserialize(&listed["id"]).map_err(|_| Error::Node("a proposal without an id"))?;
-        match host.get(&format!("/v1/proposals/{id}")).await {
-            Err(error) if error.is("not-found") => Ok(None),
-            whole => Ok(draft_of(&whole?).filter(|it| it.id == id).map(|it| read(it, listed["asks_you"] == true))),
-        }
+        let whole = match host.get(&format!("/v1/proposals/{id}")).await {
+            Err(error) if error.is("not-found") => return Ok(None),
+            whole => whole?,
+        };
+        let Some(draft) = draft_of(&whole).filter(|it| it.id == id) else { return Ok(None) };
+        let private = edits_of((host, &matching), &draft.body.operation, draft.contents()).await?;
+        let edits = draft.body.operation.edits().iter().cloned().map(Some).chain(private).collect();
+        Ok(Some(read(draft, edits, listed["asks_you"] == true)))
     };
     let all: Vec<_> = stream::iter(listed).map(&fetch).buffered(UNDER_WAY).try_collect().await?;
     Ok(all.into_iter().flatten().collect())
@@ -277,16 +299,17 @@ pub struct Break {
 }
 
 pub async fn breaks<H: Host>(host: &H, of: &Name, rules: &KeyRules) -> Result<Vec<Break>, H::Error> {
-    let read = |Draft { id: proposal, body, .. }: Draft, asks_you| {
+    let read = |Draft { id: proposal, body, .. }: Draft, edits: Vec<Option<Edit>>, asks_you| {
         let describe = |edit: &Edit| {
             matching_of(rules, edit).filter(|kind| *kind == Matching::Break && edit.record_type == *of)?;
             let (name, before) = (edit.id(rules, &body.author.organisation).ok()?.name(), json!(edit.before));
             let changes = changes(&before, &matching_row(rules, Some(&before), json!(edit.content), false));
             Some(Break { proposal, name, author: body.author.clone(), asks_you, changes })
         };
-        Vec::from_iter(body.operation.edits().iter().filter_map(describe))
+        Vec::from_iter(edits.iter().flatten().filter_map(describe))
     };
-    Ok(drafts(host, waiting(host, of, |_| true).await?, read).await?.concat())
+    let types = [(of.clone(), rules.clone())].into();
+    Ok(drafts((host, &types), waiting(host, of, |_| true).await?, read).await?.concat())
 }
 
 /// The user's earlier breaks that these changes correct. Until they are withdrawn, the other party can sign them.
@@ -299,14 +322,14 @@ pub async fn outdated_breaks<H: Host>(
     let reports = changes.iter().filter(|change| takes_step(change.matching));
     let reports = BTreeMap::from_iter(reports.map(|change| (record(&change.edit), &change.edit)));
     let Some(first) = reports.values().next() else { return Ok(vec![]) };
-    let read = |Draft { id: proposal, body, .. }: Draft, _: bool| {
-        let [edit] = body.operation.edits() else { return None };
+    let read = |Draft { id: proposal, body, .. }: Draft, edits: Vec<Option<Edit>>, _: bool| {
+        let [Some(edit)] = &edits[..] else { return None };
         matching_of(types.get(&edit.record_type)?, edit)?;
         let is_outdated = body.author == *user && content(reports.get(&record(edit))?) != content(edit);
         is_outdated.then(|| Withdrawal { proposal, user: user.clone(), replaced: false })
     };
     let listed = waiting(host, &first.record_type, |one| one["author"] == json!(user)).await?;
-    Ok(drafts(host, listed, read).await?.into_iter().flatten().collect())
+    Ok(drafts((host, types), listed, read).await?.into_iter().flatten().collect())
 }
 
 /// A condition for each state in which records wait for a match.

@@ -22,7 +22,7 @@ use minidlt_rules::{
 
 use crate::{
     batches::{by_parties, cut, send_all, waits_for},
-    error::{Error, Reason, Result},
+    error::{Error, REFUSED_BY_KEEPER, Reason, Result},
     host::Host,
     inbox::Offer,
     order::groups,
@@ -60,12 +60,13 @@ pub struct Load<'a, H: Host> {
     pub verdicts: RefCell<Vec<ComparedRow>>,
 }
 
-/// Rows that were set aside, because a holder did not take one of them.
+/// Rows that were set aside, because a holder did not take one of them, or their keeper refused them.
 pub struct Unsent<E> {
     pub holders: Vec<Name>,
     /// With those that depend on them. Never empty.
     pub rows: BTreeSet<usize>,
     pub cause: E,
+    pub is_refused: bool,
 }
 
 /// Which rows are committed, and how.
@@ -132,14 +133,20 @@ impl<'a, H: Host> Load<'a, H> {
         let theirs: BTreeSet<_> = theirs.collect();
         match error {
             Error::Host { kind, cause } if kind == "private-not-held" && may_have_others && !theirs.is_empty() => {
-                let mut rows = self.with_dependents(theirs);
-                rows.retain(|row| self.is_due(*row));
-                let unsent = (!rows.is_empty()).then(|| Unsent { holders: holders.to_vec(), rows, cause });
-                self.unsent.borrow_mut().extend(unsent);
+                self.leave_out(Unsent { holders: holders.to_vec(), rows: theirs, cause, is_refused: false });
                 Ok(())
             }
             error => Err(error),
         }
+    }
+
+    /// Returns whether other rows depend on them.
+    fn leave_out(&self, unsent: Unsent<H::Error>) -> bool {
+        let mut rows = self.with_dependents(unsent.rows.clone());
+        rows.retain(|row| self.is_due(*row));
+        let has_dependents = !rows.is_subset(&unsent.rows);
+        self.unsent.borrow_mut().extend((!rows.is_empty()).then(|| Unsent { rows, ..unsent }));
+        has_dependents
     }
 
     fn is_due(&self, row: usize) -> bool {
@@ -159,6 +166,11 @@ impl<'a, H: Host> Load<'a, H> {
     /// Groups of rows in the order of sending, unless that is the file's.
     fn order(&self) -> Option<Vec<Vec<usize>>> {
         let plan = self.plan.borrow();
+        if !plan.waves.is_empty() {
+            let (holders, mut groups) = (plan.holders(), groups(&plan.links));
+            groups.sort_by_key(|group| (plan.waves[group[0]], holders[group[0]]));
+            return Some(groups);
+        }
         if plan.links.is_empty() && plan.audiences.0.len() > 1 {
             // Batches are full only if the rows of a page have the same holders.
             let (holders, mut rows) = (plan.holders(), Vec::from_iter(0..plan.open.len()));
@@ -273,8 +285,9 @@ impl<'a, H: Host> Load<'a, H> {
         if before_proposals && !self.has_prerequisites() {
             return Ok(());
         }
-        let in_order = in_order || !self.plan.borrow().links.is_empty();
-        let at_once = if in_order || self.plan.borrow().audiences.0.is_empty() { 1 } else { H::PRIVATE_AT_ONCE };
+        let (waves, has_links) = (self.plan.borrow().waves.clone(), !self.plan.borrow().links.is_empty());
+        let is_serial = in_order || (has_links && waves.is_empty()) || self.plan.borrow().audiences.0.is_empty();
+        let (in_order, at_once) = (in_order || has_links, if is_serial { 1 } else { H::PRIVATE_AT_ONCE });
         let blocked =
             if before_proposals { self.with_dependents(self.waiting.borrow().clone()) } else { BTreeSet::new() };
         let (report, failure) = (RefCell::new(report), RefCell::new(None::<Error<H::Error>>));
@@ -295,6 +308,11 @@ impl<'a, H: Host> Load<'a, H> {
                 }
                 (*report.borrow_mut())(part, committed);
             }
+            Err(Error::Host { kind, cause }) if kind == REFUSED_BY_KEEPER => {
+                let (holders, rows) = (part[0].private.holders.clone(), part.iter().map(|change| change.row).collect());
+                must_restart
+                    .set(self.leave_out(Unsent { holders, rows, cause, is_refused: true }) || must_restart.get());
+            }
             Err(error) => match self.set_aside(&part[0].private.holders, error) {
                 Ok(()) => must_restart.set(true),
                 Err(error) => drop(fail(error)),
@@ -305,8 +323,12 @@ impl<'a, H: Host> Load<'a, H> {
                 let breaks = changes.extract_if(.., |change| waits_for_party(change.matching, &change.waits_for));
                 self.breaks.borrow_mut().extend(breaks.inspect(|change| self.take_out(change)));
                 changes.retain(|change| !blocked.contains(&change.row));
-                let (batches, most) = (by_parties(changes), self.sheet.rows_per_transaction(most));
-                send_all(cut(&batches, most), (at_once, true), &continues, &commit, &settle).await;
+                let mut by_wave = BTreeMap::<_, Vec<_>>::new();
+                changes.into_iter().for_each(|one| by_wave.entry(waves.get(one.row)).or_default().push(one));
+                for changes in by_wave.into_values() {
+                    let (batches, most) = (by_parties(changes), self.sheet.rows_per_transaction(most));
+                    send_all(cut(&batches, most), (at_once, true), &continues, &commit, &settle).await;
+                }
             }
             Err(error) => drop(fail(error)),
         };

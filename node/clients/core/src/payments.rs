@@ -5,12 +5,13 @@ use std::collections::BTreeMap;
 use minidlt_core::{decimal::Decimal, types::Name};
 use minidlt_rules::{
     books::{Moves, Transfer},
+    draft::Draft,
     keyed::{Edit, EditRefusal},
     registry::{KeyRules, Phase, organisation_of},
 };
 use serde::Serialize;
 
-use crate::host::KeyedTypes;
+use crate::{host::KeyedTypes, private::creation};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Payment {
@@ -60,6 +61,26 @@ pub fn payments<'a>(
         Payment { kind, book, account, asset, amount, upon, text }
     });
     Ok(all.collect())
+}
+
+/// Those of a transaction. `private` comes from [`crate::private::edits_of`], or is empty if no node was asked.
+pub fn payments_of(
+    draft: &Draft,
+    private: &[Option<Edit>],
+    organisation: &Name,
+    types: &KeyedTypes,
+) -> Result<Vec<Payment>, String> {
+    let (operation, mut moving) = (&draft.body.operation, Vec::new());
+    for (at, record) in operation.private_records().iter().enumerate().filter(|(_, it)| it.consent.is_some()) {
+        let edit = private.get(at).cloned().flatten().or_else(|| creation(record, draft.contents().get(at)?));
+        moving.push(edit.ok_or("no node of your organisation provided the private revision that it replaces")?);
+    }
+    let edits = operation.edits().iter().chain(&moving);
+    let is_known = |edit: &Edit| types.get(&edit.record_type).is_some_and(|rules| !rules.moves.is_empty());
+    if let Some(edit) = edits.clone().find(|edit| edit.consent.is_some() && !is_known(edit)) {
+        return Err(format!("no node provided type {}", edit.record_type));
+    }
+    payments(edits, &draft.body.author.organisation, organisation, types).map_err(|error| error.to_string())
 }
 
 /// A posted state that steps can reach after an edit.

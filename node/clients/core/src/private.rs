@@ -1,6 +1,6 @@
 //! Private keyed records. A node of the user's own organisation provides their tags, and says who must sign.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use minidlt_core::{
     content::Content,
@@ -8,9 +8,9 @@ use minidlt_core::{
     types::{Hash, Identity, Name, Timestamp},
 };
 use minidlt_rules::{
-    keyed::Edit,
+    keyed::{Edit, EditConsent},
     private::{PrivateEdit, PrivateRecord},
-    rows::{ComparedRow, PrivateFields, Rows},
+    rows::{ComparedRow, PrivateFields, Rows, SheetRow},
     transaction::Operation,
 };
 use serde_json::json;
@@ -19,8 +19,8 @@ use sha2::{Digest as _, Sha256};
 use crate::{
     audience::listed,
     error::{Error, Result},
-    host::Host,
-    sheet::Change,
+    host::{Host, KeyedTypes, compare_all},
+    sheet::{Change, replacement},
 };
 
 /// Limit: how often a node is asked whether it has the holders' secret, after that was submitted.
@@ -60,6 +60,12 @@ fn secret() -> Content {
 }
 
 pub(crate) fn check_holders<E>(changes: &[Change]) -> Result<(), E> {
+    let is_kept = |change: &&Change| change.private.consent.is_some();
+    if let Some((kept, other)) = changes.iter().find(is_kept).zip(changes.iter().find(|change| !is_kept(change))) {
+        let (kept, other) = (&kept.edit.record_type, &other.edit.record_type);
+        let detail = format!("type {kept} moves a private book, and type {other} does not; send them separately");
+        return Err(Error::refused("bad-move", detail));
+    }
     let mut all = changes.iter().filter(|change| change.is_private()).map(|change| &change.private.holders);
     let Some(first) = all.next() else { return Ok(()) };
     let Some(other) = all.find(|other| *other != first) else { return Ok(()) };
@@ -82,6 +88,49 @@ pub fn build<E>(changes: &[Change], author: &Identity, seed: &Hash) -> Result<(O
     }
     let edits = changes.iter().filter(|change| !change.is_private()).map(|change| change.edit.clone());
     Ok((Operation::revising(edits.collect(), records), contents))
+}
+
+/// Each private record of an operation as an edit, with the content that it replaces. `None` if it has no key or no
+/// content, or the node cannot compare it. The node gets the contents, so it must be the user's own.
+pub async fn edits_of<'a, H: Host>(
+    (host, types): (&H, &KeyedTypes),
+    operation: &Operation,
+    contents: impl IntoIterator<Item = &'a PrivateContent>,
+) -> Result<Vec<Option<Edit>>, H::Error> {
+    let records = operation.private_records();
+    let (mut edits, mut groups) = (vec![None; records.len()], BTreeMap::<_, Vec<_>>::new());
+    for (at, (private, content)) in records.iter().zip(contents).enumerate() {
+        edits[at] = creation(private, content);
+        let Some((name, keyed)) = private.record_type.as_ref().zip(private.keyed) else { continue };
+        let (Some(rules), revision @ Some(_)) = (types.get(name), keyed.replaces()) else { continue };
+        // The tag does not tell whose record it is, so each holder is tried.
+        let owners = if private.first_holders.is_empty() { &private.holders } else { &private.first_holders };
+        let owners = [None].into_iter().chain(owners.iter().filter(|_| !rules.common).cloned().map(Some));
+        let rows = owners.map(|owner| (at, SheetRow { content: content.record.clone(), revision, owner }));
+        let cancel = matches!(keyed, PrivateEdit::Cancel { .. });
+        groups.entry((name, private.holders_before(), cancel, rules.private.is_some())).or_default().extend(rows);
+    }
+    for ((name, holders, cancel, private), tried) in groups {
+        let rows = Vec::from_iter(tried.iter().map(|(_, row)| row.clone()));
+        let (skip_references, attach) = (private, private && !cancel);
+        let asked = Rows { rows, insist: true, cancel, holders, private, skip_references, attach, ..Rows::default() };
+        for (verdict, (at, row)) in compare_all(host, name, asked).await?.into_iter().zip(tried) {
+            let is_it = verdict.private.is_some_and(|fields| fields.keyed == records[at].keyed);
+            let Some(current) = verdict.current.filter(|_| is_it) else { continue };
+            let before = current.consent.as_deref().cloned();
+            let consent = records[at].consent.clone().map(|after| EditConsent { before, after }.into());
+            edits[at] =
+                Some(Edit { content: (!cancel).then_some(row.content), consent, ..replacement(&current, None) });
+        }
+    }
+    Ok(edits)
+}
+
+/// A private record as an edit, if it is a creation. That needs no node.
+pub fn creation(private: &PrivateRecord, content: &PrivateContent) -> Option<Edit> {
+    let name = private.record_type.clone().filter(|_| matches!(private.keyed, Some(PrivateEdit::Create { .. })))?;
+    let consent = private.consent.clone().map(|after| EditConsent { before: None, after }.into());
+    Some(Edit { consent, ..Edit::create(name, content.record.clone()) })
 }
 
 /// All members see a deadline, so a far one is signed only if the transaction may wait for people. That is not known of

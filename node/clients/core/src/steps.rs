@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use minidlt_core::{content::Content, types::Name};
-use minidlt_rules::rows::{COMPARED_ROWS, Record, SheetRow};
+use minidlt_rules::rows::{COMPARED_ROWS, ComparedRow, Record, SheetRow};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
 use crate::{
-    error::{Error, Result, RowError},
+    error::{Error, REFUSED_BY_KEEPER, Reason, Result, RowError},
     host::{Host, escaped, for_each_item},
     load::{IDLE_ROUNDS, Load, Sending, in_memory},
     payments::{Payment, payments},
@@ -18,6 +18,7 @@ use crate::{
 
 /// Limit: most records of one run, which are in memory.
 const MAX_RECORDS: usize = 200_000;
+const REFUSAL: &str = "the keeper of its books refused it: an account has too little; ask its parties to check theirs";
 
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -59,7 +60,9 @@ impl StepRun {
         let (mut edits, mut transactions, mut idle) = (Vec::new(), Vec::new(), 0);
         let errors = loop {
             let (rows, mut errors, before) = (self.rows(host, &sheet).await?, Vec::new(), edits.len());
-            let mut plan = survey((host, &sheet), in_memory(&rows), |_, _, _| (), |error| errors.push(error)).await?;
+            let mut names = Vec::new();
+            let each = |_, verdict: ComparedRow, _| names.push(verdict.name);
+            let mut plan = survey((host, &sheet), in_memory(&rows), each, |error| errors.push(error)).await?;
             errors.iter().for_each(|error| plan.open[error.row] = None);
             let load = Load::new(host, sheet.clone(), || in_memory(&rows), plan);
             if self.check {
@@ -78,12 +81,21 @@ impl StepRun {
             let sending = Sending { most: COMPARED_ROWS, in_order: false, before_proposals: false };
             let ended = load.run(sending, &commit, report).await;
             idle = if edits.len() == before { idle + 1 } else { 0 };
-            match (ended, load.unsent.take().pop()) {
+            let (refused, mut unsent): (Vec<_>, _) = load.unsent.take().into_iter().partition(|it| it.is_refused);
+            match (ended, unsent.pop()) {
                 // Others have changed records or balances, so the plan is out of date.
                 (Err(error), _) if idle < IDLE_ROUNDS && (error.is_conflict() || matches!(error, Error::Row(_))) => {}
                 (Err(error), _) => return Err(error),
                 (_, Some(unsent)) => return Err(Error::Host { kind: String::new(), cause: unsent.cause }),
-                _ => break errors,
+                // The records that took the step since may have funded the refused ones.
+                _ if idle == 0 && !refused.is_empty() => {}
+                _ => {
+                    errors.extend(refused.into_iter().flat_map(|it| it.rows).map(|row| {
+                        let reason = Reason::refused(REFUSED_BY_KEEPER, REFUSAL);
+                        RowError { row, name: names[row].take(), changes: vec![], reason }
+                    }));
+                    break errors;
+                }
             }
         };
         let payments = payments(&edits, own, own, &sheet.types()).map_err(Error::unfit)?;

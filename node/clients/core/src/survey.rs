@@ -14,7 +14,7 @@ use sha2::{Digest as _, Sha256};
 use crate::{
     audience::{Audience, Audiences, outsiders},
     error::{Reason, Result, RowError},
-    funding::Funding,
+    funding::{Covered, Funding},
     host::Host,
     inbox::{Inbox, Offer},
     order::groups,
@@ -107,6 +107,8 @@ pub struct Plan {
     pub(crate) sizes: Vec<usize>,
     /// The rows that each row refers to, or follows for its funds. Empty if there are none.
     pub(crate) links: Vec<Vec<usize>>,
+    /// The wave of each row, if rows of different holders fund each other. `links` then only tie rows together.
+    pub(crate) waves: Vec<usize>,
 }
 
 impl Plan {
@@ -119,6 +121,21 @@ impl Plan {
         self.links[row].push(to);
     }
 
+    /// Rows of different holders need a transaction each. One after the other, these would take a block each.
+    fn order_by_funds(&mut self, Covered { links, groups, .. }: Covered, has_references: bool) {
+        if links.is_empty() || self.audiences.0.len() < 2 || has_references || self.waits_for.is_some() {
+            return links.into_iter().for_each(|(row, to)| self.link(row, to));
+        }
+        self.waves = vec![0; self.open.len()];
+        self.links = vec![Vec::new(); self.open.len()];
+        for (rows, wave) in groups {
+            for (&row, &next) in rows.iter().zip(rows.iter().cycle().skip(1)) {
+                self.waves[row] = wave;
+                self.links[row].extend((row != next).then_some(next));
+            }
+        }
+    }
+
     /// Counts an acceptable row that signs no proposal.
     fn add(&mut self, row: usize, verdict: &ComparedRow, funding: &mut Funding) {
         let &ComparedRow { status, matching, ref waits_for, .. } = verdict;
@@ -126,7 +143,7 @@ impl Plan {
         if self.open[row].is_none() {
             self.skipped.add(status, matching, waits_for);
         } else if !waits_for_party(matching, waits_for) {
-            funding.add(row, &verdict.name, &verdict.funds);
+            fund(funding, row, verdict);
             if !waits_for.is_empty() && self.waits_for.as_ref().is_none_or(|(first, _)| row < *first) {
                 self.waits_for = Some((row, waits_for.clone()));
             }
@@ -230,12 +247,14 @@ pub async fn survey<H: Host>(
     plan.counts.signed = offered.len() as u64;
     for (row, verdict, reason) in candidates {
         match reason {
-            _ if offered.contains(&row) => funding.add(row, &verdict.name, &verdict.funds),
+            _ if offered.contains(&row) => fund(&mut funding, row, &verdict),
             Some(reason) => refuse(reason.at(row, &verdict)),
             None => plan.add(row, &verdict, &mut funding),
         }
     }
-    funding.cover(|row, to| plan.link(row, to)).into_iter().for_each(&mut refuse);
+    let mut covered = funding.cover();
+    covered.shortfalls.drain(..).for_each(&mut refuse);
+    plan.order_by_funds(covered, !references.is_empty());
     for (row, name, target, is_needed) in references {
         if let Some(target) = names.get(&digest(&target)) {
             plan.link(row, *target);
@@ -258,6 +277,10 @@ pub async fn survey<H: Host>(
         }
     }
     Ok(plan)
+}
+
+fn fund(funding: &mut Funding, row: usize, verdict: &ComparedRow) {
+    funding.add(row, &verdict.name, &verdict.funds, verdict.private.as_ref().map_or(&[], |it| &it.holders));
 }
 
 /// Stands for a name, to save memory.

@@ -6,12 +6,14 @@ use std::{
     rc::Rc,
 };
 
+use base64::{Engine as _, engine::general_purpose::STANDARD};
 use futures_util::FutureExt as _;
 use minidlt_core::{
     content::Content,
     types::{Hash, Identity, Name},
 };
 use minidlt_rules::{
+    draft::Draft,
     keyed::Edit,
     rows::{COMPARED_ROWS, ComparedRow},
 };
@@ -31,8 +33,8 @@ use crate::{
     inbox::{Offer, breaks, equal, sign_crossed, take_offered, unmatched},
     load::{Load, Sending, in_memory},
     merge::fields,
-    payments::payments,
-    private::holders,
+    payments::{payments, payments_of},
+    private::{edits_of, holders},
     proposals::{UNDER_WAY, propose, skip_proposed},
     sheet::{Change, InputRow, Options, Sheet, pages, replaced, takes_step},
     steps::{StepReport, StepRun},
@@ -82,6 +84,9 @@ enum Task {
     Step(StepRun),
     /// Returns the breaks, and the conditions that find unmatched records.
     Breaks {},
+    /// Returns what the author's organisation pays and receives by a transaction, which is in base64 with its private
+    /// contents. The sheet's type does not matter.
+    Payments { transaction: String, network: Hash },
 }
 
 #[derive(Default, Deserialize)]
@@ -152,6 +157,14 @@ async fn run(mut job: Job, task: Task, rows: Vec<Content>) -> Result<Value, Fail
         Task::Breaks {} => {
             let (name, rules) = (&job.sheet.record_type, &job.sheet.options.rules);
             Ok(json!({ "breaks": breaks(&job, name, rules).await?, "unmatched": unmatched(rules) }))
+        }
+        Task::Payments { transaction, network } => {
+            let draft = STANDARD.decode(transaction).ok().and_then(|bytes| Draft::of(bytes.into(), &network).ok());
+            let draft = draft.ok_or_else(|| Failure::Usage("this is no transaction of the network".into()))?;
+            job.is_private = true;
+            let private = edits_of((&job, &types), &draft.body.operation, draft.contents()).await?;
+            let payments = payments_of(&draft, &private, &job.author.organisation, &types).map_err(Failure::Usage)?;
+            Ok(json!({ "payments": payments }))
         }
         Task::Load(delivery) => load(&job, &keyed(rows)?, &delivery).await,
         Task::Compare {} => Ok(json!(compare(&job, &keyed(rows)?).await?)),

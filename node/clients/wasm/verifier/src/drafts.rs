@@ -5,7 +5,7 @@ use minidlt_client_core::{
     audience::Audiences,
     differences::{Differences, KeyFields},
     host::KeyedTypes,
-    payments::payments,
+    payments,
 };
 use minidlt_core::{
     crypto::Signature,
@@ -48,8 +48,8 @@ pub fn audience(transaction: &str, network: &Hash) -> Result<Value, String> {
 }
 
 pub fn payments_of(transaction: &str, network: &Hash, own: &Name, types: &KeyedTypes) -> Result<Value, String> {
-    let Draft { body, .. } = Draft::of(STANDARD.decode(transaction).map_err(text)?.into(), network).map_err(text)?;
-    Ok(json!({ "payments": payments(body.operation.edits(), &body.author.organisation, own, types).map_err(text)? }))
+    let draft = Draft::of(STANDARD.decode(transaction).map_err(text)?.into(), network).map_err(text)?;
+    Ok(json!({ "payments": payments::payments_of(&draft, &[], own, types)? }))
 }
 
 pub fn changes(transactions: [String; 2], network: &Hash, keys: &KeyFields) -> Result<Value, String> {

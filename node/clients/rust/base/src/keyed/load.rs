@@ -5,7 +5,7 @@ use std::{cell::RefCell, collections::BTreeMap, slice};
 use minidlt_client_core::{
     audience,
     batches::{CONTENT_BYTES, bytes},
-    error::{Error, FAILED},
+    error::{Error, FAILED, REFUSED_BY_KEEPER},
     load::{self, Sending, Unsent},
     sheet::{self, Change},
     survey::Counts,
@@ -117,13 +117,14 @@ impl<'a> Load<'a> {
         self.core.breaks.take()
     }
 
-    /// Fails if rows were set aside because of their holders.
+    /// Fails if rows were set aside because of their holders or their keeper.
     fn check_sent(&self) -> Result<(), LoadError> {
         let unsent = self.core.unsent.take();
         let Some(first) = unsent.iter().filter_map(|one| one.rows.first()).min() else { return Ok(()) };
-        let describe = |Unsent { holders, rows, cause }: &Unsent<ClientError>| {
+        let describe = |Unsent { holders, rows, cause, is_refused }: &Unsent<ClientError>| {
             let places = listed(rows.iter().map(|row| self.places[*row].to_string()), NAMED_ROWS).join(", ");
-            format!("{} for {} not sent ({places}): {cause}", counted(rows.len(), "record"), audience::listed(holders))
+            let (count, what) = (counted(rows.len(), "record"), if *is_refused { "refused" } else { "not sent" });
+            format!("{count} for {} {what} ({places}): {cause}", audience::listed(holders))
         };
         let reason = Vec::from_iter(unsent.iter().map(describe)).join("; ");
         Err(LoadError::Conflict { place: self.places[*first], reason })
@@ -267,5 +268,6 @@ pub(super) fn failure(
         Err(error) => error,
     };
     let detail = details.into_iter().next().unwrap_or_else(|| ErrorDetail::new(&kind, &cause));
+    let kind = if detail.code == REFUSED_BY_KEEPER { REFUSED_BY_KEEPER.into() } else { kind };
     Some((Error::Host { kind, cause }, detail))
 }

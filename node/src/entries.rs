@@ -133,10 +133,11 @@ fn type_line(listed: &ListedRecordType) -> String {
 }
 
 fn book_line(NamedEntry { name, entry }: &NamedEntry<Book>) -> String {
-    let Book { decimals, issue, spend, assets, keeper: _, revision } = entry;
+    let Book { decimals, issue, spend, assets, keeper, revision } = entry;
     let issue = names(issue.iter().map(|policy| json!(policy)));
     let assets = assets.as_ref().map(|of| format!("  assets {of}")).unwrap_or_default();
-    format!("{name}  decimals {decimals}  issue {issue}  spend {spend}{assets}  revision {revision}")
+    let keeper = keeper.as_ref().map(|keeper| format!("  private, keeper {keeper}")).unwrap_or_default();
+    format!("{name}  decimals {decimals}  issue {issue}  spend {spend}{assets}{keeper}  revision {revision}")
 }
 
 fn contract_line(NamedEntry { name, entry }: &NamedEntry<Contract>) -> String {

@@ -75,14 +75,9 @@ pub fn edits_told(
     Some(listed(lines, TOLD_EDITS))
 }
 
-/// What an organisation pays and receives by a transaction.
-pub fn payments(draft: &Draft, organisation: &Name, keys: &Keys) -> Vec<String> {
-    let edits = draft.body.operation.edits();
-    let is_known = |edit: &Edit| keys.types().get(&edit.record_type).is_some_and(|rules| !rules.moves.is_empty());
-    if let Some(edit) = edits.iter().find(|edit| edit.consent.is_some() && !is_known(edit)) {
-        return vec![format!("this moves amounts that cannot be shown: no node provided type {}", edit.record_type)];
-    }
-    match keyed::payments(edits, &draft.body.author.organisation, organisation, keys.types()) {
+/// What an organisation pays and receives by a transaction, whose private records make these edits.
+pub fn payments((draft, private): (&Draft, &[Option<Edit>]), organisation: &Name, keys: &Keys) -> Vec<String> {
+    match keyed::payments_of(draft, private, organisation, keys.types()) {
         Ok(payments) => payments.into_iter().map(|payment| one_line(&payment.text)).collect(),
         Err(error) => vec![one_line(&format!("this moves amounts that cannot be shown: {error}"))],
     }

@@ -1,9 +1,6 @@
 //! Shows signers what private amendments and purges change. Neither carries the content that it affects.
 
-use std::collections::BTreeMap;
-
 use minidlt_client::{ClientError, NodeClient, counted, keyed::Keys};
-use minidlt_client_core::sheet::replacement;
 use minidlt_protocol::{
     draft::Draft,
     keyed::Edit,
@@ -11,7 +8,7 @@ use minidlt_protocol::{
     transaction::Operation,
     types::Hash,
 };
-use minidlt_wire::{PrivateRecordContent, Rows, SheetRow};
+use minidlt_wire::PrivateRecordContent;
 
 /// A line for each private amendment or purge. `connect` is called only if there are any; its node gets their contents.
 pub async fn describe(draft: &Draft, connect: impl AsyncFnOnce() -> Result<NodeClient, ClientError>) -> Vec<String> {
@@ -57,33 +54,9 @@ pub async fn private_edits<'a>(
     keys: &Keys,
     node: &NodeClient,
 ) -> Result<Vec<Edit>, ClientError> {
-    let mut groups = BTreeMap::<_, Vec<_>>::new();
-    for (private, content) in operation.private_records().iter().zip(contents) {
-        let (Some(name), Some(keyed @ PrivateEdit::Amend { .. })) = (&private.record_type, private.keyed) else {
-            continue;
-        };
-        // The tag does not tell whose record it is, so each holder is tried.
-        let owners = if private.first_holders.is_empty() { &private.holders } else { &private.first_holders };
-        let rows = [None].into_iter().chain(owners.iter().cloned().map(Some)).map(|owner| (keyed, content, owner));
-        groups.entry((name, private.holders_before())).or_default().extend(rows);
+    if operation.private_records().iter().all(|private| !matches!(private.keyed, Some(PrivateEdit::Amend { .. }))) {
+        return Ok(Vec::new());
     }
-    let mut edits = Vec::new();
-    for ((name, holders), tried) in groups {
-        let private = keys.types().get(name).is_some_and(|rules| rules.private.is_some());
-        let rows = Vec::from_iter(tried.iter().map(|(keyed, content, owner)| SheetRow {
-            content: content.record.clone(),
-            revision: keyed.replaces(),
-            owner: owner.clone(),
-        }));
-        let asked =
-            Rows { rows, insist: true, holders, private, skip_references: private, attach: private, ..Rows::default() };
-        let mut last = None;
-        for (verdict, (keyed, content, _)) in node.compare_all(name, asked).await?.into_iter().zip(tried) {
-            let is_it = verdict.private.is_some_and(|fields| fields.keyed == Some(keyed)) && last != Some(keyed);
-            let Some(current) = verdict.current.filter(|_| is_it) else { continue };
-            last = Some(keyed);
-            edits.push(Edit { content: Some(content.record.clone()), ..replacement(&current, None) });
-        }
-    }
-    Ok(edits)
+    let edits = node.private_edits((operation, contents), keys.types()).await?.into_iter().flatten();
+    Ok(edits.filter(|edit| edit.before.is_some() && edit.content.is_some()).collect())
 }

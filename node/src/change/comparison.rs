@@ -19,7 +19,7 @@ use serde_json::{Value, json};
 use crate::say::{self, one_line};
 
 /// What an operation can set of an entry.
-const PARTS: [&str; 28] = [
+const PARTS: [&str; 29] = [
     "standing",
     "policy",
     "key",
@@ -34,6 +34,7 @@ const PARTS: [&str; 28] = [
     "issue",
     "spend",
     "assets",
+    "keeper",
     "checks",
     "private",
     "indexes",

@@ -8,7 +8,7 @@ use minidlt_protocol::{
     transaction::Operation,
     types::Name,
 };
-use minidlt_wire::{AccountBalance, BalancesQuery, RecordsQuery, limits::PAGE_RECORDS};
+use minidlt_wire::{AccountBalance, BalancesQuery, NamedEntry, RecordsQuery, limits::PAGE_RECORDS};
 
 use crate::{progress::Meter, say};
 
@@ -44,9 +44,20 @@ pub async fn show(operation: &Operation, connect: impl FnOnce() -> Result<Sessio
 async fn warn_of_balances(organisation: &Name, session: Session) -> Result<(), ClientError> {
     let (node, status) = session.first_alive().await?;
     let books = if status.rules.version < Book::SINCE { Vec::new() } else { node.books().await?.books };
-    for book in books.iter().map(|book| &book.name) {
+    for NamedEntry { name: book, entry: Book { keeper, .. } } in &books {
+        if keeper.as_ref() == Some(organisation) {
+            say::warn(format_args!("{organisation} keeps book {book}: all its balances will be frozen permanently"));
+        }
         let query = BalancesQuery { account: Some(organisation.to_string()), ..BalancesQuery::default() };
-        let mut page = node.balances(book, &query).await?;
+        let mut page = match (node.balances(book, &query).await, keeper) {
+            (Err(ClientError::Refused { .. }), Some(keeper)) => {
+                say::note(format_args!(
+                    "what {organisation} holds in the private book {book}, if anything, will be frozen; {keeper} knows"
+                ));
+                continue;
+            }
+            (page, _) => page?,
+        };
         while page.balances.is_empty() && page.next.is_some() {
             page = node.balances(book, &BalancesQuery { after: page.next, ..query.clone() }).await?;
         }

@@ -108,11 +108,16 @@ impl BalanceCommand {
 impl List {
     async fn run(self) -> Result<(), Failure> {
         let Self { report, account, asset, at, outstanding, zero } = self;
-        let (node, height) = (report.connect.node().await?, at.as_deref().and_then(|at| moment(at).ok()?.height));
+        let node = report.connect.session()?.for_book(&report.book).await?.into_node().await?;
+        let height = at.as_deref().and_then(|at| moment(at).ok()?.height);
         let at = at.filter(|_| height.is_none());
         let query = BalancesQuery { account, asset, at, height, outstanding, zero, ..BalancesQuery::default() };
         let fetch = async |after: Option<String>| -> Result<Page, ClientError> {
+            let is_whole_list = after.is_none() && query.account.is_none();
             let page = node.balances(&report.book, &BalancesQuery { after, ..query.clone() }).await?;
+            if let Some(own) = page.accounts_of.as_ref().filter(|_| is_whole_list) {
+                say::note(format_args!("book {} is private, so only the accounts of {own} are listed", report.book));
+            }
             let amount = |amount| cell(amount, page.decimals, report.table.format());
             let row = |one: &AccountBalance| match [one.balance, one.reserved, one.available].map(amount) {
                 _ if report.json => vec![json!(one)],
@@ -131,7 +136,7 @@ impl List {
 impl History {
     async fn run(self) -> Result<(), Failure> {
         let Self { report, account, asset, outstanding, since, until } = self;
-        let session = report.connect.session()?;
+        let session = report.connect.session()?.for_book(&report.book).await?;
         let account = account.or_else(|| (!outstanding).then(|| session.user.identity.organisation.to_string()));
         let query = MovementsQuery { account, asset, since, until, ..MovementsQuery::default() };
         let node = session.into_node().await?;

@@ -57,7 +57,7 @@ impl ProofCommand {
         let Self { connect, book, account, outstanding, asset, at, since, until, out } = self;
         let (since, at) = (since.or(until.and(Some(Timestamp::from_millis(0)))), at.or(until));
         let summary = block_on(async {
-            let session = connect.session()?;
+            let session = connect.session()?.for_book(&book).await?;
             let account = account.or_else(|| (!outstanding).then(|| session.user.identity.organisation.to_string()));
             let question = Question::Balance(BalanceProofQuery { account, asset, since, at });
             fetch(session, &book, &question, &out, &mut ()).await

@@ -2,12 +2,14 @@
 
 use std::path::PathBuf;
 
+use minidlt_client::block_on;
 use minidlt_protocol::{
     governance::{Change, SetBook},
     registry::{Book, EntryKey, Role},
     types::Name,
 };
 
+use super::book_check::BookCheck;
 use crate::{
     change::{author::Author, commit::needs_rules},
     entries::{EntryAction, Kind},
@@ -15,7 +17,7 @@ use crate::{
     say,
 };
 
-/// Define and list books, which keep balances
+/// Define, list and check books, which keep balances
 #[derive(Debug, clap::Args)]
 pub struct BookCommand {
     #[command(subcommand)]
@@ -25,6 +27,7 @@ pub struct BookCommand {
 #[derive(Debug, clap::Subcommand)]
 enum Action {
     Set(Box<Set>),
+    Check(BookCheck),
     #[command(flatten)]
     Entry(EntryAction),
 }
@@ -37,7 +40,7 @@ struct Set {
     /// The book's name
     #[arg(value_name = "NAME")]
     name: Name,
-    /// Read `decimals`, `issue`, `spend` and `assets` from this YAML file; only `issue` can be changed later
+    /// Read `decimals`, `issue`, `spend`, `assets` and `keeper` from this YAML file; only `issue` can be changed later
     #[arg(long, value_name = "FILE")]
     from: PathBuf,
 }
@@ -46,6 +49,7 @@ impl BookCommand {
     pub fn run(self) -> Result<(), Failure> {
         let Set { author, name, from } = match self.action {
             Action::Set(set) => *set,
+            Action::Check(check) => return block_on(check.run()),
             Action::Entry(action) => return action.run(Kind::Book),
         };
         let book = minidlt_config::load_book(&from)?;

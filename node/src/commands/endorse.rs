@@ -16,6 +16,7 @@ use minidlt_config::user::{self, UserSettings};
 use minidlt_protocol::{
     crypto::{PublicKey, Signature},
     draft::Draft,
+    keyed::Edit,
     registry::EntryKey,
     types::{Identity, Name},
 };
@@ -99,10 +100,12 @@ impl Endorse {
         let open = || -> Result<_, ClientError> { Session::open(&self.user.directory()?, None, &[], say::notices()) };
         let connect = async || -> Result<_, ClientError> { open()?.own_node().await };
         let mut keys = Keys::of_genesis(&user.genesis);
-        if draft.body.operation.edits().iter().any(|edit| edit.consent.is_some()) {
+        let is_kept = draft.body.operation.private_records().iter().any(|record| record.consent.is_some());
+        if is_kept || draft.body.operation.edits().iter().any(|edit| edit.consent.is_some()) {
             keys = block_on(async { open()?.first_alive().await?.0.keyed_types().await }).map_or(keys, Keys::from);
         }
-        show(draft, &user.identity.organisation, &keys)?;
+        let moves = is_kept.then(|| block_on(async { Some(connect().await.ok()?.private_moves(draft).await) }));
+        show((draft, &moves.flatten().unwrap_or_default()), &user.identity.organisation, &keys)?;
         block_on(impact::show(&draft.body.operation, open));
         block_on(amendments::describe(draft, connect)).iter().try_for_each(|line| writeln!(say::out(), "{line}"))
     }
@@ -168,7 +171,7 @@ pub fn unseen(reason: io::Error) -> Failure {
 }
 
 /// Prints what a transaction does, by whom and until when.
-pub fn show(draft: &Draft, signer: &Name, keys: &Keys) -> io::Result<()> {
+pub fn show((draft, moves): (&Draft, &[Option<Edit>]), signer: &Name, keys: &Keys) -> io::Result<()> {
     let mut out = say::lines();
     writeln!(out, "{:#}", draft.operation())?;
     if let Some(record) = draft.record() {
@@ -176,7 +179,7 @@ pub fn show(draft: &Draft, signer: &Name, keys: &Keys) -> io::Result<()> {
     }
     let edits = draft.body.operation.edits().iter().map(|edit| keys.tell(edit, &draft.body.author.organisation));
     edits.chain(Audiences::of(&draft.body.operation).lines()).try_for_each(|line| writeln!(say::out(), "{line}"))?;
-    payments(draft, signer, keys).iter().try_for_each(|line| writeln!(out, "{line}"))?;
+    payments((draft, moves), signer, keys).iter().try_for_each(|line| writeln!(out, "{line}"))?;
     writeln!(out, "author   {}", draft.body.author)?;
     writeln!(out, "expires  {}", rfc3339(draft.body.expires))?;
     advice(&draft.body.operation).map_or(Ok(()), |advice| writeln!(out, "{advice}"))

@@ -7,6 +7,7 @@ mod balance_proof;
 mod bench;
 mod blocks;
 mod book;
+mod book_check;
 mod check_config;
 mod compare;
 mod console;

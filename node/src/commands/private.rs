@@ -131,7 +131,11 @@ impl PrivateCommand {
                 CustodyChange::Share(Share { record, root: private.root, with })
             }),
             What::Purge(PurgeCommand { author, target }) => target.change(author, async |node, record, private| {
-                let holders = latest(node, &record, &private).await.map(|latest| latest.holders);
+                let latest = latest(node, &record, &private).await;
+                // The holders must see that the current revision reserves nothing.
+                let current =
+                    latest.as_ref().and_then(|latest| latest.private_id).filter(|_| private.consent.is_some());
+                let (record, holders) = (current.unwrap_or(record), latest.map(|latest| latest.holders));
                 CustodyChange::Purge(Purge { record, holders: holders.unwrap_or_else(|| private.holders_after()) })
             }),
         }

@@ -10,8 +10,8 @@ use minidlt_protocol::{
     types::{Height, Identity},
 };
 use minidlt_wire::{
-    Certificates, ConsensusStatus, Fork, IndexState, IndexedField, Peer, RecordedEvidence, RulesStatus, Status,
-    Validity,
+    Certificates, ConsensusStatus, Fork, IndexState, IndexedField, Peer, PrivateBook, RecordedEvidence, RulesStatus,
+    Status, Validity,
 };
 
 use crate::{
@@ -67,7 +67,7 @@ fn report(status: &Status) -> String {
         indexes,
         evidence,
         private_lacking,
-        books: _,
+        books,
         disk,
         uptime_s,
         version,
@@ -105,10 +105,21 @@ fn report(status: &Status) -> String {
         let lacking = counted(*private_lacking, "private record");
         lines.push(format!("private    not here yet: {lacking}; other holders are asked"));
     }
+    lines.extend(books.iter().flat_map(|it| book(it, mempool.undecided.get(&it.keeper).copied())));
     lines.extend(peers.iter().map(peer));
     lines.extend(evidence.iter().map(lie));
     lines.push(String::new());
     lines.iter().map(|line| one_line(line)).collect::<Vec<_>>().join("\n")
+}
+
+/// `undecided` is how many transactions wait for its keeper, in any of that one's books.
+fn book(book: &PrivateBook, undecided: Option<usize>) -> impl Iterator<Item = String> {
+    let PrivateBook { name, keeper, keeper_connected, behind, difference, .. } = book;
+    let mut line = format!("book       {name}, keeper {keeper}");
+    line.extend((!keeper_connected).then_some(": NOT CONNECTED, so the book waits"));
+    line.extend(undecided.map(|count| format!("; {} waiting for this keeper", counted(count, "transaction"))));
+    line.extend((*behind > 0).then(|| format!("; {} still to check", counted(*behind, "decision"))));
+    [line].into_iter().chain(difference.as_ref().map(|it| format!("BOOK       {name} differs from its records: {it}")))
 }
 
 /// Tells which rules are in force, and what keeps the newest version from being so.

@@ -1,6 +1,6 @@
 //! `minidlt transactions`: finds transactions.
 
-use std::{io::Write as _, path::PathBuf, slice};
+use std::{collections::BTreeSet, io::Write as _, path::PathBuf, slice};
 
 use clap::builder::PossibleValuesParser;
 use minidlt_client::{
@@ -293,12 +293,26 @@ fn line_of(found: &Value, url: &impl ToString, keys: &Keys) -> Result<String, Cl
     let what = match edits_told(transaction, matches, revisions, keys) {
         edits if name == "batch" => [edits.unwrap_or_default(), private_rows(transaction, matches)].concat().join("; "),
         Some(edits) => edits.join("; "),
+        None if name == "decide" => decided(operation),
         None if shown.is_empty() => short(&transaction["operation"]).unwrap_or_else(|| operation.clone()).to_string(),
         None => shown.join(" "),
     };
     let failed = if matches!(result, ExecutionResult::Failed { .. }) { "  failed" } else { "" };
     let (time, agreed) = (rfc3339(*created), agreed(transaction, operation));
     Ok(one_line(&format!("block {height}.{position}  {time}  {author}  {name}{failed}  {what}{agreed}  {id}")))
+}
+
+/// A keeper's decision. The transactions that it names follow it in its block.
+fn decided(decision: &Value) -> String {
+    let [all, refused] = ["transactions", "refused"].map(|list| decision[list].as_array().map_or(0, Vec::len));
+    let books = decision["extracts"].as_array().into_iter().flatten().filter_map(|extract| extract["book"].as_str());
+    let books = Vec::from_iter(BTreeSet::from_iter(books)).join(", ");
+    let books = if books.is_empty() { books } else { format!("; moves {books}") };
+    format!(
+        "the next {}: {} accepted, {refused} refused{books}",
+        counted(all, "transaction"),
+        all.saturating_sub(refused)
+    )
 }
 
 /// The private records of a batch that were searched for or, without a search, their number.

@@ -9,7 +9,7 @@ use std::{
 };
 
 use minidlt_client::{
-    ClientError,
+    ClientError, counted,
     files::read_text,
     keyed::Keys,
     proofs::statements::is_statement,
@@ -27,7 +27,7 @@ use minidlt_protocol::{
     registry::EntryKey,
     state::ExecutionResult,
     state_proof::{MAX_STATE_PROOF_BYTES, MAX_VALUE_BYTES, StateProof},
-    transaction::Transaction,
+    transaction::{Body, Operation, Transaction},
     types::Hash,
 };
 use openssl::sha::sha256;
@@ -219,6 +219,12 @@ fn receipt(text: &str, genesis: &Genesis, show: bool, documents: &mut Documents)
         if receipt.result.is_ok() {
             documents.compare(&one, transaction.id);
         }
+    }
+    if let Ok(Draft { body: Body { operation: Operation::Decide(decision), .. }, .. }) =
+        Draft::of(transaction.bytes.clone(), &receipt.network)
+    {
+        let (all, refused) = (counted(decision.transactions.len(), "transaction"), decision.refused.len());
+        said.push_str(&format!("; it is a keeper's decision on {all}, of which it refuses {refused}"));
     }
     let single = transaction.private_records().first().filter(|_| !transaction.is_batch());
     said.extend(revision_caveat(&receipt, &transaction, single));

@@ -101,7 +101,7 @@ async fn save(draft: &Draft, directory: &Path, node: &NodeClient) -> Result<(), 
 
 /// Prints what a proposal does, what that changes, and its notes. The inner error is that of printing.
 pub async fn present(review: &Review, session: &Session, node: &NodeClient) -> Result<io::Result<()>, ClientError> {
-    let (Review { proposal, draft }, keys) = (review, Keys::of_node(node).await);
+    let (Review { proposal, draft, moves }, keys) = (review, Keys::of_node(node).await);
     let of_file = |Attachment { name, bytes, sha256 }| format!("file     {name}, {bytes} bytes, SHA-256 {sha256}");
     let mut lines: Vec<String> = files(&draft.body.operation, draft.contents()).into_iter().map(of_file).collect();
     lines.extend(review.lacks_content().then(|| "its private content is destroyed, or not for you to see here".into()));
@@ -128,7 +128,7 @@ pub async fn present(review: &Review, session: &Session, node: &NodeClient) -> R
         let doubt = if signers.have_signed(signed, draft) { "" } else { "NOT SIGNED with the key on the ledger: " };
         lines.push(format!("{}  {doubt}{}", rfc3339(signed.note.created), said(&signed.note, &names)));
     }
-    let mut printed = endorse::show(draft, &session.user.identity.organisation, &keys);
+    let mut printed = endorse::show((draft, moves), &session.user.identity.organisation, &keys);
     if printed.is_ok() && proposal.ended.is_none() {
         printed = comparison::show(node, &draft.body.operation).await;
         impact::show(&draft.body.operation, || Ok(session.clone())).await;

@@ -56,10 +56,10 @@ pub fn does<'a>(
 }
 
 /// What stands after a proposal's id in a file for review. It comes from the signed bytes and their types.
-pub fn review_text(Review { draft, .. }: &Review, signer: &Name, keys: &Keys) -> String {
+pub fn review_text(Review { draft, moves, .. }: &Review, signer: &Name, keys: &Keys) -> String {
     let body = &draft.body;
     let what = format!("{}  {}", body.author, does(&body.operation, draft.contents(), &body.author, keys));
-    [vec![what], payments(draft, signer, keys)].concat().join("; ")
+    [vec![what], payments((draft, moves), signer, keys)].concat().join("; ")
 }
 
 /// Such as `anna@Retailer declined: the price is wrong`.

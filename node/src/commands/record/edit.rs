@@ -239,7 +239,8 @@ fn revise(
         let signed = how.signer(&session).await?.sign_changes(&all)?;
         let draft = Draft::of(signed.bytes, &session.user.network).map_err(Failure::usage)?;
         Audiences::of(&draft.body.operation).lines().iter().for_each(say::note);
-        payments(&draft, own, &keys).iter().for_each(say::note);
+        let private = Vec::from_iter(all.iter().filter(|one| one.is_private()).map(|one| Some(one.edit.clone())));
+        payments((&draft, &private), own, &keys).iter().for_each(say::note);
         if how.may_sign_equal()
             && let Some(equal) = sign_equal(&session, &node, &all).await?
         {

@@ -194,6 +194,15 @@ impl Session {
         if is_any_private(&node, types, &self.user.genesis).await? { self.own_node().await } else { Ok(node) }
     }
 
+    /// Keeps only the nodes that show the user this book. For a private one, those are of the user's organisation.
+    pub async fn for_book(mut self, book: &Name) -> Result<Self, ClientError> {
+        // The request that follows explains why a book cannot be read.
+        if self.first_alive().await?.0.book(book).await.is_ok_and(|found| found.value.keeper.is_some()) {
+            self.own_node().await?;
+        }
+        Ok(self)
+    }
+
     /// Asks the nodes that have answered for the CAs of these organisations, where a node's certificate leaves a doubt or is
     /// not known yet. Returns an error that kept one from proving them.
     async fn prove(&self, organisations: &[Name], answers: &[Result<Status, ClientError>]) -> Option<ClientError> {

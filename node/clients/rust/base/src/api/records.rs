@@ -6,8 +6,9 @@ use minidlt_client_core::{
     error::Error,
     host::{Host, KeyedTypes, PAUSE_MILLIS, compare_all, keyed_types},
     inbox::{Break, breaks},
+    private::edits_of,
 };
-use minidlt_protocol::{keyed::Edit, types::Name};
+use minidlt_protocol::{draft::Draft, keyed::Edit, private::PrivateContent, transaction::Operation, types::Name};
 use minidlt_wire::{
     ComparedRow, ComparedRows, LinksQuery, OneRecordQuery, ProblemKind, Record, RecordHistory, RecordLinks, RecordPage,
     RecordQuery, RecordsQuery, RevisionsQuery, Rows,
@@ -98,6 +99,25 @@ impl NodeClient {
     /// The same for all rows, in as many requests as it takes.
     pub async fn compare_all(&self, record_type: &Name, asked: Rows) -> Result<Vec<ComparedRow>, ClientError> {
         compare_all(self, record_type, asked).await.map_err(|error| self.error_of(error))
+    }
+
+    /// The private records of an operation as edits; see [`edits_of`].
+    pub async fn private_edits<'a>(
+        &self,
+        (operation, contents): (&Operation, impl IntoIterator<Item = &'a PrivateContent>),
+        types: &KeyedTypes,
+    ) -> Result<Vec<Option<Edit>>, ClientError> {
+        edits_of((self, types), operation, contents).await.map_err(|error| self.error_of(error))
+    }
+
+    /// The same, only to show what a transaction pays. Empty if it moves no private book, or the node does not answer.
+    pub async fn private_moves(&self, draft: &Draft) -> Vec<Option<Edit>> {
+        let operation = &draft.body.operation;
+        if operation.private_records().iter().all(|record| record.consent.is_none()) {
+            return Vec::new();
+        }
+        let edits = async { self.private_edits((operation, draft.contents()), &self.keyed_types().await?).await };
+        edits.await.unwrap_or_default()
     }
 
     /// An error of the client core.

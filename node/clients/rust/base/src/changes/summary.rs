@@ -44,6 +44,12 @@ pub fn advice(operation: &Operation) -> Option<String> {
                 "beside the new CA, {organisation} keeps only the one that it has now: its nodes and users that still have a \
                  certificate of an earlier one are cut off"
             )),
+            Change::SetBook(set) => set.keeper.as_ref().map(|keeper| {
+                format!(
+                    "book {} is private: its keeper {keeper} sees all of it, and nothing moves without it",
+                    set.name
+                )
+            }),
             Change::AcceptRecordType(accept) => {
                 let added = accept.holders.iter().cloned().chain(accept.readers.iter().map(ToString::to_string));
                 let (added, name) = (Vec::from_iter(added).join(", "), &accept.name);

@@ -14,7 +14,7 @@ pub use minidlt_client_core::{
     edits::HeldEdit,
     inbox::{Break, unmatched},
     load::Sending,
-    payments::{Payment, payments},
+    payments::{Payment, payments, payments_of},
     sheet::Change,
     steps::StepRun,
     survey::Counts,

@@ -101,7 +101,7 @@ fn signers(draft: &Draft) -> impl Iterator<Item = &Identity> {
 impl ProposalProof {
     /// Leaves out a note that does not hold for the key that its signer has now.
     pub async fn fetch(review: &Review, node: &NodeClient, genesis: &Genesis) -> Result<Self, ClientError> {
-        let Review { proposal, draft } = review;
+        let Review { proposal, draft, .. } = review;
         let users = signers(draft).chain(proposal.notes.iter().map(|signed| &signed.note.by));
         let keys = SigningKeys::fetch(users, node, genesis).await?;
         let notes = proposal.notes.iter().filter(|signed| keys.have_signed(signed, draft)).cloned().collect();

@@ -6,6 +6,7 @@ use minidlt_config::user::UserSettings;
 use minidlt_protocol::{
     crypto::SecretKey,
     draft::{Draft, DraftError},
+    keyed::Edit,
     proposals::{Note, NoteKind},
     types::{Hash, Identity},
 };
@@ -26,6 +27,8 @@ pub struct Review {
     pub proposal: Proposal,
     /// What is signed, with the private content if the node has that. Both are checked against the id.
     pub draft: Draft,
+    /// See [`NodeClient::private_moves`].
+    pub moves: Vec<Option<Edit>>,
 }
 
 impl Review {
@@ -36,7 +39,7 @@ impl Review {
         let contents = proposal.contents.drain(..).chain(proposal.content.take()).collect();
         let draft = draft.and_then(|draft| Ok::<_, DraftError>(draft.with_contents(contents)?));
         match draft.map_err(|error| node.unexpected(&format!("proposal {id}: {error}")))? {
-            draft if draft.id == *id => Ok(Self { proposal, draft }),
+            draft if draft.id == *id => Ok(Self { proposal, moves: node.private_moves(&draft).await, draft }),
             _ => Err(node.unexpected("another transaction")),
         }
     }

@@ -19,8 +19,8 @@ use crate::{
     database::Database,
     error::MirrorError,
     layout::{
-        BLOCKS, COMMITMENTS, DOCUMENTS, ENDORSEMENTS, EVENTS, HOLDERS, POSTINGS, PURGES, RECORDS, REFERENCES, REGISTRY,
-        TRANSACTIONS,
+        BLOCKS, COMMITMENTS, DOCUMENTS, ENDORSEMENTS, EVENTS, EXTRACTS, HOLDERS, POSTINGS, PURGES, RECORDS, REFERENCES,
+        REGISTRY, TRANSACTIONS,
     },
     links::{self, Referrer},
     postings, private, registry,
@@ -172,7 +172,15 @@ impl Batch {
                 }
             }
             Operation::Contract(_) | Operation::Invoke(_) => self.add_events(place, &body.operation, result),
-            Operation::Evidence(_) | Operation::Withdraw(_) | Operation::Decide(_) => {}
+            Operation::Decide(decision) => {
+                let keeper = &body.author.organisation;
+                for (extract, (id, _)) in decision.extracts.iter().zip(decision.records(*id, keeper)) {
+                    let cells = cells_at(place).plain(&extract.book).plain(&extract.organisation).plain(keeper);
+                    let cells = cells.optional((!extract.readers.is_empty()).then(|| names(&extract.readers)));
+                    self.add(EXTRACTS, cells.plain(id).plain(extract.root).row());
+                }
+            }
+            Operation::Evidence(_) | Operation::Withdraw(_) => {}
         }
         Ok(())
     }
@@ -229,7 +237,6 @@ impl Batch {
         }
         let PrivateRecord { root, holders, first_holders, readers, record_type, until, keyed, .. } = private;
         let (first, after) = (if first_holders.is_empty() { holders } else { first_holders }, private.holders_after());
-        let names = |list: &[Name]| list.iter().map(Name::as_str).collect::<Vec<_>>().join(",");
         let cells = cells_at(place).plain(id).plain(root).optional(record_type.as_ref()).plain(names(first));
         let cells =
             cells.optional(keyed.as_ref().and_then(PrivateEdit::tag)).optional(keyed.map(|edit| edit.revision()));
@@ -280,6 +287,10 @@ fn transaction_row(place: Place, id: &Hash, body: &Body, result: &ExecutionResul
         if let Operation::Batch(_) = body.operation { Some("batch") } else { body.operation.kind().names().last() };
     let cells = cells.optional(kind).plain(status).text("output", output.as_deref());
     cells.json("details", (!has_rows).then_some(&Readable(&body.operation))).with_original()
+}
+
+fn names(list: &[Name]) -> String {
+    list.iter().map(Name::as_str).collect::<Vec<_>>().join(",")
 }
 
 fn block_cells(Position { network, height, hash }: Position) -> Cells {

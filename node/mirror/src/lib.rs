@@ -17,6 +17,7 @@
 //! | `database` | PostgreSQL and SQLite behind one set of calls |
 //! | `views` | typed columns for each record type |
 //! | `private` | contents that are fetched and deleted |
+//! | `extracts` | the movements in private books |
 //! | `mirror`, `verify`, `query` | what commands do |
 
 #![forbid(unsafe_code)]
@@ -25,6 +26,7 @@
 mod batch;
 mod database;
 mod error;
+mod extracts;
 mod feed;
 mod layout;
 mod links;

@@ -108,7 +108,8 @@ impl Mirror {
             layout::delete_from(&database, height).await?;
             self.redo_from = None;
         }
-        let mut contents = Contents::open(&database, &lineage, self.private).await?;
+        let own = &self.session.user.identity.organisation;
+        let mut contents = Contents::open(&database, (&lineage, own), self.private).await?;
         // Terms hold also while something else fails each time.
         if let Some(contents) = &mut contents {
             contents.expire(&database).await?;

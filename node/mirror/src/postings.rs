@@ -8,39 +8,48 @@ use serde_json::json;
 use crate::{
     database::Database,
     error::{Fault, MirrorError},
+    layout::POSTINGS,
     links::Referrer,
-    row::{Place, SqlRow, cells_at},
+    row::{Cells, Place, SqlRow, cells_at},
+    table::Table,
 };
 
-/// The rows of `ledger_postings`. The database must have the earlier ones.
+/// The rows of `ledger_public_postings`. The database must have the earlier ones.
 pub async fn rows(database: &Database, referrers: &[Referrer]) -> Result<Vec<SqlRow>, MirrorError> {
     let sides = referrers.iter().flat_map(|of| of.transfers.iter().flat_map(Transfer::sides).map(move |it| (of, it)));
     let mut sides: Vec<_> = sides.filter(|(_, (id, ..))| id.account != OUTSTANDING).collect();
     // As in execution, a transaction's credits come first.
     sides.sort_by_key(|(of, (_, change, _))| (of.place, change.balance < change.reserved));
     let Some((first, _)) = sides.first() else { return Ok(Vec::new()) };
-    let mut balances = balances_before(database, first.place, sides.iter().map(|(_, (id, ..))| id).collect()).await?;
+    let ids = sides.iter().map(|(_, (id, ..))| id).collect();
+    let mut balances = balances_before(database, POSTINGS, first.place, ids).await?;
     let (transactions, mut rows) = (sides.chunk_by(|one, next| one.0.place == next.0.place), Vec::new());
     for (ordinal, (of, (id, change, counterparty))) in transactions.flat_map(|sides| sides.iter().enumerate()) {
         let after = balances.entry(id.clone()).or_default();
         let edited = || database.fault(Fault::Edited(format!("a balance does not match block {}", of.place.0)));
         *after = after.plus(*change).filter(|sum| sum.balance >= sum.reserved).ok_or_else(edited)?;
-        let cells = cells_at(of.place).plain(of.item).plain(ordinal).plain(&id.book).plain(&id.account);
-        let cells = cells.plain(&id.asset).optional(*counterparty).plain(change.balance).plain(change.reserved);
-        rows.push(cells.plain(after.balance).plain(after.reserved).plain(after.available()).row());
+        rows.push(row(cells_at(of.place).plain(of.item).plain(ordinal), id, *counterparty, *change, *after));
     }
     Ok(rows)
 }
 
+/// Ends a row with the columns that public and private postings share.
+pub fn row(cells: Cells, id: &BalanceId, counterparty: Option<&String>, change: Balance, after: Balance) -> SqlRow {
+    let cells = cells.plain(&id.book).plain(&id.account).plain(&id.asset).optional(counterparty);
+    let cells = cells.plain(change.balance).plain(change.reserved);
+    cells.plain(after.balance).plain(after.reserved).plain(after.available()).row()
+}
+
 /// A copy that is being verified also has later rows.
-async fn balances_before(
+pub async fn balances_before(
     database: &Database,
+    Table { name, .. }: Table,
     (height, position): Place,
     ids: BTreeSet<&BalanceId>,
 ) -> Result<BTreeMap<BalanceId, Balance>, MirrorError> {
     let [balance, reserved] = ["balance_after", "reserved_after"].map(|column| {
         format!(
-            "coalesce((select p.{column} from ledger_postings p where (p.height, p.position) < ({height}, {position})
+            "coalesce((select p.{column} from {name} p where (p.height, p.position) < ({height}, {position})
              and p.book = w.value ->> 0 and p.account = w.value ->> 1 and p.asset = w.value ->> 2
              order by p.height desc, p.position desc, p.ordinal desc limit 1), '0')"
         )

@@ -14,25 +14,28 @@ use minidlt_protocol::{
     types::{Hash, Height, Name, Timestamp},
 };
 use serde_json::json;
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 
 use crate::{
     database::{Database, literal},
     error::MirrorError,
-    layout::{HOLDERS, PRIVATE, PRIVATE_KEYS_STEP, PRIVATE_STEP, PURGES},
+    extracts::{self, Accounts, Extracts, IS_COPIED},
+    layout::{EXTRACTS, HOLDERS, PRIVATE, PRIVATE_EXTRACTS, PRIVATE_KEYS_STEP, PRIVATE_POSTINGS, PRIVATE_STEP, PURGES},
     private_keys::{KeyedType, TYPE_COLUMNS, backfill},
     row::{Cells, Place, SqlRow, cells_at, time_text},
     table::Table,
 };
 
 /// Limit: contents that are written together, and those of them that are asked for at the same time.
-const PAGE: usize = 32;
+pub const PAGE: usize = 32;
 const AT_ONCE: usize = 4;
 /// Limit: the pause after nodes have failed, and the longest before contents that none of them had are asked for again.
 const AFTER_FAILURE: Duration = Duration::from_secs(10);
 const AFTER_LACK: Duration = Duration::from_secs(60);
 /// A reader's node gets contents shortly after their block, so the pause starts short, and doubles.
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
+/// A node computes its extracts just after their block. So a query that follows a move waits for them, so often and so long.
+const EXTRACT_WAITS: (usize, Duration) = (10, Duration::from_millis(200));
 /// Limit: how often terms are looked at.
 const EXPIRE_EVERY: Duration = Duration::from_secs(1);
 
@@ -71,9 +74,28 @@ pub struct Holding {
     until: Option<String>,
 }
 
+impl Holding {
+    /// One that is fetched by its own id, and has neither key nor term.
+    pub fn alone(place: Place, id: Hash, root: Hash) -> Self {
+        Self { place, id, transaction: id, keyed: None, root, until: None }
+    }
+}
+
 pub struct Contents {
     keeping: PrivateStorage,
     fetches: bool,
+    records: Search,
+    movements: Search,
+    extracts: Extracts,
+    /// Those of which an extract is lacking, so that their later ones must wait.
+    stalled: BTreeSet<Accounts>,
+    expired_at: Option<Instant>,
+    /// Whether rows were deleted that the files may still show.
+    has_remains: bool,
+}
+
+/// How far the missing contents of one kind were asked for.
+struct Search {
     /// Holdings up to here were asked for.
     asked: Place,
     /// Whether there may be later ones, and when they may be asked for.
@@ -83,16 +105,54 @@ pub struct Contents {
     pause: Duration,
     /// That count when all had been asked for.
     lacking: u64,
-    expired_at: Option<Instant>,
-    /// Whether rows were deleted that the files may still show.
-    has_remains: bool,
+}
+
+impl Search {
+    fn new(fetches: bool) -> Self {
+        Self { asked: Place::default(), due: fetches.then(Instant::now), lack: None, pause: FIRST_PAUSE, lacking: 0 }
+    }
+
+    fn is_due(&self) -> bool {
+        self.due.is_some_and(|due| due <= Instant::now())
+    }
+
+    /// Goes back to those that no node gave, if it is time. Returns whether it did.
+    fn retry(&mut self) -> bool {
+        let is_time = |(_, again, _): &mut (u64, Instant, Place)| self.due.is_none() && *again <= Instant::now();
+        let Some((.., from)) = self.lack.take_if(is_time) else { return false };
+        self.pause = (self.pause * 2).min(AFTER_LACK);
+        (self.asked, self.due) = (from, Some(Instant::now()));
+        true
+    }
+
+    fn fail(&mut self, error: ClientError) -> MirrorError {
+        self.due = Some(Instant::now() + AFTER_FAILURE);
+        error.into()
+    }
+
+    /// Notes a page, of which so many are lacking. After the last page, returns how many are in all, if that has grown.
+    fn advance(&mut self, page: &[Holding], lacks: usize) -> Option<u64> {
+        if lacks > 0 {
+            self.lack.get_or_insert((0, Instant::now() + self.pause, self.asked)).0 += lacks as u64;
+        }
+        self.asked = page.last().map_or(self.asked, |last| last.place);
+        if page.len() >= PAGE {
+            return None;
+        }
+        let (before, lacking) = (self.lacking, self.lack.map_or(0, |(count, ..)| count));
+        if lacking == 0 {
+            self.pause = FIRST_PAUSE;
+        }
+        (self.due, self.lacking) = (None, lacking);
+        (lacking > before).then_some(lacking)
+    }
 }
 
 impl Contents {
     /// `None` if the database has no private records, and is to get none.
     pub async fn open(
         database: &Database,
-        lineage: &Lineage,
+        (lineage, own): (&Lineage, &Name),
         wanted: Option<PrivateStorage>,
     ) -> Result<Option<Self>, MirrorError> {
         let keeping = match (database.has(PRIVATE.name).await?, wanted) {
@@ -116,17 +176,18 @@ impl Contents {
             backfill(database, lineage).await?;
             database.execute("commit").await?;
         }
-        let (fetches, asked) = (wanted.is_some(), Place::default());
-        let due = fetches.then(Instant::now);
+        if !database.has(PRIVATE_POSTINGS.name).await? {
+            extracts::create(database, keeping).await?;
+        }
+        let fetches = wanted.is_some();
         // A run that was killed may have left remains.
         Ok(Some(Self {
             keeping,
             fetches,
-            asked,
-            due,
-            lack: None,
-            pause: FIRST_PAUSE,
-            lacking: 0,
+            records: Search::new(fetches),
+            movements: Search::new(fetches),
+            extracts: Extracts::of(database, own).await?,
+            stalled: BTreeSet::new(),
             expired_at: None,
             has_remains: true,
         }))
@@ -137,21 +198,24 @@ impl Contents {
     }
 
     pub fn is_due(&self) -> bool {
-        self.due.is_some_and(|due| due <= Instant::now())
+        self.records.is_due() || self.movements.is_due()
     }
 
     pub fn is_complete(&self) -> bool {
-        self.due.is_none()
+        self.records.due.is_none() && self.movements.due.is_none()
     }
 
     pub fn lacking(&self) -> u64 {
-        self.lacking
+        self.records.lacking + self.movements.lacking
     }
 
     /// Is called within the transaction that writes these rows, so a purge is never there without its effect.
     pub async fn heed(&mut self, database: &Database, table: Table, rows: &[SqlRow]) -> Result<(), MirrorError> {
         if table == HOLDERS && self.fetches {
-            self.due.get_or_insert_with(Instant::now);
+            self.records.due.get_or_insert_with(Instant::now);
+        }
+        if table == EXTRACTS && self.extracts.heed(database, rows).await? && self.fetches {
+            self.movements.due.get_or_insert_with(Instant::now);
         }
         if let Some(first) = rows.first().filter(|_| table == PURGES) {
             self.delete(database, &is_purged_from(database.cell(first, 0)?, database.cell(first, 1)?)).await?;
@@ -181,46 +245,79 @@ impl Contents {
         session: &Session,
         progress: &mut dyn Progress,
     ) -> Result<(), MirrorError> {
-        if self.due.is_none()
-            && let Some((.., from)) = self.lack.take_if(|(_, again, _)| *again <= Instant::now())
-        {
-            self.pause = (self.pause * 2).min(AFTER_LACK);
-            (self.asked, self.due) = (from, Some(Instant::now()));
+        self.records.retry();
+        if self.movements.retry() {
+            self.stalled.clear();
         }
-        if !self.is_due() {
-            return Ok(());
+        // Records first, so that a new movement has its key.
+        let mut reached = None;
+        if self.records.is_due() {
+            self.fetch_records(database, session).await?;
+            reached = self.records.due.map(|_| self.records.asked.0);
         }
+        if self.movements.is_due() {
+            self.fetch_movements(database, session).await?;
+            reached = reached.or(self.movements.due.map(|_| self.movements.asked.0));
+        }
+        if let Some(reached) = reached {
+            let last = database.value("select max(height) from ledger_holders").await?.unwrap_or_default();
+            progress.update(reached.get(), last, "searched for private records");
+        }
+        Ok(())
+    }
+
+    async fn fetch_records(&mut self, database: &Database, session: &Session) -> Result<(), MirrorError> {
         let missing = "not exists (select 1 from ledger_private p where p.id = c.id)";
-        let page = holdings(database, session, self.asked, missing).await?;
+        let page = holdings(database, session, self.records.asked, missing).await?;
         let (rows, failure) = rows(session, &page).await;
         database.begin().await?;
         database.insert(PRIVATE, &Vec::from_iter(rows.values().cloned())).await?;
         database.execute("commit").await?;
-        if let Some(error) = failure {
-            self.due = Some(Instant::now() + AFTER_FAILURE);
-            return Err(error.into());
-        }
-        let lacks = page.iter().filter(|holding| !rows.contains_key(&holding.id)).count() as u64;
-        if lacks > 0 {
-            self.lack.get_or_insert((0, Instant::now() + self.pause, self.asked)).0 += lacks;
-        }
-        self.asked = page.last().map_or(self.asked, |last| last.place);
-        if page.len() >= PAGE {
-            let last = database.value("select max(height) from ledger_holders").await?.unwrap_or_default();
-            progress.update(self.asked.0.get(), last, "searched for private records");
-            return Ok(());
-        }
-        let lacking = self.lack.map_or(0, |(count, ..)| count);
-        if lacking == 0 {
-            self.pause = FIRST_PAUSE;
-        }
-        if lacking > self.lacking {
+        failure.map_or(Ok(()), |error| Err(self.records.fail(error)))?;
+        let lacks = page.iter().filter(|holding| !rows.contains_key(&holding.id)).count();
+        if let Some(lacking) = self.records.advance(&page, lacks) {
             let count = counted(lacking, "private record");
             session
                 .notices
                 .warn(format_args!("none of your nodes has the content of {count}; they will be requested again"));
         }
-        (self.due, self.lacking) = (None, lacking);
+        Ok(())
+    }
+
+    async fn fetch_movements(&mut self, database: &Database, session: &Session) -> Result<(), MirrorError> {
+        let (page, accounts) = self.extracts.page(database, self.movements.asked, &format!("not {IS_COPIED}")).await?;
+        let (mut found, mut lacks) = (BTreeMap::new(), 0);
+        let waits = if self.stalled.is_empty() && self.movements.lacking == 0 { EXTRACT_WAITS.0 } else { 0 };
+        for left in (0..=waits).rev() {
+            contents(session, &page, &mut found).await.map_err(|error| self.movements.fail(error))?;
+            if found.len() == page.len() || left == 0 {
+                break;
+            }
+            sleep(EXTRACT_WAITS.1).await;
+        }
+        database.begin().await?;
+        for (holding, accounts) in page.iter().zip(accounts) {
+            let rows = match found.get(&holding.id).filter(|_| !self.stalled.contains(&accounts)) {
+                Some(content) => extracts::rows(database, (holding, &accounts), content).await?,
+                None => None,
+            };
+            if let Some(rows) = rows {
+                database.insert(PRIVATE_POSTINGS, &rows).await?;
+                database.insert(PRIVATE_EXTRACTS, &[Cells::default().plain(holding.id).row()]).await?;
+            } else {
+                self.stalled.insert(accounts);
+                lacks += 1;
+            }
+        }
+        database.execute("commit").await?;
+        if self.movements.advance(&page, lacks).is_some() {
+            let books = Vec::from_iter(BTreeSet::from_iter(self.stalled.iter().map(|(book, _)| book.as_str())));
+            session.notices.warn(format_args!(
+                "balances in {} are out of date: none of your nodes has a valid extract of a keeper's decision; it \
+                 will be requested again, and minidlt status shows the state of the books",
+                books.join(", ")
+            ));
+        }
         Ok(())
     }
 }
@@ -292,12 +389,23 @@ pub async fn holdings(
 
 /// The rows of those that the organisation's nodes give. If some are missing because a node has failed, also its error.
 pub async fn rows(session: &Session, holdings: &[Holding]) -> (BTreeMap<Hash, SqlRow>, Option<ClientError>) {
-    let (mut rows, mut failure, mut has_answer) = (BTreeMap::new(), None, false);
+    let mut found = BTreeMap::new();
+    let failure = contents(session, holdings, &mut found).await.err();
+    (holdings.iter().filter_map(|one| Some((one.id, row(one, &found.remove(&one.id)?)))).collect(), failure)
+}
+
+/// Adds those that the organisation's nodes give, each checked against its root. An error if no such node answers.
+pub async fn contents(
+    session: &Session,
+    holdings: &[Holding],
+    found: &mut BTreeMap<Hash, PrivateContent>,
+) -> Result<(), ClientError> {
+    let (mut failure, mut has_answer) = (None, false);
     for node in &session.nodes {
-        if holdings.iter().all(|holding| rows.contains_key(&holding.id)) {
-            return (rows, None);
+        if holdings.iter().all(|holding| found.contains_key(&holding.id)) {
+            return Ok(());
         }
-        match ask(node, holdings, &mut rows).await {
+        match ask(node, holdings, found).await {
             Ok(is_own) => has_answer |= is_own,
             Err(error) => failure = Some(error),
         }
@@ -308,27 +416,31 @@ pub async fn rows(session: &Session, holdings: &[Holding]) -> (BTreeMap<Hash, Sq
             "--private: only nodes of {own} can provide private records; specify one with --node"
         ))
     };
-    (rows, (!has_answer).then(|| failure.unwrap_or_else(none)))
+    if has_answer { Ok(()) } else { Err(failure.unwrap_or_else(none)) }
 }
 
 /// Returns whether this is a node of the user's organisation.
-async fn ask(node: &NodeClient, holdings: &[Holding], rows: &mut BTreeMap<Hash, SqlRow>) -> Result<bool, ClientError> {
+async fn ask(
+    node: &NodeClient,
+    holdings: &[Holding],
+    found: &mut BTreeMap<Hash, PrivateContent>,
+) -> Result<bool, ClientError> {
     if !node.is_own().await? {
         return Ok(false);
     }
     node.height_from(holdings.last().map_or(Height::GENESIS, |last| last.place.0)).await?;
-    let missing = holdings.iter().filter(|holding| !rows.contains_key(&holding.id));
+    let missing = holdings.iter().filter(|holding| !found.contains_key(&holding.id));
     let (wanted, batched): (Vec<&Holding>, Vec<&Holding>) = missing.partition(|one| one.id == one.transaction);
     for batch in batched.chunk_by(|one, next| one.transaction == next.transaction) {
         let by_id: BTreeMap<Hash, &Holding> = batch.iter().map(|one| (one.id, *one)).collect();
-        let found = node.private_contents(&batch[0].transaction, false, |id| by_id.get(id).map(|one| one.root)).await?;
-        rows.extend(found.records.iter().map(|held| (held.private_id, row(by_id[&held.private_id], &held.content))));
+        let held = node.private_contents(&batch[0].transaction, false, |id| by_id.get(id).map(|one| one.root)).await?;
+        found.extend(held.records.into_iter().map(|held| (held.private_id, held.content)));
     }
     let contents = stream::iter(&wanted).map(|one| node.checked_private(&one.id, &one.root)).buffered(AT_ONCE);
     let mut contents = std::pin::pin!(contents.zip(stream::iter(&wanted)));
     while let Some((content, holding)) = contents.next().await {
         match content {
-            Ok(content) => drop(rows.insert(holding.id, row(holding, &content))),
+            Ok(content) => drop(found.insert(holding.id, content)),
             Err(error) if error.is(ProblemKind::NotFound) || error.is(ProblemKind::NotReady) => {}
             Err(error) => return Err(error),
         }

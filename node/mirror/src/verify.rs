@@ -12,9 +12,10 @@ use minidlt_protocol::{
 use crate::{
     database::{Access, Database, Dialect, Target, literal},
     error::{Fault, MirrorError},
+    extracts::{self, Extracts, IS_COPIED},
     feed::{Delivery, Feed, FeedEvent},
-    layout::{self, BLOCKS, CHAIN, PRIVATE},
-    private::{holdings, is_held, rows},
+    layout::{self, BLOCKS, CHAIN, PRIVATE, PRIVATE_POSTINGS},
+    private::{contents, holdings, is_held, rows},
     row::{Place, SqlRow},
     table::Table,
 };
@@ -36,7 +37,7 @@ pub struct Verdict {
     pub differences: Vec<String>,
     /// All rows before this block are right.
     pub redo_from: Option<Height>,
-    /// Private records that were not compared: it was not asked for, or the copy or the nodes lack them.
+    /// Private records and extracts that were not compared: it was not asked for, or the copy or the nodes lack them.
     pub unchecked: u64,
 }
 
@@ -66,6 +67,14 @@ pub async fn verify(
             true => check.contents(session).await?,
             false => {
                 check.verdict.unchecked = database.value("select count(*) from ledger_private").await?.unwrap_or(0)
+            }
+        }
+        match (database.has(PRIVATE_POSTINGS.name).await?, private) {
+            (false, _) => {}
+            (true, true) => check.movements(session).await?,
+            (true, false) => {
+                check.verdict.unchecked +=
+                    database.value("select count(*) from ledger_private_extracts").await?.unwrap_or(0)
             }
         }
     }
@@ -134,6 +143,30 @@ impl Check<'_> {
         Ok(())
     }
 
+    async fn movements(&mut self, session: &Session) -> Result<(), MirrorError> {
+        let (database, mut after) = (self.database, Place::default());
+        let extracts = Extracts::of(database, &session.user.identity.organisation).await?;
+        let wanted = format!("select e.id from ledger_extracts e where {}", extracts.is_wanted());
+        self.compare(PRIVATE_POSTINGS, Vec::new(), &format!("extract_id not in ({wanted} and {IS_COPIED})")).await?;
+        let missing = format!("select count(*) from ({wanted} and not {IS_COPIED}) m");
+        self.verdict.unchecked += database.value(&missing).await?.unwrap_or(0);
+        while self.verdict.differences.len() < MOST_NAMED {
+            let ((page, accounts), mut found) = (extracts.page(database, after, IS_COPIED).await?, BTreeMap::new());
+            let Some(last) = page.last() else { break };
+            after = last.place;
+            contents(session, &page, &mut found).await?;
+            for extract @ (holding, _) in page.iter().zip(&accounts) {
+                let Some(content) = found.get(&holding.id) else {
+                    self.verdict.unchecked += 1;
+                    continue;
+                };
+                let rows = extracts::rows(database, extract, content).await?.unwrap_or_default();
+                self.compare(PRIVATE_POSTINGS, rows, &format!("extract_id = '{}'", holding.id)).await?;
+            }
+        }
+        Ok(())
+    }
+
     /// Compares these rows with all that meet a condition.
     async fn compare(&mut self, table: Table, mut rows: Vec<SqlRow>, condition: &str) -> Result<(), MirrorError> {
         let Table { name, columns, key } = table;
@@ -164,7 +197,8 @@ impl Check<'_> {
 
     fn note(&mut self, table: Table, row: &SqlRow, what: &str) {
         // Any redo fetches all private records again.
-        let height = row[0].as_deref().filter(|_| table != PRIVATE).map(|text| Height::new(text.parse().unwrap_or(0)));
+        let height =
+            row[0].as_deref().filter(|_| CHAIN.contains(&table)).map(|text| Height::new(text.parse().unwrap_or(0)));
         self.doubt(height.unwrap_or(self.verdict.height.next()));
         let differences = &mut self.verdict.differences;
         if differences.len() < MOST_NAMED {

@@ -59,7 +59,8 @@ pub struct SqlCommand {
 impl SqlCommand {
     pub fn run(self) -> Result<(), Failure> {
         let query = if self.query == "-" { read_query()? } else { self.query.clone() };
-        if self.private && !query.to_lowercase().contains("_private") {
+        let with_private = ["_private", "ledger_balances", "ledger_movements", "ledger_postings"];
+        if self.private && !with_private.iter().any(|name| query.to_lowercase().contains(name)) {
             say::warn("private records are only in views such as invoice_private, and this query names none");
         }
         if let Some(literal) = quoted_bound(&query) {

@@ -71,7 +71,7 @@ pub enum Dialect {
 }
 
 /// What SQLite has instead. With the last one, version 3.40 would read all revisions of a record to find the next.
-const SQLITE: [(&str, &str); 9] = [
+const SQLITE: [(&str, &str); 10] = [
     ("jsonb_array_elements", "json_each"),
     (
         "create or replace view ledger_private_revisions",
@@ -86,6 +86,7 @@ const SQLITE: [(&str, &str); 9] = [
     (" using hash", ""),
     (" with (security_invoker)", ""),
     ("alter table ledger_private enable row level security;", ""),
+    ("alter table ledger_private_postings enable row level security;", ""),
     (" and n.revision > 1", ""),
 ];
 

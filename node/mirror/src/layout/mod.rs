@@ -14,8 +14,8 @@ use crate::{
 const STEPS: [[&str; 2]; 2] = [
     [include_str!("1.sql"); 2],
     [
-        concat!(include_str!("2-postgres.sql"), include_str!("2.sql")),
-        concat!(include_str!("2-sqlite.sql"), include_str!("2.sql")),
+        concat!(include_str!("2-postgres.sql"), include_str!("2.sql"), include_str!("balances.sql")),
+        concat!(include_str!("2-sqlite.sql"), include_str!("2.sql"), include_str!("balances.sql")),
     ],
 ];
 /// The indexes and triggers that users have added to the tables that SQLite rebuilds for layout 2, as a script.
@@ -24,6 +24,8 @@ const ADDED_TO_REBUILT: &str = "select coalesce(group_concat(sql || char(10) || 
     and name != 'ledger_commitments_by_tag'";
 pub const PRIVATE_STEP: &str = include_str!("private.sql");
 pub const PRIVATE_KEYS_STEP: &str = include_str!("private-2.sql");
+pub const PRIVATE_BOOKS_STEP: &str = include_str!("private-books.sql");
+pub const BALANCES_VIEW: &str = include_str!("balances.sql");
 
 pub const BLOCKS: Table = Table::new("ledger_blocks", 1, "height, network, hash, created, proposer, transactions");
 pub const TRANSACTIONS: Table = Table::new(
@@ -41,7 +43,7 @@ pub const REFERENCES: Table = Table::new(
     "height, position, item, field, target_type, target_key, target_owner, type, key, owner, revision",
 );
 pub const POSTINGS: Table = Table::new(
-    "ledger_postings",
+    "ledger_public_postings",
     4,
     "height, position, item, ordinal, book, account, asset, counterparty, amount, reserved, balance_after, \
      reserved_after, available_after",
@@ -55,13 +57,22 @@ pub const COMMITMENTS: Table = Table::new(
     "height, position, id, root, type, holders, tag, revision, cancelled, until, new_holders, readers",
 );
 pub const HOLDERS: Table = Table::new("ledger_holders", 4, "height, position, organisation, record");
+pub const EXTRACTS: Table =
+    Table::new("ledger_extracts", 4, "height, position, book, organisation, keeper, readers, id, root");
 pub const PURGES: Table = Table::new("ledger_purges", 2, "height, position, record, type, holders, tag");
 pub const VIEWS: Table = Table::new("ledger_views", 1, "type, name, initial, note");
 pub const COLUMNS: Table = Table::new("ledger_columns", 2, "type, ordinal, field, name, kind, note");
 pub const PRIVATE: Table = Table::new("ledger_private", 1, "id, until, content, attachments, key, mentions, original");
+pub const PRIVATE_EXTRACTS: Table = Table::new("ledger_private_extracts", 1, "id");
+pub const PRIVATE_POSTINGS: Table = Table::new(
+    "ledger_private_postings",
+    2,
+    "extract_id, ordinal, height, position, item, private_id, book, account, asset, counterparty, amount, reserved, \
+     balance_after, reserved_after, available_after",
+);
 
 /// Those whose rows follow from the blocks. The last three are found among those before them.
-pub const CHAIN: [Table; 12] = [
+pub const CHAIN: [Table; 13] = [
     BLOCKS,
     TRANSACTIONS,
     ENDORSEMENTS,
@@ -71,6 +82,7 @@ pub const CHAIN: [Table; 12] = [
     REGISTRY,
     COMMITMENTS,
     HOLDERS,
+    EXTRACTS,
     REFERENCES,
     POSTINGS,
     PURGES,
@@ -139,8 +151,10 @@ pub async fn delete_from(database: &Database, height: Height) -> Result<(), Mirr
         _ => format!("height >= {height}"),
     };
     let mut script: String = CHAIN.iter().map(|table| format!("delete from {} where {later};", table.name)).collect();
-    if database.has(PRIVATE.name).await? {
-        script += "delete from ledger_private;";
+    for Table { name, .. } in [PRIVATE, PRIVATE_EXTRACTS, PRIVATE_POSTINGS] {
+        if database.has(name).await? {
+            script += &format!("delete from {name};");
+        }
     }
     database.execute_atomically(&script).await
 }

@@ -31,7 +31,9 @@ const DECIMALS: &str = "
 /// The views of books, each with a definition that keeps its amounts as text.
 const BOOK_VIEWS: &str = "
     select name, replace(substr(sql, instr(sql, 'select ')), ' as numeric)', ' as text) collate decimal')
-    from main.sqlite_schema where name in ('ledger_movements', 'ledger_balances')";
+    from (select name, sql from temp.sqlite_schema union all
+          select name, sql from main.sqlite_schema where name not in (select name from temp.sqlite_schema))
+    where name in ('ledger_movements', 'ledger_balances')";
 /// A time in the stored form. An offset may lack its minutes.
 const STORED_TIME: &str = "
     select coalesce(strftime('%Y-%m-%d %H:%M:%f', upper(?1)), strftime('%Y-%m-%d %H:%M:%f', upper(?1) || ':00'))
@@ -109,7 +111,8 @@ fn long_balances(connection: &Connection, words: &BTreeSet<&str>) -> Result<bool
     let long = format!("select 1 from ledger_postings where {}", is_long.join(" or "));
     let is_needed = !views.is_empty() && connection.prepare(&long)?.exists([])?;
     for (name, select) in views.into_iter().filter(|_| is_needed) {
-        connection.execute_batch(&format!("create temp view {name} as {}", select.unwrap_or_default()))?;
+        let select = select.unwrap_or_default();
+        connection.execute_batch(&format!("drop view if exists temp.{name}; create temp view {name} as {select}"))?;
     }
     Ok(is_needed)
 }

@@ -246,7 +246,9 @@ impl Mempool {
     }
 
     fn show(&self) {
-        self.metrics.mempool_transactions.set(self.pool.len() as i64);
+        // Those that wait for a keeper need no block yet, and must not raise the alert that blocks have stopped.
+        let (undecided, _) = self.pool.undecided().size_hint();
+        self.metrics.mempool_transactions.set((self.pool.len() - undecided) as i64);
         self.metrics.mempool_bytes.set(self.pool.bytes() as i64);
     }
 }

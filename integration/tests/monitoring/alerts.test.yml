@@ -61,6 +61,16 @@ tests:
       - {series: 'minidlt_disk_free_bytes{instance="bad"}', values: 1610612736x10}
       - {series: 'minidlt_disk_short{instance="compacting"}', values: 0x7 1x2}
       - {series: 'minidlt_disk_free_bytes{instance="compacting"}', values: 1610612736x10}
+
+      - {series: 'minidlt_keepers_unreachable{instance="bad"}', values: 0x7 1x2}
+      - {series: 'minidlt_decision_wait_seconds{instance="bad"}', values: 0x7 61x2}
+      - {series: 'minidlt_keepers_unreachable{instance="restarted"}', values: 0x8 1 1}
+      - {series: 'minidlt_keepers_unreachable{instance="late"}', values: 0x10}
+      - {series: 'minidlt_decision_wait_seconds{instance="late"}', values: 0x8 61 61}
+      - {series: 'minidlt_decision_wait_seconds{instance="good"}', values: 60x10}
+
+      - {series: 'minidlt_book_differences{instance="bad"}', values: 0x9 1}
+      - {series: 'minidlt_book_differences{instance="good"}', values: 0x10}
     promql_expr_test:
       - expr: &firing count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 10m
@@ -79,6 +89,9 @@ tests:
           - {labels: '{alertname="MinidltFork", instance="bad"}', value: 1}
           - {labels: '{alertname="MinidltConflictingVotes", instance="bad"}', value: 1}
           - {labels: '{alertname="MinidltDiskShort", instance="bad"}', value: 1}
+          - {labels: '{alertname="MinidltKeeperUnreachable", instance="bad"}', value: 1}
+          - {labels: '{alertname="MinidltDecisionsLate", instance="late"}', value: 1}
+          - {labels: '{alertname="MinidltBookDiffers", instance="bad"}', value: 1}
 
   - interval: 1m
     input_series:

@@ -115,6 +115,37 @@ groups:
             `minidlt status` names it. Have it stopped, and see node/docs/operate/recovery.md#conflicting-votes. This alert
             lasts until the node that saw it is restarted.
 
+  - name: minidlt-books
+    rules:
+      - alert: MinidltKeeperUnreachable
+        expr: minidlt_keepers_unreachable > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach the keeper of a private book"
+          description: >-
+            Moves in its books wait, and the rest of the ledger continues. `minidlt status` names the keeper. Check the network,
+            and ask the keeper to start a node.
+
+      - alert: MinidltDecisionsLate
+        expr: minidlt_decision_wait_seconds > 60 unless minidlt_keepers_unreachable > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A transaction at {{ $labels.instance }} has waited {{ humanizeDuration $value }} for a keeper's decision"
+          description: >-
+            `minidlt status` shows the books. If blocks are committed, ask the keeper to check `minidlt status` and the log of
+            its nodes. The transaction stays pending until it is decided or expires, so do not submit it again.
+
+      - alert: MinidltBookDiffers
+        expr: minidlt_book_differences > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "A private book at {{ $labels.instance }} differs from its keeper's"
+          description: >-
+            `minidlt status` names the book, and `minidlt book check` the first wrong decision. Stop relying on its balances,
+            purge none of its records, and show the result to the keeper and the other parties.
+
   - name: minidlt-disk
     rules:
       # At the pace of the last day, whoever writes to the disk. Ten years stand for a disk that does not fill.

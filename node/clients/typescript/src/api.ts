@@ -1841,6 +1841,8 @@ export interface components {
         };
         /** @description A page of balances. */
         Balances: {
+            /** @description In a private book of which this node has only one organisation's accounts: that organisation. */
+            accounts_of?: components["schemas"]["Name"];
             balances: components["schemas"]["AccountBalance"][];
             /** @description Those of the book. */
             decimals: number;
@@ -1912,6 +1914,8 @@ export interface components {
             decimals: number;
             /** @description Who must sign to issue an amount. Optional with `assets`. */
             issue?: components["schemas"]["Policy"];
+            /** @description Makes it private: this organisation sees all of it and decides its moves, and each party sees its own accounts. Never changes. */
+            keeper?: components["schemas"]["Name"];
             /** @description In lists. */
             name?: components["schemas"]["Name"];
             revision: number;
@@ -1925,6 +1929,18 @@ export interface components {
             /** @description Its key in the state, such as `user/trader@Org01`. */
             key: string;
             value: components["schemas"]["Book"];
+        };
+        /** @description A decision that the records contradict. */
+        BookDifference: {
+            decision: components["schemas"]["Hash"];
+            height: number;
+            /**
+             * @description `rules`: the keeper accepted an overdraft, a repeated asset or an invalid move. `movements`: its movements are not those of the records. `balances`: its balances are not the sum of the movements.
+             * @enum {string}
+             */
+            kind: "rules" | "movements" | "balances";
+            /** @description Whose accounts. */
+            organisation: components["schemas"]["Name"];
         };
         Books: {
             books: (components["schemas"]["Book"] & Record<string, unknown>)[];
@@ -2234,6 +2250,17 @@ export interface components {
                 with: components["schemas"]["Name"];
             };
         };
+        /** @description A keeper's verdict on the transactions that follow it in its block. Its author is a peer of the keeper. */
+        Decision: {
+            /** @description One for each book and holder of the others, in that order. */
+            extracts: components["schemas"]["ExtractRoots"][];
+            /** @description The last decision of this keeper, or a later purge of one of its records. Zeros before the first. */
+            follows: components["schemas"]["Hash"];
+            /** @description Those of them that fail. */
+            refused: components["schemas"]["Hash"][];
+            /** @description In the order in which they are executed. */
+            transactions: components["schemas"]["Hash"][];
+        };
         /** @description Deploys a new contract. If the signers meet its policy, it is active at once. Otherwise, it is only proposed. */
         DeployContract: {
             /** @description The contract must come into force at once, and is never only proposed. So nobody can turn the transaction into a mere proposal by removing its endorsements. */
@@ -2427,6 +2454,17 @@ export interface components {
             role?: components["schemas"]["SignerRole"];
             /** @description In words. */
             rule: string;
+        };
+        /** @description What a decision did to one organisation's accounts in one book. */
+        ExtractRoots: {
+            /** @description The root of all the organisation's balances in the book afterwards. */
+            balances: components["schemas"]["Hash"];
+            book: components["schemas"]["Name"];
+            organisation: components["schemas"]["Name"];
+            /** @description Those that get the extract besides the organisation and the keeper. */
+            readers: components["schemas"]["Name"][];
+            /** @description The root of the extract: a private content with the movements, which outlives a purge of their records. */
+            root: components["schemas"]["Hash"];
         };
         /** @description A field at the top level that differs. */
         FieldChange: {
@@ -2858,6 +2896,10 @@ export interface components {
         MempoolStatus: {
             bytes: number;
             transactions: number;
+            /** @description How many of them wait for the decision of each keeper. Left out if none does. */
+            undecided?: {
+                [key: string]: number;
+            };
         };
         /** @description What is known about a module without its bytes. */
         Module: {
@@ -3130,7 +3172,7 @@ export interface components {
             };
             /** @description Set by the ledger: the type existed before it was private, so it may have public records. */
             converted?: boolean;
-            /** @description Organisations, or JSON pointers to fields that name one. An empty field names nobody. */
+            /** @description Organisations, or JSON pointers to fields that name one, or one of its accounts. An empty field names nobody. */
             holders: string[];
             /** @description Organisations that get each revision after its commit. */
             readers?: components["schemas"]["Name"][];
@@ -3140,6 +3182,23 @@ export interface components {
             /** @description They have no documents. */
             edits?: components["schemas"]["Edit"][];
             private: components["schemas"]["PrivateRecord"][];
+        };
+        /** @description A private book, and what this node has found in checking its keeper. */
+        PrivateBook: {
+            /** @description The keeper's decisions that this node has yet to follow. */
+            behind: number;
+            /** @description The decisions on this book that it has checked against their records. */
+            checked: number;
+            /** @description The first that it has found. */
+            difference?: components["schemas"]["BookDifference"];
+            /** @description Those that it has checked only against the keeper's extracts, because records were purged. */
+            from_extracts: number;
+            keeper: components["schemas"]["Name"];
+            /** @description Whether a peer of the keeper is connected, or is this node. If not, the book waits. */
+            keeper_connected: boolean;
+            name: components["schemas"]["Name"];
+            /** @description Whether this node has all accounts. Otherwise it has and checks those of its organisation. */
+            whole: boolean;
         };
         /** @description What a node of a holder shows of a private record. */
         PrivateContent: {
@@ -3184,6 +3243,8 @@ export interface components {
         PrivateFields: {
             /** @description The files that the content must repeat for a joining holder. The node has them. */
             attachments?: components["schemas"]["Attachment"][];
+            /** @description Only in a type with moves. */
+            consent?: components["schemas"]["RecordConsent"];
             /** @description Only if a check stops holding within about a day, because all members see it. */
             deadline?: components["schemas"]["Time"];
             first_holders?: components["schemas"]["Name"][];
@@ -3200,6 +3261,8 @@ export interface components {
         };
         /** @description A private record as it is on the ledger. */
         PrivateRecord: {
+            /** @description Who has agreed to its terms. Only if its type has moves, which requires it. */
+            consent?: components["schemas"]["RecordConsent"];
             /** @description Its transaction expires at this time at the latest, because a check of its type holds only until then. */
             deadline?: components["schemas"]["Time"];
             /** @description The holders of the first revision, if they differ from `holders`. */
@@ -3650,6 +3713,7 @@ export interface components {
             assets?: components["schemas"]["Name"];
             decimals: number;
             issue?: components["schemas"]["Policy"];
+            keeper?: components["schemas"]["Name"];
             name: components["schemas"]["Name"];
             /** @description The current revision of the book. Left out if the book is new. */
             revision?: number;
@@ -3727,6 +3791,8 @@ export interface components {
             contract?: components["schemas"]["ContractChange"];
             /** @description Changes who holds the content of such a record. */
             custody?: components["schemas"]["CustodyChange"];
+            /** @description Accepts or refuses transactions that move private books. From version 4 of the rules on. */
+            decide?: components["schemas"]["Decision"];
             /** @description Reports that a validator equivocated. */
             evidence?: components["schemas"]["Evidence"];
             /** @description Calls a contract. */
@@ -3826,6 +3892,8 @@ export interface components {
         };
         /** @description A node's status. */
         Status: {
+            /** @description The private books. Left out if there are none. */
+            books?: components["schemas"]["PrivateBook"][];
             certificates: components["schemas"]["Certificates"];
             consensus: components["schemas"]["ConsensusStatus"];
             /** @description The time of its last block. */
@@ -4265,6 +4333,7 @@ export type BlockIds = components['schemas']['BlockIds'];
 export type Blocks = components['schemas']['Blocks'];
 export type Book = components['schemas']['Book'];
 export type BookAtHeight = components['schemas']['BookAtHeight'];
+export type BookDifference = components['schemas']['BookDifference'];
 export type Books = components['schemas']['Books'];
 export type Call = components['schemas']['Call'];
 export type Caller = components['schemas']['Caller'];
@@ -4294,6 +4363,7 @@ export type ContractValue = components['schemas']['ContractValue'];
 export type Contracts = components['schemas']['Contracts'];
 export type Copied = components['schemas']['Copied'];
 export type CustodyChange = components['schemas']['CustodyChange'];
+export type Decision = components['schemas']['Decision'];
 export type DeployContract = components['schemas']['DeployContract'];
 export type DisableContract = components['schemas']['DisableContract'];
 export type Disk = components['schemas']['Disk'];
@@ -4315,6 +4385,7 @@ export type Evidence = components['schemas']['Evidence'];
 export type EvidenceOperation = components['schemas']['EvidenceOperation'];
 export type Explained = components['schemas']['Explained'];
 export type Explanation = components['schemas']['Explanation'];
+export type ExtractRoots = components['schemas']['ExtractRoots'];
 export type FieldChange = components['schemas']['FieldChange'];
 export type FirstAdmin = components['schemas']['FirstAdmin'];
 export type FolderCounts = components['schemas']['FolderCounts'];
@@ -4390,6 +4461,7 @@ export type PolicyEntry = components['schemas']['PolicyEntry'];
 export type Prepared = components['schemas']['Prepared'];
 export type Privacy = components['schemas']['Privacy'];
 export type PrivateBatch = components['schemas']['PrivateBatch'];
+export type PrivateBook = components['schemas']['PrivateBook'];
 export type PrivateContent = components['schemas']['PrivateContent'];
 export type PrivateCreation = components['schemas']['PrivateCreation'];
 export type PrivateEdit = components['schemas']['PrivateEdit'];
@@ -4916,6 +4988,15 @@ export interface operations {
                     "application/json": components["schemas"]["Balances"];
                 };
             };
+            /** @description Such as `forbidden`. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             /** @description Such as `not-found`. */
             404: {
                 headers: {
@@ -5024,6 +5105,15 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["Movements"];
+                };
+            };
+            /** @description Such as `forbidden`. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
                 };
             };
             /** @description Such as `not-found`. */

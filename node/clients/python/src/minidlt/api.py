@@ -57,17 +57,6 @@ class Balance(TypedDict):
     """The part of the balance that pending records hold."""
 
 
-class Balances(TypedDict):
-    """A page of balances."""
-
-    balances: list[AccountBalance]
-    decimals: int
-    """Those of the book."""
-    height: int
-    next: str | None
-    """Null on the last page."""
-
-
 class ChangeCount(TypedDict):
     changes: int
     """How often the list has changed since the node started."""
@@ -205,6 +194,8 @@ class MempoolStatus(TypedDict):
 
     bytes: int
     transactions: int
+    undecided: NotRequired[dict[str, int]]
+    """How many of them wait for the decision of each keeper. Left out if none does."""
 
 
 Name: TypeAlias = str
@@ -260,7 +251,7 @@ class Privacy(TypedDict):
     converted: NotRequired[bool]
     """Set by the ledger: the type existed before it was private, so it may have public records."""
     holders: list[str]
-    """Organisations, or JSON pointers to fields that name one. An empty field names nobody."""
+    """Organisations, or JSON pointers to fields that name one, or one of its accounts. An empty field names nobody."""
     readers: NotRequired[list[Name]]
     """Organisations that get each revision after its commit."""
 
@@ -621,6 +612,19 @@ class BackupDirectory(TypedDict):
     directory: Name
 
 
+class Balances(TypedDict):
+    """A page of balances."""
+
+    accounts_of: NotRequired[Name]
+    """In a private book of which this node has only one organisation's accounts: that organisation."""
+    balances: list[AccountBalance]
+    decimals: int
+    """Those of the book."""
+    height: int
+    next: str | None
+    """Null on the last page."""
+
+
 class BatchRecord(TypedDict):
     """A private record of a batch."""
 
@@ -639,6 +643,17 @@ class BatchRecord(TypedDict):
 class BlockHash(TypedDict):
     hash: Hash
     height: int
+
+
+class BookDifference(TypedDict):
+    """A decision that the records contradict."""
+
+    decision: Hash
+    height: int
+    kind: Literal["rules", "movements", "balances"]
+    """`rules`: the keeper accepted an overdraft, a repeated asset or an invalid move. `movements`: its movements are not those of the records. `balances`: its balances are not the sum of the movements."""
+    organisation: Name
+    """Whose accounts."""
 
 
 class Certificates(TypedDict):
@@ -742,6 +757,19 @@ class Event(TypedDict):
     data: str
     """Usually JSON."""
     name: Name
+
+
+class ExtractRoots(TypedDict):
+    """What a decision did to one organisation's accounts in one book."""
+
+    balances: Hash
+    """The root of all the organisation's balances in the book afterwards."""
+    book: Name
+    organisation: Name
+    readers: list[Name]
+    """Those that get the extract besides the organisation and the keeper."""
+    root: Hash
+    """The root of the extract: a private content with the movements, which outlives a purge of their records."""
 
 
 class FormerKey(TypedDict):
@@ -1056,6 +1084,25 @@ class Prepared(TypedDict):
     """What the author signs: by Ed25519, or by ECDSA with SHA-256."""
 
 
+class PrivateBook(TypedDict):
+    """A private book, and what this node has found in checking its keeper."""
+
+    behind: int
+    """The keeper's decisions that this node has yet to follow."""
+    checked: int
+    """The decisions on this book that it has checked against their records."""
+    difference: NotRequired[BookDifference]
+    """The first that it has found."""
+    from_extracts: int
+    """Those that it has checked only against the keeper's extracts, because records were purged."""
+    keeper: Name
+    keeper_connected: bool
+    """Whether a peer of the keeper is connected, or is this node. If not, the book waits."""
+    name: Name
+    whole: bool
+    """Whether this node has all accounts. Otherwise it has and checks those of its organisation."""
+
+
 class PrivateContentContent(TypedDict):
     """The content of a private record: the record itself, which is a JSON object, and the seed of its salts."""
 
@@ -1109,6 +1156,8 @@ class PrivateFields(TypedDict):
 
     attachments: NotRequired[list[Attachment]]
     """The files that the content must repeat for a joining holder. The node has them."""
+    consent: NotRequired[RecordConsent]
+    """Only in a type with moves."""
     deadline: NotRequired[Time]
     """Only if a check stops holding within about a day, because all members see it."""
     first_holders: NotRequired[list[Name]]
@@ -1127,6 +1176,8 @@ class PrivateFields(TypedDict):
 class PrivateRecord(TypedDict):
     """A private record as it is on the ledger."""
 
+    consent: NotRequired[RecordConsent]
+    """Who has agreed to its terms. Only if its type has moves, which requires it."""
     deadline: NotRequired[Time]
     """Its transaction expires at this time at the latest, because a check of its type holds only until then."""
     first_holders: NotRequired[list[Name]]
@@ -1353,6 +1404,7 @@ class SetBook(TypedDict):
     assets: NotRequired[Name]
     decimals: int
     issue: NotRequired[Policy]
+    keeper: NotRequired[Name]
     name: Name
     revision: NotRequired[int]
     """The current revision of the book. Left out if the book is new."""
@@ -1616,6 +1668,8 @@ class Book(TypedDict):
     """Most digits after the point. Never changes."""
     issue: NotRequired[Policy]
     """Who must sign to issue an amount. Optional with `assets`."""
+    keeper: NotRequired[Name]
+    """Makes it private: this organisation sees all of it and decides its moves, and each party sees its own accounts. Never changes."""
     name: NotRequired[Name]
     """In lists."""
     revision: int
@@ -1813,6 +1867,19 @@ class ContractEvents(TypedDict):
 
 class Contracts(TypedDict):
     contracts: list[Contract]
+
+
+class Decision(TypedDict):
+    """A keeper's verdict on the transactions that follow it in its block. Its author is a peer of the keeper."""
+
+    extracts: list[ExtractRoots]
+    """One for each book and holder of the others, in that order."""
+    follows: Hash
+    """The last decision of this keeper, or a later purge of one of its records. Zeros before the first."""
+    refused: list[Hash]
+    """Those of them that fail."""
+    transactions: list[Hash]
+    """In the order in which they are executed."""
 
 
 class DeployContract(TypedDict):
@@ -2357,6 +2424,8 @@ class SetRecordType(TypedDict):
 class Status(TypedDict):
     """A node's status."""
 
+    books: NotRequired[list[PrivateBook]]
+    """The private books. Left out if there are none."""
     certificates: Certificates
     consensus: ConsensusStatus
     created: Time
@@ -2557,6 +2626,8 @@ class SignedOperation(TypedDict):
     """Deploys or changes a contract."""
     custody: NotRequired[CustodyChange]
     """Changes who holds the content of such a record."""
+    decide: NotRequired[Decision]
+    """Accepts or refuses transactions that move private books. From version 4 of the rules on."""
     evidence: NotRequired[Evidence]
     """Reports that a validator equivocated."""
     invoke: NotRequired[Invocation]

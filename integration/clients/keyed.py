@@ -10,13 +10,16 @@ import sys
 import time
 import unittest
 from dataclasses import replace
+from base64 import b64decode
 from datetime import date, datetime, timedelta, timezone
 from decimal import Decimal
 from itertools import islice
 from pathlib import Path
 
+import cbor2
 from minidlt import AsyncLedger, BadProof, BadRows, Failed, Ledger, LoadReport, Refused, edits, refusals, verify_record
 from minidlt import Draft, is_document_of, verify_statement
+from minidlt.operations import signed_form
 
 USERS = Path(sys.argv.pop())
 LOT, SHIPMENT, MEMO, DEAL, FEE = (f"{name}-{time.time_ns()}" for name in ("lot", "shipment", "memo", "deal", "fee"))
@@ -294,6 +297,56 @@ class Keyed(unittest.TestCase):
         statement = cash.movements("Org03", "EUR", since=date(2020, 1, 1))
         self.assertEqual(statement["closing"]["balance"], Decimal("3.1"))
         self.assertCountEqual([one["amount"] for one in statement["movements"]], [Decimal("0.1"), 3])
+
+    def test_private_payments_are_matched_and_decided_by_the_keeper(self) -> None:
+        ledger, third, policy = self.ledger, self.third, {"organisation": "Org01", "role": "submitter"}
+        book, issue, pay = (f"{name}-{time.time_ns()}" for name in ("gold", "mint", "sale"))
+        gold, ours, theirs = ledger.book(book), ledger.records(pay), third.records(pay)
+
+        def define(name: str, move: dict, **more: object) -> None:
+            keyed = {"key": ["id"], "moves": [{"book": book, "asset": "XAU", **move}], **more}
+            keyed["private"] = {"holders": ["Org01", "Org02", "Org03"]}
+            self.admin.records(name).define({"schema": {}, "keyed": keyed}, endorsers=self.admins)
+
+        self.admin.book(book).define({"decimals": 2, "issue": policy, "keeper": "Org02"}, endorsers=self.admins)
+        define(issue, {"to": "Org03", "amount": 10})
+        steps = [
+            {"from": "new", "to": "matched", "match": True},
+            {"from": "matched", "to": "settled", "policy": policy},
+        ]
+        states = {"field": "status", "first": ["new"], "pending": [], "posted": ["settled"], "steps": steps}
+        define(pay, {"from": "Org03", "to": "/to", "amount": "/sum"}, common=True, states=states)
+        ledger.revise([edits.create(issue, {"id": "1"})])
+
+        rows = [{"id": f"P-{at}", "to": "Org01", "sum": amount} for at, amount in enumerate([50, 2])]
+        self.assertEqual(ours.load(rows).unmatched, 2)
+        next(third.blocks(ledger.status()["height"]))
+        rows[1]["sum"] = 3
+        report, [found] = theirs.load(rows), theirs.breaks()
+        self.assertEqual((report.matched, report.breaks, found["name"]), (1, 1, "P-1"))
+        draft = third.proposal(found["proposal"])
+        self.assertEqual([(one["kind"], one["amount"]) for one in third.payments(draft)], [("pay", 3)])
+        next(ledger.blocks(third.status()["height"]))
+        page = ledger.proposal_page()
+        while all(one["id"] != draft.id for one in page["proposals"]):
+            page = ledger.proposal_page(changes=page["changes"])
+        self.assertEqual(ours.load(rows).signed, 1)
+
+        # Our node does not know what the payer has.
+        with self.assertRaises(Failed) as caught:
+            ours.set("P-0", {"status": "settled"})
+        self.assertEqual([one["code"] for one in caught.exception.errors], ["refused-by-keeper"])
+        self.assertEqual(ours.step("settled", ("id", "eq", "P-1"))["stepped"], 1)
+        self.assertEqual(gold.balance("Org01", "XAU")["balance"], 3)
+        self.assertEqual([one["key"] for one in gold.movements("Org01", "XAU")["movements"]], ["P-1"])
+        self.assertRaises(refusals.Forbidden, gold.balance, "Org03", "XAU")
+        proven = ledger.balance_proof(book, "gold.statement", account="Org01", asset="XAU").details
+        self.assertEqual((proven["keeper"], proven["closing"]["balance"]), ("Org02", "3"))
+
+        receipt = ledger.receipt(next(ledger.transactions(operation="decide", newest=True)).transaction.id)
+        decision = signed_form(receipt.verify().details["transaction"]["operation"])
+        signed = cbor2.loads(b64decode(json.loads(receipt.text)["transaction"]))
+        self.assertEqual(decision, cbor2.loads(signed["body"])["operation"])
 
     def test_private_record_without_a_key_is_signed_by_whom_it_names(self) -> None:
         how = {"record_type": MEMO, "private_to": ["Org03"]}

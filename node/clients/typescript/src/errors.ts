@@ -7,7 +7,7 @@ import { writeJson } from "./encoding/json.js";
 export class LedgerError extends Error {
   /** Of `submitAll`: the record that cannot be committed. */
   declare readonly record?: unknown;
-  /** Of `load`: the rows that were not sent because a holder did not answer. Repeat the load to send them. */
+  /** Of `load`: the rows that their keeper refused, or for which a holder did not answer. Repeat the load to send them. */
   declare readonly unsent?: readonly {
     readonly rows: readonly number[];
     readonly holders: readonly string[];

@@ -265,13 +265,17 @@ export class Ledger {
   }
 
   /** Returns what the user's organisation pays and receives by a draft, now or upon a later step. Show this to signers. */
-  async payments({ network, signed }: Draft): Promise<Payment[]> {
+  async payments({ network, signed, operation }: Draft): Promise<Payment[]> {
+    const asked = { network, transaction: toBase64(signed.item) };
+    // A private revision does not repeat the one that it replaces, so a node must be asked.
+    const type = privateRecordsIn(operation).find(({ consent }) => consent)?.type;
+    if (type) return (await this.#table(type, {}).run<{ payments: Payment[] }>({ payments: asked }, [])).payments;
     const { record_types } = await this.#privacy.types();
     const types = Object.fromEntries(
       record_types.flatMap(({ name, keyed }) => (keyed ? [[name, keyed] as const] : [])),
     );
     const { organisation } = this.user.identity;
-    const payments = { network, transaction: toBase64(signed.item), organisation, types };
+    const payments = { ...asked, organisation, types };
     return ((await ask({ payments }, BadDraft)) as { payments: Payment[] }).payments;
   }
 

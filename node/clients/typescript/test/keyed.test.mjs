@@ -6,6 +6,8 @@ import { after, before, describe, test } from "node:test";
 
 import { BadProof, BadRows, Draft, Failed, Ledger, edits, refusals, verify, verifyRecord } from "minidlt";
 
+import { encode } from "../dist/encoding/cbor.js";
+import { structure } from "../dist/encoding/operation.js";
 import { Float } from "../dist/encoding/values.js";
 import { explain } from "../dist/proofs/explanation.js";
 import { Submission } from "../dist/submissions/submission.js";
@@ -140,6 +142,63 @@ describe("records with a key", () => {
       [closing.balance, (await all(movements)).map(({ amount }) => amount).sort()],
       ["3.1", ["0.1", "3"]],
     );
+  });
+
+  test("move private balances: they are matched, and the keeper decides them", async () => {
+    const [book, ISSUE, PAY] = ["gold", "mint", "sale"].map((name) => `${name}-${Date.now()}`);
+    const [gold, ours, theirs] = [ledger.book(book), ledger.records(PAY), third.records(PAY)];
+    const [how, policy] = [{ endorsers: [second.user, third.user] }, { organisation: "Org01", role: "submitter" }];
+    await admin.book(book).define({ decimals: 2, issue: policy, keeper: "Org02" }, how);
+    const define = (type, move, more) => {
+      const keyed = { key: ["id"], private: { holders: ["Org01", "Org02", "Org03"] }, ...more };
+      return admin
+        .records(type)
+        .define({ schema: {}, keyed: { ...keyed, moves: [{ book, asset: "XAU", ...move }] } }, how);
+    };
+    await define(ISSUE, { to: "Org03", amount: 10 });
+    const steps = [
+      { from: "new", to: "matched", match: true },
+      { from: "matched", to: "settled", policy },
+    ];
+    const states = { field: "status", first: ["new"], pending: [], posted: ["settled"], steps };
+    await define(PAY, { from: "Org03", to: "/to", amount: "/sum" }, { common: true, states });
+    await ledger.revise([edits.create(ISSUE, { id: "1" })]);
+
+    const rows = [50, 2].map((sum, at) => ({ id: `P-${at}`, to: "Org01", sum }));
+    assert.equal((await ours.load(rows)).unmatched, 2);
+    await catchUp(third);
+    rows[1].sum = 3;
+    const { matched, breaks } = await theirs.load(rows);
+    assert.deepEqual([matched, breaks], [1, 1]);
+    const [{ proposal }] = await theirs.breaks();
+    const payments = await third.payments(await third.proposal(proposal));
+    assert.deepEqual(
+      payments.map(({ kind, amount }) => `${kind} ${amount}`),
+      ["pay 3"],
+    );
+    await all(ledger.blocks({ start: (await third.status()).height }), 1);
+    let page = await ledger.proposalPage();
+    while (!page.proposals.some(({ id }) => id === proposal))
+      page = await ledger.proposalPage({ changes: page.changes });
+    assert.equal((await ours.load(rows)).signed, 1);
+
+    // Our node does not know what the payer has.
+    const refused = await ours.set("P-0", { status: "settled" }).then(assert.fail, (error) => error);
+    assert.ok(refused instanceof Failed, refused);
+    assert.deepEqual(
+      refused.errors.map(({ code }) => code),
+      ["refused-by-keeper"],
+    );
+    assert.equal((await ours.step("settled", { where: [["id", "eq", "P-1"]] })).stepped, 1);
+    assert.equal((await gold.balance("Org01", "XAU")).balance, "3");
+    assert.equal((await all((await gold.movements("Org01", "XAU")).movements))[0].key, "P-1");
+    await assert.rejects(gold.balance("Org03", "XAU"), refusals.Forbidden);
+    const { summary } = await ledger.balanceProof(book, { account: "Org01", asset: "XAU" });
+    assert.deepEqual([summary.keeper, summary.closing.balance], ["Org02", "3"]);
+
+    const [{ transaction }] = await all(ledger.transactions({ operation: "decide", newest: true }), 1);
+    const signed = Buffer.from(JSON.parse((await ledger.receipt(transaction.id)).text).transaction, "base64");
+    assert.ok(signed.includes(encode(structure(transaction.operation))));
   });
 
   test("are loaded as the shared vectors say", async () => {

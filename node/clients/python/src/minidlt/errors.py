@@ -24,7 +24,7 @@ class LedgerError(Exception):
     """Why a record, a change or a call was refused or failed, as data: code, position, field and values."""
 
     unsent: Sequence[dict[str, Any]] = ()
-    """Of `load`: the `rows` that were not sent because one of their `holders` did not answer, with the `reason`."""
+    """Of `load`: the `rows` that their keeper refused or one of their `holders` did not take, with the `reason`."""
 
     submissions: tuple[Any, ...] = ()
     """What may still be committed: `committed()` of each sends the same bytes again, and waits.

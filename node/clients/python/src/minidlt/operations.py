@@ -56,6 +56,13 @@ def _gateways(value: Any, path: str) -> list[dict[str, str]]:
     return sorted((_identity(one, path) for one in value), key=lambda one: (one["name"], one["organisation"]))
 
 
+def _decision(value: Any, _path: str) -> dict[str, Any]:
+    hashes = {name: [*map(bytes.fromhex, value[name])] for name in ("transactions", "refused")}
+    # Unlike those of a record, an extract's `readers` are signed even if there are none.
+    extracts = [one | {name: bytes.fromhex(one[name]) for name in ("root", "balances")} for one in value["extracts"]]
+    return {**value, **hashes, "follows": bytes.fromhex(value["follows"]), "extracts": extracts}
+
+
 # In evidence, these tell something also when they are null.
 _NULLABLE = {"block", "polka_round"}
 _OPTIONAL_LISTS = {"checks", "indexes", "moves", "pending", "posted", "readers"}
@@ -70,6 +77,7 @@ _READERS: dict[str, Callable[[Any, str], Any]] = {
     },
     "content": content,
     "contents": _contents,
+    "decide": _decision,
     # A `from` or `to` of None stays, and is refused: without it, the move would issue or consume.
     "moves": lambda moves, path: plain([{**one, "amount": str(one.get("amount", ""))} for one in moves], path),
     # Its members are fields of records, whatever they are called.

@@ -43,7 +43,7 @@ class Statement:
     genesis: str = field(repr=False)
     details: dict[str, Any]
     """What was proven, as JSON: the `type`, the period or the record, the `disclosed` fields and the `counts`.
-    For a balance: `book`, `account`, `asset`, `since`, `at`, `opening` and `closing`."""
+    For a balance: `book`, `account`, `asset`, `since`, `at`, `opening`, `closing`, and a private book's `keeper`."""
 
     @property
     def says(self) -> str:

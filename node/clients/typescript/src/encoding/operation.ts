@@ -50,6 +50,17 @@ const publicEdit: Reader = (value, path, depth) => {
   throw new TypeError(`${path}: the record is private: use revise or draftEdits of a Ledger`);
 };
 
+/** Reads an object by these readers alone, and leaves nothing out. */
+const objectOf =
+  (readers: Readonly<Record<string, Reader>>): Reader =>
+  (value, path, depth) => {
+    const members = membersOf(value)?.map(([name, member]): [string, Structure] => {
+      const read = (Object.hasOwn(readers, name) && readers[name]) || structure;
+      return [unicodeOf(name, path), read(member, `${path}.${name}`, depth + 1)];
+    });
+    return members ? Object.fromEntries(members) : structure(value, path, depth);
+  };
+
 /** Members that the API shows as `null`, `[]` or `false`, and that are signed only with a value. */
 const OPTIONAL = new Set(["before", "checks", "content", "indexes", "keyed", "match", "private", "tally"]);
 const OPTIONAL_LISTS = new Set(["checks", "indexes", "moves", "pending", "posted", "readers"]);
@@ -63,8 +74,16 @@ const READERS: Readonly<Record<string, Reader>> = {
   amount: (value, path) => (typeof value === "number" ? String(value) : scalarOf(value, path)),
   arguments: encodeJson,
   before: encodeJsonAt,
+  // Its `before` is not a record's content.
+  consent: objectOf({}),
   content: encodeJsonAt,
   contents: listOf(encodeJson),
+  decide: objectOf({
+    follows: hex,
+    transactions: listOf(hex),
+    refused: listOf(hex),
+    extracts: listOf(objectOf({ root: hex, balances: hex })),
+  }),
   references: namesOf,
   revise: listOf(publicEdit),
   edits: listOf(publicEdit),

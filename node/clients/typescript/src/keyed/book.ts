@@ -37,7 +37,11 @@ export class Book {
     this.name = name;
   }
 
-  /** Sets the book, such as `define({ decimals: 2, issue })`. Only `issue` can change later. */
+  /**
+   * Sets the book, such as `define({ decimals: 2, issue })`. Only `issue` can change later.
+   *
+   * With a `keeper`, it is private. Then a party's node has only its own accounts, and refuses to show others.
+   */
   async define(
     definition: Pick<api.SetBook, "decimals"> & Partial<api.SetBook>,
     options: EndorseOptions = {},

@@ -100,7 +100,7 @@ export async function runTask<Result, Progress>(
       replies.push({ id, ok: await perform(request) });
     } catch (error) {
       errors.set(id, error as Error);
-      replies.push({ id, error: error instanceof Refused ? error.kind : error instanceof Failed ? "failed" : "" });
+      replies.push({ id, error: kindOf(error) });
     }
     wake();
   };
@@ -117,7 +117,8 @@ export async function runTask<Result, Progress>(
       const unsent = failed.unsent?.map(({ request, ...group }) => ({ ...group, error: errors.get(request) }));
       if (unsent) {
         Object.defineProperty(error, "unsent", { value: unsent });
-        error.message += "; the rows in unsent were not sent: repeat the load";
+        const todo = kindOf(error) === "refused-by-keeper" ? "were refused" : "were not sent: repeat the load";
+        error.message += `; the rows in unsent ${todo}`;
       }
       throw error;
     }
@@ -126,6 +127,11 @@ export async function runTask<Result, Progress>(
     await new Promise<void>((resolve) => (wake = resolve));
     question = JSON.stringify({ resume: { replies: replies.splice(0), now: Date.now() } });
   }
+}
+
+function kindOf(error: unknown): string {
+  if (!(error instanceof Failed)) return error instanceof Refused ? error.kind : "";
+  return error.errors.find(({ code }) => code === "refused-by-keeper")?.code ?? "failed";
 }
 
 function errorOf({ rows, refused, usage, node = "the request failed" }: Failure, isPrivate: boolean): Error {

@@ -77,6 +77,8 @@ export interface BalanceSummary extends Omit<SummaryFacts, "type" | "disclosed" 
   readonly account: string;
   readonly asset: string;
   readonly decimals: number;
+  /** Of a private book: who vouches for the balance. */
+  readonly keeper?: string;
   /** The time of `opening`. `null` if it lists no movements. */
   readonly since: Date | null;
   readonly at: Date | null;

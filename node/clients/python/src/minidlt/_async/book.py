@@ -23,7 +23,10 @@ class AsyncBook:
         self.name = name
 
     async def define(self, definition: Mapping[str, Json], *, endorsers: Sequence[User] = ()) -> AsyncCommitted:
-        """Set the book, such as ``define({"decimals": 2, "issue": policy})``. Only `issue` can change later."""
+        """Set the book, such as ``define({"decimals": 2, "issue": policy})``. Only `issue` can change later.
+
+        With a `keeper`, it is private. Then a party's node has only its own accounts, and refuses to show others.
+        """
         listed: Json = await self._ledger.connection.json(route("books"))
         revision = next((one["revision"] for one in listed["books"] if one["name"] == self.name), None)
         change = {"set_book": {"spend": "submitter", **definition, "name": self.name, "revision": revision}}

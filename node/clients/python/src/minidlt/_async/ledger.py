@@ -328,9 +328,13 @@ class AsyncLedger:
 
         Each has a `kind`, `book`, `account`, `asset` and `amount`, and the state `upon` which it happens, if not now.
         """
+        question: Json = {"network": draft.network, "transaction": b64encode(draft.signed.item).decode()}
+        # A private revision does not repeat the one that it replaces, so a node must be asked.
+        if moving := next((one for one in private_records_in(draft.operation) if "consent" in one), None):
+            task = AsyncTask(self, self._table(moving["type"], None).sheet)
+            return list(with_decimals(await task.run({"payments": question}, []))["payments"])
         types = {one["name"]: one["keyed"] for one in (await self._privacy.types())["record_types"] if one.get("keyed")}
-        question = {"network": draft.network, "organisation": self.user.identity.organisation, "types": types}
-        question["transaction"] = b64encode(draft.signed.item).decode()
+        question |= {"organisation": self.user.identity.organisation, "types": types}
         return list(with_decimals(await aside(ask, {"payments": question}, BadDraft))["payments"])
 
     async def proposal_lifetime(self) -> float:

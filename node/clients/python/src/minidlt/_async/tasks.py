@@ -31,6 +31,7 @@ from .schemas import AsyncSchemas
 from .submission import AsyncSession, AsyncSubmission
 
 _AT_ONCE = 4
+_BY_KEEPER = "refused-by-keeper"
 
 
 class AsyncSender(AsyncSession, Protocol):
@@ -123,7 +124,9 @@ class AsyncTask:
                 self._replies.append({"id": request["id"], "ok": answer})
         except LedgerError as error:
             self.errors[request["id"]] = error
-            kind = "failed" if isinstance(error, Failed) else getattr(error, "kind", "")
+            kind = getattr(error, "kind", "")
+            if isinstance(error, Failed):
+                kind = _BY_KEEPER if any(one["code"] == _BY_KEEPER for one in error.errors) else "failed"
             self._replies.append({"id": request["id"], "error": kind})
             if isinstance(error, Unreachable | TooManyRequests) and not isinstance(self._obstacle, Unreachable):
                 self._obstacle = error

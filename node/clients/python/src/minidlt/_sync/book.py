@@ -24,7 +24,10 @@ class Book:
         self.name = name
 
     def define(self, definition: Mapping[str, Json], *, endorsers: Sequence[User] = ()) -> Committed:
-        """Set the book, such as ``define({"decimals": 2, "issue": policy})``. Only `issue` can change later."""
+        """Set the book, such as ``define({"decimals": 2, "issue": policy})``. Only `issue` can change later.
+
+        With a `keeper`, it is private. Then a party's node has only its own accounts, and refuses to show others.
+        """
         listed: Json = self._ledger.connection.json(route("books"))
         revision = next((one["revision"] for one in listed["books"] if one["name"] == self.name), None)
         change = {"set_book": {"spend": "submitter", **definition, "name": self.name, "revision": revision}}

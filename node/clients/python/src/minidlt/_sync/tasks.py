@@ -32,6 +32,7 @@ from .schemas import Schemas
 from .submission import Session, Submission
 
 _AT_ONCE = 4
+_BY_KEEPER = "refused-by-keeper"
 
 
 class Sender(Session, Protocol):
@@ -124,7 +125,9 @@ class Task:
                 self._replies.append({"id": request["id"], "ok": answer})
         except LedgerError as error:
             self.errors[request["id"]] = error
-            kind = "failed" if isinstance(error, Failed) else getattr(error, "kind", "")
+            kind = getattr(error, "kind", "")
+            if isinstance(error, Failed):
+                kind = _BY_KEEPER if any(one["code"] == _BY_KEEPER for one in error.errors) else "failed"
             self._replies.append({"id": request["id"], "error": kind})
             if isinstance(error, Unreachable | TooManyRequests) and not isinstance(self._obstacle, Unreachable):
                 self._obstacle = error

@@ -71,12 +71,12 @@ fn console_is_the_place_of_work_from_the_link_that_the_demo_prints() {
 
 #[test]
 fn console_handles_invoices_with_lines_currencies_and_checks() {
-    run(&mut with_own_nodes("invoices", 4));
+    run(&mut with_own_nodes("invoices", 5));
 }
 
 #[test]
 fn console_shows_balances_payments_and_breaks() {
-    run(&mut with_own_nodes("balances", 3));
+    run(&mut with_own_nodes("balances", 9));
 }
 
 #[test]

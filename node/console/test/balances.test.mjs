@@ -1,10 +1,12 @@
-// Holdings, settlement and matching, in `minidlt demo --example securities`.
+// Holdings, settlement and matching, in the private books of `minidlt demo --example securities`.
 
 import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
+import { pathToFileURL } from "node:url";
 
+import { wholePage } from "../../clients/typescript/page/build.mjs";
 import { launch, skip } from "./browser.mjs";
 import { drop, linkOf, startDemo, stopDemo, userOf } from "./demo.mjs";
 import { button, closeDevices, device, goTo, isIn, signDialog } from "./devices.mjs";
@@ -12,6 +14,7 @@ import { look, part } from "./people.mjs";
 import { minidlt, place } from "./single-node.mjs";
 
 const ISIN = "US5949181045";
+const T_560 = `record/trade/${encodeURIComponent("T-560/Fjord%2Fclient/Larkspur")}`;
 const HEADING = "reference,date,isin,seller,buyer,quantity,price,total";
 const SHORTFALL = /Fjord\/client has 40 of US5949181045 available in book 'shares', and needs 100/;
 
@@ -51,15 +54,23 @@ test("a depository settles a trade, and two firms match theirs", { skip }, async
   await registrar.getByLabel("At the end of this day").fill("2000-01-01");
   await holdings.getByText("No balances found.").waitFor();
 
+  // A firm sees only its own accounts.
+  await goTo(seller, "balances/shares");
+  await seller.getByText("This book is private. Its keeper is Depository.").waitFor();
+  await seller.getByText("Only the accounts of Harbour are shown.").waitFor();
+  await row(part(seller, "Holdings"), new RegExp(`^Harbour ${ISIN} `));
+  assert.doesNotMatch(await seller.getByRole("main").innerText(), /Fjord|Outstanding/);
+  await look(seller, "balances-private");
+  await goTo(seller, `balances/shares/Fjord/${ISIN}`);
+  await seller.getByText(/^Not shown: .*ask its keeper Depository/).waitFor();
+
   // A trade settles only once it is covered.
-  await goTo(registrar, "record/trade/T-560");
+  await goTo(registrar, T_560);
   await registrar.getByText(SHORTFALL).waitFor();
   assert.equal(await button(registrar, "Mark as settled").count(), 0);
   const settled = `T-560,2010-03-01,${ISIN},Fjord/client,Larkspur,100,28.80,2880.00,settled,2`;
-  await goTo(seller, "record/trade/T-560");
-  await seller.getByText(SHORTFALL).waitFor();
-  await loadTrades(seller, `${HEADING},status,_revision`, settled);
-  await part(seller, "Records").getByText(SHORTFALL).waitFor();
+  await loadTrades(registrar, `${HEADING},status,_revision`, settled);
+  await part(registrar, "Records").getByText(SHORTFALL).waitFor();
   await goTo(registrar, "submit/issue");
   for (const [name, text] of Object.entries({ number: "I-37", isin: ISIN, account: "Fjord/client", quantity: "70" })) {
     await registrar.locator(`[name="/${name}"]`).fill(text);
@@ -68,7 +79,7 @@ test("a depository settles a trade, and two firms match theirs", { skip }, async
   await payment(registrar, `Fjord/client is issued ${ISIN} shares now 70`);
   await signDialog(registrar);
   await part(registrar, "Progress").getByText("1 created.").waitFor();
-  await goTo(registrar, "record/trade/T-560");
+  await goTo(registrar, T_560);
   await button(registrar, "Mark as settled").click();
   await signDialog(registrar);
 
@@ -76,31 +87,32 @@ test("a depository settles a trade, and two firms match theirs", { skip }, async
   await goTo(registrar, "balances/shares");
   await link(holdings.getByRole("row", { name: `Fjord/client ${ISIN} 10 0 10` }), ISIN).click();
   const statement = part(registrar, "Statement");
-  await row(statement, /trade T-560 Larkspur -100 0 10$/);
+  await row(statement, /trade T-560\S+ Larkspur -100 0 10$/);
   assert.deepEqual(await statement.getByRole("definition").allInnerTexts(), ["0", "10"]);
   await statement.getByRole("img", { name: "Chart: balance over time" }).locator("canvas").waitFor();
   await look(registrar, "balances-statement");
   await button(statement, "Proof").click();
   const proof = await download(registrar, "Download statement");
-  const verified = await minidlt(
-    "verify-receipt",
-    proof,
-    "--genesis",
-    await download(registrar, "Download genesis file"),
-  );
+  const genesis = await download(registrar, "Download genesis file");
+  const verified = await minidlt("verify-receipt", proof, "--genesis", genesis);
   assert.match(verified, /Fjord\/client had 10 of .*3 movements; none is missing/);
+  await writeFile(join(place, "verify.html"), wholePage());
+  const auditor = await browser.newPage({ offline: true });
+  await auditor.goto(pathToFileURL(join(place, "verify.html")).href);
+  await auditor.getByLabel("Choose files").setInputFiles([genesis, proof]);
+  await auditor.locator("#results .good").getByText("its keeper Depository vouches for this balance").waitFor();
   await button(registrar.getByRole("dialog"), "Close").click();
-  await link(statement, "trade T-560").click();
+  await link(statement, /^trade T-560/).click();
   await registrar.getByRole("heading", { name: "Trade T-560" }).waitFor();
 
   // Each party loads its own file: one row matches, and one is a break.
   const trade = (key, price) => `${key},2010-04-01,${ISIN},Harbour,Northwind,100,${price},${100 * price}`;
-  await drop(seller, "new.csv", [HEADING, trade("T-901", 30), trade("T-902", 31)].join("\n"));
+  await loadTrades(seller, HEADING, trade("T-901", 30), trade("T-902", 31));
   await button(seller, "Sign and submit").click();
   await payment(seller, `Harbour pays ${ISIN} shares once “settled” 200`);
   await signDialog(seller);
   await seller.getByText("The other party has yet to report 2 records.").waitFor();
-  await goTo(buyer, "record/trade/T-902");
+  await goTo(buyer, `record/trade/${encodeURIComponent("T-902/Harbour/Northwind")}`);
   await button(buyer, "Mark as matched").waitFor();
   await loadTrades(buyer, HEADING, trade("T-901", 30), trade("T-902", 32));
   await buyer.getByText("1 match, 1 break").waitFor();
@@ -116,19 +128,26 @@ test("a depository settles a trade, and two firms match theirs", { skip }, async
   await goTo(seller, "records/trade");
   await part(seller, "Breaks").getByText("Price: 31.00 USD → 32.00 USD").waitFor();
   await look(seller, "balances-breaks");
-  await link(part(seller, "Breaks"), "T-902").click();
+  await link(part(seller, "Breaks"), /^T-902/).click();
   await button(seller, "Read and sign").click();
   await payment(seller, "Harbour receives USD cash once “settled” 3,200.00");
   await signDialog(seller);
   await seller.getByText("Everybody has signed, and it was committed").waitFor();
 
+  // The ledger tells what the keeper has decided.
+  await goTo(seller, "ledger");
+  const decision = seller.getByRole("row").filter({ hasText: "As keeper of private books, accept 1 transaction" });
+  await decision.getByRole("link").first().click();
+  await row(part(seller, "Decision"), / accepted$/);
+
   // Signers see the rules of books and moves, and what a removal does to balances.
   const book = join(place, "gold.yaml");
-  await writeFile(book, "decimals: 3\nissue: {organisation: Harbour, role: admin}\n");
+  await writeFile(book, "decimals: 3\nissue: {organisation: Harbour, role: admin}\nkeeper: Depository\n");
   await minidlt("book", "set", "gold", "--from", book, "--propose", "--as", userOf("harbour"));
   await goTo(registrar, "inbox");
   await link(registrar, "Create book gold").click();
   await row(registrar, "Decimals 3");
+  await row(registrar, "Who sees the balances its keeper Depository, and each party its own");
   await registrar.getByRole("table").getByText("an admin of Harbour").waitFor();
   await goTo(registrar, "record-types/trade");
   await part(registrar, "Record type")

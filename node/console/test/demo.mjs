@@ -1,4 +1,4 @@
-// An example, as `minidlt demo --example` runs it. It takes forty ports.
+// An example, as `minidlt demo --example` runs it. It takes ten ports for each node.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";

@@ -138,6 +138,14 @@ test("a supplier and a buyer work on invoices in two currencies", { skip }, asyn
   await signDialog(buyer);
   await part(buyer, "History").getByText("0.30 EUR").waitFor();
 
+  // The registry refuses a second financing of an invoice.
+  const south = await device(browser, await linkOf("south"));
+  await isIn(south, "south");
+  await goTo(south, "record/financing/F-2@Supplier");
+  await button(south, "Mark as accepted").click();
+  await signDialog(south);
+  await south.getByText(/failed in block \d+ and changed nothing: .*Registry, the keeper of its books/).waitFor();
+
   // A new check shows which open invoices would fail it.
   await goTo(seller, "record-types/invoice");
   await button(part(seller, "Record type"), "Change").click();

@@ -1,6 +1,6 @@
 /** What the signer's organisation pays and receives. The client core works it out from the edits that are signed. */
 
-import { type Draft, type Payment, editsIn, visible } from "minidlt/browser";
+import { type Draft, type Payment, editsIn, privateRecordsIn, visible } from "minidlt/browser";
 
 import { add, amountOf, writeDecimal } from "../formats/decimal.js";
 import { listsOf } from "../formats/lists.js";
@@ -40,7 +40,9 @@ export function Payments({ of: payments }: { readonly of: readonly Payment[] }) 
 /** Signing waits until they are shown. */
 export function DraftPayments({ of }: { readonly of: readonly Draft[] }) {
   const { ledger } = useSession();
-  const drafts = of.filter(({ operation }) => editsIn(operation).some(({ consent }) => consent));
+  const drafts = of.filter(({ operation, record }) =>
+    [...editsIn(operation), ...(record ? privateRecordsIn(operation) : [])].some(({ consent }) => consent),
+  );
   const [loaded, again] = useResource(async () => {
     const all: (readonly Payment[])[] = [];
     await inParallel(drafts, async (draft) => void all.push(await ledger.payments(draft)));

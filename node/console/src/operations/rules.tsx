@@ -27,8 +27,9 @@ export function policyRow(
 
 export function bookRows(set: api.SetBook | api.Book, now?: api.Book): readonly FieldComparison[] {
   const issuer = "Who has to sign an issue";
-  const factsOf = ({ decimals, assets, spend = "submitter", issue }: typeof set, when: string) =>
+  const factsOf = ({ decimals, assets, keeper, spend = "submitter", issue }: typeof set, when: string) =>
     Object.entries({
+      "Who sees the balances": keeper ? `its keeper ${keeper}, and each party its own` : "all members",
       Decimals: decimals,
       Assets: assets ? `the records of type ${assets}` : "any text",
       "Who has to sign a payment": `${aRole(spend)} of the payer`,

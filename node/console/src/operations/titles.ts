@@ -20,6 +20,7 @@ export const KINDS: readonly (readonly [operation: string, words: string])[] = [
   ["private", "Private records"],
   ["batch", "Batches"],
   ["custody", "Private records shared or destroyed"],
+  ["decide", "Decisions of keepers"],
   ["invoke", "Contract calls"],
   ["contract", "Contract changes"],
   ["change", "Changes of members, policies and record types"],
@@ -70,6 +71,7 @@ export function titleOf(operation: Operation, { before, keys = NO_KEYS }: Contex
   if (custody) return `Destroy private record ${short(custody.purge?.record ?? "")}`;
   if (withdraw) return `Withdraw the signature of ${nameOf(withdraw.user)} on proposal ${short(withdraw.proposal)}`;
   if (evidence) return evidenceTitle(evidence);
+  if (operation.decide) return decisionTitle(operation.decide);
   if (record === undefined) return "Unknown operation";
   return `Submit ${counted(record.contents.length, "record")}${record.type === undefined ? "" : ` of type ${record.type}`}`;
 }
@@ -91,6 +93,12 @@ function batchTitle({ private: records, edits }: api.PrivateBatch, keys: Keys): 
   const types = enumerate([...new Set(records.flatMap(({ type }) => type ?? []))], "or");
   const title = `${deeds} of type ${types} for ${enumerate(records[0]?.holders ?? [])}`;
   return edits ? `${editsTitle(edits, keys)}; ${title}` : title.replace(/^./, (first) => first.toUpperCase());
+}
+
+function decisionTitle({ transactions, refused }: api.Decision): string {
+  const counts = Object.entries({ accept: transactions.length - refused.length, refuse: refused.length });
+  const deeds = counts.flatMap(([verb, count]) => (count > 0 ? `${verb} ${counted(count, "transaction")}` : []));
+  return `As keeper of private books, ${enumerate(deeds)}`;
 }
 
 function evidenceTitle({ votes, proposals }: api.Evidence): string {

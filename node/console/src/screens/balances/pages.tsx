@@ -1,6 +1,6 @@
 /** Reads the balances or movements of a book, and keeps them current. */
 
-import type { api } from "minidlt/browser";
+import { type api, refusals } from "minidlt/browser";
 import type { ComponentChildren } from "preact";
 
 import { type Parameters, withQuery } from "../../ledger/queries.js";
@@ -17,21 +17,31 @@ const REFRESH_MS = 5000;
 interface PagesProps<Page> {
   readonly path: string;
   readonly query: Parameters;
+  readonly isFirstOnly?: boolean;
   readonly children: (pages: readonly [Page, ...Page[]]) => ComponentChildren;
 }
 
 /** Give it the query as its key, so that no amount is shown under another query's filters. */
-export function Pages<Page extends Pick<api.Balances, "next">>({ path, query, children }: PagesProps<Page>) {
+export function Pages<Page extends Pick<api.Balances, "next">>({
+  path,
+  query,
+  isFirstOnly,
+  children,
+}: PagesProps<Page>) {
   const load = async (signal: AbortSignal) => {
     const read = (after?: string) => getWhenReady<Page>(withQuery(`/v1/books/${path}`, { ...query, after }), signal);
     const pages: [Page, ...Page[]] = [await read()];
-    for (const { next } of pages) if (next && pages.length < MAX_PAGES) pages.push(await read(next));
+    for (const { next } of pages) if (next && !isFirstOnly && pages.length < MAX_PAGES) pages.push(await read(next));
     return pages;
   };
   const [loaded, again] = useLiveResource(load, [], useRecordUpdates(REFRESH_MS));
+  // An account of a private book that this node does not have. Trying again would not help.
+  if (loaded.state === "failed" && loaded.error instanceof refusals.Forbidden) {
+    return <Notice>Not shown: {loaded.error.problem.detail}.</Notice>;
+  }
   return (
     <>
-      {loaded.state === "ready" && loaded.value.at(-1)?.next && (
+      {loaded.state === "ready" && !isFirstOnly && loaded.value.at(-1)?.next && (
         <Notice tone="warn">
           This list is incomplete. Narrow the filters, or export all of it with <code>minidlt balance</code>.
         </Notice>

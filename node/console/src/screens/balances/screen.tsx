@@ -39,22 +39,40 @@ function Book({ path }: ScreenProps) {
           </a>
         ))}
       </nav>
-      {asset ? <AccountStatement {...{ book, account, asset }} assets={entry.assets} /> : <Holdings book={book} />}
+      {entry.keeper && <p class="quiet">This book is private. Its keeper is {entry.keeper}.</p>}
+      {asset ? (
+        <AccountStatement {...{ book, account, asset }} entry={entry} />
+      ) : (
+        <Holdings book={book} keeper={entry.keeper} />
+      )}
       <More title="Rules of this book">{() => <RowTable rows={bookRows(entry)} />}</More>
     </>
   );
 }
 
-function Holdings({ book }: { readonly book: string }) {
+function Holdings({ book, keeper }: { readonly book: string; readonly keeper: string | undefined }) {
+  if (!keeper) return <Lists book={book} />;
+  return (
+    <Pages<api.Balances> path={`${book}/balances`} query={{ limit: 1 }} isFirstOnly>
+      {([{ accounts_of }]) => <Lists book={book} own={accounts_of} />}
+    </Pages>
+  );
+}
+
+/** `own` is the only organisation whose accounts the node has. */
+function Lists({ book, own }: { readonly book: string; readonly own?: string | undefined }) {
   const [filters, setFilters] = useState<Readonly<Record<string, string | undefined>>>({});
   const [zero, setZero] = useState(false);
   const set = (name: string) => (text: string) => setFilters({ ...filters, [name]: text.trim() || undefined });
   const lists = {
     Holdings: { ...filters, zero },
-    Outstanding: { ...filters, zero, account: undefined, outstanding: true },
+    ...(!own && { Outstanding: { ...filters, zero, account: undefined, outstanding: true } }),
   };
   return (
     <>
+      {own && (
+        <Notice>Only the accounts of {own} are shown. The keeper has the others, and the amounts outstanding.</Notice>
+      )}
       <div class="row">
         <InputField label="Organisation or account" onChange={(event) => set("account")(event.currentTarget.value)} />
         <InputField label="Asset" onChange={(event) => set("asset")(event.currentTarget.value)} />

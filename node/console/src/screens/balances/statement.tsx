@@ -17,10 +17,12 @@ import { Chart } from "../../ui/time-chart.js";
 import { Pages, ROWS } from "./pages.js";
 
 const MIN_MARGIN_MS = 5000;
+/** What a private book has in place of the key of a record that was destroyed. */
+const PRIVATE_ID = /^[0-9a-f]{64}$/;
 
-type StatementProps = Readonly<Record<"book" | "account" | "asset", string> & { assets: api.Book["assets"] }>;
+type StatementProps = Readonly<Record<"book" | "account" | "asset", string> & { entry: api.Book }>;
 
-export function AccountStatement({ book, account, asset, assets }: StatementProps) {
+export function AccountStatement({ book, account, asset, entry: { assets, keeper } }: StatementProps) {
   const { ledger } = useSession();
   const [[since, setSince], [until, setUntil]] = [useState(""), useState("")];
   const [hasMovements, setHasMovements] = useState(true);
@@ -48,13 +50,21 @@ export function AccountStatement({ book, account, asset, assets }: StatementProp
         <InputField label="Last day, in UTC" {...DAY_INPUT} set={setUntil} />
       </div>
       <Pages<api.Movements> key={JSON.stringify(query)} path={`${book}/movements`} query={query}>
-        {(pages) => <Movements {...pages[0]} movements={pages.flatMap((page) => page.movements)} />}
+        {(pages) => (
+          <Movements {...pages[0]} movements={pages.flatMap((page) => page.movements)} isPrivate={Boolean(keeper)} />
+        )}
       </Pages>
     </section>
   );
 }
 
-function Movements({ opening, closing, movements, decimals }: api.Movements) {
+function Movements({
+  opening,
+  closing,
+  movements,
+  decimals,
+  isPrivate,
+}: api.Movements & { readonly isPrivate: boolean }) {
   const [shown, pager] = usePage(movements, ROWS);
   const write = (amount: string) => bookAmount(amount, decimals);
   const summary = ({ balance, reserved }: api.Balance) =>
@@ -71,7 +81,11 @@ function Movements({ opening, closing, movements, decimals }: api.Movements) {
       <a href={href("transaction", transaction)}>
         <Time ms={created} short />
       </a>,
-      <RecordLink to={{ type, name: owner ? `${key}@${owner}` : key, key: `${type} ${key}` }} />,
+      isPrivate && PRIVATE_ID.test(key) ? (
+        `${type}, content not available`
+      ) : (
+        <RecordLink to={{ type, name: owner ? `${key}@${owner}` : key, key: `${type} ${key}` }} />
+      ),
       visible(counterparty ?? "–"),
       ...[amount, reserved, after.balance].map(write),
     ],

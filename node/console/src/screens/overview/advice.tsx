@@ -3,6 +3,7 @@
 import type { Identity, api } from "minidlt/browser";
 import type { ComponentChildren } from "preact";
 
+import { listsOf } from "../../formats/lists.js";
 import { counted, nameOf } from "../../formats/words.js";
 import { otherNodesAdvice } from "../../ledger/other-nodes.js";
 import { useSession } from "../../ledger/session.js";
@@ -30,7 +31,13 @@ export function Warnings({ nodeState }: { readonly nodeState: NodeState }) {
   const { status } = nodeState;
   const { identity, certificate } = useSession().me;
   const items = status
-    ? [...fork(status), ...lies(status), ...certificates(status, certificate ?? null), ...node(status)]
+    ? [
+        ...fork(status),
+        ...lies(status),
+        ...keepers(status),
+        ...certificates(status, certificate ?? null),
+        ...node(status),
+      ]
     : [];
   const todo = refusalOf(nodeState) ?? otherNodesAdvice(status, identity);
   const first = isResponding(nodeState) ? [] : [{ what: "The information below may be out of date.", todo }];
@@ -90,6 +97,38 @@ function lies({ evidence }: api.Status): Item[] {
       command: `minidlt node suspend ${voter}`,
     };
   });
+}
+
+const DIFFERENCES: Readonly<Record<api.BookDifference["kind"], string>> = {
+  rules: "accepts an overdraft, a repeated asset or an invalid move",
+  movements: "has other movements than its records",
+  balances: "has other balances than its movements add up to",
+};
+
+function keepers({ books = [] }: api.Status): Item[] {
+  const items: Item[] = [];
+  for (const { name, keeper, difference } of books) {
+    if (!difference) continue;
+    items.push({
+      tone: "bad",
+      what: `${keeper} keeps book ${name} wrongly for the accounts of ${difference.organisation}.`,
+      todo: (
+        <>
+          Its decision <TransactionLink id={difference.decision} /> {DIFFERENCES[difference.kind]}. Do not rely on these
+          balances, and ask {keeper} to explain it.
+        </>
+      ),
+    });
+  }
+  const waiting = books.filter((book) => !book.keeper_connected).map(({ keeper, name }) => [keeper, name] as const);
+  for (const [keeper, names] of listsOf(waiting)) {
+    items.push({
+      tone: "warn",
+      what: `No node of ${keeper}, the keeper of ${listed(names)}, is connected.`,
+      todo: "Nothing can be moved there until one is back. Other transactions continue. Ask its operator.",
+    });
+  }
+  return items;
 }
 
 function certificates(

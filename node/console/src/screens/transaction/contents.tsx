@@ -1,9 +1,11 @@
-import { type Transaction, editsIn, privateRecordsIn } from "minidlt/browser";
+import { type Transaction, type api, editsIn, privateRecordsIn } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
-import { counted } from "../../formats/words.js";
+import { counted, enumerate } from "../../formats/words.js";
 import { ChangeView } from "../../operations/comparison.js";
 import { Edits } from "../../operations/edits.js";
+import { usePage } from "../../ui/pager.js";
+import { Table } from "../../ui/table.js";
 import { TransactionLink } from "../../ui/values.js";
 import { Fields, Value } from "./fields.js";
 import { type OpeningMap, Openings, hasHashes, placeOf } from "./openings.js";
@@ -15,6 +17,7 @@ const PORTION = 20;
 export function Contents({ transaction }: { readonly transaction: Transaction }) {
   const { operation, records, result } = transaction;
   if (operation.record) return <Records type={operation.record.type} records={records} />;
+  if (operation.decide) return <Decision {...operation.decide} />;
   const edits = editsIn(operation);
   if (edits.length > 0) {
     return (
@@ -44,6 +47,23 @@ export function Contents({ transaction }: { readonly transaction: Transaction })
           <Value of={{ returned: result.result, events: result.events, "fuel used": result.fuel }} />
         </>
       )}
+    </section>
+  );
+}
+
+function Decision({ transactions, refused, extracts }: api.Decision) {
+  const [shown, pager] = usePage(transactions, PORTION);
+  const books = [...new Set(extracts.map(({ book }) => book))];
+  const rows = shown.map((id) => ({
+    key: id,
+    cells: [<TransactionLink id={id} />, refused.includes(id) ? "refused" : "accepted"],
+  }));
+  return (
+    <section class="card" aria-labelledby="contents">
+      <h2 id="contents">Decision</h2>
+      {books[0] && <p>It concerns {enumerate(books)}. Only the keeper, the parties and readers see what was moved.</p>}
+      <Table columns={["Transaction", "Verdict"]} rows={rows} />
+      {pager}
     </section>
   );
 }

@@ -84,7 +84,7 @@ function Details({ asked, transaction, again }: DetailsProps) {
       <div class="head">
         <h1>{titleOf(operation, { keys })}</h1>
         {height === undefined ? (
-          <Mark tone="warn">waiting for a block</Mark>
+          <Mark tone="warn">waiting for {rows.some(({ terms }) => terms.consent) ? "its keeper" : "a block"}</Mark>
         ) : (
           <Mark tone={isFailed ? "bad" : isSuperseded ? "warn" : "good"}>
             {isFailed ? "failed" : isSuperseded ? "committed, changed since" : "committed"}

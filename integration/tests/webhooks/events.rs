@@ -2,14 +2,19 @@
 
 use std::fs;
 
-use minidlt_integration::{Author, Cluster, Mode, commands::done, contracts::deploy, until};
+use minidlt_integration::{
+    Author, Cluster, Mode,
+    commands::{done, expect},
+    contracts::deploy,
+    until,
+};
 use minidlt_protocol::receipt::Receipt;
 use serde_json::{Value, json};
 
-use super::{Receiver, commit, commit_as, configure, deliver, says};
+use super::{Receiver, commit, configure, deliver, says};
 use crate::{
     archive::follower::liar,
-    mirror::books::{amend, create, definitions, shipment},
+    mirror::books::{agree, amend, create, definitions, private_definitions, sale, shipment, submit},
 };
 
 /// Commits something of each kind. Returns the id of a private record.
@@ -187,10 +192,16 @@ fn webhooks_deliver_private_revisions_to_a_reader_only_on_request() {
 
 #[test]
 fn webhooks_deliver_movements_only_on_request() {
-    let cluster = Cluster::start(1, Mode::Bft);
-    for change in definitions() {
-        commit_as(&cluster, "admin", &json!({ "change": change }));
-    }
+    let cluster = Cluster::start(2, Mode::Bft);
+    definitions().iter().chain(&private_definitions(&[])).for_each(|change| agree(&cluster, change));
+    submit(&cluster, "bar", &[json!({"id": "B", "kg": 10})]);
+    submit(&cluster, "sale", &[sale("S1", 0.1, "Org02")]);
+    // It is covered when it is signed, and no longer when the keeper decides.
+    let late = cluster.directory.path().join("late.json").display().to_string();
+    done(&cluster, "trader", &["record", "set", "sale", "S1", "kg=9", "--out", &late]);
+    submit(&cluster, "sale", &[sale("S2", 5.0, "Org01/vault")]);
+    expect(&cluster, "trader", &format!("send {late}"), 1, &["keeper"]);
+    done(&cluster, "trader", &["record", "set", "sale", "S1", "kg=0.3"]);
     let [lot, other] = ["A", "B"].map(|id| create("lot", json!({"id": id, "kg": 10})));
     let (packed, empty) = (shipment("S1", 0.1, "Org01/mill", "packed"), shipment("S0", 0.0, "Org01/mill", "sent"));
     let id = commit(&cluster, &json!({"revise": [lot, other, empty, packed]}));
@@ -200,9 +211,11 @@ fn webhooks_deliver_movements_only_on_request() {
         ("all", "events: [{event: balance, book: mass, account: Org01}]"),
         ("some", "events: [{event: balance, book: cash}, {event: balance, account: Org01/mill, asset: B@Org01}]"),
         ("records", "events: [{event: record}]"),
+        ("public", "events: [{event: balance}, {event: record.cancelled, private: true}]"),
+        ("keeper", "events: [{event: balance, book: gold, private: true}]"),
     ];
     configure(&cluster, &receivers.map(|(name, events)| (name, receiver.port, events)));
-    let _sender = deliver(&cluster, "trader", &[]);
+    let sender = deliver(&cluster, "trader", &[]);
 
     let all = receiver.first(4, "all");
     assert_eq!(each(&all[..3], "/id"), json!([4, 5, 7].map(|number| format!("{id}_{number}"))));
@@ -217,4 +230,15 @@ fn webhooks_deliver_movements_only_on_request() {
     assert_eq!(transfers[3], json!([reserves("A@Org01", "-0.1"), reserves("B@Org01", "0.1")]));
     assert_eq!(receiver.first(1, "some")[0]["body"], all[3]["body"]);
     assert_eq!(receiver.first(5, "records")[4]["body"]["type"], "minidlt.record.amended");
+
+    assert_eq!(each(&receiver.first(4, "public"), "/body"), each(&all, "/body"));
+    let kept = receiver.first(4, "keeper");
+    assert_eq!(each(&kept, "/body/data/key"), json!(["B", "S1", "S2", "S1"]));
+    let sales = [&kept[1], &kept[3]].map(Value::clone);
+    let sold = |kg: &str| json!([{"book": "gold", "asset": "B@Org01", "from": "Org01", "to": "Org02", "amount": kg, "reserved": "0"}]);
+    assert_eq!(each(&sales, "/body/data/transfers"), json!([sold("0.1"), sold("0.2")]));
+    drop(sender);
+    configure(&cluster, &[("party", receiver.port, receivers[4].1)]);
+    let _sender = deliver(&cluster, "admin-Org02", &[]);
+    assert_eq!(each(&receiver.first(2, "party"), "/body"), each(&sales, "/body"));
 }

@@ -34,7 +34,7 @@ pub enum Fact<'a> {
     /// With the id and the commitment of a private one.
     Edit(&'a Edit, Option<(Hash, &'a PrivateRecord)>),
     /// An edit in a type with moves. It is an event only if it changes a balance.
-    Moves(&'a Edit),
+    Moves(&'a Edit, Option<(Hash, &'a PrivateRecord)>),
     Private(Hash, &'a PrivateRecord),
     Share(&'a Share),
     Purge(&'a Purge),
@@ -57,7 +57,9 @@ impl<'a> Fact<'a> {
         let edits = private().map(|(id, one)| Some(Self::Edit(revisions.get(&id)?, Some((id, one)))));
         let all = Self::public(body, result, own).into_iter().map(Some).chain(commitments).chain(edits);
         let moves = body.operation.edits().iter().filter(|edit| result.is_ok() && edit.consent.is_some());
-        let all = all.chain(moves.map(Self::Moves).map(Some));
+        let private_moves = private().filter(|(_, one)| one.consent.is_some());
+        let private_moves = private_moves.map(|(id, one)| Some(Self::Moves(revisions.get(&id)?, Some((id, one)))));
+        let all = all.chain(moves.map(|edit| Some(Self::Moves(edit, None)))).chain(private_moves);
         all.zip(0..).filter_map(|(fact, number)| Some((fact?, number))).collect()
     }
 
@@ -85,7 +87,7 @@ impl<'a> Fact<'a> {
             Self::Record(..) | Self::Edit(Edit { replaces: None, .. }, _) => CREATED,
             Self::Edit(Edit { content: None, .. }, _) => CANCELLED,
             Self::Edit(..) => AMENDED,
-            Self::Moves(_) => MOVED,
+            Self::Moves(..) => MOVED,
             Self::Private(..) => PRIVATE,
             Self::Share(_) => SHARED,
             Self::Purge(_) => PURGED,
@@ -100,7 +102,7 @@ impl<'a> Fact<'a> {
             Self::Record(record_type, content, documents) => {
                 json!({ "type": record_type, "content": content, "documents": documents })
             }
-            Self::Edit(edit, _) | Self::Moves(edit) => json!({ "type": edit.record_type }),
+            Self::Edit(edit, _) | Self::Moves(edit, _) => json!({ "type": edit.record_type }),
             Self::Private(id, PrivateRecord { record_type, holders, until, keyed, .. }) => {
                 json!({ "type": record_type, "holders": holders, "until": until, "keyed": keyed, "private_id": id })
             }

@@ -209,7 +209,7 @@ impl<'a> Feed<'a> {
     /// `None` for moves of which no subscription wants a transfer.
     async fn data(&mut self, fact: Fact<'_>, author: &Name) -> Option<Value> {
         let (mut data, receiver) = (fact.data(), self.receiver);
-        let Fact::Moves(edit) = fact else { return Some(data) };
+        let Fact::Moves(edit, _) = fact else { return Some(data) };
         self.record_type(&edit.record_type).await;
         let rules = &self.types[&edit.record_type].0;
         let all = transfers::of((edit, rules, author), &mut self.registry, self.session, &receiver.reporter).await;
@@ -219,11 +219,7 @@ impl<'a> Feed<'a> {
 
     /// The revision that an edit made; null for other facts.
     async fn revision(&mut self, fact: Fact<'_>, origin: (Hash, u64, &Body)) -> Value {
-        let (edit, private) = match fact {
-            Fact::Edit(edit, private) => (edit, private),
-            Fact::Moves(edit) => (edit, None),
-            _ => return Value::Null,
-        };
+        let (Fact::Edit(edit, private) | Fact::Moves(edit, private)) = fact else { return Value::Null };
         let event = RecordEvent::of(edit, &self.record_type(&edit.record_type).await.0, origin);
         match private {
             Some((id, private)) => json!(event.map(|event| event.with_private(id, private))),
@@ -238,7 +234,7 @@ impl<'a> Feed<'a> {
             private.keyed.is_some()
                 && !private.is_secret()
                 && private.recipients().any(|name| name == own)
-                && self.receiver.settings.events.iter().any(|one| one.wants_content(private.record_type.as_ref()))
+                && self.receiver.settings.events.iter().any(|one| one.wants_content(private))
         };
         let wanted: BTreeMap<_, _> = body.operation.private_ids(*id).filter(|(_, one)| is_wanted(one)).collect();
         if wanted.is_empty() || self.receiver.skips(&id.to_string()) {

@@ -143,7 +143,7 @@ impl Round<'_> {
             Err(error) if error.is(ProblemKind::NotFound) => None,
             found => Some(found?),
         };
-        if let Some(Review { proposal, draft }) = found.filter(|_| self.wants(ENDED)) {
+        if let Some(Review { proposal, draft, .. }) = found.filter(|_| self.wants(ENDED)) {
             let Some(ending) = proposal.ended else { return Ok(()) };
             let mut data = json!({ "transaction": id, "author": draft.body.author, "outcome": ending.outcome });
             // It may tell of the content.

@@ -143,6 +143,7 @@ mod tests {
             ("event: record", "event: private, where: [kg:eq:1]", "where cannot be used with private"),
             ("event: record", "event: record.created, changed: kg", "changed cannot be used with record.created"),
             ("event: record", "event: record, contract: c", "contract cannot be used with record"),
+            ("event: record", "event: contract, private: true", "private cannot be used with contract"),
             ("event: record", "event: record, book: b", "book cannot be used with record"),
             ("event: record", "event: balance, account: Bank/", "account: write ORGANISATION"),
             ("  erp:", "  erp: {}\n  erp:", "duplicate"),

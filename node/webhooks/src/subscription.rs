@@ -6,6 +6,7 @@ use minidlt_import::Fields;
 use minidlt_protocol::{
     books::{Transfer, organisation_of},
     keyed::Edit,
+    private::PrivateRecord,
     registry::EntryKey,
     transaction::Content,
     types::Name,
@@ -60,7 +61,7 @@ pub struct Subscription {
     /// An organisation includes its sub-accounts.
     account: Option<String>,
     asset: Option<String>,
-    /// Whether events of records include private ones, with their content.
+    /// Whether events of records or balances include private ones, with their content.
     private: bool,
 }
 
@@ -82,7 +83,7 @@ impl TryFrom<Entry> for Subscription {
         let misplaced = [
             ("type", record_type.is_some() && !is_like(CREATED) && !is_like(MOVED) && !covers(&event, PRIVATE)),
             ("where", !conditions.is_empty() && !is_like(CREATED)),
-            ("private", private && !is_like(CREATED)),
+            ("private", private && !is_like(CREATED) && !is_like(MOVED)),
             ("changed", changed.is_some() && event != AMENDED),
             ("contract", contract.is_some() && !is_like(EMITTED)),
             ("name", name.is_some() && !is_like(EMITTED)),
@@ -120,8 +121,10 @@ impl Subscription {
         covers(&self.event, kind)
     }
 
-    pub fn wants_content(&self, record_type: Option<&Name>) -> bool {
-        self.private && self.filter.record_type.as_ref().is_none_or(|named| Some(named) == record_type)
+    pub fn wants_content(&self, PrivateRecord { record_type, consent, .. }: &PrivateRecord) -> bool {
+        self.private
+            && (consent.is_some() || !self.covers(MOVED))
+            && (self.filter.record_type.is_none() || self.filter.record_type == *record_type)
     }
 
     /// The type, contract or book that it names.
@@ -179,7 +182,9 @@ impl Subscription {
                         && filter.passes(Some(&edit.record_type), edit.content.as_ref().or(edit.before.as_ref()))
                         && self.changed.as_deref().is_none_or(|field| changes(edit, field, formats))
                 }
-                Fact::Moves(edit) => filter.passes(Some(&edit.record_type), None),
+                Fact::Moves(edit, private) => {
+                    (self.private || private.is_none()) && filter.passes(Some(&edit.record_type), None)
+                }
                 Fact::Private(_, private) => filter.passes(private.record_type.as_ref(), None),
                 Fact::Share(_) | Fact::Purge(_) => true,
                 Fact::Emission(contract, event) => is(&self.contract, contract) && is(&self.name, &event.name),

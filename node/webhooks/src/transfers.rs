@@ -7,7 +7,7 @@ use minidlt_client_base::{
     proofs::{records, state},
 };
 use minidlt_protocol::{
-    books::{RecordTransfers, Transfer},
+    books::{RecordTransfers, Transfer, organisation_of},
     keyed::{Edit, RecordId},
     registry::{Book, EntryKey, KeyRules, Registry},
     types::Name,
@@ -50,5 +50,11 @@ pub async fn of(
         }
         Err(TransientError::of(format_args!("no node provides the history of {id}: {failure}")))
     };
-    reporter.insist(Work::Blocks, compute).await.transfers
+    let mut transfers = reporter.insist(Work::Blocks, compute).await.transfers;
+    // One who joins a private record lacks the old content, and knows only that it moved none of its own accounts.
+    if edit.replaces.is_some() && edit.before.is_none() {
+        let is_own = |account: &String| organisation_of(account).as_ref() == Some(&user.identity.organisation);
+        transfers.retain(|transfer| transfer.from.iter().chain(&transfer.to).any(is_own));
+    }
+    transfers
 }

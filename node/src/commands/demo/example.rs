@@ -114,7 +114,7 @@ impl Folder {
             match execute(&arguments, &users.join(&user), &files).await? {
                 (Some(0), output) => writeln!(say::out(), "{what}: {}", output.lines().last().unwrap_or_default())?,
                 (Some(1), output) if commands.shortfall.as_ref().is_some_and(|key| output.contains(key)) => {
-                    writeln!(say::out(), "{what}:\n  {}", output.trim_end().replace('\n', "\n  "))?;
+                    writeln!(say::lines(), "{what}:\n  {}", output.trim_end().replace('\n', "\n  "))?;
                 }
                 (Some(2), _) if is_repeated => say::note(format_args!("{what}: skipped; it no longer fits the ledger")),
                 (_, output) => {

@@ -1,6 +1,6 @@
-//! Amounts, lines and checks, with the types and sheets of the example `invoices`: private as they are, and public.
+//! Amounts, lines and checks, with the types and sheets of the example `invoices`: private and public, without books.
 
-use std::{fs, path::PathBuf};
+use std::fs;
 
 use minidlt_integration::{
     Author, CBOR, Cluster, Mode,
@@ -23,12 +23,16 @@ const WRONG_TOTAL: &str = "The total must be the sum of the lines: total is 99,9
 /// An amount that no hash or time in a log resembles.
 const MARKED: f64 = 87_654.32;
 
-fn sample_path(name: &str) -> PathBuf {
-    root().join("node/samples/invoices").join(name)
+fn sample(name: &str) -> String {
+    fs::read_to_string(root().join("node/samples/invoices").join(name)).expect("a sample")
 }
 
-fn sample(name: &str) -> String {
-    fs::read_to_string(sample_path(name)).expect("a sample")
+/// A type of the example, without its books and their keeper.
+fn sample_type(name: &str, is_private: bool) -> Value {
+    let text = sample(&format!("{name}.yaml")).replace("Registry, ", "").replace("  posted: [approved, paid]\n", "");
+    let mut file: Value = yaml_serde::from_str(&text).expect("YAML");
+    file.as_object_mut().expect("a type").retain(|key, _| key != "moves" && (is_private || key != "private"));
+    file
 }
 
 /// The two rows of INV-6, with the right total.
@@ -51,7 +55,13 @@ impl Market {
         let users =
             [SUPPLIER, BUYER, BANK].map(|at| json!({"name": USERS[at], "organisation": names[at], "roles": roles}));
         let nodes = names.map(|name| json!({"organisation": name}));
-        let types = json!({"order": sample_path("order.yaml"), "invoice": sample_path("invoice.yaml")});
+        let directory = tempfile::tempdir().expect("a directory");
+        let write_type = |name: &str| {
+            let path = directory.path().join(format!("{name}.yaml"));
+            fs::write(&path, sample_type(name, is_private).to_string()).expect("written");
+            path
+        };
+        let types = json!({"order": write_type("order"), "invoice": write_type("invoice")});
         let file = json!({"organisations": names, "nodes": nodes, "users": users, "record_types": types});
         // The quorum is all three, so ready nodes are connected to each other.
         let mut cluster = Cluster::init_from(&file.to_string(), 3, Mode::Bft);
@@ -60,9 +70,6 @@ impl Market {
             "checks": [{"rule": "self.amount / self.days <= 100", "message": "The daily fee is too high."}],
         });
         cluster.change_genesis(|genesis| {
-            for rules in genesis.record_types.values_mut().filter_map(|one| one.keyed.as_mut()) {
-                rules.private = rules.private.take().filter(|_| is_private);
-            }
             genesis.record_types.insert("fee".parse().expect("a name"), serde_json::from_value(fee).expect("a type"));
         });
         for path in (0..3).map(|node| cluster.node(node).join("config.yaml")) {
@@ -83,8 +90,7 @@ impl Market {
 
     /// Writes invoice.yaml.
     fn write_type(&self, change: impl FnOnce(&mut Value)) {
-        let mut file: Value = yaml_serde::from_str(&sample("invoice.yaml")).expect("YAML");
-        file.as_object_mut().expect("a type").retain(|key, _| self.is_private || key != "private");
+        let mut file = sample_type("invoice", self.is_private);
         change(&mut file);
         self.write("invoice.yaml", file);
     }

@@ -55,6 +55,8 @@ const SQL: &str = "<!-- run by integration/tests/manual.rs: sql -->";
 const INVOICES: &str = "<!-- run by integration/tests/manual.rs: invoices -->";
 /// Marks the blocks about matching and settling.
 const SECURITIES: &str = "<!-- run by integration/tests/manual.rs: securities -->";
+/// Marks the block in which a second financing is refused.
+const FINANCING: &str = "<!-- run by integration/tests/manual.rs: financing -->";
 /// Marks the block about records as assets.
 const MASS_BALANCE: &str = "<!-- run by integration/tests/manual.rs: mass balance -->";
 /// Marks the block that says who must agree to an order.
@@ -63,6 +65,8 @@ const ORDER_TYPE: &str = "<!-- run by integration/tests/manual.rs: order type --
 const ORDER: &str = "<!-- run by integration/tests/manual.rs: order -->";
 /// Marks the block that prints a link to the console.
 const SIGN_IN: &str = "<!-- run by integration/tests/manual.rs: sign-in -->";
+
+const PRIVATE_BOOKS: &str = "node/docs/use/private-books.md";
 
 /// Most words of a page that is not generated.
 const PAGE_WORDS: usize = 1_500;
@@ -316,10 +320,11 @@ fn manual_food_chain_is_summed_and_recalled_in_sql_psql_and_pandas() {
 }
 
 /// Runs an example of the page on balances, whose network is in `folder`. The output must have these parts in order.
-fn run_balances(mark: &str, folder: &str, afterwards: &str, expected: &[&str]) {
+fn run_balances(mark: &str, (folder, nodes): (&str, usize), afterwards: &str, expected: &[&str]) {
     let directory = tempfile::tempdir().expect("a directory");
-    let _nodes = [0, 1, 2, 3].map(|node| PidFile(directory.path().join(format!("{folder}/node{node}/node.pid"))));
-    let detach = format!("--detach --base-port {}", free_base_port(4));
+    let pid_file = |node| PidFile(directory.path().join(format!("{folder}/node{node}/node.pid")));
+    let _nodes = Vec::from_iter((0..nodes).map(pid_file));
+    let detach = format!("--detach --base-port {}", free_base_port(nodes));
     let script = marked("node/docs/use/balances.md", mark, &[]).replace("--detach", &detach);
     let printed = type_at(directory.path(), &format!("exec 2>&1\n{script}{afterwards}"));
     let mut rest = printed.as_str();
@@ -333,6 +338,7 @@ fn manual_securities_settle_after_a_break_and_a_shortfall() {
     let afterwards = r#"
         echo "settled: $(minidlt record list trade --where status:eq:settled --format csv | grep -c T-)"
         minidlt submit baltic.csv --type trade --as ../users/baltic
+        echo "Harbour sees $(minidlt balance list cash --as ../users/harbour | grep -c USD)"
     "#;
     let expected = [
         "baltic@Baltic reports its trades: 169 new",
@@ -347,8 +353,11 @@ fn manual_securities_settle_after_a_break_and_a_shortfall() {
         "3 movements; none is missing",
         "settled: 560",
         "0 new, 169 unchanged",
+        "Harbour sees 1",
+        "ok: Harbour had ",
     ];
-    run_balances(SECURITIES, "market", afterwards, &expected);
+    let private = marked(PRIVATE_BOOKS, SECURITIES, &[]);
+    run_balances(SECURITIES, ("market", 9), &[afterwards, &private].concat(), &expected);
 }
 
 #[test]
@@ -372,14 +381,14 @@ fn manual_mass_balance_limits_deliveries_milling_and_shipments() {
         "Farm has 100 of L-0040@Farm available in book 'stock', and needs 480",
         "Mill has 225.5 of F-1@Mill available in book 'stock', and needs 525.5",
     ];
-    run_balances(MASS_BALANCE, "goods", afterwards, &expected);
+    run_balances(MASS_BALANCE, ("goods", 4), afterwards, &expected);
 }
 
 #[test]
 fn manual_invoices_are_checked_and_the_demo_can_be_repeated() {
     let directory = tempfile::tempdir().expect("a directory");
-    let _nodes = [0, 1, 2, 3].map(|node| PidFile(directory.path().join(format!("trade/node{node}/node.pid"))));
-    let (page, detach) = ("node/docs/use/checks.md", format!("--detach --base-port {}", free_base_port(4)));
+    let _nodes = [0, 1, 2, 3, 4].map(|node| PidFile(directory.path().join(format!("trade/node{node}/node.pid"))));
+    let (page, detach) = ("node/docs/use/checks.md", format!("--detach --base-port {}", free_base_port(5)));
     let text = fs::read_to_string(root().join(page)).expect("the page");
     let checks: String = text.split("```").filter_map(|block| block.strip_prefix("yaml\n")).collect();
     fs::write(directory.path().join("checks.yaml"), checks).expect("written");
@@ -391,7 +400,7 @@ fn manual_invoices_are_checked_and_the_demo_can_be_repeated() {
         minidlt demo --example invoices --dir .. --detach | tee again.txt
         eval "$(sed -n 's/^a payment that fails a check: //p' again.txt)" || true
     "#;
-    let script = marked(page, INVOICES, &[]).replace("--detach", &detach);
+    let script = marked(page, INVOICES, &[]).replace("--detach", &detach) + &marked(PRIVATE_BOOKS, FINANCING, &[]);
     let printed = type_at(directory.path(), &format!("exec 2>&1\n{script}{afterwards}"));
     let expected = [
         "seller@Supplier loads invoices.csv: 5 new",
@@ -402,10 +411,15 @@ fn manual_invoices_are_checked_and_the_demo_can_be_repeated() {
         "1 new, 0 unchanged",
         "0 new, 6 unchanged",
         "record type invoice: 5 of 5 open records that you can see would no longer fit",
+        "\nalready financed\n",
+        "Supplier has 250 of PO-1@Buyer available in book 'ordered', and needs 1000",
+        "\nexceeds the order\n",
         "seller@Supplier loads invoices.csv: skipped",
         "buyer@Buyer loads payments.csv: 0 new, 1 unchanged",
         "An invoice must be paid in full: paid is 1,000; total is 158,163",
     ];
+    let (_, refusal) = printed.split_once("would no longer fit").expect("the block before the financing");
+    assert!(refusal.split_once("already financed").is_some_and(|(said, _)| !said.contains("North")), "{printed}");
     let mut rest = printed.as_str();
     for part in expected {
         rest = rest.split_once(part).unwrap_or_else(|| panic!("{part} comes next: {printed}")).1;

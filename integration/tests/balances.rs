@@ -1,8 +1,13 @@
 //! Books from the command line, with the types of the example `securities`. `manual` runs the examples themselves.
+//! The scenarios run with public books, and again with private ones.
 
 use std::{fs, thread};
 
-use minidlt_integration::{Author, CBOR, Cluster, Mode, commands::expect, root, until};
+use minidlt_integration::{
+    Author, CBOR, Cluster, Mode,
+    commands::{agree, expect},
+    root, until,
+};
 use minidlt_protocol::types::Timestamp;
 use serde_json::{Value, json};
 
@@ -14,47 +19,67 @@ const NORTHWIND: &str = "northwind";
 const BALTIC: &str = "baltic";
 
 const NETWORK: &str = "
-organisations: [Depository, Harbour, Northwind, Baltic]
-nodes: [{organisation: Depository}, {organisation: Northwind}]
+organisations: [Depository, Harbour, Northwind, Baltic, Regulator]
+nodes: [{organisation: Depository}, {organisation: Northwind}PEERS]
 users:
   - {name: admin, organisation: Depository, roles: &all [admin, nodeinvoker, policyinvoker, submitter]}
-  - {name: harbour, organisation: Harbour, roles: *all, gateways: [node0]}
+  - {name: harbour, organisation: Harbour, roles: *all GATEWAY}
   - {name: northwind, organisation: Northwind, roles: *all}
-  - {name: baltic, organisation: Baltic, roles: *all, gateways: [node0]}
+  - {name: regulator, organisation: Regulator, roles: *all, gateways: [node0]}
+  - {name: baltic, organisation: Baltic, roles: *all GATEWAY}
 books: {shares: SAMPLES/shares.yaml, cash: SAMPLES/cash.yaml}
 record_types: {issue: SAMPLES/issue.yaml, deposit: SAMPLES/deposit.yaml, trade: SAMPLES/trade.yaml}
 ";
+/// Only a peer of its own can hold an organisation's private records.
+const PEERS: &str = ", {organisation: Harbour, roles: [peer]}, {organisation: Baltic, roles: [peer]}";
 const OPENING: &str = "Harbour:600000 Northwind:400000";
 const SETTLE: &str = "record step trade settled";
 
-struct Market(Cluster);
+/// A network, and whether its books are private.
+struct Market(Cluster, bool);
 
 impl Market {
     /// Issues a million of DE01, and gives each firm 1,000 dollars.
-    fn start() -> Self {
+    fn start(is_private: bool) -> Self {
         let samples = root().join("node/samples/securities").display().to_string();
-        let mut cluster = Cluster::init_from(&NETWORK.replace("SAMPLES", &samples), 2, Mode::Bft);
+        let (nodes, peers, gateway) = if is_private { (4, PEERS, "") } else { (2, "", ", gateways: [node0]") };
+        let network = NETWORK.replace("PEERS", peers).replace(" GATEWAY", gateway).replace("SAMPLES", &samples);
+        let mut cluster = Cluster::init_from(&network, nodes, Mode::Bft);
         let schema = json!({"properties": {"number": {}, "from": {}, "to": {}, "quantity": {"type": "integer"}}});
         let moves = json!([{"book": "shares", "asset": "DE01", "from": "/from", "to": "/to", "amount": "/quantity"}]);
         let both = ["/from", "/to"].map(|field| json!({"organisation_in": field, "role": "submitter"}));
+        let private = json!({"holders": ["Depository", "/from", "/to"]});
+        let transfer = json!({"key": ["number"], "moves": moves, "private": private});
+        let deal = json!({"key": ["number"], "common": true, "private": private});
         let types = [
-            ("transfer", json!({"schema": schema, "keyed": {"key": ["number"], "moves": moves}})),
-            ("deal", json!({"schema": schema, "policy": {"all": both}, "keyed": {"key": ["number"], "common": true}})),
+            ("transfer", json!({"schema": schema, "keyed": transfer})),
+            ("deal", json!({"schema": schema, "policy": {"all": both}, "keyed": deal})),
         ];
         cluster.change_genesis(|genesis| {
             for (name, file) in types {
                 genesis.record_types.insert(name.parse().expect("a name"), serde_json::from_value(file).expect(name));
             }
+            for rules in genesis.record_types.values_mut().filter_map(|one| one.keyed.as_mut()) {
+                rules.key.truncate(1);
+                rules.private.iter_mut().for_each(|private| private.readers.clear());
+                rules.private.take_if(|_| !is_private);
+            }
+            genesis.books.values_mut().for_each(|book| drop(book.keeper.take_if(|_| !is_private)));
         });
         cluster.start_all();
-        let market = Self(cluster);
+        let market = Self(cluster, is_private);
         market.load(DEPOSITORY, "issue", "I-1,DE01,Harbour,600000 I-2,DE01,Northwind,400000", 0, &["2 new"]);
         market.load(NORTHWIND, "deposit", "D-1,Harbour,1000 D-2,Northwind,1000 D-3,Baltic,1000", 0, &["3 new"]);
         market
     }
 
+    /// Marks each place where the two kinds of book differ.
+    fn either<T>(&self, public: T, private: T) -> T {
+        if self.1 { private } else { public }
+    }
+
     fn catch_up(&self) {
-        until("both have the same blocks", || self.0.height(0) == self.0.height(1));
+        self.0.wait_agreed();
     }
 
     #[track_caller]
@@ -104,25 +129,41 @@ impl Market {
     }
 
     fn trades(&self) -> String {
-        self.list("/v1/records/trade", "records", ["/key", "/content/status"])
+        self.list("/v1/records/trade?private=true", "records", ["/key", "/content/status"])
     }
 
     fn wait_proposals(&self, count: usize) {
-        let has_them = |node| self.0.get(node, "/v1/proposals")["proposals"].as_array().map(Vec::len) == Some(count);
-        until("both nodes list the open proposals", || (0..2).all(has_them));
+        let has_them = |user| self.run(user, "proposals list", 0, &[]).matches("  until ").count() == count;
+        until("both firms see the open proposals", || [HARBOUR, NORTHWIND].into_iter().all(has_them));
     }
 }
 
 #[test]
 fn trades_match_and_settle_as_far_as_they_are_covered() {
-    let mut market = Market::start();
-    rows_match_in_either_order_and_at_once(&market);
-    a_break_is_shown_to_both_and_corrected(&market);
-    agreed_terms_bind_both(&market);
-    a_run_settles_chains_and_circles(&market);
-    a_signed_proposal_does_not_wait_for_funds(&market);
-    proposing_what_waits_signs_it(&market);
+    let mut market = Market::start(false);
+    trade(&market);
     assert!(market.0.stop_and_verify(0).contains("balances recomputed"));
+}
+
+#[test]
+fn private_books_work_as_public_ones() {
+    let mut market = Market::start(true);
+    bad_rows_move_nothing(&market);
+    trade(&market);
+    a_refusal_tells_no_balance_and_spares_other_rows(&market);
+    each_party_sees_and_checks_its_own_accounts(&market);
+    a_private_type_needs_a_private_book(&market);
+    market.0.kill_node(0);
+    until("the keeper is missed", || expect(&market.0, HARBOUR, "status", 0, &[]).contains("so the book waits"));
+}
+
+fn trade(market: &Market) {
+    rows_match_in_either_order_and_at_once(market);
+    a_break_is_shown_to_both_and_corrected(market);
+    agreed_terms_bind_both(market);
+    a_run_settles_chains_and_circles(market);
+    a_signed_proposal_does_not_wait_for_funds(market);
+    proposing_what_waits_signs_it(market);
 }
 
 fn rows_match_in_either_order_and_at_once(market: &Market) {
@@ -165,7 +206,8 @@ fn agreed_terms_bind_both(market: &Market) {
 }
 
 fn a_run_settles_chains_and_circles(market: &Market) {
-    // B-1 sells what B-2 brings. No trade of the circle C is covered alone, in shares or in cash.
+    // B-1 sells what B-2 brings. No trade of the circle C is covered alone, in shares or in cash, and private
+    // ones cannot share a transaction.
     let rows = "B-1,Baltic,Northwind,100,2,200 B-2,Harbour,Baltic,100,1,100 X-1,Harbour,Northwind,9000000,0.00001,90
         C-1,Harbour,Northwind,700000,1,700000 C-2,Northwind,Baltic,700000,1,700000 C-3,Baltic,Harbour,700000,1,700000";
     for user in [HARBOUR, NORTHWIND, BALTIC] {
@@ -174,7 +216,7 @@ fn a_run_settles_chains_and_circles(market: &Market) {
     }
     for _ in 0..2 {
         market.run(DEPOSITORY, SETTLE, 1, &["X-1", "Harbour has 599800 of DE01 available", "needs 9000000"]);
-        assert_eq!(market.trades().matches("settled").count(), 9);
+        assert_eq!(market.trades().matches("settled").count(), market.either(9, 6));
         assert_eq!(market.holdings("shares"), "Harbour:599800 Northwind:400200");
         assert_eq!(market.holdings("cash"), "Baltic:1100 Harbour:1110 Northwind:790");
     }
@@ -186,14 +228,15 @@ fn a_signed_proposal_does_not_wait_for_funds(market: &Market) {
     market.load(HARBOUR, "transfer", "M-2,Harbour,Baltic,1", 0, &["1 new"]);
     market.wait_proposals(1);
     let id = market.0.get(0, "/v1/proposals")["proposals"][0]["id"].as_str().expect("an id").to_owned();
-    market.run(HARBOUR, &format!("proposals sign {id}"), 1, &["Harbour pays 599,800 of DE01", "Harbour has 599799"]);
+    let cause = market.either("Harbour has 599799", "the keeper of its books, refused it");
+    market.run(HARBOUR, &format!("proposals sign {id}"), 1, &["Harbour pays 599,800 of DE01", cause]);
     market.wait_proposals(0);
     market.load(BALTIC, "transfer", "M-3,Baltic,Harbour,1", 0, &["1 new"]);
     assert_eq!(market.holdings("shares"), "Harbour:599800 Northwind:400200");
 }
 
 fn proposing_what_waits_signs_it(market: &Market) {
-    let deals = || market.list("/v1/records/deal", "records", ["/key", "/revision"]);
+    let deals = || market.list("/v1/records/deal?private=true", "records", ["/key", "/revision"]);
     for (waiting, user) in [HARBOUR, NORTHWIND].into_iter().enumerate() {
         market.wait_proposals(waiting);
         market.run(user, &(market.sheet(user, "deal", "P-1,Harbour,Northwind,5") + " --propose"), 0, &[]);
@@ -203,9 +246,59 @@ fn proposing_what_waits_signs_it(market: &Market) {
     until("one of the two proposals is committed", || deals() == "P-1:1 P-2:1");
 }
 
+fn a_refusal_tells_no_balance_and_spares_other_rows(market: &Market) {
+    // The buyer's row pays at once, so only the keeper can tell that the seller is short.
+    let file = "{schema: {properties: {number: {}, from: {}, to: {}, quantity: {type: integer}, status: {}}},
+        key: [number], common: true, private: {holders: [Depository, /from, /to]},
+        moves: [{book: shares, asset: DE01, from: /from, to: /to, amount: /quantity}],
+        states: {field: status, first: [open], posted: [done], steps: [{from: open, to: done, match: true}]}}";
+    fs::write(market.0.directory.path().join("sale.yaml"), file).expect("written");
+    assert!(type_in(&market.0, "minidlt record-type check sale.yaml").contains("is a valid record type"));
+    agree(&market.0, 0, &["record-type", "set", "sale", "--from", "sale.yaml"], DEPOSITORY, &[HARBOUR, NORTHWIND]);
+    let rows = "S-1,Harbour/desk,Baltic,7 S-2,Harbour/desk,Baltic,9000 S-3,Harbour/desk,Baltic,3";
+    market.load(HARBOUR, "transfer", "M-4,Harbour/desk,Baltic,1 M-5,Harbour,Harbour/desk,4322", 0, &["2 new"]);
+    market.load(HARBOUR, "sale", rows, 0, &["3 new"]);
+    let load = market.sheet(BALTIC, "sale", rows);
+    for counts in ["2 matched", "2 unchanged"] {
+        let said = market.run(BALTIC, &load, 1, &[counts, "1 record", "refused (line 3)", "the keeper of its books"]);
+        assert!(!said.contains("available") && !said.contains(" 43"), "{said}");
+    }
+    market.run(BALTIC, "record step sale done", 1, &["sale S-2: the keeper of its books refused it"]);
+    market.run(HARBOUR, "record set transfer M-5 quantity=4321", 0, &["Harbour/desk pays 1 of DE01"]);
+    assert_eq!(market.holdings("shares"), "Baltic:11 Harbour:595479 Harbour/desk:4310 Northwind:400200");
+}
+
+fn each_party_sees_and_checks_its_own_accounts(market: &Market) {
+    assert!(!market.run(BALTIC, "balance list shares", 0, &["only the accounts of Baltic", "11"]).contains("Harbour"));
+    market.run(BALTIC, "balance history shares --asset DE01", 0, &["closing balance", "Harbour/desk"]);
+    market.run(BALTIC, "balance history shares --asset DE01 --account Harbour", 1, &["ask its keeper Depository"]);
+    market.run(BALTIC, "balance proof cash --asset USD --out own.proof", 0, &["1,100"]);
+    let verified = type_in(&market.0, "minidlt verify-receipt own.proof --genesis network/genesis.yaml");
+    assert!(verified.contains("its keeper Depository vouches"), "{verified}");
+    market.run(BALTIC, "book check", 0, &["cash: checked only the accounts of Baltic", "no difference"]);
+    market.run(DEPOSITORY, "book check shares", 0, &["shares: checked the whole book", "no difference"]);
+    market.run(DEPOSITORY, "book check bonds", 1, &["no private book bonds"]);
+    market.run(BALTIC, "book list", 0, &["keeper Depository"]);
+    market.run(BALTIC, "transactions --newest", 0, &["decide  the next 1 transaction: 0 accepted, 1 refused"]);
+    market.run(HARBOUR, "organisation remove Baltic --out remove.json", 0, &["the private book shares"]);
+    market.run(HARBOUR, "organisation remove Depository --out keeper.json", 0, &["Depository keeps book cash"]);
+}
+
+fn a_private_type_needs_a_private_book(market: &Market) {
+    let write = |name: &str, text: &str| fs::write(market.0.directory.path().join(name), text).expect("written");
+    write("points.yaml", "{decimals: 0, issue: {organisation: Depository, role: admin}}");
+    agree(&market.0, 0, &["book", "set", "points", "--from", "points.yaml"], DEPOSITORY, &[HARBOUR, NORTHWIND]);
+    write(
+        "gift.yaml",
+        "{schema: {properties: {id: {}}}, key: [id], private: {holders: [Depository, Baltic]},
+        moves: [{book: points, asset: A, to: Baltic, amount: 1}]}",
+    );
+    market.run(DEPOSITORY, "record-type set gift --from gift.yaml --propose", 2, &["all members read book 'points'"]);
+}
+
 #[test]
 fn balances_withstand_bad_input_and_the_loss_of_all_nodes() {
-    let mut market = Market::start();
+    let mut market = Market::start(false);
     bad_rows_move_nothing(&market);
     the_gateway_refuses_what_a_client_did_not_check(&market);
     let issue = market.0.get(0, "/v1/records/issue/I-1@Depository");
@@ -236,7 +329,7 @@ fn bad_rows_move_nothing(market: &Market) {
         ("Northwind,9000000", "of DE01 available in book 'shares', and needs 9000000"),
         ("Northwind,600000", "Harbour has 599999 of DE01"),
         ("Northwind,-5", "zero or more"),
-        ("Nortwind,5", "Nortwind belongs to no current member"),
+        ("Nortwind,5", market.either("Nortwind belongs to no current member", "Nortwind")),
         (",5", "/to, which is missing or empty"),
     ] {
         market.load(HARBOUR, "transfer", &format!("M-1,Harbour,Baltic,1 M-2,Harbour,{row}"), 2, &["line 3", cause]);

@@ -259,7 +259,7 @@ quick() {
 # What could not be looked up does not stop the other parts. The script has said NOT RUN then.
 long_advisories() { integration/advisories.sh || [ "$?" -eq 3 ]; }
 
-long_balances() { TEST_RACE_MOVES=100000 tests --test everyday race::balances:: -- --nocapture; }
+long_balances() { TEST_RACE_MOVES=100000 tests --test everyday -- race::balances:: race::keeper::no_ --nocapture; }
 
 long_cel() {
     TEST_CALCULATIONS=50000 tests --test cel arithmetic

@@ -20,6 +20,7 @@
 //! | `load` | [`Load`]: clients that submit transactions continuously |
 //! | [`contracts`] | builds and deploys the example contracts |
 //! | [`probe`] | [`probe::Run`]: a cluster under load and faults, and how fast it commits after each fault ends |
+//! | `private` | [`PrivateAuthor`]: compares and signs private records |
 //! | `memory` | [`Memory`]: all answers that clients received |
 //! | `checker` | compares the nodes' ledgers with the answers that clients received |
 //! | `figures` | measured values of a run, and settings for how much a run does |
@@ -46,6 +47,7 @@ mod memory;
 mod net;
 pub mod peer;
 mod postgres;
+mod private;
 pub mod probe;
 mod process;
 mod random;
@@ -66,6 +68,7 @@ pub use load::{Load, Plan};
 pub use memory::{Fate, Memory, Place};
 pub use net::{Link, LinkState, Links, Net, PacketCounts, WayIn, alone};
 pub use postgres::Postgres;
+pub use private::{PrivateAuthor, PrivateRow};
 pub use process::{
     PATIENCE, binary, command, ended, not_run, output_within, processes_of, program, program_at, root, run, signal,
     target, until,

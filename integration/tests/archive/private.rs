@@ -13,7 +13,7 @@ use crate::private::is_somewhere;
 
 pub const PRICE: &str = "39.81 for the buyer alone";
 
-fn make_key(directory: &Path, name: &str) {
+pub fn make_key(directory: &Path, name: &str) {
     let words = format!("req -x509 -newkey rsa:2048 -noenc -subj /CN=archive -keyout {name}.key -out {name}.crt");
     run(std::process::Command::new("openssl").args(words.split(' ')).current_dir(directory));
 }

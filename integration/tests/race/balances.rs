@@ -21,7 +21,8 @@ use super::{
 };
 
 const ACCOUNTS: [&str; 6] = ["Org01", "Org01/a", "Org02", "Org03", "Org03/b", "Org04"];
-const ASSETS: [&str; 2] = ["EUR", "USD"];
+/// Marked, so that a search finds where they leak from a private book.
+pub const ASSETS: [&str; 2] = ["MARKED-EUR", "MARKED-USD"];
 const OPENING_CENTS: i64 = 10_000_000;
 /// Edits go for so many of the newest records, so that some collide.
 const RECENT: usize = 40;
@@ -77,7 +78,7 @@ fn no_amount_is_spent_twice_while_nodes_are_killed() {
     figures::count("moves", model.moves);
 }
 
-fn rules() -> Value {
+pub fn rules() -> Value {
     let steps = [["held", "paid"], ["held", "void"], ["paid", "void"], ["void", "held"]];
     let steps = steps.map(|[from, to]| json!({"from": from, "to": to}));
     json!({
@@ -91,7 +92,7 @@ fn rules() -> Value {
     })
 }
 
-fn amount(cents: i64) -> String {
+pub fn amount(cents: i64) -> String {
     format!("{}.{:02}", cents / 100, cents % 100)
 }
 
@@ -217,7 +218,7 @@ fn check_answers<'a>(model: &Model, attempts: impl Iterator<Item = &'a Attempt>)
 }
 
 /// All pages of the book's `balances` or `movements`.
-fn list(node: &mut Client, what: &str, query: &str) -> Vec<Value> {
+pub fn list(node: &mut Client, what: &str, query: &str) -> Vec<Value> {
     let (mut all, mut cursor) = (Vec::new(), Some(String::new()));
     while let Some(after) = cursor {
         let mut answer = None;
@@ -234,7 +235,7 @@ fn list(node: &mut Client, what: &str, query: &str) -> Vec<Value> {
 }
 
 /// Also checks that each asset adds up to its amount outstanding.
-fn balances(node: &mut Client, height: u64) -> Balances {
+pub fn balances(node: &mut Client, height: u64) -> Balances {
     let rows = [false, true].map(|all| list(node, "balances", &format!("height={height}&outstanding={all}")));
     for asset in ASSETS {
         let sum = |rows: &[Value]| -> i64 {
@@ -247,7 +248,7 @@ fn balances(node: &mut Client, height: u64) -> Balances {
 }
 
 /// Also checks that nothing was overdrawn within a block.
-fn sum_of_movements(node: &mut Client, (account, asset): &(String, String)) -> [i64; 2] {
+pub fn sum_of_movements(node: &mut Client, (account, asset): &(String, String)) -> [i64; 2] {
     let mut sum = [0, 0];
     for movement in list(node, "movements", &format!("account={account}&asset={asset}")) {
         sum = [sum[0] + cents(&movement["amount"]), sum[1] + cents(&movement["reserved"])];

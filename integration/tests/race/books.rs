@@ -73,7 +73,8 @@ impl Model {
 pub fn outcome(result: &Value) -> &'static str {
     if result["status"] == "ok" {
         "won"
-    } else if text(&result["reason"]).contains("available in book") {
+    } else if ["available in book", "the keeper of its books"].iter().any(|part| text(&result["reason"]).contains(part))
+    {
         "shortfall"
     } else {
         "conflict"

@@ -5,6 +5,7 @@
 
 mod balances;
 mod books;
+mod keeper;
 mod model;
 mod moves;
 mod racer;

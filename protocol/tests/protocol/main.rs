@@ -9,6 +9,7 @@ mod display_names;
 mod documents;
 mod endorsement;
 mod genesis;
+mod keeper;
 mod keyed;
 mod mempool;
 mod messages;

@@ -1,12 +1,15 @@
-//! How fast the records of a private type are loaded and found.
+//! How fast the records of a private type are loaded and found, and how fast they move private books.
 
 use std::{
     fs,
     ops::Range,
+    thread,
     time::{Duration, Instant},
 };
 
-use minidlt_integration::{Client, Cluster, Mode, PATIENCE, Random, commands::expect, figures, until};
+use minidlt_integration::{
+    Author, Client, Cluster, Mode, PATIENCE, PrivateAuthor, Random, commands::expect, figures, until,
+};
 use serde_json::{Value, json};
 
 /// The number of distinct values in the indexed field.
@@ -88,4 +91,87 @@ fn many_private_records_are_found_quickly_in_bounded_memory() {
     figures::count("private_peak_mib", memory);
     let limit = |millis| Duration::from_millis(millis) * tolerance();
     assert!(lookup < limit(10) && page < limit(100) && memory <= 500, "{lookup:?}, {page:?}, {memory} MiB");
+}
+
+/// Four nodes with the private types `note` and `payment`, which have the same holders. Only `payment` moves a book.
+fn start_with_keeper() -> Cluster {
+    let mut cluster = Cluster::init(4, Mode::Bft);
+    let fields = ["number", "seller", "buyer", "amount"].map(|field| (field, json!({"type": "string"})));
+    let (schema, private) =
+        (json!({"properties": Value::from_iter(fields)}), json!({"holders": ["/seller", "/buyer", "Org04"]}));
+    let of = |moves: Value| json!({"schema": schema, "keyed": {"key": ["number"], "private": private, "moves": moves}});
+    let issue = json!({"book": "cash", "asset": "EUR", "to": "/seller", "amount": "/amount"});
+    let pay = json!({"book": "cash", "asset": "EUR", "from": "/seller", "to": "/buyer", "amount": "/amount"});
+    let note = json!({"schema": schema, "keyed": {"key": ["number"], "private": private}});
+    let types = json!({"note": note, "issue": of(json!([issue])), "payment": of(json!([pay]))});
+    let book = json!({"decimals": 2, "keeper": "Org04", "issue": {"organisation": "Org01", "role": "submitter"}});
+    cluster.change_genesis(|genesis| {
+        genesis.books = serde_json::from_value(json!({"cash": book})).expect("books");
+        genesis.record_types = serde_json::from_value(types).expect("types");
+    });
+    cluster.start_all();
+    until("the gateway is connected with all", || {
+        expect(&cluster, "admin", "status", 0, &[]).matches(": connected").count() >= 3
+    });
+    fs::write(cluster.directory.path().join("issue.csv"), "number,seller,amount\nI,Org01,9000000000\n")
+        .expect("written");
+    expect(&cluster, "trader", "submit issue.csv --type issue", 0, &["1 new"]);
+    cluster
+}
+
+/// The rows alternate between two buyers, each with 500 accounts.
+fn payment(at: usize) -> [String; 4] {
+    [format!("P-{at}"), "Org01".into(), format!("Org0{}/{}", 2 + at % 2, at % 1_000), format!("{}.50", at % 100)]
+}
+
+#[test]
+fn private_moves_keep_three_fifths_of_the_private_rate() {
+    const ROWS: usize = 30_000;
+    let sheet = String::from_iter((0..ROWS).map(|at| payment(at).join(",") + "\n"));
+    let [notes, payments] = ["note", "payment"].map(|of| {
+        let cluster = start_with_keeper();
+        fs::write(cluster.directory.path().join("rows.csv"), format!("number,seller,buyer,amount\n{sheet}"))
+            .expect("written");
+        let began = Instant::now();
+        expect(&cluster, "trader", &format!("submit rows.csv --type {of}"), 0, &[&format!("{ROWS} new")]);
+        figures::time(&format!("load_{of}"), began.elapsed());
+        began.elapsed()
+    });
+    let ratio = notes.div_duration_f64(payments);
+    figures::count("private_moves_rate_percent", (100.0 * ratio).round());
+    assert!(ratio * f64::from(tolerance()) >= 0.6, "{payments:?} against {notes:?}");
+}
+
+#[test]
+fn decision_arrives_within_three_latencies_of_a_private_record() {
+    const SENDERS: usize = 20;
+    const EVERY: Duration = Duration::from_millis(10);
+    let [note, decided] = ["note", "payment"].map(|of| {
+        let cluster = start_with_keeper();
+        let mut author =
+            PrivateAuthor::new(Author::of(&cluster, "trader"), Client::new(&cluster, 0, "trader").patient());
+        let content = |at| Value::from_iter(["number", "seller", "buyer", "amount"].into_iter().zip(payment(at)));
+        let rows = author.compare(of, &Vec::from_iter((0..600).map(content)), false).expect("rows");
+        let all = Vec::from_iter(rows.chunks(1).map(|row| author.sign(of, row, []).1));
+        let (began, all, cluster) = (Instant::now() + Duration::from_millis(200), &all, &cluster);
+        let send = move |first: usize| {
+            let mut client = Client::new(cluster, 0, "trader").patient();
+            let latency = |at: usize| {
+                let due = began + EVERY * at as u32;
+                thread::sleep(due.saturating_duration_since(Instant::now()));
+                let (status, answer) = client.submit(&all[at], PATIENCE / 6).expect("an answer");
+                assert!(status == 200 && answer.contains("\"ok\""), "{answer}");
+                due.elapsed()
+            };
+            Vec::from_iter((first..all.len()).step_by(SENDERS).map(latency))
+        };
+        let mut times = thread::scope(|scope| {
+            let senders = Vec::from_iter((0..SENDERS).map(|first| scope.spawn(move || send(first))));
+            Vec::from_iter(senders.into_iter().flat_map(|sender| sender.join().expect("it ends")))
+        });
+        times.sort();
+        figures::count(&format!("latency_{of}_median_us"), times[times.len() / 2].as_micros());
+        times[times.len() / 2]
+    });
+    assert!(decided <= 3 * note * tolerance(), "{decided:?} against {note:?}");
 }

@@ -115,6 +115,11 @@ fn counterparty_is_not_given_a_namesake_of_the_asset() {
     for owner in [OTHER, SELLER] {
         market.must(&[owner], create("lot", json!({"id": "L", "at": "Org02", "kg": 480})), &[]);
     }
+    // A recent namesake is refused anyway.
+    let later = market.0.now().created.plus_millis(120_000);
+    while market.0.now().created < later {
+        market.0.block(vec![]);
+    }
     let flour = |input: &str| create("lot", json!({"id": "F", "at": "Org02", "kg": 1, "inputs": [{"lot": input}]}));
     says(market.send(BOTH, flour("L"), &[BUYER]), "write it as KEY@OWNER");
     assert_eq!(market.send(BOTH, flour("L@Org03"), &[BUYER]), "ok");

@@ -27,7 +27,7 @@ fn unsound_moves_are_refused() {
         (one(json!({"book": "mass", "asset": null})), "needs 'asset'"),
         (one(json!({"book": "mass", "asset": "/lot", "from": "/from"})), "from 'references'"),
         (with(one(json!({"book": "mass", "asset": "/lot"})), json!({"references": {"lot": "lot"}})), "its own move"),
-        (sound(json!({"private": {"holders": ["/to"]}})), "books are public"),
+        (sound(json!({"private": {"holders": ["/to"]}})), "would reveal what a private type moves"),
         (sound(states(json!({}))), "would never count"),
         (sound(states(json!({"posted": ["c"]}))), "not in 'first' or a step"),
         (sound(states(json!({"posted": ["b"], "pending": ["b"]}))), "twice"),

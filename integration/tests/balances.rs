@@ -253,12 +253,12 @@ fn a_refusal_tells_no_balance_and_spares_other_rows(market: &Market) {
         moves: [{book: shares, asset: DE01, from: /from, to: /to, amount: /quantity}],
         states: {field: status, first: [open], posted: [done], steps: [{from: open, to: done, match: true}]}}";
     fs::write(market.0.directory.path().join("sale.yaml"), file).expect("written");
-    assert!(type_in(&market.0, "minidlt record-type check sale.yaml").contains("is a valid record type"));
     agree(&market.0, 0, &["record-type", "set", "sale", "--from", "sale.yaml"], DEPOSITORY, &[HARBOUR, NORTHWIND]);
     let rows = "S-1,Harbour/desk,Baltic,7 S-2,Harbour/desk,Baltic,9000 S-3,Harbour/desk,Baltic,3";
     market.load(HARBOUR, "transfer", "M-4,Harbour/desk,Baltic,1 M-5,Harbour,Harbour/desk,4322", 0, &["2 new"]);
     market.load(HARBOUR, "sale", rows, 0, &["3 new"]);
     let load = market.sheet(BALTIC, "sale", rows);
+    assert!(type_in(&market.0, "minidlt record-type check sale.yaml baltic.csv").contains("3 records fit"));
     for counts in ["2 matched", "2 unchanged"] {
         let said = market.run(BALTIC, &load, 1, &[counts, "1 record", "refused (line 3)", "the keeper of its books"]);
         assert!(!said.contains("available") && !said.contains(" 43"), "{said}");

@@ -12,7 +12,7 @@ use minidlt_config::{TypeFile, load_book};
 use minidlt_import::{Layout, Options, Place, Record, RecordError};
 use minidlt_protocol::{
     books::{Moves, organisation_of},
-    keyed::{Edit, MAX_KEYED_RECORD_BYTES, demands, references},
+    keyed::{Edit, MAX_KEYED_RECORD_BYTES, demands, matching_row, references},
     limits::MAX_TRANSACTION_BYTES,
     record_type::{Fit, RecordType, Schema},
     registry::{DefinitionError, MemberStatus, Organisation, Registry},
@@ -159,10 +159,15 @@ fn check_record(
     keys: &mut HashMap<String, Place>,
 ) -> Result<(), (Place, String)> {
     let (content, here) = (Content::from_json(&record.value), |error: &dyn ToString| (record.place, error.to_string()));
-    let (row, bytes) = match of.keyed {
+    let (mut row, bytes) = match of.keyed {
         Some(_) => (InputRow::keyed(0, content).map_err(|error| here(&error))?.given, MAX_KEYED_RECORD_BYTES),
         None => (InputRow::whole(0, content).given, MAX_TRANSACTION_BYTES),
     };
+    // As in a load, a party's report gets the first state.
+    if let Some(rules) = of.keyed.as_ref().filter(|rules| rules.match_steps().next().is_some()) {
+        let report = matching_row(rules, None, row.content.to_json().map_err(|error| here(&error))?, false);
+        row.content = Content::from_json(&report);
+    }
     Fit { schema: None, bytes, private: None }.check(row.content.clone()).map_err(|error| here(&error))?;
     of.check_content(None, &row.content, now()).map_err(|error| {
         let field = error.details().into_iter().next().and_then(|detail| detail.field);

@@ -316,7 +316,7 @@ class Keyed(unittest.TestCase):
         ]
         states = {"field": "status", "first": ["new"], "pending": [], "posted": ["settled"], "steps": steps}
         define(pay, {"from": "Org03", "to": "/to", "amount": "/sum"}, common=True, states=states)
-        ledger.revise([edits.create(issue, {"id": "1"})])
+        issued = ledger.revise([edits.create(issue, {"id": "1"})])
 
         rows = [{"id": f"P-{at}", "to": "Org01", "sum": amount} for at, amount in enumerate([50, 2])]
         self.assertEqual(ours.load(rows).unmatched, 2)
@@ -343,10 +343,10 @@ class Keyed(unittest.TestCase):
         proven = ledger.balance_proof(book, "gold.statement", account="Org01", asset="XAU").details
         self.assertEqual((proven["keeper"], proven["closing"]["balance"]), ("Org02", "3"))
 
-        receipt = ledger.receipt(next(ledger.transactions(operation="decide", newest=True)).transaction.id)
-        decision = signed_form(receipt.verify().details["transaction"]["operation"])
-        signed = cbor2.loads(b64decode(json.loads(receipt.text)["transaction"]))
-        self.assertEqual(decision, cbor2.loads(signed["body"])["operation"])
+        for height in issued.height, caught.exception.height:
+            decision = next(ledger.blocks(height)).transactions[0]
+            signed = cbor2.loads(b64decode(json.loads(ledger.receipt(decision.id).text)["transaction"]))
+            self.assertEqual(signed_form(decision.operation), {"decide": cbor2.loads(signed["body"])["operation"]["decide"]})
 
     def test_private_record_without_a_key_is_signed_by_whom_it_names(self) -> None:
         how = {"record_type": MEMO, "private_to": ["Org03"]}

@@ -162,7 +162,7 @@ describe("records with a key", () => {
     ];
     const states = { field: "status", first: ["new"], pending: [], posted: ["settled"], steps };
     await define(PAY, { from: "Org03", to: "/to", amount: "/sum" }, { common: true, states });
-    await ledger.revise([edits.create(ISSUE, { id: "1" })]);
+    const issued = await ledger.revise([edits.create(ISSUE, { id: "1" })]);
 
     const rows = [50, 2].map((sum, at) => ({ id: `P-${at}`, to: "Org01", sum }));
     assert.equal((await ours.load(rows)).unmatched, 2);
@@ -196,9 +196,11 @@ describe("records with a key", () => {
     const { summary } = await ledger.balanceProof(book, { account: "Org01", asset: "XAU" });
     assert.deepEqual([summary.keeper, summary.closing.balance], ["Org02", "3"]);
 
-    const [{ transaction }] = await all(ledger.transactions({ operation: "decide", newest: true }), 1);
-    const signed = Buffer.from(JSON.parse((await ledger.receipt(transaction.id)).text).transaction, "base64");
-    assert.ok(signed.includes(encode(structure(transaction.operation))));
+    for (const { height } of [issued, refused]) {
+      const [{ id, operation }] = (await all(ledger.blocks({ start: height }), 1))[0].transactions;
+      const signed = Buffer.from(JSON.parse((await ledger.receipt(id)).text).transaction, "base64");
+      assert.ok(operation.decide && signed.includes(encode(structure(operation))));
+    }
   });
 
   test("are loaded as the shared vectors say", async () => {

@@ -1,11 +1,11 @@
 /** Reads the balances or movements of a book, and keeps them current. */
 
-import { type api, refusals } from "minidlt/browser";
+import type { api } from "minidlt/browser";
 import type { ComponentChildren } from "preact";
 
 import { type Parameters, withQuery } from "../../ledger/queries.js";
 import { useRecordUpdates } from "../../ledger/record-updates.js";
-import { getWhenReady } from "../../ledger/requests.js";
+import { NodeProblem, getWhenReady } from "../../ledger/requests.js";
 import { useLiveResource } from "../../ui/load.js";
 import { Notice, ResourceView } from "../../ui/notice.js";
 
@@ -36,8 +36,8 @@ export function Pages<Page extends Pick<api.Balances, "next">>({
   };
   const [loaded, again] = useLiveResource(load, [], useRecordUpdates(REFRESH_MS));
   // An account of a private book that this node does not have. Trying again would not help.
-  if (loaded.state === "failed" && loaded.error instanceof refusals.Forbidden) {
-    return <Notice>Not shown: {loaded.error.problem.detail}.</Notice>;
+  if (loaded.state === "failed" && loaded.error instanceof NodeProblem && loaded.error.problem.status === 403) {
+    return <Notice>Not shown: {loaded.error.message}.</Notice>;
   }
   return (
     <>

@@ -11,6 +11,7 @@
 //! A node has one decision under way. If two nodes of a keeper decide at once, the ledger takes one of them.
 
 mod follower;
+mod turns;
 
 use std::{
     collections::BTreeSet,
@@ -28,7 +29,7 @@ use minidlt_protocol::{
     registry::{NodeRole, Registry},
     state::StateError,
     transaction::{TransactionBytes, id_of},
-    types::{Hash, Identity, Timestamp},
+    types::{Hash, Identity, Name, Timestamp},
 };
 use minidlt_services::{
     log_limit::LogLimit,
@@ -49,10 +50,11 @@ use minidlt_storage::{
 };
 use tokio::{sync::watch, time::sleep_until};
 
-use self::follower::Follower;
+use self::{follower::Follower, turns::Turns};
 
-/// Limit: how long a keeper's decision may wait for a block. Then its transactions are decided again.
 const DECISION_LIFETIME_MILLIS: u64 = 60_000;
+/// Limit: how long a keeper's decision waits for a block. Then its transactions are decided again.
+const DECIDE_AGAIN: Duration = Duration::from_secs(5);
 /// The time between two requests for the contents of undecided transactions, and between two updates of the metrics.
 const TICK: Duration = Duration::from_secs(1);
 
@@ -74,6 +76,7 @@ pub struct Bookkeeper {
     links: Links,
     metrics: Arc<Metrics>,
     under_way: Option<OwnDecision>,
+    turns: Turns,
     /// The transactions for which the last round lacked a content.
     lacking: BTreeSet<Hash>,
     /// The transaction that has waited longest for a keeper, and since when this node knows that.
@@ -82,9 +85,12 @@ pub struct Bookkeeper {
 }
 
 struct OwnDecision {
+    id: Hash,
     follows: Hash,
     transactions: Vec<Hash>,
-    expires: Timestamp,
+    /// The organisations of their authors.
+    served: BTreeSet<Name>,
+    sent: Instant,
 }
 
 impl Bookkeeper {
@@ -94,6 +100,7 @@ impl Bookkeeper {
             links,
             metrics,
             under_way: None,
+            turns: Turns::default(),
             lacking: BTreeSet::new(),
             oldest: None,
             warnings: LogLimit::default(),
@@ -144,10 +151,14 @@ impl Bookkeeper {
             return Ok(());
         }
         let (mut waiting, now) = (self.waiting().await?, self.links.members.ledger_clock().now);
-        waiting.retain(|one| one.check_time(now).is_ok());
-        if waiting.is_empty() || self.is_under_way(&waiting, now) {
+        waiting.retain(|one| one.check_time(now).is_ok() && one.keeper(&registry) == Some(own));
+        if self.is_under_way(&waiting) || waiting.is_empty() {
             return Ok(());
         }
+        let ready = authors(waiting.iter().filter(|one| !self.lacking.contains(&one.id)));
+        let served = self.turns.next(&ready, Instant::now());
+        waiting.retain(|one| served.contains(&one.author.organisation) || !ready.contains(&one.author.organisation));
+        let candidates = waiting.clone();
         let (vault, reader, me) = (self.links.vault.clone(), self.links.reader.clone(), self.me.clone());
         let round = blocking(move || -> Result<Round, StateError> {
             // The Mempool learns of a block after the Bookkeeper may have.
@@ -160,7 +171,9 @@ impl Bookkeeper {
             Ok(Round { draft, lacking }) => {
                 self.lacking = lacking.into_iter().collect();
                 let Some(draft) = draft else { return Ok(()) };
-                self.send(draft, now).await
+                let decided = BTreeSet::from_iter(&draft.decision.transactions);
+                let served = authors(candidates.iter().filter(|one| decided.contains(&one.id)));
+                self.send(draft, served, now).await
             }
             // The next step of the follower rebuilds them.
             Err(_) if self.links.vault.books.is_damaged() => Ok(()),
@@ -168,24 +181,33 @@ impl Bookkeeper {
         }
     }
 
-    /// Whether this node's last decision can still be committed.
-    fn is_under_way(&self, waiting: &[SharedTransaction], now: Timestamp) -> bool {
-        let Some(OwnDecision { follows, transactions, expires }) = &self.under_way else { return false };
+    /// Whether this node's last decision is still worth waiting for. If not, notes how it has ended.
+    fn is_under_way(&mut self, waiting: &[SharedTransaction]) -> bool {
+        let Some(own) = self.under_way.take() else { return false };
         let keeper = KeeperEntry::read(&*self.links.reader.state(), &self.me.organisation);
-        let waiting = BTreeSet::from_iter(waiting.iter().map(|one| &one.id));
-        keeper.unwrap_or_else(|error| fatal::stop(error)).last == *follows
-            && now <= *expires
-            && transactions.iter().all(|id| waiting.contains(id))
+        let (ids, now) = (BTreeSet::from_iter(waiting.iter().map(|one| &one.id)), Instant::now());
+        if keeper.unwrap_or_else(|error| fatal::stop(error)).last != own.follows {
+            if self.links.reader.contains(&own.id).unwrap_or_else(|error| fatal::stop(error)) {
+                self.turns.committed(&own.served, now);
+            }
+        } else if own.sent.elapsed() > DECIDE_AGAIN || !own.transactions.iter().all(|id| ids.contains(id)) {
+            self.turns.voided(own.served, now);
+        } else if !self.turns.gives_way(&own.served, &authors(waiting.iter()), now) {
+            self.under_way = Some(own);
+        }
+        self.under_way.is_some()
     }
 
     async fn send(
         &mut self,
         DecisionDraft { decision, extracts }: DecisionDraft,
+        served: BTreeSet<Name>,
         now: Timestamp,
     ) -> Result<(), MailboxError> {
         let (own, expires) = (&self.me.organisation, now.plus_millis(DECISION_LIFETIME_MILLIS));
         let signed = self.links.signer.send(SignDecision { decision: decision.clone(), created: now, expires }).await?;
-        let records = decision.records(id_of(&self.links.reader.network(), &signed.body), own).zip(extracts);
+        let id = id_of(&self.links.reader.network(), &signed.body);
+        let records = decision.records(id, own).zip(extracts);
         let new = Vec::from_iter(records.map(|((record, private), content)| New {
             id: ContentId { record, root: private.root },
             by: own.clone(),
@@ -201,14 +223,11 @@ impl Bookkeeper {
         } else {
             Some("there is no room for its extracts; free the disk, or raise limits.private.organisation_bytes".into())
         };
-        let mut expires = expires;
-        if let Some(error) = failure {
-            expires = now.plus_millis(TICK.as_millis() as u64);
-            if let Some(more) = self.warnings.allow() {
-                log::warn!(error, held_back = more; "a decision on private books cannot be sent: {error}{more}");
-            }
+        if let Some((error, more)) = failure.and_then(|error| Some((error, self.warnings.allow()?))) {
+            log::warn!(error, held_back = more; "a decision on private books cannot be sent: {error}{more}");
         }
-        self.under_way = Some(OwnDecision { follows: decision.follows, transactions: decision.transactions, expires });
+        let (follows, transactions) = (decision.follows, decision.transactions);
+        self.under_way = Some(OwnDecision { id, follows, transactions, served, sent: Instant::now() });
         Ok(())
     }
 
@@ -227,6 +246,10 @@ impl Bookkeeper {
         waiting.retain(|one| self.lacking.contains(&one.id));
         if waiting.is_empty() { Ok(()) } else { self.links.custody.send(FetchUndecided(waiting)).await }
     }
+}
+
+fn authors<'a>(transactions: impl Iterator<Item = &'a SharedTransaction>) -> BTreeSet<Name> {
+    transactions.map(|one| one.author.organisation.clone()).collect()
 }
 
 async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {

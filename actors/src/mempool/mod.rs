@@ -332,6 +332,12 @@ impl Mempool {
                 Ok(id) => {
                     self.gossip(&transaction.author, transaction.bytes.clone());
                     self.repeating.add(id);
+                    // Their gateways may have sent them to the keeper alone.
+                    transaction
+                        .decision()
+                        .iter()
+                        .flat_map(|it| &it.transactions)
+                        .for_each(|id| self.repeating.add(*id));
                     Ok(Admission::Admitted(id))
                 }
                 Err(lack) if lack.is_lack_of_endorsements() => Ok(Admission::LacksEndorsements { transaction, lack }),
@@ -408,18 +414,15 @@ impl Handler<SelectTransactions> for Mempool {
 
     fn handle(&mut self, SelectTransactions { created }: SelectTransactions, _: &mut Self::Context) -> Self::Result {
         let fuel = self.links.members.cpu_shares().fuel_budget.get();
-        let mut picked = self.pool.pick(fuel, created, &self.registry);
-        let mut committed = self.are_committed(&picked).into_iter();
-        // A transaction may have been committed while its module was being compiled. It then entered the pool too late,
-        // and leaves it here.
-        picked.retain(|transaction| {
-            let is_committed = committed.next() == Some(true);
-            if is_committed {
-                self.pool.remove(&transaction.id);
+        loop {
+            let picked = self.pool.pick(fuel, created, &self.registry);
+            // A transaction may have been committed while its module was being compiled. It then entered the pool too
+            // late, and leaves it here. A decision that names it must not stay in the block, so all is picked again.
+            let late = picked.iter().zip(self.are_committed(&picked)).filter(|(_, is_committed)| *is_committed);
+            if late.filter_map(|(transaction, _)| self.pool.remove(&transaction.id)).count() == 0 {
+                return MessageResult(picked);
             }
-            !is_committed
-        });
-        MessageResult(picked)
+        }
     }
 }
 

@@ -49,7 +49,7 @@ pub struct ExtractRoots {
     pub root: Hash,
     /// The root of all the organisation's balances in the book afterwards.
     pub balances: Hash,
-    /// Those that get the extract besides the organisation and the keeper.
+    /// Those that read all its records. They get the extract, too.
     pub readers: Vec<Name>,
 }
 

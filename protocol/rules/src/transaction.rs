@@ -58,7 +58,7 @@ pub(crate) use self::private::check_count;
 pub use self::{
     batch::Batch,
     cost::{MAX_OBJECTS, Weight},
-    decisions::check_decisions,
+    decisions::{ExtractReaders, check_decisions},
     documents::DOCUMENTS_SINCE,
     effect::Effect,
     kind::Kind,

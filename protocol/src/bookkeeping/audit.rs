@@ -4,17 +4,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
-    entry::Obstacle,
-    extract::{Draft, Drafts, Extract},
+    entry::{Obstacle, PurgedRecords},
+    extract::{Drafts, Extract, ExtractLine},
     view::{BookAudit, Bookkeeping, Difference, DifferenceKind, Position, audit_key, position_key},
 };
 use crate::{
-    books::BalanceId,
+    books::{BalanceId, OUTSTANDING},
     codec,
+    decimal::Decimal,
     decision::{Decision, DecisionEntry, ExtractRoots},
-    private::{ContentId, PrivateContent, PrivateRecord},
+    private::{ContentId, PrivateContent},
     state::{StateError, Writes},
-    transaction::Transaction,
+    transaction::{ExtractReaders, Transaction},
     types::{Identity, Name},
 };
 
@@ -41,107 +42,144 @@ pub struct BookUpdate {
 type Audits<'a> = BTreeMap<&'a Name, BookAudit>;
 
 impl<'a> Bookkeeping<'a> {
-    /// Whether it has one of this organisation's extracts, or one of a book of which that has missed nothing.
+    /// Whether it has one of this organisation's extracts, or one of a book that this has whole.
     pub fn concerns(&self, decision: &Decision) -> Result<bool, StateError> {
         let is_own = decision.extracts.iter().any(|extract| extract.organisation == *self.own);
         Ok(is_own || self.audits(decision)?.values().any(|audit| !audit.is_partial))
     }
 
+    /// Those of the decision's books. A book is partial from the first extract on that this organisation does not get.
     fn audits<'d>(&self, decision: &'d Decision) -> Result<Audits<'d>, StateError> {
-        let books = BTreeSet::from_iter(decision.extracts.iter().map(|extract| &extract.book));
-        books.into_iter().map(|book| Ok((book, self.audit(book)?))).collect()
+        let books = decision.extracts.chunk_by(|one, next| one.book == next.book).map(|extracts| {
+            let (book, gets) =
+                (&extracts[0].book, |it: &ExtractRoots| it.organisation == *self.own || it.readers.contains(self.own));
+            let audit = self.audit(book)?;
+            let is_partial = audit.is_partial || !(self.keeps(book) || extracts.iter().all(gets));
+            Ok((book, BookAudit { is_partial, ..audit }))
+        });
+        books.collect()
     }
 
     /// Follows the next decision of its keeper. `None` while a content is still to come.
     pub fn follow(&self, committed: &CommittedDecision<'a>) -> Result<Option<BookUpdate>, StateError> {
-        let CommittedDecision { entry, author, decision, accepted } = committed;
+        let CommittedDecision { entry, author, decision, .. } = committed;
         let (keeper, mut audits) = (&author.organisation, self.audits(decision)?);
-        for private in accepted.iter().flat_map(|one| one.private_records()) {
-            if keeper != self.own && !private.readers.contains(self.own) {
-                for book in self.books_of(private) {
-                    audits.entry(book).and_modify(|audit| audit.is_partial = true);
-                }
-            }
-        }
-        let Some((mut drafts, invalid)) = self.recompute(committed, &audits)? else { return Ok(None) };
+        let Some(Recount { mut drafts, purged, invalid }) = self.recount(committed, &audits)? else { return Ok(None) };
         let number = self.position(keeper)?.decisions + 1;
-        let (mut update, mut followed) = (BookUpdate::default(), BTreeSet::new());
-        if drafts.is_none() {
-            // Without the records, only those have the whole book to whom the keeper has given all extracts.
-            for extract in decision.extracts.iter().filter(|it| keeper != self.own && !it.readers.contains(self.own)) {
-                audits.entry(&extract.book).and_modify(|audit| audit.is_partial = true);
-            }
-        }
+        let (mut update, mut followed, mut sums) = (BookUpdate::default(), BTreeSet::new(), Sums::default());
+        let mut faults = Vec::new();
         for (roots, (record, _)) in decision.extracts.iter().zip(decision.records(entry.transaction, keeper)) {
             let ExtractRoots { book, organisation, root, balances, .. } = roots;
-            let Some(audit) = audits.get_mut(book).filter(|it| !it.is_partial || organisation == self.own) else {
+            let is_whole = audits.get(book).is_some_and(|audit| !audit.is_partial);
+            if !is_whole && organisation != self.own {
                 continue;
-            };
+            }
             let (id, key) = (ContentId { record, root: *root }, (book, organisation));
-            let (extract, content) = match &mut drafts {
-                Some(Drafts(drafts)) => {
-                    let draft = drafts.remove(&(book.clone(), organisation.clone())).unwrap_or(Draft::new(vec![]));
-                    let content = draft.content(author, key);
-                    (Some(draft.extract), content)
-                }
-                None => {
-                    let Some(content) = (self.contents)(&id)? else { return Ok(None) };
-                    (Extract::of(&content).filter(|it| is_of(it, key, keeper)), content)
+            let draft = drafts.0.remove(&(book.clone(), organisation.clone())).unwrap_or_default();
+            let (extract, secret, is_same) = if purged.is_empty() {
+                let content = draft.content(author, key);
+                let (secret, is_same) = (content.secret(), content.root().is_ok_and(|own| own == *root));
+                update.extracts.extend(is_same.then_some((id, content)));
+                (draft.extract, secret, is_same)
+            } else {
+                let Some(content) = (self.contents)(&id)? else { return Ok(None) };
+                match Extract::of(&content).filter(|stored| completes(stored, &draft.extract, &purged, (key, keeper))) {
+                    Some(stored) => (stored, content.secret(), true),
+                    None => (draft.extract, content.secret(), false),
                 }
             };
-            let is_same = extract.is_some() && content.root().is_ok_and(|own| own == *root);
-            let extract = (extract.unwrap_or_default(), content.secret());
-            let outcome = self.post(key, extract, (number, entry.moment()), &mut update.writes)?;
-            let faults = [
-                (outcome.breaks_rules || invalid.contains(&key), DifferenceKind::Rules),
+            if is_whole && !purged.is_empty() {
+                sums.add(book, &extract);
+            }
+            let outcome = self.post(key, (extract, secret), (number, entry.moment()), &mut update.writes)?;
+            let found = [
+                (outcome.breaks_rules || invalid.contains_key(&key), DifferenceKind::Rules),
                 (!is_same, DifferenceKind::Movements),
                 (outcome.root != *balances, DifferenceKind::Balances),
             ];
-            let kind = faults.into_iter().find_map(|(is_found, kind)| is_found.then_some(kind));
-            if let Some(kind) = kind.filter(|_| audit.difference.is_none()) {
+            faults.extend(found.into_iter().find_map(|(is_found, kind)| is_found.then_some((key, kind))));
+            update.opened.extend(outcome.opened);
+            followed.insert(book);
+        }
+        faults.extend(sums.unbalanced().map(|book| ((book, keeper), DifferenceKind::Rules)));
+        for (book, audit) in &mut audits {
+            let count = if purged.is_empty() { &mut audit.checked } else { &mut audit.from_extracts };
+            *count += u64::from(followed.contains(book));
+            let first = faults.iter().find(|((of, _), _)| of == book).filter(|_| audit.difference.is_none());
+            if let Some(&((_, organisation), kind)) = first {
                 let (decision, height, organisation) = (entry.transaction, entry.height, organisation.clone());
                 let difference = audit.difference.insert(Difference { decision, height, organisation, kind });
-                update.differences.push((book.clone(), difference.clone()));
+                update.differences.push(((*book).clone(), difference.clone()));
             }
-            if followed.insert(book) {
-                *(if drafts.is_some() { &mut audit.checked } else { &mut audit.from_extracts }) += 1;
-            }
-            update.opened.extend(outcome.opened);
-            update.extracts.extend((is_same && drafts.is_some()).then_some((id, content)));
+            update.writes.insert(audit_key(book), Some(codec::encode(audit)));
         }
-        update.writes.extend(audits.iter().map(|(book, audit)| (audit_key(book), Some(codec::encode(audit)))));
         let position = Position { decisions: number, last: Some(*entry) };
         update.writes.insert(position_key(keeper), Some(codec::encode(&position)));
         Ok(Some(update))
     }
 
-    /// The extracts by the records, or `None` if one of those was purged; and the extracts of invalid transactions.
-    fn recompute(
+    /// `None` while a content is still to come.
+    fn recount(
         &self,
         committed: &CommittedDecision<'a>,
         audits: &Audits<'_>,
     ) -> Result<Option<Recount<'a>>, StateError> {
-        let is_whole = |book: &&Name| audits.get(*book).is_some_and(|audit| !audit.is_partial);
-        let is_wanted = |it: &PrivateRecord| it.holders.contains(self.own) || self.books_of(it).iter().any(is_whole);
-        let (mut drafts, mut invalid, mut is_lacking) = (Drafts::default(), BTreeSet::new(), false);
+        let (mut recount, is_whole) =
+            (Recount::default(), |book: &Name| audits.get(book).is_some_and(|it| !it.is_partial));
         for transaction in &committed.accepted {
-            match self.entries(transaction, is_wanted) {
-                Ok(entries) => self.add(&mut drafts, (transaction.id, &committed.author.organisation), entries),
+            match self.entries(transaction, is_whole, &mut recount.purged) {
+                Ok(entries) => self.add(&mut recount.drafts, (transaction.id, &committed.author.organisation), entries),
                 Err(Obstacle::State(error)) => return Err(error),
-                Err(Obstacle::Purged) => return Ok(Some((None, BTreeSet::new()))),
-                Err(Obstacle::Lacking) => is_lacking = true,
-                Err(Obstacle::Invalid) => invalid.extend(transaction.extracts(self.registry)),
+                Err(Obstacle::Lacking | Obstacle::Purged) => return Ok(None),
+                Err(Obstacle::Invalid) => transaction.add_extracts(&mut recount.invalid, self.registry),
             }
         }
-        Ok((!is_lacking).then_some((Some(drafts), invalid)))
+        Ok(Some(recount))
     }
 }
 
-type Recount<'a> = (Option<Drafts>, BTreeSet<(&'a Name, &'a Name)>);
+/// What the records of a decision say.
+#[derive(Default)]
+struct Recount<'a> {
+    drafts: Drafts,
+    purged: PurgedRecords<'a>,
+    /// The extracts of the transactions that no keeper may accept.
+    invalid: ExtractReaders<'a>,
+}
 
-/// A dishonest keeper could put other accounts into an extract.
-fn is_of(extract: &Extract, (book, organisation): (&Name, &Name), keeper: &Name) -> bool {
-    let ids = extract.lines.iter().map(|line| BalanceId::new(book, &line.account, &line.asset));
-    ids.into_iter()
-        .all(|id| id.organisation(keeper) == *organisation && BalanceId::of_key(&id.key()).as_ref() == Some(&id))
+/// Whether a stored extract is the recomputed one, plus lines that purged records of its organisation can have made.
+/// Otherwise one purge would hide a whole decision.
+fn completes(
+    stored: &Extract,
+    recomputed: &Extract,
+    purged: &PurgedRecords<'_>,
+    ((book, organisation), keeper): ((&Name, &Name), &Name),
+) -> bool {
+    let is_purged = |line: &&ExtractLine| {
+        let id = BalanceId::new(book, &line.account, &line.asset);
+        purged.get(&line.movement.key).is_some_and(|private| private.holders.contains(organisation))
+            && id.organisation(keeper) == *organisation
+            && BalanceId::of_key(&id.key()) == Some(id)
+    };
+    let assets = BTreeSet::from_iter(&stored.assets);
+    stored.lines.iter().filter(|line| !is_purged(line)).eq(&recomputed.lines)
+        && recomputed.assets.iter().all(|asset| assets.contains(asset))
+}
+
+/// For each book and asset, what the accounts gain less what is issued. `None` after an overflow.
+#[derive(Default)]
+struct Sums<'a>(BTreeMap<(&'a Name, String), Option<Decimal>>);
+
+impl<'a> Sums<'a> {
+    fn add(&mut self, book: &'a Name, extract: &Extract) {
+        for ExtractLine { account, asset, movement } in &extract.lines {
+            let amount = if account == OUTSTANDING { -movement.amount } else { movement.amount };
+            let sum = self.0.entry((book, asset.clone())).or_insert(Some(Decimal::ZERO));
+            *sum = sum.and_then(|sum| sum.checked_add(amount).ok());
+        }
+    }
+
+    fn unbalanced(&self) -> impl Iterator<Item = &'a Name> {
+        self.0.iter().filter(|(_, sum)| **sum != Some(Decimal::ZERO)).map(|((book, _), _)| *book)
+    }
 }

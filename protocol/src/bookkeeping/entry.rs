@@ -1,10 +1,10 @@
 //! What the private records of a transaction move, as far as one organisation has them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::view::Bookkeeping;
 use crate::{
-    books::{Moves, RecordTransfers},
+    books::{Moves, RecordTransfers, made_of_itself},
     keyed::{Edit, EditRefusal, Moment, RecordId, keyed_type},
     private::{ContentId, PrivateContent, PrivateEdit, PrivateRecord},
     state::StateError,
@@ -24,6 +24,9 @@ pub(super) struct Entry<'a> {
     pub created: Option<String>,
     pub secret: Hash,
 }
+
+/// By their private ids, as movements name them.
+pub(super) type PurgedRecords<'a> = BTreeMap<String, &'a PrivateRecord>;
 
 /// Why a transaction has no entries.
 pub(super) enum Obstacle {
@@ -48,17 +51,29 @@ impl From<EditRefusal> for Obstacle {
 }
 
 impl<'a> Bookkeeping<'a> {
-    /// Those of the records that `is_wanted` selects.
+    /// Those of the records that it holds, or that move a book which it has whole. Purged ones have none: their ids are
+    /// added to `purged`.
     pub(super) fn entries(
         &self,
         transaction: &'a Transaction,
-        is_wanted: impl Fn(&PrivateRecord) -> bool,
+        is_whole: impl Fn(&Name) -> bool,
+        purged: &mut PurgedRecords<'a>,
     ) -> Result<Vec<Entry<'a>>, Obstacle> {
-        let wanted = transaction.private_ids().enumerate().filter(|(_, (_, private))| is_wanted(private));
-        wanted.map(|(index, record)| self.entry(index, record, &transaction.author.organisation)).collect()
+        let mut entries = Vec::new();
+        for (index, record @ (id, private)) in transaction.private_ids().enumerate() {
+            let is_whole = self.books_of(private).into_iter().any(&is_whole);
+            if is_whole || private.holders.contains(self.own) {
+                match self.entry(index, record, (&transaction.author.organisation, is_whole)) {
+                    Err(Obstacle::Purged) => drop(purged.insert(id.to_string(), private)),
+                    entry => entries.push(entry?),
+                }
+            }
+        }
+        let moved = Vec::from_iter(entries.iter().map(|entry| entry.moved.clone()));
+        if made_of_itself(&moved, self.registry).is_some() { Err(Obstacle::Invalid) } else { Ok(entries) }
     }
 
-    pub(super) fn books_of(&self, private: &PrivateRecord) -> BTreeSet<&'a Name> {
+    fn books_of(&self, private: &PrivateRecord) -> BTreeSet<&'a Name> {
         let found = private.record_type.as_ref().and_then(|name| self.registry.record_types.get(name));
         found.iter().flat_map(|found| found.moves()).map(|one| &one.book).collect()
     }
@@ -67,7 +82,7 @@ impl<'a> Bookkeeping<'a> {
         &self,
         index: usize,
         (id, private): (Hash, &'a PrivateRecord),
-        author: &Name,
+        (author, is_whole): (&Name, bool),
     ) -> Result<Entry<'a>, Obstacle> {
         let (scope, keyed) = Scope::of(private).zip(private.keyed).ok_or(Obstacle::Invalid)?;
         let (_, rules) = keyed_type(&scope.record_type, self.registry).map_err(|_| Obstacle::Invalid)?;
@@ -85,7 +100,7 @@ impl<'a> Bookkeeping<'a> {
         let replaced = keyed.replaces().map(|revision| table.get(&scope, keyed.tag(), revision)).transpose()?;
         let replaced: Option<TagEntry> = replaced.map(|found| found.ok_or(Obstacle::Invalid)).transpose()?;
         // A joining holder lacks the old content, which moves none of its accounts.
-        let before = replaced.as_ref().filter(|_| !private.joining.contains(self.own));
+        let before = replaced.as_ref().filter(|_| is_whole || !private.joining.contains(self.own));
         let before = before.map(|entry| read(&entry.content())).transpose()?.map(|content| content.record);
         let (secret, owner) = (content.secret(), replaced.map(|entry| entry.owner));
         let content = Some(content.record).filter(|_| !matches!(keyed, PrivateEdit::Cancel { .. }));

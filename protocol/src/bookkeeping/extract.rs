@@ -49,15 +49,15 @@ impl Extract {
 pub(super) struct Draft {
     pub extract: Extract,
     seed: Hash,
-    /// Those that read all its records.
-    pub readers: Vec<Name>,
+}
+
+impl Default for Draft {
+    fn default() -> Self {
+        Self { extract: Extract::default(), seed: Hash::ZERO }
+    }
 }
 
 impl Draft {
-    pub fn new(readers: Vec<Name>) -> Self {
-        Self { extract: Extract::default(), seed: Hash::ZERO, readers }
-    }
-
     /// `author` is that of the decision.
     pub fn content(&self, author: &Identity, (book, organisation): (&Name, &Name)) -> PrivateContent {
         let seed = inner_hash(&self.seed, &crate::keyed::digest(&codec::encode(&(book, organisation))));
@@ -84,9 +84,8 @@ impl Bookkeeping<'_> {
         for entry @ Entry { private, books, secret, .. } in &entries {
             for (book, holder) in books.iter().flat_map(|book| private.holders.iter().map(move |it| (*book, it))) {
                 let key = (book.clone(), holder.clone());
-                let draft = drafts.0.entry(key).or_insert_with(|| Draft::new(private.readers.clone()));
+                let draft = drafts.0.entry(key).or_default();
                 draft.seed = inner_hash(&draft.seed, secret);
-                draft.readers.retain(|reader| private.readers.contains(reader));
                 draft.extract.assets.extend(self.asset(book, entry).filter(|_| holder == keeper).map(String::from));
             }
         }

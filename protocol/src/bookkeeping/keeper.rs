@@ -14,9 +14,12 @@ use crate::{
     load::{BLOCK, BlockUsage},
     private::PrivateContent,
     state::{StateError, Writes},
-    transaction::Transaction,
+    transaction::{ExtractReaders, Transaction},
     types::{Hash, Identity, Name, Timestamp},
 };
+
+/// With more, a decision takes no further transaction, so that the keeper's extract fits into a message.
+const MAX_NEW_ASSETS: usize = 2_000;
 
 /// What a keeper's node makes of the transactions that wait.
 #[derive(Default)]
@@ -41,7 +44,7 @@ struct Progress<'a> {
     journal: Journal,
     assets: BTreeSet<(Name, String)>,
     sizes: ExtractSizes,
-    extracts: BTreeSet<(&'a Name, &'a Name)>,
+    extracts: ExtractReaders<'a>,
     drafts: Drafts,
 }
 
@@ -90,7 +93,7 @@ impl<'a> Bookkeeping<'a> {
         if transactions.is_empty() {
             return Ok(Round { draft: None, lacking });
         }
-        let (extracts, contents) = self.seal(progress.drafts, author, decisions + 1)?;
+        let (extracts, contents) = self.seal(progress, author, decisions + 1)?;
         let decision = Decision { follows, transactions, refused, extracts };
         Ok(Round { draft: Some(DecisionDraft { decision, extracts: contents }), lacking })
     }
@@ -107,15 +110,19 @@ impl<'a> Bookkeeping<'a> {
         let Ok(rows) = transaction.private_rows(&origin, self.ledger, &so_far.records)? else {
             return Ok(Verdict::Refuse);
         };
-        let entries = match self.entries(transaction, |_| true) {
+        // A purged record has failed above.
+        let entries = match self.entries(transaction, |_| true, &mut Default::default()) {
             Ok(entries) => entries,
             Err(Obstacle::State(error)) => return Err(error),
             Err(Obstacle::Lacking) => return Ok(Verdict::Wait),
             Err(Obstacle::Purged | Obstacle::Invalid) => return Ok(Verdict::Refuse),
         };
-        let (mut sizes, extracts) = (so_far.sizes.clone(), transaction.extracts(registry));
+        let (mut sizes, mut extracts) = (so_far.sizes.clone(), ExtractReaders::new());
+        transaction.add_extracts(&mut extracts, registry);
+        extracts.retain(|key, _| !so_far.extracts.contains_key(key));
         if !entries.iter().all(|entry| sizes.add(&entry.moved.transfers))
-            || so_far.extracts.len() + extracts.difference(&so_far.extracts).count() > MAX_EXTRACTS
+            || so_far.extracts.len() + extracts.len() > MAX_EXTRACTS
+            || so_far.assets.len() > MAX_NEW_ASSETS
         {
             return Ok(Verdict::Postpone);
         }
@@ -126,7 +133,7 @@ impl<'a> Bookkeeping<'a> {
         }
         so_far.records.extend(rows);
         so_far.assets.extend(assets);
-        so_far.extracts.extend(extracts);
+        transaction.add_extracts(&mut so_far.extracts, registry);
         so_far.sizes = sizes;
         self.add(&mut so_far.drafts, (*id, self.own), entries);
         Ok(Verdict::Accept)
@@ -150,16 +157,19 @@ impl<'a> Bookkeeping<'a> {
 
     fn seal(
         &self,
-        Drafts(drafts): Drafts,
+        Progress { drafts: Drafts(drafts), extracts, .. }: Progress<'_>,
         author: &Identity,
         number: u64,
     ) -> Result<(Vec<ExtractRoots>, Vec<PrivateContent>), StateError> {
-        let sealed = drafts.into_iter().map(|((book, organisation), draft)| {
+        let sealed = drafts.into_iter().zip(extracts.into_values()).map(|(((book, organisation), draft), readers)| {
             let content = draft.content(author, (&book, &organisation));
             let root = content.root().map_err(|_| StateError("an extract has no root".into()))?;
             let (extract, when) = ((draft.extract, content.secret()), (number, Moment::LATEST));
             let balances = self.post((&book, &organisation), extract, when, &mut Writes::new())?.root;
-            Ok((ExtractRoots { book, organisation, root, balances, readers: draft.readers }, content))
+            Ok((
+                ExtractRoots { book, organisation, root, balances, readers: readers.into_iter().cloned().collect() },
+                content,
+            ))
         });
         sealed.collect()
     }

@@ -119,7 +119,7 @@ impl Bookkeeping<'_> {
         Ok(false)
     }
 
-    fn keeps(&self, book: &Name) -> bool {
+    pub(super) fn keeps(&self, book: &Name) -> bool {
         self.registry.books.get(book).is_some_and(|book| book.keeper.as_ref() == Some(self.own))
     }
 

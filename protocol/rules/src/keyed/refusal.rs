@@ -155,7 +155,7 @@ coded! { EditRefusal:
     Account(pointer) => "bad-account", "{pointer} is not an account; write ORGANISATION or ORGANISATION/NAME";
     Asset(pointer) => "bad-asset", "{pointer} is not an asset; write a short text without spaces around it";
     UnclearAsset(asset) => "unclear-asset",
-        "the asset {asset} is not exactly one of the records that it refers to; write it as KEY@OWNER";
+        "the asset {asset} needs its owner, to tell which record is meant; write it as KEY@OWNER";
     CircularAsset(asset) => "circular-asset", "{asset} would be made of itself; name other records as its inputs";
     Decimals { amount, book, limit } => "too-many-decimals",
         "book '{book}' allows {limit} decimals, and {amount} has more; round it";

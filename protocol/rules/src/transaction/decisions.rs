@@ -1,17 +1,23 @@
 //! Transactions that a keeper must decide, and where they stand in a block: first, each after its
 //! [decision](crate::decision). Nothing before them can then change what the keeper has judged.
 
-use std::collections::BTreeSet;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    slice,
+};
 
 use super::{Effect, Refusal, Transaction};
 use crate::{
     decision::{Decision, KeeperEntry},
     keyed::EditRefusal,
-    private::PrivateRefused,
+    private::{PrivateRefused, without},
     registry::{Book, NodeRole, Registry},
 };
 use minidlt_core::types::Name;
 use minidlt_state::{StateError, StateReader};
+
+/// The extracts of a decision by book and organisation, each with those that read all its records.
+pub type ExtractReaders<'a> = BTreeMap<(&'a Name, &'a Name), Vec<&'a Name>>;
 
 impl Transaction {
     pub fn decision(&self) -> Option<&Decision> {
@@ -29,11 +35,28 @@ impl Transaction {
         registry.keeper_of(kept.record_type.as_ref()?)
     }
 
-    /// Each book that its types move, with each of its holders. They do not tell whose balances change.
-    pub fn extracts<'a>(&'a self, registry: &'a Registry) -> BTreeSet<(&'a Name, &'a Name)> {
-        let types = self.effect.kind().record_types().into_iter().filter_map(|name| registry.record_types.get(name));
-        let books = types.flat_map(|found| found.moves()).map(|one| &one.book);
-        books.flat_map(|book| self.holders().unwrap_or_default().iter().map(move |holder| (book, holder))).collect()
+    /// Adds the extracts that a decision has if it accepts this transaction: each book that its types move, with each of
+    /// its holders. They do not tell whose balances change.
+    pub fn add_extracts<'a>(&'a self, extracts: &mut ExtractReaders<'a>, registry: &'a Registry) {
+        for (_, private) in self.distinct_private() {
+            let Some((name, of)) = private.record_type.as_ref().and_then(|it| registry.record_types.get_key_value(it))
+            else {
+                continue;
+            };
+            // A reader does not lose the whole book by being a party.
+            let would_read = |holder: &&Name| {
+                let others = without(&private.holders, slice::from_ref(holder));
+                let privacy = registry.privacy(name).filter(|privacy| privacy.readers.contains(holder));
+                privacy.is_some_and(|privacy| privacy.readers_for(&others, registry).contains(holder))
+            };
+            let readers = BTreeSet::from_iter(private.readers.iter().chain(private.holders.iter().filter(would_read)));
+            for (book, holder) in
+                of.moves().iter().flat_map(|one| private.holders.iter().map(|holder| (&one.book, holder)))
+            {
+                let known = extracts.entry((book, holder)).or_insert_with(|| readers.iter().copied().collect());
+                known.retain(|reader| readers.contains(reader) && *reader != holder);
+            }
+        }
     }
 
     /// A keeper must be able to tell whether it succeeds, so it has nothing that others can change meanwhile.
@@ -60,13 +83,20 @@ impl Transaction {
     pub fn check_decided(&self, decided: &[&Self], registry: &Registry) -> Result<(), Refusal> {
         let Some(Decision { transactions, refused, extracts, .. }) = self.decision() else { return Ok(()) };
         let refused = BTreeSet::from_iter(refused);
-        let accepted = decided.iter().filter(|one| !refused.contains(&one.id));
-        let expected = BTreeSet::from_iter(accepted.flat_map(|one| one.extracts(registry)));
+        let mut expected = ExtractReaders::new();
+        decided
+            .iter()
+            .filter(|one| !refused.contains(&one.id))
+            .for_each(|one| one.add_extracts(&mut expected, registry));
         if !decided.iter().map(|one| &one.id).eq(transactions) {
             Err(malformed("the transactions that a decision names must follow it, in its order"))
         } else if decided.iter().any(|one| one.keeper(registry) != Some(&self.author.organisation)) {
             Err(malformed("it decides a transaction of which its author is not the keeper"))
-        } else if !extracts.iter().map(|one| (&one.book, &one.organisation)).eq(expected) {
+        } else if !extracts
+            .iter()
+            .map(|one| ((&one.book, &one.organisation), Vec::from_iter(&one.readers)))
+            .eq(expected)
+        {
             Err(malformed("its extracts are not those of the transactions that it accepts"))
         } else {
             Ok(())

@@ -106,7 +106,10 @@ fn block_has_a_kept_transaction_only_after_a_current_decision_of_its_keeper() {
     let plain = depot.food.network.transaction(ADMINS[0], 77);
     let mut strange = decision.clone();
     strange.extracts[1].organisation = org(READER);
+    let mut unread = decision.clone();
+    unread.extracts[0].readers.clear();
     for (transactions, reason) in [
+        (block(&depot.signed(PEERS[KEEPER], &unread)), "its extracts are not"),
         (vec![a.clone()], "must come first"),
         (vec![honest.clone(), a.clone()], "must follow it"),
         (vec![honest.clone(), b.clone(), a.clone()], "must follow it"),
@@ -252,6 +255,35 @@ fn purge_needs_a_current_revision_that_reserves_nothing_and_books_are_rebuilt_wi
         assert!(!stored.concat().windows(10).any(|bytes| bytes == b"SECRET-KEY"));
     }
     assert_eq!(depot.differences("cash"), [None; 4]);
+}
+
+#[test]
+fn reader_that_is_a_party_keeps_the_whole_book() {
+    let mut depot = Depot::new();
+    let held = depot.waiting(SELLER, "payment", payment("A", 5, "held"));
+    depot.settle(&[held]);
+    let to_reader = json!({"id": "A", "from": "Org01", "to": "Org03", "amount": 7, "status": "paid"});
+    let joined = depot.waiting(SELLER, "payment", to_reader);
+    assert_eq!(depot.settle(&[joined]), ["ok"]);
+    assert_eq!(depot.books(READER, |books| books.view(&name("cash")).unwrap()), BookView::Whole);
+    assert_eq!(["Org01", "Org03"].map(|account| depot.has(READER, account)), ["93/0", "7/0"]);
+    assert_eq!(depot.differences("cash"), [None; 4]);
+}
+
+#[test]
+fn purge_of_one_record_does_not_hide_the_rest_of_its_decision() {
+    let mut depot = Depot::new();
+    let decoy = depot.waiting(KEEPER, "deposit", json!({"id": "X", "to": "Org04", "amount": 0}));
+    let waiting = [decoy.clone(), pay(&mut depot, "A", 10), pay(&mut depot, "B", 10)];
+    let mut draft = depot.decide(&waiting[..2]);
+    draft.decision.transactions.push(waiting[2].id);
+    depot.commit(draft, &waiting);
+    assert_eq!(purge(&mut depot, &decoy), "ok");
+    depot.destroy(decoy.id);
+    depot.nodes[READER].books.clear();
+    depot.follow(READER);
+    let audit = depot.books(READER, |books| books.audit(&name("cash")).unwrap());
+    assert_eq!((audit.from_extracts, audit.difference.map(|it| it.kind)), (1, Some(Movements)));
 }
 
 struct Prover<'a>(&'a Depot, usize);

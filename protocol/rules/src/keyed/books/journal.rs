@@ -182,7 +182,7 @@ pub fn movements(
 
 /// A record whose issue is spent on its own inputs, through other records of the transaction. Credits come first, so
 /// such a circle could state any amount.
-fn made_of_itself<'a>(records: &'a [RecordTransfers], registry: &Registry) -> Option<&'a RecordTransfers> {
+pub fn made_of_itself<'a>(records: &'a [RecordTransfers], registry: &Registry) -> Option<&'a RecordTransfers> {
     let moved = |of: &'a RecordTransfers, is_issue: bool| {
         let all = of.transfers.iter().filter(move |it| it.from.is_none() == is_issue && it.amount > Decimal::ZERO);
         let of_records = all.filter(|it| registry.books.get(&it.book).is_some_and(|book| book.assets.is_some()));

@@ -21,7 +21,7 @@ mod tree;
 pub(crate) use self::approval::check_joining;
 pub(super) use self::approval::{Approval, keeps_terms, requires, step};
 pub use self::{
-    journal::{Journal, MAX_POSTING_MOVEMENTS, RecordTransfers, movements},
+    journal::{Journal, MAX_POSTING_MOVEMENTS, RecordTransfers, made_of_itself, movements},
     moves::{ExtractSizes, MAX_EXTRACT_BYTES, Moves, Transfer},
     table::{BalanceEntry, BalanceId, BookTable, Funds, Movement, OUTSTANDING},
     tree::{BalanceLeaf, BalanceOpening, BalanceTree},

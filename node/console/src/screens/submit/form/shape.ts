@@ -55,8 +55,10 @@ export interface Setting {
 type Definition = Pick<api.RecordType, "schema" | "keyed" | "policy">;
 
 export function shapeOf(type: Definition, { organisations, owner, amended }: Setting): Shape {
-  const { key = [], fixed = [], states } = type.keyed ?? {};
-  const parties = [...partiesOf(type), ...holderFieldsOf(type)];
+  const { key = [], fixed = [], moves = [], states } = type.keyed ?? {};
+  // An account may be a sub-account, which no list of organisations has.
+  const accounts = moves.flatMap(({ from, to }) => [from, to]).map((pointer) => pointer?.slice(1).replaceAll("/", "."));
+  const parties = [...partiesOf(type), ...holderFieldsOf(type).filter((path) => !accounts.includes(path))];
   const ofOne = (field: RecordField, keywords: Readonly<Record<string, unknown>>): Shape => {
     const { path, kind, choices, reference, fields, isKey } = field;
     const { format } = keywords;

@@ -111,7 +111,7 @@ const GROUPS: [&str; 3] = ["custody", "change", "contract"];
 
 /// The names by which transactions are found: all kinds of operations, and the groups of them.
 pub fn operations() -> impl Iterator<Item = &'static str> {
-    RULES.iter().map(|rule| rule.operation).chain(GROUPS)
+    RULES.iter().map(|rule| rule.operation).chain(GROUPS).chain(["decide"])
 }
 
 /// The roles of which the author needs at least one.

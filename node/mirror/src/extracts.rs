@@ -16,9 +16,9 @@ use serde_json::json;
 use crate::{
     database::{Database, Dialect, literal},
     error::MirrorError,
+    holding::{Holding, PAGE, PrivateStorage},
     layout::{BALANCES_VIEW, PRIVATE_BOOKS_STEP, PRIVATE_EXTRACTS, PRIVATE_POSTINGS},
     postings::{self, balances_before},
-    private::{Holding, PAGE, PrivateStorage},
     row::{Cells, Place, SqlRow},
 };
 

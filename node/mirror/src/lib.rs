@@ -28,6 +28,7 @@ mod database;
 mod error;
 mod extracts;
 mod feed;
+mod holding;
 mod layout;
 mod links;
 mod mirror;
@@ -44,8 +45,8 @@ mod views;
 pub use self::{
     database::Target,
     error::{Fault, MirrorError},
+    holding::PrivateStorage,
     mirror::{Coverage, Mirror},
-    private::PrivateStorage,
     query::{Answer, LocalCopy},
     verify::{Verdict, verify},
 };

@@ -20,14 +20,14 @@ use crate::{
     database::{Database, literal},
     error::MirrorError,
     extracts::{self, Accounts, Extracts, IS_COPIED},
+    holding::{Holding, PAGE, PrivateStorage},
     layout::{EXTRACTS, HOLDERS, PRIVATE, PRIVATE_EXTRACTS, PRIVATE_KEYS_STEP, PRIVATE_POSTINGS, PRIVATE_STEP, PURGES},
     private_keys::{KeyedType, TYPE_COLUMNS, backfill},
     row::{Cells, Place, SqlRow, cells_at, time_text},
     table::Table,
 };
 
-/// Limit: contents that are written together, and those of them that are asked for at the same time.
-pub const PAGE: usize = 32;
+/// Limit: contents that are asked for at the same time.
 const AT_ONCE: usize = 4;
 /// Limit: the pause after nodes have failed, and the longest before contents that none of them had are asked for again.
 const AFTER_FAILURE: Duration = Duration::from_secs(10);
@@ -41,45 +41,6 @@ const EXPIRE_EVERY: Duration = Duration::from_secs(1);
 
 /// Whether the purge `p` is of a revision of the same record as the commitment `c`.
 const IS_OF_SERIES: &str = "p.tag = c.tag and p.type = c.type and p.holders = c.holders";
-
-/// Where private records are.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum PrivateStorage {
-    Database,
-    /// Only with SQLite: in a table that ends with the connection. If the file has such a table, that one is used.
-    Memory,
-}
-
-impl PrivateStorage {
-    /// SQL that makes tables and views there.
-    pub fn of(self, script: &str) -> String {
-        match self {
-            Self::Database => script.into(),
-            Self::Memory => {
-                script.replace("create table", "create temp table").replace("create view", "create temp view")
-            }
-        }
-    }
-}
-
-/// A private record that the ledger gives to an organisation.
-pub struct Holding {
-    /// Of the transaction that does so.
-    pub place: Place,
-    pub id: Hash,
-    /// The transaction that has it. Its id differs in a batch.
-    transaction: Hash,
-    keyed: Option<KeyedType>,
-    root: Hash,
-    until: Option<String>,
-}
-
-impl Holding {
-    /// One that is fetched by its own id, and has neither key nor term.
-    pub fn alone(place: Place, id: Hash, root: Hash) -> Self {
-        Self { place, id, transaction: id, keyed: None, root, until: None }
-    }
-}
 
 pub struct Contents {
     keeping: PrivateStorage,

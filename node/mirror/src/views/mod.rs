@@ -23,8 +23,8 @@ pub use self::{column::is_long_text, names::is_keyword};
 use crate::{
     database::{Database, Dialect, identifier, literal},
     error::MirrorError,
+    holding::PrivateStorage,
     layout::{COLUMNS, VIEWS},
-    private::PrivateStorage,
     row::{Cells, SqlRow},
 };
 

@@ -108,9 +108,9 @@ without_authorities='target."cfg(unix)".runner = ["env", "SSL_CERT_FILE=/dev/nul
 # compiled again.
 tests() { cargo test --release --locked --workspace "${fast[@]}" --config "$without_authorities" "$@"; }
 
-# compile_fast: optimising our own crates takes longer than the everyday tests gain by it, so they are not optimised here,
-# except the small ones that simulate networks. Dependencies are optimised as always, and so is everything in the long run,
-# which measures.
+# compile_fast: optimising the test programs takes longer than the everyday tests gain by it, so our own crates are not
+# optimised in them, except the small ones that simulate networks. Dependencies and the program are optimised as always,
+# and so is everything in the long run, which measures.
 fast=()
 compile_fast() {
     local crate
@@ -120,8 +120,6 @@ compile_fast() {
             *) fast+=(--config "profile.release.package.$crate.opt-level=0") ;;
         esac
     done
-    # For node/launch.sh, which a test runs.
-    export CARGO_FLAGS="${fast[*]}"
 }
 
 # The crate that chooses RocksDB's compiler is a workspace of its own.
@@ -227,7 +225,7 @@ clients_and_console() {
 what_tests_of_nodes_need() {
     step "packages for Python" ensure_python_packages
     step "packages for Node.js" ensure_node_packages
-    step "the program: cargo build" cargo build --release --locked "${fast[@]}" -p minidlt
+    step "the program: cargo build" cargo build --release --locked -p minidlt
 }
 
 everyday() {
@@ -407,7 +405,7 @@ long() {
     done
     if [ "$#" -eq 0 ]; then
         everyday
-        fast=() CARGO_FLAGS=""
+        fast=()
         # shellcheck disable=SC2086 # names, one a word
         set -- $known
     else

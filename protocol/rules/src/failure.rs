@@ -265,7 +265,8 @@ mod tests {
             count-of-nodes:role unheld-role:role list-length:count:least:list:most entry-repeated:entry:list \
             bad-name:entry:limit:list name-is-pointer:entry:list unknown-target:name fixed-state key-changed \
             stays-private pointer-removed:entry unknown-party:entry not-added:entry moves-changed no-moves \
-            private-moves match-key nothing-posted unknown-state:entry unknown-book:name \
+            private-moves:name public-moves:name other-keeper:name keeper-not-listed:name unknown-keeper:name \
+            match-key nothing-posted unknown-state:entry unknown-book:name \
             bad-move-value:entry:list bad-move-form no-asset:name record-asset:name open-amount \
             book-decimals:limit book-changed no-issuer asset-type:name private-key no-certificate \
             several-certificates unreadable not-self-signed not-a-ca may-not-issue member:organisation:role \

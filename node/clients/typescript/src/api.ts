@@ -2461,7 +2461,7 @@ export interface components {
             balances: components["schemas"]["Hash"];
             book: components["schemas"]["Name"];
             organisation: components["schemas"]["Name"];
-            /** @description Those that get the extract besides the organisation and the keeper. */
+            /** @description Those that read all its records. They get the extract, too. */
             readers: components["schemas"]["Name"][];
             /** @description The root of the extract: a private content with the movements, which outlives a purge of their records. */
             root: components["schemas"]["Hash"];

@@ -767,7 +767,7 @@ class ExtractRoots(TypedDict):
     book: Name
     organisation: Name
     readers: list[Name]
-    """Those that get the extract besides the organisation and the keeper."""
+    """Those that read all its records. They get the extract, too."""
     root: Hash
     """The root of the extract: a private content with the movements, which outlives a purge of their records."""
 

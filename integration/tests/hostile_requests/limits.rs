@@ -98,7 +98,7 @@ const LIMITS: &[(&str, Trial)] = &[
     ("PAGE_TRANSACTIONS", Quick(|site| site.refuses("/v1/transactions?limit=1000"))),
     ("SAMPLES", Inner),
     ("CONDITIONS VALUE_BYTES", Quick(conditions)),
-    ("INDEX_WAIT", Inner),
+    ("INDEX_WAIT BOOKS_WAIT", Inner),
     ("COMMITTED_WAIT", Quick(unknown_private_record)),
     ("QUERIES", Quick(|site| site.at_once(40, SPIN, "{}", &[422, 429]))),
     ("BODY_BYTES", Quick(|site| site.too_large(&[SPIN], 192 * KIB))),

@@ -159,13 +159,13 @@ fn mirror_has_private_balances_only_where_it_has_all_movements() {
     site.server.query("grant select on all tables in schema public to bi");
     assert_eq!(site.server.query("set role bi; select count(*) from ledger_balances"), "0");
 
-    // As a holder, the reader does not get the other holders' extracts, so it keeps only its own accounts.
+    // A reader that is also a party still has the whole book.
     let purged = site.server.query("select private_id from ledger_movements where account = 'Org02'");
     submit(cluster, "sale", &[sale("S3", 1.0, "Org03")]);
     cluster.wait_agreed();
     commands::agree(cluster, 0, &["private", "purge", &purged], "admin", &["admin-Org02"]);
     update();
-    assert_eq!(site.query("reader.sqlite", balances), "Org03|1");
+    assert_eq!(site.query("reader.sqlite", balances), "Org01|8.7\nOrg02|0.1\nOrg02/vault|0.2\nOrg03|1");
     let after_purge =
         "bar|B|Org01|1||10\nsale|||1|Org02|9.9\nsale|S2|Org01|1|Org02/vault|9.7\nsale|S3|Org01|1|Org03|8.7";
     site.both_give(movements, after_purge);

@@ -88,6 +88,9 @@ fn told(
     PrivateBook { name, keeper, whole, behind, checked, from_extracts, difference, .. }: &PrivateBook,
     own: &Name,
 ) -> String {
+    if !*whole && checked + from_extracts + behind == 0 && difference.is_none() {
+        return format!("{name}: nothing to check: no decision of {keeper} concerns {own}");
+    }
     let scope = if *whole { "the whole book".into() } else { format!("only the accounts of {own}") };
     let mut line = format!("{name}: checked {scope} in {} of {keeper}", counted(checked + from_extracts, "decision"));
     line.extend((*from_extracts > 0).then(|| format!(", {from_extracts} without their records, which are purged")));

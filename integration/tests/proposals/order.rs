@@ -30,12 +30,14 @@ impl Offices {
         (0..4).for_each(|node| self.cluster.wait_started(node));
     }
 
-    /// Sets the clock so many days ahead, and waits until all nodes say that it is this day.
-    fn go_to(&self, days: u64, weekday: &str) {
+    /// Starts the nodes again so many days ahead. A running node would answer with the old date for a moment, because each
+    /// of its workers caches that.
+    fn go_to(&mut self, days: u64, weekday: &str) {
+        self.cluster.running().into_iter().for_each(|node| self.cluster.kill_node(node));
         self.clock.set(&format!("+{}", days * DAY));
-        let date = |node| self.cluster.ask(node, "admin", "/v1/status", &[]).header("date").map(str::to_owned);
-        let is_then = |node| date(node).is_some_and(|date| date.starts_with(weekday));
-        until(&format!("it is {weekday}"), || self.cluster.running().into_iter().all(is_then));
+        self.start_nodes();
+        let answer = self.cluster.ask(0, "admin", "/v1/status", &[]);
+        assert!(answer.header("date").is_some_and(|date| date.starts_with(weekday)), "it is {weekday}");
     }
 
     fn attempt(&self, user: &str, command: &str) -> (Option<i32>, String) {
@@ -128,8 +130,6 @@ fn confidential_order_is_declined_replaced_and_signed_ten_days_later() {
 
     (0..4).for_each(|node| offices.cluster.kill_node(node));
     fs::remove_dir_all(offices.cluster.node(SELLERS_NODE).join("data")).expect("removed");
-    offices.go_to(friday + 10, "Mon");
-    offices.start_nodes();
     offices.go_to(friday + 10, "Mon");
 
     let sign = format!("proposals sign {second}");

@@ -27,11 +27,11 @@ pub(crate) struct Funding {
     changes: BTreeMap<usize, Vec<(usize, Decimal)>>,
     /// The rows of each set of holders. Only these can share a transaction.
     sets: BTreeMap<Vec<Name>, Vec<usize>>,
-    covered: Covered,
+    covered: Coverage,
 }
 
 #[derive(Default)]
-pub(crate) struct Covered {
+pub(crate) struct Coverage {
     pub shortfalls: Vec<RowError>,
     /// Each row with one that it must not precede.
     pub links: Vec<(usize, usize)>,
@@ -101,7 +101,7 @@ impl Funding {
     }
 
     /// Earlier rows have priority.
-    pub fn cover(mut self) -> Covered {
+    pub fn cover(mut self) -> Coverage {
         let mut sets = Vec::from_iter(mem::take(&mut self.sets).into_values());
         sets.iter_mut().for_each(|rows| rows.sort_unstable());
         let mut due = BTreeSet::from_iter(self.open.keys().copied());
@@ -135,7 +135,7 @@ impl Funding {
             let refusal = Objection { kind: refusal.kind().into(), detail: refusal.to_string(), errors };
             Some(RowError { row, name: name.clone(), changes: vec![], reason: Reason::Refused(refusal) })
         };
-        Covered { shortfalls: self.open.iter().filter_map(shortfall).collect(), ..self.covered }
+        Coverage { shortfalls: self.open.iter().filter_map(shortfall).collect(), ..self.covered }
     }
 
     fn lack(&self, row: usize) -> Option<(usize, Decimal)> {

@@ -14,7 +14,7 @@ use sha2::{Digest as _, Sha256};
 use crate::{
     audience::{Audience, Audiences, outsiders},
     error::{Reason, Result, RowError},
-    funding::{Covered, Funding},
+    funding::{Coverage, Funding},
     host::Host,
     inbox::{Inbox, Offer},
     order::groups,
@@ -122,7 +122,7 @@ impl Plan {
     }
 
     /// Rows of different holders need a transaction each. One after the other, these would take a block each.
-    fn order_by_funds(&mut self, Covered { links, groups, .. }: Covered, has_references: bool) {
+    fn order_by_funds(&mut self, Coverage { links, groups, .. }: Coverage, has_references: bool) {
         if links.is_empty() || self.audiences.0.len() < 2 || has_references || self.waits_for.is_some() {
             return links.into_iter().for_each(|(row, to)| self.link(row, to));
         }

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use minidlt_protocol::{
-    state::{CommittedTransaction, Entry, RecordReader, StateError, StateReader, Table},
+    state::{CommittedTransaction, Entry, REVISIONS, RecordReader, StateError, StateReader, Table},
     types::Hash,
 };
 use quick_cache::{Equivalent, Weighter, sync::Cache};
@@ -81,6 +81,8 @@ impl<R> StateCache<R> {
 fn split(table: Table, key: &[u8]) -> Option<(Option<Version>, PlaceRef<'_>)> {
     let (version, place) = match table {
         Table::Pages => key.split_first_chunk().map(|(version, place)| (Some(*version), place))?,
+        // Postings and old revisions would push out the balances and pages that the next block needs.
+        Table::Current if key.starts_with(REVISIONS.as_bytes()) => return None,
         Table::Current => (None, key),
         Table::Leaves => return None,
     };

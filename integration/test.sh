@@ -80,6 +80,7 @@ test_tools() {
     command -v softhsm2-util >/dev/null || tools+=(softhsm2)
     command -v pkcs11-tool >/dev/null || tools+=(opensc)
     command -v jq >/dev/null || tools+=(jq)
+    command -v nft >/dev/null || tools+=(nftables)
     # A proxy, without its service, and host names that only it knows.
     command -v tinyproxy >/dev/null || tools+=(tinyproxy-bin)
     [ -z "$(LD_PRELOAD=libnss_wrapper.so env true 2>&1)" ] || tools+=(libnss-wrapper)
@@ -113,11 +114,15 @@ tests() { cargo test --release --locked --workspace "${fast[@]}" --config "$with
 # and so is everything in the long run, which measures.
 fast=()
 compile_fast() {
-    local crate
+    local crate setting
     for crate in $(cargo tree --locked --workspace --depth 0 --prefix none --format '{p}' | cut -d ' ' -f 1); do
         case "$crate" in
             minidlt-core | minidlt-consensus | minidlt-state) ;;
-            *) fast+=(--config "profile.release.package.$crate.opt-level=0") ;;
+            *)
+                for setting in opt-level=0 incremental=true codegen-units=64; do
+                    fast+=(--config "profile.release.package.$crate.$setting")
+                done
+                ;;
         esac
     done
 }
@@ -135,18 +140,13 @@ imports() {
     python3 integration/imports.py
 }
 
-unit_tests() {
-    tests --lib --bins
-    cargo test --release --locked "${unity_build[@]}"
-}
-
-# everyday_programs: prints the test programs that cargo runs by default, as arguments for cargo.
-everyday_programs() {
+# small_programs: prints the test programs that cargo runs by default, except that of whole nodes, as arguments for cargo.
+small_programs() {
     cargo metadata --no-deps --format-version 1 | python3 -c '
 import json, sys
 for package in json.load(sys.stdin)["packages"]:
     for target in package["targets"]:
-        if target["kind"] == ["test"] and target["test"]:
+        if target["kind"] == ["test"] and target["test"] and target["name"] != "everyday":
             print("--test", target["name"], sep="\n")'
 }
 
@@ -164,9 +164,9 @@ same_features() {
 }
 
 lints() {
-    cargo clippy --release --locked --workspace --all-targets -- -D warnings
+    cargo clippy --release --locked --workspace "${fast[@]}" --all-targets -- -D warnings
     # The test programs that cargo does not run by default.
-    cargo clippy --release --locked --workspace --test '*' -- -D warnings
+    cargo clippy --release --locked --workspace "${fast[@]}" --test '*' -- -D warnings
     cargo clippy --release --locked --all-targets "${unity_build[@]}" -- -D warnings
 }
 
@@ -228,27 +228,53 @@ what_tests_of_nodes_need() {
     step "the program: cargo build" cargo build --release --locked -p minidlt
 }
 
+# Each of these leaves a core idle much of the time, so they run side by side.
+small_tests() {
+    local output status=0
+    output="$(mktemp)"
+    clients_and_console >"$output" 2>&1 &
+    tests --lib --bins "$@" || status=$?
+    wait "$!" || status=$?
+    cat "$output"
+    rm "$output"
+    return "$status"
+}
+
+# files_in_memory: killing a node tests the same there, and syncs cost nothing. Power failures are simulated anyway.
+files_in_memory() {
+    local free_kib
+    free_kib="$(df --output=avail /dev/shm 2>/dev/null | tail -n 1)" || return 0
+    [ "$free_kib" -lt $((6 << 20)) ] || grep -q ' /dev/shm .*noexec' /proc/mounts || echo /dev/shm
+}
+
 everyday() {
     step "tools" test_tools
     step "shell scripts: shellcheck" check_shell
     step "features: the same for the program and its tests" same_features
-    quick
+    static_checks
     step "the modules of WebAssembly are those of the source" node/clients/wasm/build.sh --check
     step "examples in the SDK's documentation" cargo test --release --locked --doc -p minidlt-contract
     what_tests_of_nodes_need
-    step "the clients and the console" clients_and_console
-    local programs
-    mapfile -t programs < <(everyday_programs)
-    step "all other tests: compiling" tests "${programs[@]}" --no-run
-    step "all other tests" tests "${programs[@]}"
+    local programs place="${TMPDIR:-$(files_in_memory)}"
+    local -x TMPDIR="${place:-/tmp}"
+    mapfile -t programs < <(small_programs)
+    step "the choice of RocksDB's compiler" cargo test --release --locked "${unity_build[@]}"
+    step "all tests: compiling" tests --lib --bins "${programs[@]}" --test everyday --no-run
+    step "the client for TypeScript: building" npm run --silent --prefix node/clients/typescript build
+    step "tests of whole nodes" tests --test everyday
+    step "tests of crates, the clients and the console" small_tests "${programs[@]}"
 }
 
-quick() {
+static_checks() {
     compile_fast
     step "formatting: cargo fmt" formatting
     step "imports: no cycles, and none from a later folder" imports
     step "lints and bans (.clippy.toml): cargo clippy" lints
-    step "tests beside the code" unit_tests
+}
+
+quick() {
+    static_checks
+    step "tests beside the code" tests --lib --bins
 }
 
 # The parts of the long run. Each is a function, `long_` and the part's name, and should take less than an hour on two

@@ -14,6 +14,7 @@ pub use minidlt_services::{clock, clocks, log_limit, members, messages, metrics,
 pub use minidlt_storage::{fatal, fork, index, panics, restore, succession, vault, vote_log};
 
 pub mod bookkeeper;
+mod candidate;
 mod check_queue;
 pub mod consensus;
 pub mod custody;
@@ -23,6 +24,7 @@ mod fair_queue;
 pub mod frame;
 pub mod listen;
 pub mod listener;
+mod logins;
 mod mailbox;
 pub mod mempool;
 pub mod progress;

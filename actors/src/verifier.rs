@@ -111,6 +111,7 @@ impl Verifier {
             Content::Sync(sync) => CheckedContent::Sync(sync),
             Content::Private(private) => CheckedContent::Private(private),
             Content::Proposals(proposals) => CheckedContent::Proposals(proposals),
+            Content::Logins(logins) => CheckedContent::Logins(logins),
             Content::DisplayNames(names) => CheckedContent::DisplayNames(names),
             Content::Text(text) => CheckedContent::Text(text),
         })

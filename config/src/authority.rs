@@ -13,6 +13,8 @@
 //!    whoever opens it. Certificates of nodes are for both. Those of users are only for clients, so that no user can
 //!    pretend to be a node.
 //!
+//! A hosted member has no CA. That of its host issues the certificates of its users.
+//!
 //! TLS makes a weaker check first: whether *any* organisation's CA issued the certificate ([`Authority::store`]). If
 //! the two CAs of one organisation have the same subject, TLS may try only the wrong one; [`Authority::overrules`]
 //! corrects this. What a member may do is not in its certificate, but in the registry.
@@ -143,6 +145,8 @@ impl fmt::Display for Which {
 /// The CAs of all organisations.
 pub struct Authority {
     cas: BTreeMap<Name, Cas>,
+    /// The host of each hosted member.
+    hosts: BTreeMap<Name, Name>,
 }
 
 impl Authority {
@@ -157,18 +161,33 @@ impl Authority {
     /// conflict, the first one is used.
     pub fn of_those_that_hold<'a>(organisations: impl IntoIterator<Item = &'a Organisation>) -> (Self, Vec<BadCa>) {
         let (mut taken, mut cas, mut bad) = (CaOwners::default(), BTreeMap::new(), Vec::new());
+        let mut hosts = BTreeMap::new();
         for organisation in organisations {
-            if let Some(read) = Cas::read(organisation, &mut taken, &mut bad) {
+            if let Some(host) = organisation.host() {
+                hosts.insert(organisation.name.clone(), host.clone());
+            } else if let Some(read) = Cas::read(organisation, &mut taken, &mut bad) {
                 cas.insert(organisation.name.clone(), read);
             }
         }
-        (Self { cas }, bad)
+        (Self { cas, hosts }, bad)
+    }
+
+    /// The same for a user whose settings name this host, or none. They are newer than the genesis.
+    pub(crate) fn with_host(mut self, own: &Name, host: Option<&Name>) -> Self {
+        self.hosts.remove(own);
+        self.hosts.extend(host.map(|host| (own.clone(), host.clone())));
+        self
+    }
+
+    /// The organisation whose CA issues the certificates of this one.
+    pub fn host_of<'a>(&'a self, organisation: &'a Name) -> &'a Name {
+        self.hosts.get(organisation).unwrap_or(organisation)
     }
 
     /// Whether the CAs in use for this organisation are exactly those that it has now.
     pub fn has(&self, organisation: &Organisation) -> bool {
-        let found = Cas::read(organisation, &mut CaOwners::default(), &mut Vec::new());
-        self.cas.get(&organisation.name).zip(found).is_some_and(|(cas, found)| cas.same_as(&found))
+        let found = || Cas::read(organisation, &mut CaOwners::default(), &mut Vec::new());
+        self.cas.get(&organisation.name).is_some_and(|cas| found().is_some_and(|found| cas.same_as(&found)))
     }
 
     /// Identifies the other end of a connection by its certificate. Its purpose is client if this end accepted the
@@ -196,7 +215,9 @@ impl Authority {
         objection: impl Fn(&Ca, &X509Ref, Purpose) -> Option<String>,
     ) -> Result<Identity, Refusal> {
         let identity = subject(certificate)?;
-        let Some(cas) = self.cas.get(&identity.organisation) else {
+        let issuer =
+            if purpose == Purpose::Client { self.host_of(&identity.organisation) } else { &identity.organisation };
+        let Some(cas) = self.cas.get(issuer) else {
             return Err(Refusal::UnknownOrganisation(identity.organisation));
         };
         let objection = objection(cas.issuer_of(certificate), certificate, purpose);
@@ -205,6 +226,10 @@ impl Authority {
         drop(ErrorStack::get());
         match objection {
             None => Ok(identity),
+            Some(reason) if *issuer != identity.organisation => {
+                let reason = format!("it is hosted by {issuer} now, whose CA must issue its certificates ({reason})");
+                Err(Refusal::OtherAuthority { identity, purpose, reason })
+            }
             Some(reason) => Err(Refusal::OtherAuthority { identity, purpose, reason }),
         }
     }

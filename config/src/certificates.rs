@@ -12,7 +12,7 @@ use openssl::{
     hash::MessageDigest,
     nid::Nid,
     pkcs12::Pkcs12,
-    pkey::{PKey, PKeyRef, Private},
+    pkey::{HasPublic, PKey, PKeyRef, Private, Public},
     stack::Stack,
     x509::{
         X509, X509Builder, X509Name, X509NameBuilder, X509NameRef, X509Ref, X509Req, X509ReqBuilder,
@@ -114,7 +114,27 @@ impl Authority {
         days: u16,
     ) -> Result<Credential, ErrorStack> {
         let key = new_key()?;
-        let mut builder = builder(name, self.certificate.subject_name(), &key, i64::from(days))?;
+        Ok(Credential {
+            certificate: self.sign((name, &key), names, is_server, days)?,
+            key,
+            authority: Some(self.certificate.clone()),
+        })
+    }
+
+    /// Issues a user's certificate for the key of a request.
+    pub fn answer(&self, user: &Identity, key: &PKey<Public>, days: u16) -> Result<X509, ErrorStack> {
+        let name = subject(user.name.as_str(), &user.organisation)?;
+        self.sign((&name, key), None, false, days)
+    }
+
+    fn sign(
+        &self,
+        (name, key): (&X509NameRef, &PKey<impl HasPublic>),
+        names: Option<SubjectAlternativeName>,
+        is_server: bool,
+        days: u16,
+    ) -> Result<X509, ErrorStack> {
+        let mut builder = builder(name, self.certificate.subject_name(), key, i64::from(days))?;
         // Nobody trusts it after the end of its CA. So warnings before its end come in time for that, too.
         let ends = Asn1Time::days_from_now(u32::from(days))?;
         if self.certificate.not_after() < ends {
@@ -134,7 +154,7 @@ impl Authority {
             builder.append_extension(names)?;
         }
         builder.sign(&self.key, MessageDigest::sha256())?;
-        Ok(Credential { certificate: builder.build(), key, authority: Some(self.certificate.clone()) })
+        Ok(builder.build())
     }
 
     fn append_identifiers(&self, builder: &mut X509Builder, issuer: &X509Ref) -> Result<(), ErrorStack> {
@@ -199,7 +219,7 @@ fn subject(common_name: &str, organisation: &Name) -> Result<X509Name, ErrorStac
 fn builder(
     subject: &X509NameRef,
     issuer: &X509NameRef,
-    key: &PKey<Private>,
+    key: &PKey<impl HasPublic>,
     days: i64,
 ) -> Result<X509Builder, ErrorStack> {
     let mut serial = BigNum::new()?;

@@ -39,7 +39,8 @@ pub(crate) fn read_genesis(path: &Path) -> Result<(Genesis, Authority), ConfigEr
         return Ok((genesis, authority));
     }
     let authority = Authority::new(&genesis.organisations).map_err(|bad| wrong(Problem::Ca(bad)))?;
-    genesis.nodes.iter().try_for_each(check_address).map_err(wrong)?;
+    let only_dials_out = |node: &Node| node.address.is_empty() && genesis.predecessor.is_some();
+    genesis.nodes.iter().filter(|node| !only_dials_out(node)).try_for_each(check_address).map_err(wrong)?;
     Ok((genesis, authority))
 }
 

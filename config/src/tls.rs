@@ -173,7 +173,7 @@ impl TlsFiles {
     /// The same for a member who knows the CAs of its organisation. The directory that `init` made may still have the CA
     /// before.
     pub fn renewal_from(&self, authority: &Authority) -> String {
-        let organisation = &self.identity.organisation;
+        let organisation = authority.host_of(&self.identity.organisation);
         let Some((_, ca)) = authority.of(organisation).next() else { return self.renewal() };
         self.renewal_with(ca, self.directories_of_cas(), &format!("{organisation}'s CA"))
     }

@@ -36,6 +36,9 @@ pub const USER_FILE: &str = "user.yaml";
 pub struct UserFile {
     /// The user's `name` and `organisation`.
     pub identity: Identity,
+    /// For a hosted member: the organisation whose nodes get its private records, and whose CA issues its certificate.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub host: Option<Name>,
     /// The URLs of the nodes to use, as `https://host:port`, the preferred one first.
     pub nodes: Vec<String>,
     /// The network's genesis file.
@@ -79,8 +82,21 @@ fn default_key() -> PathBuf {
 }
 
 impl UserFile {
+    /// The organisation whose nodes serve the user.
+    fn home(&self) -> &Name {
+        self.host.as_ref().unwrap_or(&self.identity.organisation)
+    }
+
     pub fn new(identity: Identity, nodes: Vec<String>) -> Self {
-        Self { identity, nodes, genesis: default_genesis(), ca: None, key: default_key(), tls: UserTls::default() }
+        Self {
+            identity,
+            host: None,
+            nodes,
+            genesis: default_genesis(),
+            ca: None,
+            key: default_key(),
+            tls: UserTls::default(),
+        }
     }
 }
 
@@ -110,6 +126,11 @@ pub struct UserSettings {
 }
 
 impl UserSettings {
+    /// The organisation whose nodes serve the user: its own, or its host.
+    pub fn home(&self) -> &Name {
+        self.authority.host_of(&self.identity.organisation)
+    }
+
     /// Reads the signing key, and returns a doubt about it, too. Only what signs needs it: a user whose key is in a token has
     /// no such file.
     pub fn signing_key(&self) -> Result<(SecretKey, Option<String>), ConfigError> {
@@ -151,8 +172,8 @@ pub fn tls_files(path: &Path) -> Result<TlsFiles, ConfigError> {
 pub fn authority_of(path: &Path) -> Result<Authority, ConfigError> {
     let (_, directory, raw) = read_file(path)?;
     let (genesis, authority) = read_genesis(&directory.join(&raw.genesis))?;
-    let ca = raw.ca.map(|path| directory.join(path));
-    ca.map_or(Ok(authority), |ca| Ok(with_later_cas(&genesis, &raw.identity.organisation, &ca)?.0))
+    let later = raw.ca.as_ref().map(|path| with_later_cas(&genesis, raw.home(), &directory.join(path))).transpose()?;
+    Ok(later.map_or(authority, |(all, _)| all).with_host(&raw.identity.organisation, raw.host.as_ref()))
 }
 
 fn tls_files_of(directory: PathBuf, raw: &UserFile) -> TlsFiles {
@@ -174,9 +195,10 @@ pub fn load(path: &Path) -> Result<UserSettings, ConfigError> {
     let (genesis, authority) = read_genesis(&genesis_path)?;
     let ca = raw.ca.as_ref().map(|path| directory.join(path));
     let (authority, later) = match &ca {
-        Some(path) => with_later_cas(&genesis, &raw.identity.organisation, path)?,
+        Some(path) => with_later_cas(&genesis, raw.home(), path)?,
         None => (authority, BTreeSet::new()),
     };
+    let authority = authority.with_host(&raw.identity.organisation, raw.host.as_ref());
     let tls = tls_files_of(directory.clone(), &raw).read().map_err(|fault| wrong(fault.part.key(), fault.problem))?;
     let mut renewal = tls.renewal_from(&authority);
     if tls.of_former_ca(&authority).is_some() {
@@ -215,7 +237,7 @@ fn with_later_cas(genesis: &Genesis, own: &Name, path: &Path) -> Result<(Authori
     if found.is_empty() {
         return Err(wrong(CaFault::None));
     }
-    let active = genesis.organisations.iter().filter(|one| one.standing.is_active());
+    let active = genesis.organisations.iter().filter(|one| one.standing.is_active() && one.host().is_none());
     let mut organisations: BTreeMap<Name, Organisation> = active.map(|one| (one.name.clone(), one.clone())).collect();
     let (is_single, mut later) = (found.len() == 1, BTreeSet::new());
     for certificate in found {

@@ -96,12 +96,20 @@ fn user_line(user @ User { standing, roles, gateways, revision, .. }: &User, cal
 }
 
 fn node_line(node @ Node { standing, roles, address, revision, .. }: &Node) -> String {
-    format!("{}  {standing}  {}  at {address}  revision {revision}", node.identity(), names(roles.iter().map(word)))
+    let place = if address.is_empty() { "only dials out".into() } else { format!("at {address}") };
+    let candidate = if node.candidate { "  validator once caught up and connected with all validators" } else { "" };
+    format!(
+        "{}  {standing}  {}  {place}{candidate}  revision {revision}",
+        node.identity(),
+        names(roles.iter().map(word))
+    )
 }
 
-fn organisation_line(Organisation { name, standing, former_ca, revision, .. }: &Organisation) -> String {
+fn organisation_line(one @ Organisation { name, standing, former_ca, revision, .. }: &Organisation) -> String {
     let former = if former_ca.is_some() { "  with its former CA" } else { "" };
-    format!("{name}  {standing}{former}  revision {revision}")
+    let host = one.host().map(|host| format!("  hosted by {host}")).unwrap_or_default();
+    let vote = if one.non_voting { "  no vote" } else { "" };
+    format!("{name}  {standing}{former}{host}{vote}  revision {revision}")
 }
 
 /// Those that were set, and then the others that every network has.

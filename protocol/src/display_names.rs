@@ -120,7 +120,9 @@ impl SignedNaming {
     /// Whether its key is that of an active node of the user's organisation.
     fn has_current_key(&self, registry: &Registry) -> bool {
         let node = registry.owner_of_key(&self.key).and_then(|owner| registry.active_node(owner));
-        node.is_some_and(|node| node.organisation == self.naming.user.organisation && node.public_key == self.key)
+        node.is_some_and(|node| {
+            node.organisation == *registry.host_of(&self.naming.user.organisation) && node.public_key == self.key
+        })
     }
 
     /// Of two for one user, all nodes keep the greater.
@@ -173,7 +175,8 @@ impl Namings {
     /// Those of an organisation that no node would believe any more, because their key was replaced or their node has
     /// left. Signed anew, each replaces itself, and no later one.
     pub fn to_renew(&self, organisation: &Name, registry: &Registry) -> Vec<Naming> {
-        let stale = self.of(organisation).filter(|one| !one.has_current_key(registry));
+        let served = self.all().filter(|one| registry.host_of(&one.naming.user.organisation) == organisation);
+        let stale = served.filter(|one| !one.has_current_key(registry));
         stale.map(|one| Naming { changed: one.naming.changed.plus_millis(1), ..one.naming.clone() }).collect()
     }
 

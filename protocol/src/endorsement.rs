@@ -361,8 +361,11 @@ impl Collection {
         let wanted = peers_wanted(&self.transaction, registry);
         let wanted = wanted.iter().flat_map(|organisation| peers_of(registry, organisation));
         let not_asked = wanted.filter(|peer| !self.asked.contains_key(peer) && !can_be_asked(peer));
-        let not_asked =
-            not_asked.map(|peer| PeerRefusal { peer, reason: Reason::new("not-connected", "it is not connected") });
+        let why = |peer: &Identity| match registry.nodes.get(peer).is_some_and(|node| node.address.is_empty()) {
+            true => "it is not connected: it only dials out, so this node needs an address that it can reach",
+            false => "it is not connected",
+        };
+        let not_asked = not_asked.map(|peer| PeerRefusal { reason: Reason::new("not-connected", why(&peer)), peer });
         asked.chain(not_asked).collect()
     }
 }

@@ -98,6 +98,17 @@ pub enum Content {
     /// Text from an administrator, for the logs of all nodes.
     Text(String),
     DisplayNames(NameMessage),
+    Logins(LoginMessage),
+}
+
+/// Messages by which the nodes of one organisation keep the same logins. These are divided into buckets.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum LoginMessage {
+    /// A hash of each of the sender's buckets.
+    Have(Vec<Hash>),
+    /// One that differs from the receiver's, in JSON.
+    Bucket(ByteBuf),
 }
 
 impl Content {

@@ -36,11 +36,12 @@ use futures_util::future::join_all;
 use minidlt_config::{Administrators, PrivateReading};
 use minidlt_protocol::{
     genesis::{Genesis, Lineage, Origin},
-    types::{Hash, Identity},
+    types::{Hash, Identity, Name},
 };
 use minidlt_services::{
     gateway::Gateway,
     log_limit::LogLimit,
+    logins::LoginStore,
     members::Members,
     messages::{
         consensus::GetConsensusStatus,
@@ -149,8 +150,7 @@ pub struct SignInAddress {
     pub settings: minidlt_config::SignIn,
     /// Already bound.
     pub listener: TcpListener,
-    /// Where the logins are kept.
-    pub data_dir: PathBuf,
+    pub logins: Arc<LoginStore>,
 }
 
 /// The state that all handlers share.
@@ -203,6 +203,13 @@ struct State {
     genesis_text: OnceLock<web::Bytes>,
     /// Becomes `true` when the server stops, to end streams and waiting requests.
     closing: watch::Receiver<bool>,
+}
+
+impl Api {
+    /// Whether this node is of this organisation, or of its host.
+    fn serves(&self, organisation: &Name) -> bool {
+        self.members.registry().tenants(&self.me.organisation).contains(organisation)
+    }
 }
 
 impl State {
@@ -339,11 +346,11 @@ pub fn start(
     SockRef::from(&listener).listen(BACKLOG)?;
     let (closing, closed) = watch::channel(false);
     let limits = api.limits;
-    let open = |SignInAddress { settings, listener, data_dir }| {
-        SignIn::open(settings, api.me.organisation.clone(), &data_dir).map(|sign_in| (Arc::new(sign_in), listener))
-    };
-    let second = second.map(open).transpose()?;
+    let second = second.map(|SignInAddress { settings, listener, logins }| {
+        (Arc::new(SignIn::new(settings, api.me.organisation.clone(), logins)), listener)
+    });
     let state = web::Data::new(State::new(api, second.as_ref().map(|(sign_in, _)| sign_in.clone()), closed));
+
     let second = second.map(|(sign_in, listener)| sign_in_listener::serve(state.clone(), sign_in, listener));
     let second = second.transpose()?;
     actix_web::rt::spawn(activity::observe(state.clone()));

@@ -36,6 +36,8 @@ pub fn serve(state: web::Data<State>, sign_in: Arc<SignIn>, listener: TcpListene
     let (limits, files) = (state.api.limits, sign_in.settings.certificate.clone());
     let acceptor = files.map(|files| certificate::acceptor(files, state.api.metrics.clone()));
     actix_web::rt::spawn(expiry::follow(state.clone(), sign_in.clone()));
+    actix_web::rt::spawn(expiry::follow_logins(state.clone(), sign_in.clone()));
+
     let (connected, sources) = (state.clone(), Quotas::new(quota_of(SIGN_IN_CONNECTIONS)));
     let server = HttpServer::new(move || {
         panics::contain_thread();
@@ -105,7 +107,8 @@ async fn sender(state: &State, sign_in: &SignIn, request: &ServiceRequest) -> Re
     let ticket = ticket.ok_or_else(|| required(format!("sign in at {url}, or send a token of its provider")))?;
     let registry = state.api.members.registry();
     let identity = sign_in.user(&ticket, &registry)?;
-    let roles = roles(&identity, &registry).map_err(|refusal| Problem::forbidden(refusal.to_string()))?;
+    let roles = roles(&identity, &sign_in.organisation, &registry)
+        .map_err(|refusal| Problem::forbidden(refusal.to_string()))?;
     request.extensions_mut().insert(Arc::new(Caller {
         identity: identity.clone(),
         roles,

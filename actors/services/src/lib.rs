@@ -33,6 +33,7 @@ pub mod gateway;
 pub mod ledger;
 pub mod ledger_clock;
 pub mod log_limit;
+pub mod logins;
 mod member_overlay;
 pub mod members;
 pub mod messages;

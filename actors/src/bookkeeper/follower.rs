@@ -71,8 +71,11 @@ impl Follower {
     fn follow_all(&mut self, books: &Bookkeeping<'_>, searched: Height) -> Result<bool, Failure> {
         let mut has_more = false;
         for keeper in BTreeSet::from_iter(books.registry.books.values().flat_map(|book| &book.keeper)) {
+            let position = books.position(keeper)?;
+            if books.is_outdated(&position) {
+                return Ok(self.rebuild("hosted members have moved"));
+            }
             if !self.keepers.contains(keeper) {
-                let position = books.position(keeper)?;
                 if position.last != DecisionEntry::read(books.ledger, keeper, position.decisions)? {
                     return Ok(self.rebuild("they have a decision that the ledger lacks"));
                 }

@@ -20,7 +20,7 @@ use std::{
 };
 
 use actix::{MailboxError, Recipient};
-use actix_rt::task::spawn_blocking;
+
 use minidlt_protocol::{
     block::SharedTransaction,
     bookkeeping::{DecisionDraft, Round},
@@ -28,17 +28,18 @@ use minidlt_protocol::{
     private::ContentId,
     registry::{NodeRole, Registry},
     state::StateError,
-    transaction::{TransactionBytes, id_of},
+    transaction::{Operation, TransactionBytes, id_of},
     types::{Hash, Identity, Name, Timestamp},
 };
 use minidlt_services::{
+    blocking,
     log_limit::LogLimit,
     members::Members,
     messages::{
         custody::FetchUndecided,
         mempool::{Admission, ListUndecided, Submit},
         network::GetPeers,
-        signer::SignDecision,
+        signer::SignOperation,
     },
     metrics::Metrics,
     private_records::keeper_is_connected,
@@ -66,7 +67,7 @@ pub struct Links {
     /// Changes with the transactions that this organisation is to decide.
     pub arrivals: watch::Receiver<()>,
     pub submit: Recipient<Submit>,
-    pub signer: Recipient<SignDecision>,
+    pub signer: Recipient<SignOperation>,
     pub custody: Recipient<FetchUndecided>,
     pub peers: Recipient<GetPeers>,
 }
@@ -121,7 +122,7 @@ impl Bookkeeper {
         loop {
             let height = *searched.borrow_and_update();
             let has_more;
-            (has_more, follower) = blocking(move || (follower.step(height), follower)).await;
+            (has_more, follower) = blocking::or_stop(move || (follower.step(height), follower)).await;
             self.links.arrivals.borrow_and_update();
             if !has_more {
                 self.decide().await?;
@@ -160,7 +161,7 @@ impl Bookkeeper {
         waiting.retain(|one| served.contains(&one.author.organisation) || !ready.contains(&one.author.organisation));
         let candidates = waiting.clone();
         let (vault, reader, me) = (self.links.vault.clone(), self.links.reader.clone(), self.me.clone());
-        let round = blocking(move || -> Result<Round, StateError> {
+        let round = blocking::or_stop(move || -> Result<Round, StateError> {
             // The Mempool learns of a block after the Bookkeeper may have.
             let committed = reader.contain(&Vec::from_iter(waiting.iter().map(|one| one.id)));
             let committed = committed.unwrap_or_else(|error| fatal::stop(error));
@@ -205,7 +206,8 @@ impl Bookkeeper {
         now: Timestamp,
     ) -> Result<(), MailboxError> {
         let (own, expires) = (&self.me.organisation, now.plus_millis(DECISION_LIFETIME_MILLIS));
-        let signed = self.links.signer.send(SignDecision { decision: decision.clone(), created: now, expires }).await?;
+        let operation = Operation::Decide(decision.clone().into());
+        let signed = self.links.signer.send(SignOperation { operation, created: now, expires }).await?;
         let id = id_of(&self.links.reader.network(), &signed.body);
         let records = decision.records(id, own).zip(extracts);
         let new = Vec::from_iter(records.map(|((record, private), content)| New {
@@ -215,7 +217,10 @@ impl Bookkeeper {
             content,
         }));
         let vault = self.links.vault.clone();
-        let failure = if blocking(move || vault.keep(&new)).await.unwrap_or_else(|error| fatal::stop(error)).is_empty()
+        let failure = if blocking::or_stop(move || vault.keep(&new))
+            .await
+            .unwrap_or_else(|error| fatal::stop(error))
+            .is_empty()
         {
             let submit = Submit { caller: self.me.clone(), transactions: vec![TransactionBytes::from(&signed)] };
             let answer = self.links.submit.send(submit).await?.pop();
@@ -250,8 +255,4 @@ impl Bookkeeper {
 
 fn authors<'a>(transactions: impl Iterator<Item = &'a SharedTransaction>) -> BTreeSet<Name> {
     transactions.map(|one| one.author.organisation.clone()).collect()
-}
-
-async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
-    spawn_blocking(work).await.unwrap_or_else(|error| fatal::stop(error))
 }

@@ -24,7 +24,6 @@ use std::{
 };
 
 use actix::{Actor, ActorFutureExt, AsyncContext, Context, Handler, Recipient, WrapFuture};
-use actix_rt::task::spawn_blocking;
 use minidlt_protocol::{
     block::Head,
     limits::MAX_PROPOSED,
@@ -33,6 +32,7 @@ use minidlt_protocol::{
     types::{Hash, Height, Identity, Timestamp},
 };
 use minidlt_services::{
+    blocking,
     log_limit::LogLimit,
     members::Members,
     messages::{
@@ -142,13 +142,7 @@ impl Custody {
         W: FnOnce(&Worker) -> Result<T, DiskError> + Send + 'static,
     {
         let worker = self.worker();
-        let done = spawn_blocking(move || work(&worker));
-        async move {
-            match done.await {
-                Ok(done) => done.unwrap_or_else(|error| fatal::stop(error)),
-                Err(error) => fatal::stop(error),
-            }
-        }
+        blocking::or_stop(move || work(&worker).unwrap_or_else(|error| fatal::stop(error)))
     }
 
     /// Searches the ledger from a height on, up to the head, and then each new block.

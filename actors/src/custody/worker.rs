@@ -10,6 +10,7 @@ use minidlt_protocol::{
     keyed::Moment,
     limits::{MAX_PROPOSED, MAX_PROPOSED_BYTES},
     private::{ContentId, CustodyChange, PrivateContent, PrivateRecord, check_root},
+    registry::Registry,
     tagged::TagTable,
     transaction::{Kind, id_of, open},
     types::{Hash, Height, Identity, Name, Timestamp},
@@ -89,6 +90,10 @@ pub struct ContentCounts {
 }
 
 impl Worker {
+    fn serves(&self, organisation: &Name) -> bool {
+        self.reader.registry().tenants(&self.organisation).contains(organisation)
+    }
+
     fn block_at(&self, height: Height) -> Result<Option<Hash>, DiskError> {
         let network = self.reader.lineage().network_at(height);
         Ok(self.reader.outline(height)?.map(|block| block.header.hash(&network)))
@@ -102,8 +107,12 @@ impl Worker {
         Ok(if is_there { reached } else { Height::GENESIS })
     }
 
-    pub fn search(&self, from: Height, written: Height, head: &Head) -> Result<SearchProgress, DiskError> {
+    pub fn search(&self, from: Height, mut written: Height, head: &Head) -> Result<SearchProgress, DiskError> {
         let mut reached = from;
+        if self.vault.restart_for(self.reader.registry().tenants(&self.organisation).arrivals())? {
+            log::info!("hosted members have moved, so the ledger is searched again for their private records");
+            (reached, written) = (Height::GENESIS, Height::GENESIS);
+        }
         let mut events = Vec::new();
         if self.reader.registry().rules < PrivateRecord::SINCE {
             // Under these rules there are no private records.
@@ -182,18 +191,17 @@ impl Worker {
         records: impl Iterator<Item = (Hash, &'a PrivateRecord)>,
         head: &Head,
     ) -> Result<Vec<Event>, DiskError> {
-        let mut ours =
-            records.filter(|(_, private)| private.recipients().any(|one| *one == self.organisation)).peekable();
+        let mut ours = records.filter(|(_, private)| private.recipients().any(|one| self.serves(one))).peekable();
         // No purge would find the contents of a transaction that lost a race.
         if ours.peek().is_some_and(|(_, private)| private.keyed.is_some()) && self.has_failed(transaction)? {
             return Ok(ours.map(|(id, _)| Event::Purged(id)).collect());
         }
-        Ok(ours.filter_map(|(id, private)| Self::held(id, private, head)).collect())
+        Ok(ours.flat_map(|(id, private)| self.held(id, private, head)).collect())
     }
 
     fn extracts(&self, all: impl IntoIterator<Item = (Hash, PrivateRecord)>, head: &Head) -> Vec<Event> {
-        let ours = all.into_iter().filter(|(_, extract)| extract.recipients().any(|one| *one == self.organisation));
-        ours.filter_map(|(id, extract)| Self::held(id, &extract, head)).collect()
+        let ours = all.into_iter().filter(|(_, extract)| extract.recipients().any(|one| self.serves(one)));
+        ours.flat_map(|(id, extract)| self.held(id, &extract, head)).collect()
     }
 
     /// All organisations hold documents for ever, unless their transaction has failed.
@@ -212,9 +220,13 @@ impl Worker {
         Ok(self.reader.locate(id)?.is_none_or(|located| !located.outcome.is_ok()))
     }
 
-    fn held(id: Hash, private: &PrivateRecord, head: &Head) -> Option<Event> {
-        let is_over = private.until.is_some_and(|until| until < head.created);
-        (!is_over).then_some(Event::Held { id: ContentId { record: id, root: private.root }, until: private.until })
+    fn held(&self, record: Hash, private: &PrivateRecord, head: &Head) -> Vec<Event> {
+        if private.until.is_some_and(|until| until < head.created) {
+            return vec![];
+        }
+        let hosted = private.recipients().filter(|one| **one != self.organisation && self.serves(one));
+        let held = Event::Held { id: ContentId { record, root: private.root }, until: private.until };
+        hosted.map(|to| Event::Granted { record, to: to.clone() }).chain([held]).collect()
     }
 
     /// Changes that failed say nothing.
@@ -228,16 +240,18 @@ impl Worker {
                 let revisions = TagTable::at(&self.reader.state(), Moment::LATEST).revisions_of(&private);
                 revisions.map_err(ReadError::from)?.into_iter().map(Event::Purged).collect()
             }
-            CustodyChange::Share(share) if share.with == self.organisation => {
-                Vec::from_iter(Self::held(share.record, &private, head))
-            }
             CustodyChange::Share(share) => {
-                let (record, with) = (share.record, share.with.clone());
-                vec![if self.is_countersigned(&id)? {
+                let (record, with, mut events) = (share.record, share.with.clone(), Vec::new());
+                if self.serves(&with) {
+                    events = self.held(record, &private, head);
+                    events.push(Event::Granted { record, to: with.clone() });
+                }
+                events.push(if self.is_countersigned(&id)? {
                     Event::Shared { record, with }
                 } else {
                     Event::Claimed { record, by: with }
-                }]
+                });
+                events
             }
         })
     }
@@ -248,7 +262,8 @@ impl Worker {
         let (signed, body) = open(bytes.as_slice()).map_err(|error| ReadError(format!("transaction {id}: {error}")))?;
         let registry = self.reader.registry();
         let mut endorsers = signed.endorsements.iter().map(|one| &one.endorser);
-        Ok(endorsers.any(|one| one.organisation == body.author.organisation && registry.nodes.contains_key(one)))
+        let own = Vec::from_iter(sources(&body.author.organisation, &registry));
+        Ok(endorsers.any(|one| own.contains(&&one.organisation) && registry.nodes.contains_key(one)))
     }
 
     /// A committed private record, or the documents of a transaction.
@@ -286,6 +301,7 @@ impl Worker {
         if lacking.is_empty() || connected.is_empty() || !self.vault.has_room()? {
             return Ok(asks);
         }
+        let registry = self.reader.registry();
         // What no connected node has takes no place in a request.
         for (at, &id) in lacking.iter().enumerate() {
             if asked == MAX_PROPOSED || at + 1 == COUNTED {
@@ -295,9 +311,19 @@ impl Worker {
             let is_own = |peer: &&Identity| peer.organisation == me.organisation;
             let own = connected.iter().filter(is_own);
             let later = [self.vault.shared_with(&id.record)?, self.vault.claimed_by(&id.record)?].concat();
-            let holders = [private.holders, later].concat();
+            let named = || private.recipients().chain(&later);
+            if !is_public
+                && !named().any(|one| self.serves(one))
+                && !self.vault.is_granted(&id.record, &self.organisation)?
+            {
+                self.vault.give_up(&id)?;
+                continue;
+            }
+            let holders =
+                Vec::from_iter(private.holders.iter().chain(&later).flat_map(|one| sources(one, &registry)).cloned());
             let others = connected.iter().filter(|peer| holders.contains(&peer.organisation) && !is_own(peer));
-            let reads = |peer: &&Identity| is_public || private.readers.contains(&peer.organisation);
+            let reads =
+                |peer: &&Identity| is_public || registry.tenants(&peer.organisation).contains_any(&private.readers);
             let rest =
                 connected.iter().filter(|peer| reads(peer) && !holders.contains(&peer.organisation) && !is_own(peer));
             let all: Vec<&Identity> = own.chain(others).chain(rest).collect();
@@ -316,10 +342,11 @@ impl Worker {
 
     /// Whether nodes of this organisation may have what belongs to a record on the ledger.
     fn may_have(&self, organisation: &Name, record: &Hash, committed: &CommittedRecord) -> Result<bool, DiskError> {
+        let registry = self.reader.registry();
+        let tenants = registry.tenants(organisation);
         // Nodes of this organisation may have what it holds, however it came to hold it.
-        let is_named =
-            *organisation == self.organisation || committed.private.recipients().any(|one| one == organisation);
-        Ok(committed.is_public || is_named || self.vault.shared_with(record)?.contains(organisation))
+        let is_named = *organisation == self.organisation || tenants.contains_any(committed.private.recipients());
+        Ok(committed.is_public || is_named || tenants.contains_any(&self.vault.shared_with(record)?))
     }
 
     /// The contents that nodes of this organisation may have, as many as fit into a message.
@@ -348,7 +375,10 @@ impl Worker {
             Some(committed) => self.may_have(organisation, &id.record, &committed)?,
             None => *organisation == self.organisation || self.vault.is_document(id)?,
         };
-        if !may_have && !self.vault.is_offered(&id.record, organisation, self.members.ledger_clock().now)? {
+        let registry = self.reader.registry();
+        if !may_have
+            && !self.vault.is_offered(&id.record, registry.tenants(organisation), self.members.ledger_clock().now)?
+        {
             return Ok(Vec::new());
         }
         let Some(file) = self.vault.open_attachment(id)? else { return Ok(Vec::new()) };
@@ -373,4 +403,10 @@ impl Worker {
         }
         Ok(ContentCounts { good: self.vault.keep_fetched(&fitting)?, bad })
     }
+}
+
+/// The organisations whose nodes serve this one, or did so before it moved.
+fn sources<'a>(organisation: &'a Name, registry: &'a Registry) -> impl Iterator<Item = &'a Name> {
+    let former = registry.organisations.get(organisation).and_then(|one| one.hosting.as_ref()?.former_host.as_ref());
+    [registry.host_of(organisation)].into_iter().chain(former)
 }

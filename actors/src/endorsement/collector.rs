@@ -227,7 +227,7 @@ impl Endorsement {
                     };
                     let bytes = transaction.bytes.clone();
                     // Only those who are to hold the content get it. A purge has none.
-                    match transaction.contents_for(&peer.organisation) {
+                    match transaction.contents_for(registry.tenants(&peer.organisation)) {
                         contents if contents.is_empty() => outbox.propose(&caller, *id, bytes),
                         contents => outbox.propose_private(&caller, *id, bytes, contents),
                     }

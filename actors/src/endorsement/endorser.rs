@@ -17,8 +17,10 @@ use minidlt_services::{messages::signer::SignEndorsements, metrics::count};
 use minidlt_storage::fatal;
 
 use super::Endorsement;
-use crate::check_queue::{Amount, CheckResults, Owner};
-use crate::mailbox::answer_of;
+use crate::{
+    check_queue::{Amount, CheckResults, Owner},
+    mailbox::answer_of,
+};
 
 /// Limit: most transactions that are signed at a time. A vote may have to wait for them. Others wait, so that votes
 /// come between.
@@ -109,7 +111,7 @@ impl Endorsement {
         for (transaction, content) in transactions {
             let purges = || self.links.contents.check_purge(&transaction, &registry).map_err(|it| Reason::from(&it));
             match may_endorse(&self.me, &registry, &self.endorse, &transaction, type_of).and_then(|()| purges()) {
-                Ok(()) => match transaction.contents_for(&self.me.organisation) {
+                Ok(()) => match transaction.contents_for(registry.tenants(&self.me.organisation)) {
                     ids if ids.is_empty() => willing.push(transaction),
                     ids => holding.push((ids, transaction, content)),
                 },

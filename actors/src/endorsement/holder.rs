@@ -4,7 +4,6 @@
 use std::{sync::Arc, time::Duration};
 
 use actix::Recipient;
-use actix_rt::task::spawn_blocking;
 use minidlt_protocol::{
     block::SharedTransaction,
     contract::SharedReader,
@@ -104,7 +103,7 @@ impl ContentStore {
 }
 
 async fn blocking<T: Send + 'static>(work: impl FnOnce() -> Result<T, VaultError> + Send + 'static) -> T {
-    spawn_blocking(work).await.unwrap_or_else(|error| fatal::stop(error)).unwrap_or_else(|error| fatal::stop(error))
+    minidlt_services::blocking::or_stop(work).await.unwrap_or_else(|error| fatal::stop(error))
 }
 
 fn keep(
@@ -128,8 +127,11 @@ fn keep(
             checked.push((ids, transaction, Err(not_here())));
             continue;
         };
-        let check =
-            || vault.check(&transaction, (&ids, &contents), state, registry).unwrap_or_else(|error| fatal::stop(error));
+        let check = || {
+            vault
+                .check(registry.tenants(&vault.own), &transaction, (&ids, &contents), state, registry)
+                .unwrap_or_else(|error| fatal::stop(error))
+        };
         let fits =
             members.cpu_shares().check_contents(payer, (&transaction, &contents), registry, || refuse_on_panic(check));
         let fits = fits.map(|()| new.extend(New::all(&transaction, &ids, contents)));

@@ -14,6 +14,7 @@
 mod accept;
 mod addresses;
 mod backoff;
+mod dial;
 mod limits;
 mod peer;
 mod refusals;
@@ -35,7 +36,7 @@ use minidlt_protocol::{
 use minidlt_services::{
     log_limit::OneLine,
     members::Members,
-    messages::network::{Begin, CloseAll, GetPeers, OutgoingFrame, PeerChanged, Routes},
+    messages::network::{Begin, CloseAll, GetPeers, OutgoingFrame, PeerChanged, PeerRoute, Routes},
     metrics::{Metrics, certificate_gauge, count},
     quota::{Budget, Full},
     tls::Live,
@@ -201,16 +202,18 @@ impl Listener {
         self.exclusion = exclusion;
         let nodes: BTreeMap<&Identity, &Node> =
             registry.nodes.iter().filter(|(peer, _)| counts && *peer != me && heard(peer)).collect();
-        let organisations = registry
-            .organisations
-            .values()
-            .filter(|one| one.standing.is_active() || nodes.values().any(|node| node.organisation == one.name));
+        let organisations = registry.organisations.values().filter(|one| {
+            one.standing.is_active()
+                || one.name == me.organisation
+                || nodes.values().any(|node| node.organisation == one.name)
+        });
         if let Err(error) = tls.set_authority(organisations) {
             log::error!(error:%; "the organisations' CAs are not all believed yet: {error}");
         }
         self.outgoing =
             heard(me) && registry.active_node(me).is_none() || nodes.values().any(|node| !node.standing.is_active());
-        let now = addresses::follow(learnt, nodes.iter().map(|(peer, node)| (*peer, node.address.as_str())));
+        let reachable = nodes.iter().filter(|(_, node)| !node.address.is_empty());
+        let now = addresses::follow(learnt, reachable.map(|(peer, node)| (*peer, node.address.as_str())));
         // If the names are the same, the lookups go on. If each change began them anew, they might never end.
         if now != *names {
             looking_up.abort();
@@ -222,11 +225,9 @@ impl Listener {
         for (peer, node) in nodes {
             match self.others.get_mut(peer) {
                 Some(other) => other.node = node.clone(),
-                None => {
-                    self.others.insert(peer.clone(), PeerEntry::new(node.clone()));
-                    self.dial(peer, Duration::ZERO, ctx);
-                }
+                None => drop(self.others.insert(peer.clone(), PeerEntry::new(node.clone()))),
             }
+            self.dial(peer, Duration::ZERO, ctx);
         }
         self.settings.metrics.peers.set(self.others.len() as i64);
         self.part_from_old_programs(registry.rules, ctx);
@@ -263,12 +264,23 @@ impl Listener {
         self.tell(PeerChanged { peer: peer.clone(), connected: false }, ctx);
     }
 
+    fn only_dials_out(&self, node: &Identity) -> bool {
+        self.settings.members.peers().nodes.get(node).is_some_and(|node| node.address.is_empty())
+    }
+
+    /// Whether it is this node's part to dial.
+    fn dials(&self, peer: &Identity) -> bool {
+        let me = &self.settings.me;
+        !self.only_dials_out(peer) && (me < peer || self.only_dials_out(me))
+    }
+
     /// Dials a peer after `wait`, unless an attempt is under way or scheduled. If it is the peer's part to dial, the
     /// peer has time to do so first.
     fn dial(&mut self, peer: &Identity, wait: Duration, ctx: &mut Context<Self>) {
-        let Settings { me, limits, .. } = &self.settings;
-        let wait = if me < peer { wait } else { wait.max(limits.found_within) };
-        let Some(other) = self.others.get_mut(peer).filter(|other| !other.dialling) else { return };
+        let wait = if self.dials(peer) { wait } else { wait.max(self.settings.limits.found_within) };
+        let Some(other) = self.others.get_mut(peer).filter(|other| !other.dialling && other.needs_dialling()) else {
+            return;
+        };
         other.dialling = true;
         let peer = peer.clone();
         ctx.run_later(wait, |listener, ctx| listener.dial_now(peer, ctx));
@@ -277,23 +289,15 @@ impl Listener {
     fn dial_now(&mut self, peer: Identity, ctx: &mut Context<Self>) {
         let Phase::Running { handshaker, learnt, .. } = &self.phase else { return };
         let Some(other) = self.others.get_mut(&peer) else { return };
-        if other.session().is_some() {
+        if !other.needs_dialling() {
             other.dialling = false;
             return;
         }
         let (known, handshaker, listener) = (learnt.subscribe(), handshaker.clone(), ctx.address());
-        let failed = other.attempts_failed;
+        let (node, failed) = (other.node.clone(), other.attempts_failed);
         actix_rt::spawn(async move {
-            let result = match addresses::of(&peer, known).await {
-                Ok(mut addresses) => {
-                    // Something else may answer at the first one.
-                    let first = failed.checked_rem(addresses.len()).unwrap_or_default();
-                    addresses.rotate_left(first);
-                    let dialled = panics::contain_future(handshaker.dial(&peer, &addresses)).await;
-                    dialled.unwrap_or(Err(DisconnectReason::Panic))
-                }
-                Err(error) => Err(DisconnectReason::Unreachable(error)),
-            };
+            let dialled = panics::contain_future(dial::dial(&handshaker, &node, known, failed)).await;
+            let result = dialled.unwrap_or(Err(DisconnectReason::Panic));
             if listener.send(DialResult { peer, result }).await.is_err() {
                 log::debug!("a dialled connection came after the listener's end");
             }
@@ -306,10 +310,11 @@ impl Listener {
         self.dial(peer, wait, ctx);
     }
 
-    /// Takes a connection after its handshake. `is_ours` means that this node dialled.
-    fn established(&mut self, established: Connection, is_ours: bool, ctx: &mut Context<Self>) {
+    /// Takes a connection after its handshake.
+    fn established(&mut self, established: Connection, route: PeerRoute, ctx: &mut Context<Self>) {
         let (peer, address) = (established.peer.clone(), established.address);
-        let is_regular = is_ours == (self.settings.me < peer);
+        let is_ours = route != PeerRoute::Inbound;
+        let is_regular = is_ours == self.dials(&peer);
         let rank = Rank { is_regular, began: established.began };
         let Some(routes) = self.handshaker().map(|handshaker| handshaker.routes.clone()) else {
             return self.refusals.tell(Some(address), &DisconnectReason::ShuttingDown);
@@ -340,7 +345,7 @@ impl Listener {
         self.sessions_started += 1;
         let session = Session::start(self.sessions_started, rank, established, surroundings);
         // The older connection may be dead without anybody having noticed. The new one has just worked.
-        match other.connected(session) {
+        match other.connected(session, route) {
             Some(older) => older.close(DisconnectReason::Replaced),
             None => {
                 metrics.peers_connected.inc();
@@ -375,7 +380,7 @@ impl Listener {
         }
         let Settings { me, members, .. } = &self.settings;
         let peers = members.peers();
-        let Some(Node { address, .. }) = peers.nodes.get(me) else { return };
+        let Some(Node { address, .. }) = peers.nodes.get(me).filter(|node| !node.address.is_empty()) else { return };
         log::warn!(
             peer:%, address:%;
             "{peer} did not find this node at {address}, its address on the ledger; if it has another by now, an admin \
@@ -438,7 +443,7 @@ impl Handler<Begin> for Listener {
 #[rtype(result = "()")]
 struct DialResult {
     peer: Identity,
-    result: Result<Connection, DisconnectReason>,
+    result: dial::Outcome,
 }
 
 impl Handler<DialResult> for Listener {
@@ -449,7 +454,7 @@ impl Handler<DialResult> for Listener {
         let Some(other) = self.others.get_mut(&peer) else { return };
         other.dialling = false;
         match result {
-            Ok(established) => self.established(established, true, ctx),
+            Ok((established, route)) => self.established(established, route, ctx),
             // The peer has connected meanwhile.
             Err(_) if other.session().is_some() => {}
             Err(why) => {
@@ -458,7 +463,10 @@ impl Handler<DialResult> for Listener {
                     self.settings.tls.set_turned_away(true);
                 }
                 let (reason, hint) = match why.is_silent() {
-                    true => ("turned-away", "; its log says why, for example that this node is suspended"),
+                    true => (
+                        "turned-away",
+                        "; its log says why, for example that this node is suspended, removed or not yet admitted",
+                    ),
                     false => (why.kind(), ""),
                 };
                 if let Some(lasting) = other.may_log_trouble(reason) {
@@ -468,7 +476,7 @@ impl Handler<DialResult> for Listener {
                     );
                 }
                 // Only the node whose part it is to dial counts the failure.
-                if self.settings.me < peer {
+                if self.dials(&peer) {
                     count(&self.settings.metrics.connections_refused, why.kind());
                 }
                 // The attempt has already taken all its time. A pause would only delay the next one.
@@ -486,7 +494,7 @@ impl Handler<AcceptResult> for Listener {
 
     fn handle(&mut self, AcceptResult { result, place }: AcceptResult, ctx: &mut Self::Context) {
         match result {
-            Ok(established) => self.established(established, false, ctx),
+            Ok(established) => self.established(established, PeerRoute::Inbound, ctx),
             Err((address, why)) => self.refusals.tell(Some(address), &why),
         }
         drop(place);
@@ -544,7 +552,8 @@ impl Handler<GetPeers> for Listener {
     type Result = MessageResult<GetPeers>;
 
     fn handle(&mut self, _: GetPeers, _: &mut Self::Context) -> Self::Result {
-        let peers = self.others.iter().map(|(identity, other)| other.view(identity));
+        let is_reachable = !self.only_dials_out(&self.settings.me);
+        let peers = self.others.iter().map(|(identity, other)| other.view(identity, is_reachable));
         MessageResult(peers.collect())
     }
 }

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use minidlt_protocol::{registry::Node, types::Identity};
 use minidlt_services::{
     log_limit::{OneLine, RepeatedErrorLog, TroubleAge},
-    messages::network::{Peer, PeerState},
+    messages::network::{Peer, PeerRoute, PeerState},
 };
 
 use super::backoff::{self, Backoff};
@@ -21,6 +21,7 @@ pub struct PeerEntry {
     session: Option<Session>,
     /// When the current session began.
     since: Instant,
+    route: PeerRoute,
     failures: u32,
     /// It selects the address with which the next attempt begins.
     pub attempts_failed: usize,
@@ -37,6 +38,7 @@ impl PeerEntry {
             dialling: false,
             session: None,
             since: Instant::now(),
+            route: PeerRoute::Direct,
             failures: 0,
             attempts_failed: 0,
             last_error: None,
@@ -49,9 +51,13 @@ impl PeerEntry {
         self.session.as_ref()
     }
 
+    pub fn needs_dialling(&self) -> bool {
+        self.session.is_none() && !self.node.address.is_empty()
+    }
+
     /// Takes a new session. Returns the one that it replaces.
-    pub fn connected(&mut self, session: Session) -> Option<Session> {
-        self.since = Instant::now();
+    pub fn connected(&mut self, session: Session, route: PeerRoute) -> Option<Session> {
+        (self.since, self.route) = (Instant::now(), route);
         (self.last_error, self.turned_away) = (None, false);
         self.session.replace(session)
     }
@@ -106,13 +112,20 @@ impl PeerEntry {
         Some(lasting)
     }
 
-    pub fn view(&self, identity: &Identity) -> Peer {
+    /// `is_reachable` says whether this node has an address.
+    pub fn view(&self, identity: &Identity, is_reachable: bool) -> Peer {
+        let undialled = match is_reachable {
+            true => "it only dials out, and has not reached this node; its status says why",
+            false => "both nodes only dial out; to exchange private records or votes, one needs an address",
+        };
+        let undialled = (self.session.is_none() && self.node.address.is_empty()).then(|| undialled.to_owned());
         Peer {
             identity: identity.clone(),
             address: self.node.address.clone(),
             state: if self.session.is_some() { PeerState::Connected } else { PeerState::Disconnected },
             height: self.session.as_ref().map(Session::height),
-            last_error: self.last_error.clone(),
+            route: self.session.as_ref().map(|_| self.route),
+            last_error: undialled.or_else(|| self.last_error.clone()),
             turned_away: self.turned_away,
             certificate: self.session.as_ref().and_then(|session| session.certificate),
         }

@@ -37,7 +37,10 @@ impl Handler<ListUndecided> for Mempool {
     type Result = MessageResult<ListUndecided>;
 
     fn handle(&mut self, ListUndecided { holder }: ListUndecided, _: &mut Self::Context) -> Self::Result {
-        let held = self.pool.undecided().filter(|one| one.holders().is_some_and(|holders| holders.contains(&holder)));
+        let held = self
+            .pool
+            .undecided()
+            .filter(|one| one.holders().is_some_and(|holders| self.registry.tenants(&holder).contains_any(holders)));
         // What waits for an absent keeper must not hide the rest.
         let (own, others): (Vec<_>, Vec<_>) = held.partition(|one| one.keeper(&self.registry) == Some(&holder));
         MessageResult(own.into_iter().chain(others).take(MAX_LISTED_UNDECIDED).cloned().collect())

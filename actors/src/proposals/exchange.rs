@@ -101,8 +101,10 @@ impl Proposals {
         mut digests: Vec<ProposalDigest>,
         ctx: &mut Context<Self>,
     ) {
-        let told = proposals.iter().filter(|one| one.is_told_to(&peer.organisation));
-        digests.extend(told.map(|one| one.digest_for(&peer.organisation)));
+        let registry = self.links.inbox.members.registry();
+        let tenants = registry.tenants(&peer.organisation);
+        let told = proposals.iter().filter(|one| one.is_told_to(tenants));
+        digests.extend(told.map(|one| one.digest_for(tenants)));
         for some in digests.chunks(MAX_DIGESTS) {
             self.send(peer, ProposalMessage::Have(some.to_vec()), ctx);
         }
@@ -162,7 +164,9 @@ impl Proposals {
     fn heard(&mut self, peer: &Identity, theirs: Vec<ProposalDigest>, ctx: &mut Context<Self>) {
         let (lacking, withdrawn) = {
             let proposals = self.links.inbox.store.now();
-            (proposals.lacking(&peer.organisation, &theirs), proposals.withdrawn_by(&peer.organisation, &theirs))
+            let registry = self.links.inbox.members.registry();
+            let tenants = registry.tenants(&peer.organisation);
+            (proposals.lacking(tenants, &theirs), proposals.withdrawn_by(tenants, &theirs))
         };
         self.want(peer, lacking, ctx);
         if !withdrawn.is_empty() {
@@ -321,7 +325,7 @@ fn merge(inbox: &Inbox, from: &Name, arrivals: Vec<Arrival>, verified: CheckResu
     let (mut verified, mut remainder) = (verified.into_iter(), Remainder::default());
     for Arrival { id, bare, endorsements, copy } in arrivals {
         let bare = bare.and_then(|_| verified.next()).transpose();
-        let content = bare.iter().flatten().next().map(|bare| (id, bare.contents_for(&inbox.me.organisation)));
+        let content = bare.iter().flatten().next().map(|bare| (id, inbox.contents_of(bare)));
         match refuse_on_panic(|| inbox.merge((&id, from), (bare?, &endorsements), copy)) {
             Ok(()) => {}
             Err(NotKept::Refused(Refusal::AlreadyCommitted | Refusal::Expired { .. })) => remainder.over.push(id),

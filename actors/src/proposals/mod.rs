@@ -16,7 +16,7 @@ use std::{
 };
 
 use actix::{Actor, ActorFutureExt, AsyncContext, Context, Handler, Recipient, ResponseActFuture, WrapFuture, fut};
-use actix_rt::{task::spawn_blocking, time::sleep};
+use actix_rt::time::sleep;
 use minidlt_protocol::{
     block::{Head, SharedTransaction},
     proposals::{Changes, NotKept, Proposal, divide},
@@ -219,8 +219,7 @@ where
     W: FnOnce(&Inbox) -> T + Send + 'static,
 {
     let inbox = inbox.clone();
-    let done = spawn_blocking(move || work(&inbox));
-    async { done.await.unwrap_or_else(|error| fatal::stop(error)) }
+    minidlt_services::blocking::or_stop(move || work(&inbox))
 }
 
 /// What was not written is found again by the next review.

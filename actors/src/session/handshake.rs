@@ -34,6 +34,7 @@ use minidlt_protocol::{
     registry::UnfitRules,
     types::{Hash, Identity, RulesVersion},
 };
+use minidlt_proxy::Proxy;
 use minidlt_services::{
     members::Members,
     messages::{
@@ -160,6 +161,14 @@ impl Handshaker {
                 }),
             }
         }
+    }
+
+    /// The same through an HTTP proxy, which resolves the node's name itself.
+    pub async fn dial_through(&self, node: &Identity, proxy: &Proxy) -> Result<Connection, DisconnectReason> {
+        let tcp = proxy.tunnel().await.map_err(DisconnectReason::Unreachable)?;
+        timeout(self.limit, self.shake(node, tcp, Progress::new()))
+            .await
+            .map_err(|_| DisconnectReason::HandshakeTimeout)?
     }
 
     async fn shake(

@@ -229,6 +229,7 @@ impl ReadLoop {
             }
             CheckedContent::Private(content) => routes.private.send(FromPeer { peer, content }).await?,
             CheckedContent::Proposals(content) => routes.proposals.send(FromPeer { peer, content }).await?,
+            CheckedContent::Logins(content) => routes.logins.send(FromPeer { peer, content }).await?,
             CheckedContent::DisplayNames(content) => routes.display_names.send(FromPeer { peer, content }).await?,
             CheckedContent::Text(text) => match self.texts.allow() {
                 Some(more) => {

@@ -35,8 +35,8 @@ use minidlt_services::{
     messages::{
         network::OutgoingFrame,
         signer::{
-            Entries, Publish, ReadLog, SignDecision, SignEndorsements, SignEvidence, SignFrame, SignMessage,
-            SignNaming, SignPrepared, SignProposal, SignVote, VoteFrom,
+            Entries, Publish, ReadLog, SignEndorsements, SignEvidence, SignFrame, SignMessage, SignNaming,
+            SignOperation, SignPrepared, SignProposal, SignVote, VoteFrom,
         },
     },
 };
@@ -314,15 +314,15 @@ impl Handler<SignEvidence> for Signer {
     }
 }
 
-impl Handler<SignDecision> for Signer {
-    type Result = MessageResult<SignDecision>;
+impl Handler<SignOperation> for Signer {
+    type Result = MessageResult<SignOperation>;
 
     fn handle(
         &mut self,
-        SignDecision { decision, created, expires }: SignDecision,
+        SignOperation { operation, created, expires }: SignOperation,
         _: &mut Self::Context,
     ) -> Self::Result {
-        MessageResult(self.sign_own(Operation::Decide(decision.into()), created, expires))
+        MessageResult(self.sign_own(operation, created, expires))
     }
 }
 

@@ -8,7 +8,7 @@ use minidlt_api::{
     readiness::Readiness,
 };
 use minidlt_config::{Administrators, Limits, PrivateReading, SignIn};
-use minidlt_services::tls::Live;
+use minidlt_services::{logins::LoginStore, tls::Live};
 use minidlt_storage::{
     index::{Index, Indexer, IndexerHandle},
     ledger::{
@@ -34,6 +34,7 @@ pub struct Settings {
     pub origins: Vec<String>,
     pub display_names: NameLinks,
     pub console: ConsoleFiles,
+    pub logins: Arc<LoginStore>,
     pub sign_in: Option<(SignIn, TcpListener)>,
 }
 
@@ -60,6 +61,7 @@ pub fn start(node: &Node, network: &Network, blocks: &Blocks, settings: Settings
         origins,
         display_names,
         console,
+        logins,
         sign_in,
     } = settings;
     let stop = Arc::new(Notify::new());
@@ -95,8 +97,7 @@ pub fn start(node: &Node, network: &Network, blocks: &Blocks, settings: Settings
         display_names,
         console,
     };
-    let sign_in =
-        sign_in.map(|(settings, listener)| SignInAddress { settings, listener, data_dir: node.data_dir.clone() });
+    let sign_in = sign_in.map(|(settings, listener)| SignInAddress { settings, listener, logins });
     let server = api::start(api, socket, acceptor, sign_in).map_err(|error| StartError::Serve("the API", error))?;
     let index = follower.start().map_err(StartError::Indexer)?;
     let readiness = Readiness {

@@ -26,6 +26,7 @@ use minidlt_protocol::{
 };
 use minidlt_services::{
     disk::DiskWatch,
+    logins::LoginStore,
     members::Members,
     messages::{
         network::{Begin, CloseAll, Routes},
@@ -47,7 +48,9 @@ use thiserror::Error;
 use tokio::{runtime::Builder, sync::Notify, task::JoinHandle};
 
 use self::{api::Servers, blocks::Blocks, network::Network, storage::Ports};
-use crate::{display_names::DisplayNames, listener::Listener, store::Store};
+use crate::{
+    candidate::Candidate, display_names::DisplayNames, listener::Listener, logins::LoginExchange, store::Store,
+};
 
 /// Why a node did not start, in one line.
 #[derive(Debug, Error)]
@@ -212,7 +215,10 @@ pub async fn start(
     let blocks_settings = blocks::Settings { store: store.clone(), endorse: settings.endorse, pool: limits.mempool };
     let blocks = blocks::start(&node, &arbiters, &network, blocks_settings).await?;
     let (name_store, names) = display_names::start(&node, &arbiters, &network, &blocks);
+    let (login_store, logins) = start_logins(&node, &arbiters, &network)?;
+    start_candidate(&node, &arbiters, &network, &blocks);
     let api_settings = api::Settings {
+        logins: login_store,
         display_names: NameLinks { store: name_store, set: names.clone().recipient() },
         console,
         socket: storage.ports.api,
@@ -232,7 +238,7 @@ pub async fn start(
     let connections = Arc::new(Notify::new());
     let told_of_connections = Connections(connections.clone()).start();
     let listener = network.listener.clone();
-    listener.send(Begin(routes(network, blocks, names, told_of_connections))).await?;
+    listener.send(Begin(routes(network, blocks, names, logins, told_of_connections))).await?;
     let pruner = settings.prune_after.map(|after| Pruner::new(node.reader.clone()).start(after, node.metrics.clone()));
     let pruner = pruner.transpose().map_err(StartError::Pruner)?;
     let renew = Arc::new(Notify::new());
@@ -263,6 +269,7 @@ fn routes(
     network: Network,
     blocks: Blocks,
     names: Addr<DisplayNames>,
+    logins: Addr<LoginExchange>,
     told_of_connections: Addr<Connections>,
 ) -> Routes {
     let Blocks { mempool, endorsement, custody, proposals, consensus, sync, .. } = blocks;
@@ -277,7 +284,9 @@ fn routes(
         private: custody.clone().recipient(),
         proposals: proposals.clone().recipient(),
         display_names: names.clone().recipient(),
+        logins: logins.clone().recipient(),
         changed: vec![
+            logins.recipient(),
             sync.recipient(),
             mempool.recipient(),
             endorsement.recipient(),
@@ -324,4 +333,26 @@ async fn end(arbiters: impl IntoIterator<Item = Arbiter>) {
         // `join` blocks, and this thread must go on: it passes transactions to the threads of the Verifiers.
         let _ended = actix_rt::task::spawn_blocking(move || arbiter.join()).await;
     }
+}
+
+fn start_logins(
+    node: &Node,
+    arbiters: &Arbiters,
+    network: &Network,
+) -> Result<(Arc<LoginStore>, Addr<LoginExchange>), StartError> {
+    let store = Arc::new(LoginStore::open(&node.data_dir).map_err(|error| StartError::Serve("the API", error))?);
+    let exchange =
+        LoginExchange::new(node.me.clone(), store.clone(), node.members.clone(), network.signer.clone().recipient());
+    Ok((store, LoginExchange::start_in_arbiter(&arbiters.endorsement.handle(), |_| exchange)))
+}
+
+fn start_candidate(node: &Node, arbiters: &Arbiters, network: &Network, blocks: &Blocks) {
+    let candidate = Candidate {
+        me: node.me.clone(),
+        members: node.members.clone(),
+        progress: blocks.progress.clone(),
+        signer: network.signer.clone().recipient(),
+        submit: blocks.mempool.clone().recipient(),
+    };
+    arbiters.endorsement.spawn_fn(|| drop(actix_rt::spawn(candidate.run())));
 }

@@ -29,7 +29,9 @@ use minidlt_protocol::{
     display_names::NameMessage,
     endorsement::EndorsementContent,
     genesis::{Genesis, Timeouts},
-    message::{CheckedConsensus, ConsensusContent, Content, PoolContent, PrivateMessage, Recipient, SyncContent},
+    message::{
+        CheckedConsensus, ConsensusContent, Content, LoginMessage, PoolContent, PrivateMessage, Recipient, SyncContent,
+    },
     proposals::ProposalMessage,
     registry::{Node, NodeRole, Organisation, Registry, Role, User},
     types::{Hash, Height, Identity, Round, Timestamp},
@@ -80,6 +82,7 @@ pub enum Delivery {
     Private(Identity, PrivateMessage),
     Proposals(Identity, ProposalMessage),
     DisplayNames(Identity, NameMessage),
+    Logins(Identity, LoginMessage),
     Changed(Identity, bool),
 }
 
@@ -134,6 +137,13 @@ impl Handler<FromPeer<ProposalMessage>> for Ear {
     type Result = ();
     fn handle(&mut self, FromPeer { peer, content }: FromPeer<ProposalMessage>, _: &mut Self::Context) {
         self.hear(Delivery::Proposals(peer, content));
+    }
+}
+
+impl Handler<FromPeer<LoginMessage>> for Ear {
+    type Result = ();
+    fn handle(&mut self, FromPeer { peer, content }: FromPeer<LoginMessage>, _: &mut Self::Context) {
+        self.hear(Delivery::Logins(peer, content));
     }
 }
 
@@ -268,6 +278,7 @@ impl Network {
             private: ear.clone().recipient(),
             proposals: ear.clone().recipient(),
             display_names: ear.clone().recipient(),
+            logins: ear.clone().recipient(),
             changed: vec![ear.recipient()],
         };
         listener.send(Begin(routes)).await.unwrap();

@@ -412,6 +412,7 @@ fn heard_of(network: &Network, content: Content) -> Delivery {
         Content::Endorsement(content) => Delivery::Endorsement(identity(PEER), content),
         Content::Private(content) => Delivery::Private(identity(PEER), content),
         Content::Proposals(content) => Delivery::Proposals(identity(PEER), content),
+        Content::Logins(content) => Delivery::Logins(identity(PEER), content),
         Content::DisplayNames(content) => Delivery::DisplayNames(identity(PEER), content),
         Content::Text(_) => unreachable!("a text is for the log"),
     }

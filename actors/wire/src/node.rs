@@ -215,6 +215,9 @@ pub struct Peer {
     pub state: PeerState,
     /// The last height that it reported.
     pub height: Option<Height>,
+    /// How it is connected. Left out while it is not.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub route: Option<PeerRoute>,
     /// Why it is not connected.
     pub last_error: Option<String>,
     /// How far its clock is ahead of this node's; negative if it is behind. Null if too little was heard of it.
@@ -232,6 +235,16 @@ pub struct Peer {
 pub enum PeerState {
     Connected,
     Disconnected,
+}
+
+/// `inbound`: it has dialled this node. `direct`, `proxy`: this node has dialled it, without or through a proxy.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+#[schemars(inline)]
+pub enum PeerRoute {
+    Inbound,
+    Direct,
+    Proxy,
 }
 
 /// The version of the rules in force, and who keeps the newest one that this node knows from coming in force.
@@ -339,6 +352,9 @@ pub struct ActivitySample {
 /// The member that a certificate names.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct Caller {
+    /// The organisation whose nodes serve the caller's. Left out unless that is hosted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub host: Option<Name>,
     pub identity: Identity,
     /// Empty for a node.
     pub roles: BTreeSet<Role>,

@@ -192,6 +192,8 @@ kinds! {
     BadReference("bad-reference", 409, REFUSED) => "Correct it, or submit that record first.",
     /// The key, references, states or indexes of a record type are not accepted.
     BadRecordType("bad-record-type", 422, REFUSED) => "Correct it: the detail says how.",
+    /// A request to join or to move is not accepted, or a hosted member cannot do this.
+    BadJoin("bad-join", 422, REFUSED) => "Do as the detail says.",
     /// The definition of a book is not accepted.
     BadBook("bad-book", 422, REFUSED) => "Correct it: the detail says how.",
     /// An amount, account or asset that a record moves is missing or invalid.

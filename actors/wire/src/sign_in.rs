@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 
 use minidlt_protocol::{
     crypto::PublicKey,
+    governance::Join,
+    private::is_false,
     registry::Role,
     types::{Hash, Identity, Name, Timestamp},
 };
@@ -76,7 +78,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .takes::<NewInvitation>()
             .answers::<Link>(200, "The link to pass on. It takes the place of an earlier one for that user."),
         confirmed("withdrawInvitation", "POST /v1/invitations/{user}/withdraw", "Withdraw an invitation")
-            .variable::<Name>("The user's name.")
+            .variable::<String>("The user's name or, for an organisation, `NAME@ORGANISATION`.")
             .answers_nothing(204, "It is withdrawn, with the login of whoever accepted it."),
     ];
     tagged("sign-in", endpoints)
@@ -88,6 +90,9 @@ pub struct SignIn {
     pub url: Option<String>,
     /// Whose users sign in here.
     pub organisation: Name,
+    /// Whether it hosts others. Their users sign in here, too, and always by passkey.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub hosts: bool,
     /// The id of the network, which a confirmation covers.
     pub network: Hash,
     /// The company's provider. With one, passkeys only unlock keys.
@@ -110,6 +115,9 @@ pub struct Session {
     pub public_key: Option<PublicKey>,
     /// The id of the passkey by which the person came, if any.
     pub passkey: Option<String>,
+    /// While the organisation waits to be admitted: the fingerprint of its request.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fingerprint: Option<String>,
     /// Unless it is `active`: why, and what to do.
     pub detail: Option<String>,
 }
@@ -168,6 +176,9 @@ pub struct OpenedLink {
 pub struct Acceptance {
     pub token: String,
     pub login: NewLogin,
+    /// For the invitation of an organisation: its request.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub join: Option<Join>,
 }
 
 #[derive(Clone, Serialize, Deserialize, JsonSchema)]
@@ -212,8 +223,11 @@ pub struct Login {
 #[derive(Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewInvitation {
-    /// The user's name in the node's organisation.
+    /// The user's name.
     pub user: Name,
+    /// Invites this organisation as a hosted member, with the user as its admin. By default, the user is of the caller's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub organisation: Option<Name>,
     /// For a new user. They count only when an enrolment with them is signed.
     #[serde(default)]
     pub roles: BTreeSet<Role>,
@@ -236,4 +250,10 @@ pub struct Invitation {
     pub public_key: Option<PublicKey>,
     /// The account at the provider with which it was accepted: its e-mail address, user name or subject.
     pub account: Option<String>,
+    /// The request of an organisation that has accepted. Sign it as the change `join`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub join: Option<Join>,
+    /// Whether it is for an organisation that is a member already, which accepts with its recovery key.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub moves: bool,
 }

@@ -45,9 +45,11 @@ pub fn check_change<'a>(
     let (name, given) = match change {
         Change::AddOrganisation(AddOrganisation { organisation, ca, .. }) => (organisation, Some(ca)),
         Change::ChangeOrganisation(ChangeOrganisation { organisation, ca, .. }) => (organisation, ca.as_ref()),
+        Change::Join(join) if let Some(node) = &join.request.first_node => (&join.request.organisation, Some(&node.ca)),
         _ => return Ok(()),
     };
-    let (own, others): (Vec<_>, Vec<_>) = organisations.into_iter().partition(|one| one.name == *name);
+    let (own, others): (Vec<_>, Vec<_>) =
+        organisations.into_iter().filter(|one| one.host().is_none()).partition(|one| one.name == *name);
     let before = own.first().map(|own| &own.ca);
     // Without a new CA, the change removes the former one, so the current one must be good.
     let Some(ca) = given.or(before) else { return Ok(()) };

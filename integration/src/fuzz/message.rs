@@ -157,6 +157,7 @@ fn handle(content: Content) {
         | Content::Proposals(_)
         | Content::Sync(_)
         | Content::DisplayNames(_)
+        | Content::Logins(_)
         | Content::Text(_) => {}
     }
 }

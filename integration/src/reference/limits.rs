@@ -14,7 +14,7 @@ const MARK: &str = "Limit: ";
 /// The title of each part, the file whose comment opens it, and its folders.
 const PARTS: [(&str, &str, &[&str]); 3] = [
     ("Protocol", "protocol/core/src/limits.rs", &["protocol/"]),
-    ("API", "actors/wire/src/limits.rs", &["actors/wire/", "actors/api/"]),
+    ("API", "actors/wire/src/limits.rs", &["actors/wire/", "actors/api/", "actors/services/src/logins/"]),
     ("Node", "actors/services/src/quota.rs", &["actors/src/", "actors/services/", "actors/storage/"]),
 ];
 
@@ -24,6 +24,8 @@ pub fn page(code: &Code) -> String {
                     can change only those that are [settings](settings.md). What is refused or dropped is \
                     [counted](metrics.md).\n"
             .to_owned();
+    // A folder belongs to the first part that names it.
+    let mut listed = std::collections::BTreeSet::new();
     for (title, opening, folders) in PARTS {
         let opening = code.file(opening);
         page += &format!("\n## {title}\n\n{}\n", code.prose(opening, &opening.file.attrs));
@@ -31,7 +33,7 @@ pub fn page(code: &Code) -> String {
         for sources in folders.iter().flat_map(|folder| all.clone().filter(move |all| all[0].path.starts_with(folder)))
         {
             let rows: Vec<_> = sources.iter().flat_map(|source| rows(code, source)).collect();
-            if !rows.is_empty() {
+            if !rows.is_empty() && listed.insert(&sources[0].path) {
                 let heading = sources[0].folder().replace("/src", "");
                 page += &format!("\n### {heading}\n\n{}", table(["name", "value", "meaning"], &rows));
             }

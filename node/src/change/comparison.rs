@@ -78,7 +78,14 @@ async fn compare(node: &NodeClient, operation: &Operation) -> Result<Vec<String>
         && let Change::RemoveOrganisation(remove) = &**change
     {
         let members = members(node, &remove.organisation).await?;
-        return Ok(vec![format!("{key}:"), format!("  members: now {members}; afterwards all are revoked, for ever")]);
+        let hosted = node
+            .organisations()
+            .await?
+            .into_iter()
+            .filter(|one| one.standing.is_active() && one.host() == Some(&remove.organisation));
+        let hosted = hosted.map(|one| format!("  it hosts {}, which cannot work until it has moved", one.name));
+        let members = format!("  members: now {members}; afterwards all are revoked, for ever");
+        return Ok([format!("{key}:"), members].into_iter().chain(hosted).collect());
     }
     let mut lines = differences(&now, &set_by(operation, &now));
     lines.insert(0, if lines.is_empty() { format!("{key} stays as it is") } else { format!("{key}:") });
@@ -125,9 +132,12 @@ fn changed(operation: &Operation) -> Option<EntryKey> {
             Change::SetPolicy(set) => Some(EntryKey::Policy(set.name.clone())),
             Change::SetRecordType(set) => Some(EntryKey::RecordType(set.name.clone())),
             Change::SetBook(set) => Some(EntryKey::Book(set.name.clone())),
-            Change::EnrolUser(_) | Change::EnrolNode(_) | Change::AddOrganisation(_) | Change::AcceptRecordType(_) => {
-                None
-            }
+            Change::Join(_)
+            | Change::SetVote(_)
+            | Change::EnrolUser(_)
+            | Change::EnrolNode(_)
+            | Change::AddOrganisation(_)
+            | Change::AcceptRecordType(_) => None,
         },
         Operation::Contract(change) => match &**change {
             ContractChange::Update(_) | ContractChange::Approve(_) => Some(EntryKey::Contract(change.name().clone())),

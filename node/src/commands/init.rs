@@ -54,7 +54,7 @@ pub struct Init {
     /// Create the organisations, nodes and users listed in this YAML file; see settings.md in the manual
     #[arg(long, value_name = "FILE")]
     network: Option<PathBuf>,
-    /// Prepare to join the network with this genesis file: create a CA, a node and an admin, and copy the genesis
+    /// Prepare to join the network with this genesis file, if its rules are older than version 4; otherwise use `minidlt join`
     #[arg(long, value_name = "FILE", requires = "organisation", conflicts_with_all = ["network", "nodes", "consensus"])]
     join: Option<PathBuf>,
     /// The joining organisation or, with --network, one of the organisations in the file
@@ -215,7 +215,7 @@ pub fn warn_of_leftovers(dir: &Path) {
 
 /// Lays out files on a thread of its own, because this blocks, and a signal must be noticed meanwhile. If the files
 /// were complete when the signal came, they stay.
-async fn unless_told_to_end<T: Send + 'static>(
+pub async fn unless_told_to_end<T: Send + 'static>(
     interrupts: &mut Interrupts,
     lay_out: impl FnOnce(&Stop) -> Result<T, LayoutError> + Send + 'static,
 ) -> Result<T, LayoutError> {

@@ -20,6 +20,7 @@ mod endorse;
 mod export;
 mod genesis;
 mod init;
+mod join;
 mod keygen;
 mod membership_proof;
 mod mirror;
@@ -121,6 +122,7 @@ commands! {
     }
     "Operating nodes" {
         Init(init::Init),
+        Join(join::Join),
         Genesis(genesis::GenesisCommand),
         Start(start::Start),
         Status(status::StatusCommand),

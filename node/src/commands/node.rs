@@ -1,17 +1,24 @@
 //! `minidlt node`: lists the nodes on the ledger, and changes them.
 
-use std::time::Duration;
+use std::{io::Write as _, path::PathBuf, time::Duration};
 
 use minidlt_client::{
-    block_on,
+    ClientError, block_on,
     time::{now, parse_duration},
 };
+use minidlt_config::{
+    authority::sole_certificate,
+    network::{DEFAULT_BASE_PORT, Network, Newcomer},
+    typed,
+};
+use minidlt_networks::layout::lay_out_node;
 use minidlt_protocol::{
-    governance::{Change, ChangeNode, EnrolNode, FormerKeyFor},
-    registry::NodeRole,
-    types::Timestamp,
+    governance::{Change, ChangeNode, EnrolNode, FormerKeyFor, JoinRefusal},
+    registry::{MemberStatus, Node, NodeRole},
+    types::{Identity, Name, Timestamp},
 };
 
+use super::renew::read_ca;
 use crate::{
     change::{
         author::Author,
@@ -32,6 +39,7 @@ pub struct NodeCommand {
 
 #[derive(Debug, clap::Subcommand)]
 enum Action {
+    Add(Add),
     Enrol(Enrol),
     Change(ChangeCommand),
     RotateKey(RotateKey),
@@ -41,7 +49,34 @@ enum Action {
     Entry(EntryAction),
 }
 
-/// Enrol a new node
+/// Create and enrol another node of your organisation
+///
+/// It is a peer. When started, it fetches the ledger, your private records and your logins.
+#[derive(Debug, clap::Args)]
+struct Add {
+    #[command(flatten)]
+    author: Author,
+    /// The node's name, without the organisation
+    #[arg(value_name = "NAME")]
+    name: Name,
+    /// The node's directory, which must be empty or not exist
+    #[arg(long, value_name = "DIR")]
+    dir: PathBuf,
+    /// Host name or IP address at which your users and other nodes reach the node
+    #[arg(long, value_name = "HOST")]
+    host: String,
+    /// Other nodes cannot reach the node, so it only connects to them
+    #[arg(long)]
+    dial_out: bool,
+    /// The node's API port; the next two are its peer and health ports
+    #[arg(long, value_name = "PORT", default_value_t = DEFAULT_BASE_PORT)]
+    base_port: u16,
+    /// The directory with your CA's ca.crt and ca.key [default: organisations/NAME beside your genesis file]
+    #[arg(long, value_name = "DIR")]
+    issuer: Option<PathBuf>,
+}
+
+/// Enrol a node whose files you have created yourself
 ///
 /// A node with the orderer role starts voting two blocks after its enrolment.
 #[derive(Debug, clap::Args)]
@@ -66,7 +101,7 @@ struct Enrol {
 struct ChangeCommand {
     #[command(flatten)]
     member: Member,
-    /// The new address at which peers reach the node
+    /// The new address at which peers reach the node, or '' if it only dials out
     #[arg(long, value_name = "HOST:PORT")]
     address: Option<String>,
     /// Replace the current roles with these
@@ -96,6 +131,7 @@ struct RotateKey {
 impl NodeCommand {
     pub fn run(self) -> Result<(), Failure> {
         match self.action {
+            Action::Add(add) => add.run(),
             Action::Enrol(enrol) => enrol.run(),
             Action::Change(ChangeCommand { member, address, roles }) => {
                 let roles = roles.map(|roles| roles.into_iter().collect());
@@ -119,6 +155,59 @@ impl NodeCommand {
 fn former_key(now: Timestamp, accepted_for: Duration, waits_millis: u64) -> Option<FormerKeyFor> {
     let millis = u64::try_from(accepted_for.as_millis()).unwrap_or(u64::MAX);
     (millis > 0).then(|| FormerKeyFor { until: now.plus_millis(millis.saturating_add(waits_millis)) })
+}
+
+impl Add {
+    fn run(self) -> Result<(), Failure> {
+        let Self { author, name, dir, host, dial_out, base_port, issuer } = self;
+        let user = author.connect.session()?.user;
+        let own = user.identity.organisation.clone();
+        if *user.home() != own {
+            return Err(Failure::usage(JoinRefusal::Hosted(own)));
+        }
+        let issuer = issuer.unwrap_or_else(|| user.genesis_path.with_file_name("organisations").join(own.as_str()));
+        let ((ca, pem), node) = (read_ca(&issuer, &own)?, Identity::new(name.clone(), own.clone()));
+        let newcomer =
+            Newcomer { network: user.genesis.network.clone(), nodes: 0, organisation: own.clone(), host, base_port };
+        let mut network = Network::joining(newcomer)?;
+        network.nodes[0].name = name;
+        let address = if dial_out { String::new() } else { network.nodes[0].at(network.nodes[0].peers_port()) };
+        let mut is_written = false;
+        let enrolled = author.make(async |asked| {
+            let certificate = |pem: &str| sole_certificate(pem.as_bytes()).ok();
+            if !asked
+                .organisations()
+                .await?
+                .iter()
+                .any(|one| one.name == own && certificate(&one.ca) == certificate(&pem))
+            {
+                return Err(ClientError::Usage(format!(
+                    "{} is not the current CA of {own}; name that with --issuer",
+                    issuer.display()
+                )));
+            }
+            let is_in_the_way = |one: &&Node| {
+                one.identity() == node || (!dial_out && one.address == address && one.standing != MemberStatus::Revoked)
+            };
+            if let Some(other) = asked.nodes().await?.iter().find(is_in_the_way) {
+                return Err(ClientError::Usage(format!(
+                    "{} has this name or address; choose another name, --host or --base-port",
+                    other.identity()
+                )));
+            }
+            let public_key = lay_out_node(&network, &ca, &user.genesis, &dir)
+                .map_err(|error| ClientError::Usage(error.to_string()))?;
+            is_written = true;
+            Ok(Change::EnrolNode(EnrolNode { node, public_key, roles: [NodeRole::Peer].into(), address }))
+        });
+        // The enrolment may still be committed, so its key is not removed here.
+        if enrolled.is_err() && is_written {
+            say::note(format_args!("unless minidlt node list shows the node, remove {} and try again", dir.display()));
+        }
+        enrolled?;
+        say::note("copy your other node's settings sign_in, private and endorse to its config.yaml, if you have any");
+        Ok(writeln!(say::out(), "start it with: minidlt start {}", typed(&dir))?)
+    }
 }
 
 impl Enrol {

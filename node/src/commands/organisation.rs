@@ -2,9 +2,12 @@
 
 use std::path::PathBuf;
 
-use minidlt_client::changes::certificate;
+use minidlt_client::{ClientError, changes::certificate, files::read_text, time::now};
 use minidlt_protocol::{
-    governance::{AddOrganisation, Change, ChangeOrganisation, FirstAdmin, RemoveOrganisation},
+    governance::{
+        AddOrganisation, Change, ChangeOrganisation, FirstAdmin, Join, JoinRequest, RemoveOrganisation, SetVote,
+    },
+    limits::MAX_TRANSACTION_BYTES,
     registry::{EntryKey, Role},
     types::{Identity, Name},
 };
@@ -30,14 +33,31 @@ pub struct OrganisationCommand {
 
 #[derive(Debug, clap::Subcommand)]
 enum Action {
+    Admit(Admit),
     Add(Add),
     ChangeCa(ChangeCa),
     /// Stop trusting an organisation's former CA
     DropFormerCa(OfOne),
     /// Remove an organisation permanently, revoke all its members and freeze its balances
     Remove(OfOne),
+    /// Count an organisation in majorities
+    GrantVote(OfOne),
+    /// Leave an organisation out of majorities
+    RevokeVote(OfOne),
     #[command(flatten)]
     Entry(EntryAction),
+}
+
+/// Approve a request that `minidlt join` has written
+///
+/// Compare its fingerprint with the organisation, for example by phone. If it names a host, an admin of the host runs this.
+#[derive(Debug, clap::Args)]
+struct Admit {
+    #[command(flatten)]
+    author: Author,
+    /// The request
+    #[arg(value_name = "FILE")]
+    request: PathBuf,
 }
 
 /// Add an organisation with its first admin, who enrols its nodes and users
@@ -121,6 +141,9 @@ impl From<ConnectBesideCa> for ConnectNode {
 impl OrganisationCommand {
     pub fn run(self) -> Result<(), Failure> {
         match self.action {
+            Action::Admit(admit) => admit.run(),
+            Action::GrantVote(of) => of.set_vote(true),
+            Action::RevokeVote(of) => of.set_vote(false),
             Action::Add(add) => add.run(),
             Action::ChangeCa(change) => change.run(),
             Action::DropFormerCa(of) => of.change(|organisation, revision| {
@@ -131,6 +154,38 @@ impl OrganisationCommand {
             }),
             Action::Entry(action) => action.run(Kind::Organisation),
         }
+    }
+}
+
+impl Admit {
+    fn run(self) -> Result<(), Failure> {
+        let wrong = |what| ClientError::Content { path: self.request.clone(), what };
+        let read = serde_json::from_str(&read_text(&self.request, MAX_TRANSACTION_BYTES)?);
+        let join: Join = read.map_err(|error| wrong(format!("is not a request of minidlt join: {error}")))?;
+        join.check(now()).map_err(|refusal| wrong(refusal.to_string()))?;
+        if join.request.network != self.author.connect.session()?.user.network {
+            return Err(wrong(
+                "was made with another genesis file; send the organisation yours, for a new request".into(),
+            )
+            .into());
+        }
+        self.author.make(async |node| {
+            let (all, JoinRequest { organisation, host, moves, created, .. }) =
+                (node.organisations().await?, &join.request);
+            if let Some(host) = host.as_ref().filter(|host| all.iter().all(|one| one.name != **host)) {
+                return Err(wrong(format!("names the host {host}, which is not a member; ask for a new request")));
+            }
+            let hosting = all
+                .iter()
+                .find(|one| one.name == *organisation && one.host().is_some())
+                .and_then(|one| one.hosting.as_ref());
+            if !moves && hosting.is_some_and(|hosting| hosting.requested < *created) {
+                return Err(wrong(format!(
+                    "{organisation} is a member already; to move, it runs minidlt join with --recovery-key"
+                )));
+            }
+            Ok(Change::Join(join.into()))
+        })
     }
 }
 
@@ -160,6 +215,10 @@ impl ChangeCa {
 }
 
 impl OfOne {
+    fn set_vote(self, votes: bool) -> Result<(), Failure> {
+        self.change(|organisation, revision| Change::SetVote(SetVote { organisation, revision, votes }))
+    }
+
     fn change(self, change: impl FnOnce(Name, u64) -> Change) -> Result<(), Failure> {
         let Self { author, organisation } = self;
         author.change(EntryKey::Organisation(organisation.clone()), |revision| change(organisation, revision))

@@ -22,11 +22,14 @@ use minidlt_config::{
     user::{self, USER_FILE},
 };
 use minidlt_networks::layout::P12_PASSWORD;
-use minidlt_protocol::registry::Organisation;
+use minidlt_protocol::{
+    registry::Organisation,
+    types::{Identity, Name},
+};
 use openssl::{
     error::ErrorStack,
     pkey::PKey,
-    x509::{X509, X509Ref},
+    x509::{X509, X509Ref, X509Req},
 };
 use thiserror::Error;
 
@@ -48,6 +51,9 @@ pub struct Renew {
     /// Issue the certificate with the ca.crt and ca.key in this directory, such as network/organisations/Org01
     #[arg(long, value_name = "ORG_DIR")]
     ca: Option<PathBuf>,
+    /// Answer this user's signing request, which is given instead of DIR, and print the certificate
+    #[arg(long = "for", value_name = "NAME@ORGANISATION", requires = "ca")]
+    user: Option<Identity>,
     /// Validity period in days
     #[arg(long, value_name = "N", default_value_t = LEAF_DAYS, requires = "ca",
         value_parser = value_parser!(u16).range(1..=i64::from(LEAF_DAYS)))]
@@ -62,7 +68,7 @@ pub struct Renew {
 
 /// Why nothing was renewed.
 #[derive(Debug, Error)]
-enum RenewError {
+pub enum RenewError {
     #[error("{} cannot be read: {error}", path.display())]
     Unreadable { path: PathBuf, error: io::Error },
     #[error("{0}")]
@@ -81,6 +87,8 @@ enum RenewError {
     Credential(#[from] TlsFault),
     #[error("there is no pending certificate request: {} is missing; create one with --csr", .0.display())]
     NoRequest(PathBuf),
+    #[error("{} is not a valid signing request; the user makes one with minidlt renew DIR --csr FILE", .0.display())]
+    BadRequest(PathBuf),
     #[error(transparent)]
     Replace(#[from] ReplaceError),
     #[error("OpenSSL failed: {0}")]
@@ -108,6 +116,10 @@ struct Member {
 
 impl Renew {
     pub fn run(self) -> Result<(), Failure> {
+        // The name is the operator's, because a request could name anybody.
+        if let Some((user, ca)) = self.user.as_ref().zip(self.ca.as_ref()) {
+            return Ok(say::lines().write_all(&answer(&self.path, user, ca, self.days)?)?);
+        }
         let member = Member::of(&self.path)?;
         let certificate = match (self.ca, self.csr, self.issued) {
             (Some(ca), _, _) => member.renew(&ca, self.days)?,
@@ -127,6 +139,38 @@ impl Renew {
         }
         Ok(())
     }
+}
+
+fn answer(path: &Path, user: &Identity, ca: &Path, days: u16) -> Result<Vec<u8>, RenewError> {
+    let signed_key = |request: X509Req| request.public_key().ok().filter(|key| request.verify(key).unwrap_or(false));
+    let key =
+        X509Req::from_pem(&read(path)?).ok().and_then(signed_key).ok_or_else(|| RenewError::BadRequest(path.into()))?;
+    Ok(read_ca(ca, &user.organisation)?.0.answer(user, &key, days)?.to_pem()?)
+}
+
+/// The CA in a directory, and the text of its `ca.crt`.
+pub fn read_ca(dir: &Path, organisation: &Name) -> Result<(certificates::Authority, String), RenewError> {
+    let [certificate_path, key_path] = ["ca.crt", "ca.key"].map(|name| dir.join(name));
+    let pem = read(&certificate_path)?;
+    let key = match read_private(&key_path) {
+        Err(exposed @ Problem::Exposed { .. }) => {
+            say::warn(exposed);
+            read(&key_path)?
+        }
+        key => key.map_err(RenewError::Key)?,
+    };
+    let not_a_ca = |path: &Path, what| RenewError::NotACa { path: path.to_owned(), what };
+    let certificate = X509::from_pem(&pem);
+    let certificate = certificate.map_err(|_| not_a_ca(&certificate_path, "holds no certificate in PEM"))?;
+    let key = PKey::private_key_from_pem_callback(&key, |_| Ok(0));
+    let key = key.map_err(|_| not_a_ca(&key_path, "holds no private key in unencrypted PEM"))?;
+    if !certificate.public_key()?.public_eq(&key) {
+        return Err(not_a_ca(&key_path, "is not the key of the ca.crt beside it"));
+    }
+    Ok((
+        certificates::Authority::of(organisation.clone(), certificate, key),
+        String::from_utf8_lossy(&pem).into_owned(),
+    ))
 }
 
 impl Member {
@@ -182,27 +226,10 @@ impl Member {
 
     /// Issues a certificate, and checks it against its own CA, so that a useless one replaces nothing.
     fn issue(&self, dir: &Path, days: u16) -> Result<Credential, RenewError> {
-        let [certificate_path, key_path] = ["ca.crt", "ca.key"].map(|name| dir.join(name));
-        let pem = read(&certificate_path)?;
-        let key = match read_private(&key_path) {
-            Err(exposed @ Problem::Exposed { .. }) => {
-                say::warn(exposed);
-                read(&key_path)?
-            }
-            key => key.map_err(RenewError::Key)?,
-        };
-        let not_a_ca = |path: &Path, what| RenewError::NotACa { path: path.to_owned(), what };
-        let certificate = X509::from_pem(&pem);
-        let certificate = certificate.map_err(|_| not_a_ca(&certificate_path, "holds no certificate in PEM"))?;
-        let key = PKey::private_key_from_pem_callback(&key, |_| Ok(0));
-        let key = key.map_err(|_| not_a_ca(&key_path, "holds no private key in unencrypted PEM"))?;
-        if !certificate.public_key()?.public_eq(&key) {
-            return Err(not_a_ca(&key_path, "is not the key of the ca.crt beside it"));
-        }
         let identity = &self.files.identity;
-        let authority = certificates::Authority::of(identity.organisation.clone(), certificate, key);
+        let (authority, ca) = read_ca(dir, &identity.organisation)?;
         let issued = authority.renew(&self.old, self.is_node, days)?;
-        let ca = String::from_utf8_lossy(&pem).into_owned();
+
         let organisation = Organisation::new(identity.organisation.clone(), ca);
         let authority =
             Authority::new([&organisation]).map_err(|error| RenewError::BadCa { dir: dir.to_owned(), error })?;
@@ -231,10 +258,14 @@ impl Member {
         fs::write(to, request.to_pem()?).map_err(write_error)?;
         // This replaces the key of an earlier request, whose certificate is then refused. So it comes last.
         self.files.replace_private(&turn, &self.next_key(), key.private_key_to_pem_pkcs8()?)?;
+        let (user, own) = (&self.files.identity, &self.files.identity.organisation);
+        let issuer = match self.genesis.as_ref().map(|known| known.host_of(own)).filter(|host| *host != own) {
+            Some(host) => format!("{host}, which runs minidlt renew FILE --for {user} --ca ORG_DIR"),
+            None => own.to_string(),
+        };
         say::note(format_args!(
-            "send {} to the CA of {}; when it has issued a certificate: minidlt renew {} --issued FILE",
+            "send {} to the CA of {issuer}; when it has issued a certificate: minidlt renew {} --issued FILE",
             to.display(),
-            self.files.identity.organisation,
             typed(&self.files.directory)
         ));
         Ok(())

@@ -10,8 +10,8 @@ use minidlt_protocol::{
     types::{Height, Identity},
 };
 use minidlt_wire::{
-    Certificates, ConsensusStatus, Fork, IndexState, IndexedField, Peer, PrivateBook, RecordedEvidence, RulesStatus,
-    Status, Validity,
+    Certificates, ConsensusStatus, Fork, IndexState, IndexedField, Peer, PeerRoute, PrivateBook, RecordedEvidence,
+    RulesStatus, Status, Validity,
 };
 
 use crate::{
@@ -176,14 +176,20 @@ fn index(of: &str, height: Height, state: IndexState) -> String {
 }
 
 fn peer(peer: &Peer) -> String {
-    let Peer { identity, address, state, height, last_error, certificate, clock_ahead_ms, version } = peer;
+    let Peer { identity, address, state, height, last_error, certificate, clock_ahead_ms, version, route } = peer;
+    let address = if address.is_empty() { "(only dials out)".into() } else { format!("at {address}") };
+    let route = route.map_or("", |route| match route {
+        PeerRoute::Inbound => ", inbound",
+        PeerRoute::Direct => ", outbound",
+        PeerRoute::Proxy => ", outbound through the proxy",
+    });
     let state = word(state);
     let height = height.map_or_else(|| "unknown".into(), |height| height.to_string());
     let version = version.as_ref().map(|version| format!(", version {version}")).unwrap_or_default();
     let error = last_error.as_ref().map(|error| format!(", last error: {error}")).unwrap_or_default();
     let certificate = certificate.map(|validity| format!(", certificate until {}", when(validity))).unwrap_or_default();
     let clock = clock_ahead_ms.filter(|ahead| ahead.unsigned_abs() > TOLERATED_MILLIS).map(clock).unwrap_or_default();
-    format!("peer       {identity} at {address}: {state}, height {height}{version}{certificate}{clock}{error}")
+    format!("peer       {identity} {address}: {state}, height {height}{version}{certificate}{clock}{route}{error}")
 }
 
 fn clock(ahead_ms: i64) -> String {

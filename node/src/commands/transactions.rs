@@ -129,9 +129,9 @@ impl Transactions {
     async fn find(self) -> Result<(), Failure> {
         self.conditions.iter().filter_map(|condition| comma(condition)).for_each(say::warn);
         let session = self.connect.session()?;
-        let own = session.user.identity.organisation.clone();
+        let (own, home) = (session.user.identity.organisation.clone(), session.user.home().clone());
         let node = session.into_node().await?;
-        if let Some(other) = node.identity().map(|node| node.organisation).filter(|other| *other != own) {
+        if let Some(other) = node.identity().map(|node| node.organisation).filter(|other| *other != home) {
             say::note(format_args!("{} is a node of {other}: it finds no private records of {own}", node.url()));
         }
         let schema = match self.record_type.as_ref().filter(|_| self.format != Format::Jsonl && self.columns.is_empty())

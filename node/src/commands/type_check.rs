@@ -15,7 +15,7 @@ use minidlt_protocol::{
     keyed::{Edit, MAX_KEYED_RECORD_BYTES, demands, matching_row, references},
     limits::MAX_TRANSACTION_BYTES,
     record_type::{Fit, RecordType, Schema},
-    registry::{DefinitionError, MemberStatus, Organisation, Registry},
+    registry::{DefinitionError, Organisation, Registry},
     transaction::Content,
     types::{Name, RulesVersion},
     vote::ConsensusMode,
@@ -128,10 +128,7 @@ fn check_moves(path: &Path, of: &RecordType, name: &Name) -> Result<(), ClientEr
     let (mut registry, mut name) = (Registry::new(ConsensusMode::Bft, []), name.clone());
     for one in of.moves() {
         for name in one.from.iter().chain(&one.to).filter_map(|account| organisation_of(account)) {
-            let (ca, standing) = (String::new(), MemberStatus::Active);
-            registry
-                .organisations
-                .insert(name.clone(), Organisation { name, ca, former_ca: None, standing, revision: 0 });
+            registry.organisations.insert(name.clone(), Organisation::new(name, String::new()));
         }
         match load_book(&path.with_file_name(format!("{}.yaml", one.book))) {
             Ok(book) => {

@@ -47,7 +47,7 @@ pub async fn announce(receiver: &Receiver, session: &Session, positions: &Positi
         let (listed, node) = receiver.reporter.insist(Work::Proposals, list).await;
         changes = Some(listed.changes);
         // Only a node of the user's organisation shows private ones, so another stands in for one round at a time.
-        let is_own = |node: &NodeClient| node.identity().is_some_and(|node| node.organisation == *own);
+        let is_own = |node: &NodeClient| node.identity().is_some_and(|node| node.organisation == *session.user.home());
         let back = session.nodes.iter().position(is_own).filter(|_| !is_own(node));
         back.into_iter().for_each(|at| turn.set(at));
         let mut round =

@@ -54,6 +54,7 @@ pub enum Domain {
     RecoveryGenesis,
     Note,
     Request,
+    Join,
 }
 
 impl Domain {
@@ -70,6 +71,7 @@ impl Domain {
             Self::RecoveryGenesis => "minidlt/successor/v1",
             Self::Note => "minidlt/note/v1",
             Self::Request => "minidlt/request/v1",
+            Self::Join => "minidlt/join/v1",
         }
     }
 }

@@ -292,7 +292,11 @@ impl Genesis {
     fn check_sharing(&self) -> Result<(), GenesisError> {
         let nodes = || self.nodes.iter();
         distinct("nodes", "public_key", nodes().map(|n| (n.public_key.to_string(), n.identity().to_string())))?;
-        distinct("nodes", "address", nodes().map(|n| (n.address.clone(), n.identity().to_string())))?;
+        distinct(
+            "nodes",
+            "address",
+            nodes().filter(|n| !n.address.is_empty()).map(|n| (n.address.clone(), n.identity().to_string())),
+        )?;
         let users = || self.users.iter().map(|u| (u.public_key.to_string(), u.identity().to_string()));
         distinct("users", "public_key", users())?;
         let nodes = nodes().map(|n| (n.public_key.to_string(), n.identity().to_string()));

@@ -70,7 +70,7 @@ pub use self::{
 };
 use crate::{
     contract::{self, ContractRefused},
-    governance::{self, Change, ChangeRefused},
+    governance::{self, Change, ChangeRefused, JoinRefusal, JoinRequest},
     keyed::{self, Consent, EditRefused},
     record_type,
     registry::{Book, Check, EntryKey, Privacy, RecordType, Registry, User},
@@ -209,6 +209,9 @@ impl Transaction {
                 self.permit_kept(registry)?;
                 self.effect.edits().map_or(Ok(()), |edits| revise::permit(edits, registry))?;
             }
+            Effect::Change(change) if registry.rules < JoinRequest::SINCE && change.is_of_joining() => {
+                return Err(ChangeRefused::from(JoinRefusal::Rules(registry.rules)).into());
+            }
             Effect::Change(change) if registry.rules < Book::SINCE && change.uses_books() => {
                 return Err(EditRefused::Books(registry.rules).into());
             }
@@ -267,13 +270,20 @@ impl Transaction {
     /// organisation could not enrol another node, or resume the one that it suspended. The same holds for a user
     /// without gateways as long as its organisation has never had a node, for changes that may repair a gateway, and
     /// for withdrawals, which cannot wait for one.
+    ///
+    /// From version 4 of the rules on, a gateway of the user's own organisation stands for all its nodes, and a hosted
+    /// member may use all nodes of its host.
     fn check_gateway(&self, user: &User, gateway: &Identity, registry: &Registry) -> Result<(), Refusal> {
         let usable: Vec<_> = user.gateways.iter().filter(|one| registry.active_node(one).is_some()).collect();
         let is_first = || !registry.nodes.keys().any(|node| node.organisation == user.organisation);
         let has_none_left = usable.is_empty() && (!user.gateways.is_empty() || is_first());
         let any_will_do =
             has_none_left || self.effect.may_mend_a_gateway() || matches!(self.effect, Effect::Withdraw(_));
-        if registry.active_node(gateway).is_some() && (any_will_do || usable.contains(&gateway)) {
+        let host = registry.host_of(&user.organisation);
+        let is_at_home = registry.rules >= JoinRequest::SINCE
+            && gateway.organisation == *host
+            && (*host != user.organisation || user.gateways.iter().any(|named| named.organisation == *host));
+        if registry.active_node(gateway).is_some() && (any_will_do || is_at_home || usable.contains(&gateway)) {
             return Ok(());
         }
         let allowed = usable.into_iter().map(Identity::to_string).collect::<Vec<_>>().join(", ");
@@ -292,6 +302,9 @@ impl Transaction {
         }
         match registry.active_node(&self.author) {
             None => Err(Refusal::UnknownAuthor(self.author.clone())),
+            Some(node) if matches!(&self.effect, Effect::Change(change) if change.promotes(node)) => {
+                Ok(node.public_key)
+            }
             Some(_) if !self.effect.is_for_nodes() => Err(Refusal::NodeAuthor(self.author.clone())),
             Some(node) => Ok(node.public_key),
         }

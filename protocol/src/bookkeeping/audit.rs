@@ -44,7 +44,7 @@ type Audits<'a> = BTreeMap<&'a Name, BookAudit>;
 impl<'a> Bookkeeping<'a> {
     /// Whether it has one of this organisation's extracts, or one of a book that this has whole.
     pub fn concerns(&self, decision: &Decision) -> Result<bool, StateError> {
-        let is_own = decision.extracts.iter().any(|extract| extract.organisation == *self.own);
+        let is_own = decision.extracts.iter().any(|extract| self.tenants().contains(&extract.organisation));
         Ok(is_own || self.audits(decision)?.values().any(|audit| !audit.is_partial))
     }
 
@@ -71,7 +71,7 @@ impl<'a> Bookkeeping<'a> {
         for (roots, (record, _)) in decision.extracts.iter().zip(decision.records(entry.transaction, keeper)) {
             let ExtractRoots { book, organisation, root, balances, .. } = roots;
             let is_whole = audits.get(book).is_some_and(|audit| !audit.is_partial);
-            if !is_whole && organisation != self.own {
+            if !is_whole && !self.tenants().contains(organisation) {
                 continue;
             }
             let (id, key) = (ContentId { record, root: *root }, (book, organisation));
@@ -113,7 +113,7 @@ impl<'a> Bookkeeping<'a> {
             }
             update.writes.insert(audit_key(book), Some(codec::encode(audit)));
         }
-        let position = Position { decisions: number, last: Some(*entry) };
+        let position = Position { decisions: number, last: Some(*entry), arrivals: self.tenants().arrivals() };
         update.writes.insert(position_key(keeper), Some(codec::encode(&position)));
         Ok(Some(update))
     }

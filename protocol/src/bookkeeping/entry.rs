@@ -62,7 +62,7 @@ impl<'a> Bookkeeping<'a> {
         let mut entries = Vec::new();
         for (index, record @ (id, private)) in transaction.private_ids().enumerate() {
             let is_whole = self.books_of(private).into_iter().any(&is_whole);
-            if is_whole || private.holders.contains(self.own) {
+            if is_whole || self.tenants().contains_any(&private.holders) {
                 match self.entry(index, record, (&transaction.author.organisation, is_whole)) {
                     Err(Obstacle::Purged) => drop(purged.insert(id.to_string(), private)),
                     entry => entries.push(entry?),
@@ -100,7 +100,7 @@ impl<'a> Bookkeeping<'a> {
         let replaced = keyed.replaces().map(|revision| table.get(&scope, keyed.tag(), revision)).transpose()?;
         let replaced: Option<TagEntry> = replaced.map(|found| found.ok_or(Obstacle::Invalid)).transpose()?;
         // A joining holder lacks the old content, which moves none of its accounts.
-        let before = replaced.as_ref().filter(|_| is_whole || !private.joining.contains(self.own));
+        let before = replaced.as_ref().filter(|_| is_whole || self.tenants().contains_any(&private.holders_before()));
         let before = before.map(|entry| read(&entry.content())).transpose()?.map(|content| content.record);
         let (secret, owner) = (content.secret(), replaced.map(|entry| entry.owner));
         let content = Some(content.record).filter(|_| !matches!(keyed, PrivateEdit::Cancel { .. }));

@@ -7,7 +7,7 @@ use crate::{
     books::{BalanceId, latest, organisation_of},
     decision::{DecisionEntry, balances_key},
     private::{ContentId, PrivateContent},
-    registry::Registry,
+    registry::{Registry, Tenants},
     state::{StateError, StateReader},
     types::{Hash, Height, Name},
 };
@@ -45,6 +45,9 @@ pub struct Position {
     pub decisions: u64,
     /// The last one, by which a restored ledger with other blocks is noticed.
     pub last: Option<DecisionEntry>,
+    /// [`Tenants::arrivals`] at that time.
+    #[serde(default)]
+    pub arrivals: u64,
 }
 
 /// What a node has found in one book.
@@ -108,7 +111,21 @@ impl Bookkeeping<'_> {
         Ok(if is_whole { BookView::Whole } else { BookView::Accounts(self.own.clone()) })
     }
 
-    /// Whether it keeps or reads one of this keeper's books, or has held a record that moves one.
+    /// What the users of an organisation see at this node. A hosted one sees only its own accounts.
+    pub fn view_for(&self, organisation: &Name, book: &Name) -> Result<BookView, StateError> {
+        if organisation == self.own { self.view(book) } else { Ok(BookView::Accounts(organisation.clone())) }
+    }
+
+    /// Whether a member has moved here since the node began to follow this keeper. Its earlier movements are missing then.
+    pub fn is_outdated(&self, position: &Position) -> bool {
+        position.decisions > 0 && position.arrivals != self.tenants().arrivals()
+    }
+
+    pub(super) fn tenants(&self) -> Tenants<'_> {
+        self.registry.tenants(self.own)
+    }
+
+    /// Whether it is a host, keeps or reads one of this keeper's books, or has held a record that moves one.
     pub fn follows(&self, keeper: &Name) -> Result<bool, StateError> {
         for (name, _) in self.registry.books.iter().filter(|(_, book)| book.keeper.as_ref() == Some(keeper)) {
             let root = || latest::<Hash>(self.ledger, balances_key(name, self.own).as_bytes());
@@ -116,7 +133,7 @@ impl Bookkeeping<'_> {
                 return Ok(true);
             }
         }
-        Ok(false)
+        Ok(self.tenants().hosted().next().is_some())
     }
 
     pub(super) fn keeps(&self, book: &Name) -> bool {

@@ -9,7 +9,10 @@ use std::{
 use serde::{Deserialize, Serialize};
 
 use super::{CORRECTION_DAYS, ENDED_DAYS, NotKept, NoteRefused, Outcome, Proposal, ProposalDigest, quotas::QuotaUsage};
-use crate::types::{Hash, Identity, Name, Timestamp};
+use crate::{
+    registry::Tenants,
+    types::{Hash, Identity, Timestamp},
+};
 
 /// What release 0.2.0 kept of a proposal that was withdrawn, until it expired. So no node that has not heard of it brings
 /// it back.
@@ -105,8 +108,8 @@ impl Proposals {
     }
 
     /// Which proposals of a node of this organisation may bring something new.
-    pub fn lacking(&self, organisation: &Name, theirs: &[ProposalDigest]) -> Vec<Hash> {
-        let is_new = |one: &&ProposalDigest| match self.get(&one.id).map(|own| own.digest_for(organisation).endorsers) {
+    pub fn lacking<'a>(&self, tenants: impl Into<Tenants<'a>> + Copy, theirs: &[ProposalDigest]) -> Vec<Hash> {
+        let is_new = |one: &&ProposalDigest| match self.get(&one.id).map(|own| own.digest_for(tenants).endorsers) {
             _ if one.endorsers.is_none() || self.withdrawals.contains_key(&one.id) => false,
             None => true,
             Some(own) => own.is_some() && own != one.endorsers,
@@ -115,9 +118,10 @@ impl Proposals {
     }
 
     /// What a node of this organisation says was withdrawn, and may say so.
-    pub fn withdrawn_by(&self, organisation: &Name, theirs: &[ProposalDigest]) -> Vec<Hash> {
+    pub fn withdrawn_by<'a>(&self, tenants: impl Into<Tenants<'a>> + Copy, theirs: &[ProposalDigest]) -> Vec<Hash> {
         let named = theirs.iter().filter(|one| one.endorsers.is_none()).filter_map(|one| self.get(&one.id));
-        let own = named.filter(|one| one.transaction().author.organisation == *organisation && one.can_be_withdrawn());
+        let own = named
+            .filter(|one| tenants.into().contains(&one.transaction().author.organisation) && one.can_be_withdrawn());
         own.map(|one| one.id()).collect()
     }
 

@@ -14,7 +14,7 @@ use crate::{
     endorsement::{is_meetable_without, lacks_only_peers},
     merkle,
     private::{PrivateRecord, PrivateRefused},
-    registry::{MemberStatus, Registry, SignerRole},
+    registry::{MemberStatus, Registry, SignerRole, Tenants},
     state::{ExecutionResult, StateError, StateReader},
     transaction::{Endorsement, Refusal, Transaction, TransactionBytes, open},
     types::{Hash, Height, Identity, Name, Timestamp},
@@ -228,8 +228,11 @@ impl Proposal {
             NoteKind::Decline if !is_among(by, &self.asked, registry) || self.declined_by().any(|one| one == by) => {
                 return Err(NoteRefused::NotAsked(by.clone()));
             }
-            NoteKind::Remark if let Some(other) = [organisation, own].into_iter().find(|it| !self.is_party(it)) => {
-                return Err(NoteRefused::NoParty(other.clone()));
+            NoteKind::Remark
+                if let Some(other) =
+                    [organisation.into(), registry.tenants(own)].into_iter().find(|it| !self.is_party(*it)) =>
+            {
+                return Err(NoteRefused::NoParty(other.host.clone()));
             }
             NoteKind::Replace if *by != transaction.author => {
                 return Err(NoteRefused::NotAuthor(transaction.author.clone()));
@@ -269,10 +272,12 @@ impl Proposal {
     /// Whether it waits, and the word of this organisation's node that it was declined is to be believed. Its notes may hold
     /// no more, since keys and roles change. The author's organisation, and one that must sign, could stop it anyway.
     pub fn can_be_stopped_by(&self, organisation: &Name, registry: &Registry) -> bool {
-        let people: Vec<&Identity> = registry.users.keys().filter(|user| user.organisation == *organisation).collect();
+        let tenants = registry.tenants(organisation);
+        let people: Vec<&Identity> =
+            registry.users.keys().filter(|user| tenants.contains(&user.organisation)).collect();
         self.waiting().is_some_and(|transaction| {
-            let is_asked = self.missing().iter().any(|(asked, _)| asked == organisation);
-            transaction.author.organisation == *organisation
+            let is_asked = self.missing().iter().any(|(asked, _)| tenants.contains(asked));
+            tenants.contains(&transaction.author.organisation)
                 || (is_asked && !is_meetable_without(transaction, &people, registry))
         })
     }
@@ -428,30 +433,30 @@ impl Proposal {
     }
 
     /// Whether nodes of this organisation may know of it.
-    pub fn is_for(&self, organisation: &Name) -> bool {
-        self.holders().is_none_or(|holders| holders.contains(organisation))
+    pub fn is_for<'a>(&self, tenants: impl Into<Tenants<'a>>) -> bool {
+        self.holders().is_none_or(|holders| tenants.into().contains_any(holders))
     }
 
-    fn is_party(&self, organisation: &Name) -> bool {
+    fn is_party(&self, tenants: Tenants<'_>) -> bool {
         match self.holders() {
-            Some(holders) => holders.contains(organisation),
+            Some(holders) => tenants.contains_any(holders),
             None => {
-                self.transaction().author.organisation == *organisation
-                    || self.asked.iter().any(|(asked, _)| asked == organisation)
+                tenants.contains(&self.transaction().author.organisation)
+                    || self.asked.iter().any(|(asked, _)| tenants.contains(asked))
             }
         }
     }
 
     /// The notes that this organisation may have.
-    pub fn notes_for(&self, organisation: &Name) -> impl Iterator<Item = &SignedNote> {
-        let is_party = self.is_party(organisation);
+    pub fn notes_for<'a>(&self, tenants: impl Into<Tenants<'a>>) -> impl Iterator<Item = &SignedNote> {
+        let is_party = self.is_party(tenants.into());
         self.notes.iter().filter(move |one| is_party || one.note.kind != NoteKind::Remark)
     }
 
     /// What a node of this organisation compares with its own.
-    pub fn digest_for(&self, organisation: &Name) -> ProposalDigest {
+    pub fn digest_for<'a>(&self, tenants: impl Into<Tenants<'a>>) -> ProposalDigest {
         let endorsers = self.ending().is_none().then(|| self.endorsers().collect::<Vec<_>>());
-        let notes: Vec<_> = self.notes_for(organisation).map(|one| &one.note).collect();
+        let notes: Vec<_> = self.notes_for(tenants).map(|one| &one.note).collect();
         let encoded = match endorsers {
             // As release 0.2.0 has it.
             Some(endorsers) if notes.is_empty() => codec::encode(&endorsers),
@@ -462,9 +467,9 @@ impl Proposal {
     }
 
     /// Whether nodes of this organisation are told of it. What the ledger has ended, each node finds out by itself.
-    pub fn is_told_to(&self, organisation: &Name) -> bool {
+    pub fn is_told_to<'a>(&self, tenants: impl Into<Tenants<'a>> + Copy) -> bool {
         let is_open = matches!(self.outcome(), None | Some(Outcome::Withdrawn));
-        self.is_for(organisation) && (is_open || self.notes_for(organisation).next().is_some())
+        self.is_for(tenants) && (is_open || self.notes_for(tenants).next().is_some())
     }
 
     /// Whether anybody would see a difference.

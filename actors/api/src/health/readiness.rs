@@ -136,7 +136,8 @@ impl Readiness {
         self.members.exclusion(me).or_else(|| {
             let peer = &peers.iter().find(|peer| peer.turned_away)?.identity;
             Some(format!(
-                "{peer} closes each connection with this node: its log says why. If this node is suspended, ask \
+                "{peer} closes each connection with this node: its log says why. A newcomer must wait to be admitted. \
+                 If this node is suspended, ask \
                  another node: minidlt node show {me} --node URL"
             ))
         })

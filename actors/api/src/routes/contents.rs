@@ -73,7 +73,7 @@ pub fn read(
             return Ok(None);
         }
     };
-    let (own, mut before) = (&state.api.me.organisation, None);
+    let (own, mut before) = (access.view().organisation, None);
     if with_before
         && let Some(PrivateEdit::Amend { replaces, .. }) = private.keyed
         && let Some((scope, replaced)) = entry(state, private, replaces)?

@@ -35,7 +35,7 @@ pub async fn put(
     if *own != user && !is_admin {
         return Err(Problem::forbidden(format!("only {user} and admins of {organisation} can set this name")));
     }
-    if state.api.me.organisation != *organisation {
+    if !state.api.serves(organisation) {
         return Err(Problem::forbidden(format!("only a node of {organisation} can set this name for all: ask that")));
     }
     let new: NewDisplayName = body::json(&state, own, &request, payload).await?;

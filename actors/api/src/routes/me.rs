@@ -24,7 +24,8 @@ pub async fn get(state: web::Data<State>, By(caller): By) -> HttpResponse {
         Proof::Ticket(_) => None,
     };
     let (identity, roles) = (caller.identity.clone(), caller.roles.clone());
-    HttpResponse::Ok().json(minidlt_wire::Caller { identity, roles, user, certificate })
+    let host = Some(registry.host_of(&identity.organisation).clone()).filter(|host| *host != identity.organisation);
+    HttpResponse::Ok().json(minidlt_wire::Caller { host, identity, roles, user, certificate })
 }
 
 /// The genesis, as in the file that all members have. JSON is YAML, too.

@@ -58,7 +58,7 @@ pub async fn secret(
     let message = blocking(move || {
         let (_turn, found) = (turn, node.api.ledger.private_record(&id)?);
         let record = found.map(|found| found.record).filter(PrivateRecord::is_secret);
-        let record = record.filter(|record| record.holders.contains(&node.api.me.organisation));
+        let record = record.filter(|record| record.holders.contains(access.view().organisation));
         let record =
             record.ok_or_else(|| Problem::not_found(format!("transaction {id} has no secret of this node")))?;
         let content = node.api.vault.get(&ContentId { record: id, root: record.root })?;
@@ -91,11 +91,11 @@ pub async fn read<T: Send + 'static>(
         };
         match access.view().content(&id, &found.record)? {
             Visibility::Content(content) => make(&access, found, *content).map(Ok),
-            Visibility::NotHere | Visibility::Nothing => Ok(Err(found.record)),
+            Visibility::NotHere | Visibility::Nothing => Ok(Err((access, found.record))),
         }
     });
     match made.await? {
         Ok(made) => Ok(made),
-        Err(record) => Err(state.private.why_absent(id, record).await?.into()),
+        Err((access, record)) => Err(access.why_absent(id, record).await?.into()),
     }
 }

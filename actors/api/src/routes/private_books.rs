@@ -38,8 +38,8 @@ impl BookAccess {
         };
         let records = state.private.access(caller)?;
         caught_up(state, &keeper).await?;
-        let (node, book) = (state.clone(), book.clone());
-        let view = blocking(move || read(&node, |books| books.view(&book))).await?;
+        let (node, book, own) = (state.clone(), book.clone(), caller.organisation.clone());
+        let view = blocking(move || read(&node, |books| books.view_for(&own, &book))).await?;
         Ok(Some(Self { keeper, view, records }))
     }
 
@@ -64,7 +64,8 @@ fn read<T>(state: &State, read: impl FnOnce(&Bookkeeping<'_>) -> Result<T, State
 
 /// How many of a keeper's first decisions the node has yet to follow.
 fn behind(books: &Bookkeeping<'_>, keeper: &Name, decisions: u64) -> Result<u64, StateError> {
-    Ok(if books.follows(keeper)? { decisions.saturating_sub(books.position(keeper)?.decisions) } else { 0 })
+    let position = Some(books.position(keeper)?).filter(|position| !books.is_outdated(position)).unwrap_or_default();
+    Ok(if books.follows(keeper)? { decisions.saturating_sub(position.decisions) } else { 0 })
 }
 
 /// Waits until the node has followed all decisions of a keeper that are committed by now.
@@ -91,17 +92,23 @@ pub async fn caught_up(state: &web::Data<State>, keeper: &Name) -> Result<(), Pr
 }
 
 /// What an account has, if this node knows. For previews.
-pub fn balances(state: &State, moment: Moment) -> impl Fn(&BalanceId) -> Result<Option<Balance>, StateError> {
+pub fn balances(
+    state: &State,
+    own: &Name,
+    moment: Moment,
+) -> impl Fn(&BalanceId) -> Result<Option<Balance>, StateError> {
     let views = RefCell::new(BTreeMap::new());
     move |id| {
         let mut views = views.borrow_mut();
-        let view = views.entry(id.book.clone()).or_insert_with(|| read(state, |books| books.view(&id.book)).ok());
+        let view =
+            views.entry(id.book.clone()).or_insert_with(|| read(state, |books| books.view_for(own, &id.book)).ok());
         let table = BookTable::at(&state.api.vault.books, moment);
         Ok(view.as_ref().filter(|view| view.has(id)).and_then(|_| table.balance(id).ok()))
     }
 }
 
-pub fn statuses(state: &State, peers: &[Peer]) -> Result<Vec<PrivateBook>, Problem> {
+pub fn statuses(state: &State, caller: &Name, peers: &[Peer]) -> Result<Vec<PrivateBook>, Problem> {
+    let own = if state.api.serves(caller) { caller } else { &state.api.me.organisation };
     let registry = state.api.members.registry();
     let private = registry.books.iter().filter_map(|(name, book)| Some((name.clone(), book.keeper.clone()?)));
     let status = |(name, keeper): (Name, Name)| {
@@ -109,7 +116,7 @@ pub fn statuses(state: &State, peers: &[Peer]) -> Result<Vec<PrivateBook>, Probl
         let found = read(state, |books| {
             // Read first, so that the rest is at least as recent.
             let behind = behind(books, &keeper, decisions)?;
-            Ok((behind, books.view(&name)? == BookView::Whole, books.audit(&name)?))
+            Ok((behind, books.view_for(own, &name)? == BookView::Whole, books.audit(&name)?))
         });
         let (behind, whole, BookAudit { checked, from_extracts, difference, .. }) =
             found.unwrap_or((decisions, false, BookAudit::default()));

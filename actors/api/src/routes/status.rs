@@ -23,9 +23,12 @@ use minidlt_wire::{
 };
 
 use super::private_books;
-use crate::{State, blocking, server::problem::Problem};
+use crate::{
+    State, blocking,
+    server::{auth::By, problem::Problem},
+};
 
-pub async fn get(state: web::Data<State>) -> Result<HttpResponse, Problem> {
+pub async fn get(state: web::Data<State>, By(caller): By) -> Result<HttpResponse, Problem> {
     let api = &state.api;
     let (consensus, peers, mempool, sync) = tokio::try_join!(
         state.ask("consensus", &api.consensus, GetConsensusStatus),
@@ -34,8 +37,10 @@ pub async fn get(state: web::Data<State>) -> Result<HttpResponse, Problem> {
         state.ask("sync", &api.sync, GetSyncStatus),
     )?;
     let asked = state.clone();
-    let (evidence, books, peers) =
-        blocking(move || Ok((evidence(&asked)?, private_books::statuses(&asked, &peers)?, peers))).await?;
+    let (evidence, books, peers) = blocking(move || {
+        Ok((evidence(&asked)?, private_books::statuses(&asked, &caller.identity.organisation, &peers)?, peers))
+    })
+    .await?;
     let head = api.ledger.head();
     let certificates = api.tls.certificates();
     Ok(HttpResponse::Ok().json(Status {
@@ -90,6 +95,7 @@ fn peer(peer: network::Peer, members: &Members) -> Peer {
         state: peer.state,
         height: peer.height,
         last_error: peer.last_error,
+        route: peer.route,
         certificate: peer.certificate.map(validity),
     }
 }

@@ -45,14 +45,14 @@ pub struct Client {
 impl Client {
     /// The roles that the member has now. A certificate that was stolen is worth nothing when its CA was replaced, so it
     /// is checked again when other CAs are trusted. It may have expired since: a connection outlasts that.
-    fn roles(&self, Api { tls, members, .. }: &Api) -> Result<BTreeSet<Role>, CallerRefusal> {
+    fn roles(&self, Api { tls, members, me, .. }: &Api) -> Result<BTreeSet<Role>, CallerRefusal> {
         let trusted = tls.now().authority.clone();
         let mut checked_by = self.checked_by.lock().unwrap_or_else(PoisonError::into_inner);
         if !Arc::ptr_eq(&checked_by, &trusted) {
             trusted.check_undated(&self.certificate, Purpose::Client)?;
             *checked_by = trusted;
         }
-        roles(&self.identity, &members.registry())
+        roles(&self.identity, &me.organisation, &members.registry())
     }
 
     /// Until when its certificate is good.
@@ -83,10 +83,10 @@ pub fn on_connect(state: &State, connection: &dyn Any, data: &mut Extensions) {
 }
 
 /// The member that the certificate names, if it is an active user or node.
-fn identify(Api { tls, members, .. }: &Api, ssl: &SslRef) -> Result<Client, CallerRefusal> {
+fn identify(Api { tls, members, me, .. }: &Api, ssl: &SslRef) -> Result<Client, CallerRefusal> {
     let authority = tls.now().authority.clone();
     let identity = authority.identify(ssl)?;
-    roles(&identity, &members.registry())?;
+    roles(&identity, &me.organisation, &members.registry())?;
     let certificate = ssl.peer_certificate().ok_or(TlsRefusal::NoCertificate)?;
     Ok(Client { identity, certificate, checked_by: Mutex::new(authority) })
 }
@@ -169,7 +169,11 @@ impl Caller {
                 {
                     return None;
                 }
-                Some(if roles(&self.identity, &registry).is_ok() { "not signed in any more" } else { INACTIVE })
+                Some(if roles(&self.identity, &state.api.me.organisation, &registry).is_ok() {
+                    "not signed in any more"
+                } else {
+                    INACTIVE
+                })
             }
         }
     }
@@ -178,7 +182,7 @@ impl Caller {
     /// whoever captures a session or the provider only reads.
     pub fn confirms(&self, state: &State, request: &HttpRequest) -> Result<(), Problem> {
         let (Proof::Ticket(_), Some(sign_in)) = (&self.proof, &state.sign_in) else { return Ok(()) };
-        let key = sign_in.key_of(&self.identity.name, &state.api.members.registry());
+        let key = sign_in.key_of(&sign_in.name_of(&self.identity), &state.api.members.registry());
         sign_in.confirm(request, &state.network, &self.identity, &key.ok_or_else(|| Problem::internal("no such user"))?)
     }
 
@@ -196,7 +200,9 @@ impl Caller {
             return Err(Problem::forbidden("administering a node needs a certificate; use the address of its API"));
         }
         let own = &node.me.organisation;
-        if node.administrators == Administrators::All || self.identity.organisation == *own {
+        // Whom one host has admitted must not stop the nodes of all.
+        let votes = || node.members.registry().voters().any(|one| *one == self.identity.organisation);
+        if (node.administrators == Administrators::All && votes()) || self.identity.organisation == *own {
             return Ok(());
         }
         Err(Problem::forbidden(format!("{} is not an administrator of {own}, which runs this node", self.identity)))

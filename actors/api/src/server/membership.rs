@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use minidlt_protocol::{
     registry::{MemberStatus, Registry, Role},
-    types::Identity,
+    types::{Identity, Name},
 };
 use minidlt_services::tls::TlsRefusal;
 use thiserror::Error;
@@ -27,12 +27,15 @@ impl CallerRefusal {
     }
 }
 
-/// The roles of an active member.
-pub fn roles(identity: &Identity, registry: &Registry) -> Result<BTreeSet<Role>, CallerRefusal> {
+/// The roles of a member who may use a node of `host`.
+pub fn roles(identity: &Identity, host: &Name, registry: &Registry) -> Result<BTreeSet<Role>, CallerRefusal> {
+    if let Some(user) = registry.reader_at(identity, host) {
+        return Ok(user.roles.clone());
+    }
     let user = registry.users.get(identity);
     let standing = user.map(|user| user.standing).or_else(|| Some(registry.nodes.get(identity)?.standing));
     match standing {
-        Some(MemberStatus::Active) => Ok(user.map(|user| user.roles.clone()).unwrap_or_default()),
+        Some(MemberStatus::Active) => Ok(BTreeSet::new()),
         Some(MemberStatus::Suspended) => Err(CallerRefusal::Suspended(identity.clone())),
         Some(MemberStatus::Revoked) => Err(CallerRefusal::Revoked(identity.clone())),
         None => Err(TlsRefusal::NotAMember(identity.clone()).into()),

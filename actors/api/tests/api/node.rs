@@ -204,6 +204,7 @@ impl Handler<GetPeers> for Fake {
     fn handle(&mut self, _: GetPeers, _: &mut Context<Self>) -> Self::Result {
         let connected = if self.turned_away { PeerState::Disconnected } else { PeerState::Connected };
         let peer = |name: &str, state| Peer {
+            route: None,
             identity: identity(name),
             address: "localhost:3412".into(),
             state,

@@ -6,11 +6,11 @@ use minidlt_config::tls::Validity;
 use minidlt_protocol::{
     display_names::NameMessage,
     endorsement::EndorsementContent,
-    message::{CheckedConsensus, PoolContent, PrivateMessage, Recipient, SyncContent},
+    message::{CheckedConsensus, LoginMessage, PoolContent, PrivateMessage, Recipient, SyncContent},
     proposals::ProposalMessage,
     types::{Height, Identity},
 };
-pub use minidlt_wire::PeerState;
+pub use minidlt_wire::{PeerRoute, PeerState};
 
 pub use super::class::Class;
 use super::{signer::SignFrame, verifier::Open};
@@ -30,6 +30,7 @@ pub struct Routes {
     pub private: actix::Recipient<FromPeer<PrivateMessage>>,
     pub proposals: actix::Recipient<FromPeer<ProposalMessage>>,
     pub display_names: actix::Recipient<FromPeer<NameMessage>>,
+    pub logins: actix::Recipient<FromPeer<LoginMessage>>,
     /// The actors that are told when a peer connects or disconnects.
     pub changed: Vec<actix::Recipient<PeerChanged>>,
 }
@@ -64,6 +65,7 @@ pub struct Peer {
     pub identity: Identity,
     pub address: String,
     pub state: PeerState,
+    pub route: Option<PeerRoute>,
     /// The height that it told last, if any.
     pub height: Option<Height>,
     /// How the last connection or attempt ended. `None` while it is connected.

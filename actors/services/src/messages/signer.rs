@@ -7,11 +7,10 @@ use bytes::Bytes;
 use minidlt_protocol::{
     block::SharedTransaction,
     crypto::{PublicKey, Signature},
-    decision::Decision,
     display_names::{Naming, SignedNaming},
     evidence::Evidence,
     message::{Content, Recipient, UnsignedMessage},
-    transaction::SignedTransaction,
+    transaction::{Operation, SignedTransaction},
     types::{Hash, Height, Timestamp},
     vote::{Proposal, Vote},
 };
@@ -58,11 +57,11 @@ pub struct SignEvidence {
     pub expires: Timestamp,
 }
 
-/// The same with the decision of a keeper.
+/// The same with another operation that nodes may author: the decision of a keeper, or its own promotion.
 #[derive(Debug, Clone, Message)]
 #[rtype(result = "SignedTransaction")]
-pub struct SignDecision {
-    pub decision: Decision,
+pub struct SignOperation {
+    pub operation: Operation,
     pub created: Timestamp,
     pub expires: Timestamp,
 }

@@ -7,7 +7,7 @@ use minidlt_protocol::{
     block::SharedTransaction,
     display_names::NameMessage,
     endorsement::EndorsementContent,
-    message::{CheckedConsensus, MessageError, PoolContent, PrivateMessage, SyncContent},
+    message::{CheckedConsensus, LoginMessage, MessageError, PoolContent, PrivateMessage, SyncContent},
     proposals::ProposalMessage,
     transaction::{Refusal, TransactionBytes},
     types::{Identity, Timestamp},
@@ -31,6 +31,7 @@ pub enum CheckedContent {
     Proposals(ProposalMessage),
     Text(String),
     DisplayNames(NameMessage),
+    Logins(LoginMessage),
 }
 
 /// Verifies a frame from the node at the other end of a connection.

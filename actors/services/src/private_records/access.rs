@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 use log::kv::Value;
 use minidlt_config::Readers;
 use minidlt_protocol::{
-    private::{ContentId, PrivateRecord},
+    private::PrivateRecord,
     types::{Hash, Height, Identity, Name, Timestamp},
     view::TransactionView,
 };
@@ -19,7 +19,7 @@ use crate::{ServiceError, audit, blocking};
 /// How long an answer waits until the last blocks are searched. The search follows a new block within milliseconds.
 const SEARCH_WAIT: Duration = Duration::from_millis(200);
 
-/// The right to see the private records that this node's organisation holds.
+/// The right to see the private records that the caller's organisation has at this node.
 pub struct Access {
     records: Arc<PrivateRecords>,
     who: Identity,
@@ -65,13 +65,15 @@ impl Absence {
 impl PrivateRecords {
     /// The right of a member to see private records, if it has it now.
     pub fn access(self: &Arc<Self>, who: &Identity) -> Result<Access, AccessRefusal> {
-        if who.organisation != self.me.organisation {
+        let registry = self.members.registry();
+        if !registry.tenants(&self.me.organisation).contains(&who.organisation) {
             return Err(AccessRefusal::OtherOrganisation(self.me.organisation.clone()));
         }
-        let registry = self.members.registry();
-        let user = registry.active_user(who);
+        let user = registry.reader_at(who, &self.me.organisation);
         let may_read = match &self.reading.readers {
             Readers::Everybody => user.is_some() || registry.active_node(who).is_some(),
+            // The setting names the host's roles, which mean nothing at the members that it hosts.
+            Readers::With(_) if who.organisation != self.me.organisation => user.is_some(),
             Readers::With(roles) => user.is_some_and(|user| !user.roles.is_disjoint(roles)),
         };
         if !may_read {
@@ -79,39 +81,38 @@ impl PrivateRecords {
         }
         Ok(Access { records: self.clone(), who: who.clone(), now: self.members.ledger_clock().now })
     }
+}
 
+impl Access {
     /// Tells why the content of a committed record is not shown.
-    pub async fn why_absent(self: &Arc<Self>, id: Hash, record: PrivateRecord) -> Result<Absence, ServiceError> {
-        let (records, head, mut searched) = (self.clone(), self.ledger.head().height, self.vault.searched());
+    pub async fn why_absent(self, id: Hash, record: PrivateRecord) -> Result<Absence, ServiceError> {
+        let (head, mut searched) = (self.records.ledger.head().height, self.records.vault.searched());
         let has_reached = |height: &Height| *height >= head;
         // Known before the vault's rows are read, because those are written first.
-        let is_searched = record.recipients().any(|name| *name == self.me.organisation)
+        let is_searched = record.recipients().any(|name| *name == self.who.organisation)
             || timeout(SEARCH_WAIT, searched.wait_for(has_reached)).await.is_ok_and(|reached| reached.is_ok());
-        Ok(blocking::run(move || records.absence(id, record, is_searched)).await??)
+        Ok(blocking::run(move || self.absence(id, record, is_searched)).await??)
     }
 
     fn absence(&self, id: Hash, record: PrivateRecord, is_searched: bool) -> Result<Absence, VaultError> {
-        let (vault, own) = (&self.vault, self.me.organisation.clone());
+        let (vault, own) = (&self.records.vault, self.who.organisation.clone());
         if record.is_secret() {
             return Ok(Absence::Secret(id));
         }
-        let is_over = record.until.is_some_and(|until| until < self.members.ledger_clock().now);
+        let is_over = record.until.is_some_and(|until| until < self.records.members.ledger_clock().now);
         if is_over || vault.is_purged(&id)? {
             return Ok(Absence::Destroyed(id));
         }
-        let content = ContentId { record: id, root: record.root };
-        if !(record.recipients().any(|name| *name == own) || vault.is_lacking(&content)? || vault.is_held(&content)?) {
+        if !self.view().receives(&id, &record)? {
             return Ok(if is_searched { Absence::NotHeld { id, own } } else { Absence::NotSearched });
         }
         let others = [record.holders, vault.shared_with(&id)?, vault.claimed_by(&id)?].concat();
         let others = others.iter().filter(|one| **one != own).map(Name::as_str).collect::<Vec<_>>().join(", ");
         Ok(if others.is_empty() { Absence::Lost { id, own } } else { Absence::OnItsWay { id, own, others } })
     }
-}
 
-impl Access {
     pub fn view(&self) -> MemberView<'_> {
-        MemberView { vault: &self.records.vault, now: self.now }
+        MemberView { vault: &self.records.vault, organisation: &self.who.organisation, now: self.now }
     }
 
     /// Adds the contents of private records to what is shown of a block, as long as they have no more than `room` bytes.

@@ -8,7 +8,7 @@ use minidlt_protocol::{
     registry::Registry,
     tagged::TagTable,
     transaction::{Effect, Operation, Refusal, Transaction, open},
-    types::{Hash, Identity},
+    types::{Hash, Identity, Name},
 };
 use minidlt_storage::{
     fatal,
@@ -84,7 +84,10 @@ impl PrivateRecords {
             }
         }
         let kept = admissions.iter().flatten().filter_map(Admission::unendorsed);
-        kept.filter(|one| one.is_batch()).for_each(|batch| self.vault.checks.add(batch.id, &registry));
+        let is_unchecked =
+            |holder: &Name| *holder != caller.organisation && *registry.host_of(holder) == self.me.organisation;
+        kept.filter(|one| one.is_batch() && !one.holders().unwrap_or_default().iter().any(is_unchecked))
+            .for_each(|batch| self.vault.checks.add(batch.id, &registry));
         Ok(admissions)
     }
 
@@ -101,7 +104,10 @@ impl PrivateRecords {
                 CustodyChange::Purge(_) => return Ok(Ok(())),
             },
             // Documents have no holders: any node may fetch them.
-            _ => (transaction.holders().unwrap_or_default(), transaction.contents_for(own)),
+            _ => (
+                transaction.holders().unwrap_or_default(),
+                transaction.contents_for(self.members.registry().tenants(own)),
+            ),
         };
         if let Err(refusal) = vault.complete((transaction, &ids), full, &self.ledger.state())? {
             return Ok(Err(refusal));
@@ -119,7 +125,7 @@ impl PrivateRecords {
         registry: &Registry,
     ) -> Result<Result<Vec<New>, Refusal>, ServiceError> {
         let not_here = || Ok(Err(PrivateRefused::Gateway(self.me.clone()).into()));
-        let ids = transaction.contents_for(&self.me.organisation);
+        let ids = transaction.contents_for(registry.tenants(&self.me.organisation));
         // What is here already is checked, too: it may have come with a share, which says nothing about its type.
         let found = content
             .or_else(|| transaction.documents().map(PrivateContents::from))
@@ -127,13 +133,19 @@ impl PrivateRecords {
         let Some(contents) = found.filter(|_| !ids.is_empty()) else { return not_here() };
         // Refusals tell the caller, who need not be the author, whether a key has a tag, and what the revision before has.
         let is_keyed = transaction.private_records().iter().any(|private| private.keyed.is_some());
-        if is_keyed && self.access(caller).is_err() {
+        if is_keyed && (self.access(caller).is_err() || transaction.contents_for(&caller.organisation).is_empty()) {
             return Ok(Err(PrivateRefused::Reader(caller.clone()).into()));
         }
         let (payer, state) = (Payer::direct(&caller.organisation), self.ledger.state());
         let check = || {
             self.vault
-                .check(transaction, (&ids, &contents), &state, registry)
+                .check(
+                    self.vault.checker(&caller.organisation, transaction, registry),
+                    transaction,
+                    (&ids, &contents),
+                    &state,
+                    registry,
+                )
                 .unwrap_or_else(|error| fatal::stop(error))
         };
         let fits = self.members.cpu_shares().check_contents(&payer, (transaction, &contents), registry, check);
@@ -176,7 +188,7 @@ impl PrivateRecords {
                 return refused("the record was destroyed");
             }
             let author = &transaction.author;
-            if author.organisation != self.me.organisation {
+            if *self.members.registry().host_of(&author.organisation) != self.me.organisation {
                 return Ok(Err(PrivateRefused::ShareGateway(author.organisation.clone()).into()));
             }
             if self.access(author).is_err() {

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use minidlt_protocol::{
     block::SharedTransaction,
-    private::{PrivateContents, PrivateRefused},
+    private::{ContentId, PrivateContents, PrivateRefused},
     proposals::{Ending, NotKept, Outcome, Proposal, ProposalCopy, SignedNote},
     transaction::{Endorsement, Refusal, SignedTransaction, Transaction, open},
     types::{Hash, Identity, Name},
@@ -38,7 +38,11 @@ impl Inbox {
         match new.transaction().private_records().first() {
             // Refusals tell whether a key has a tag, and what the revision before has.
             Some(private) if private.keyed.is_some() || by.identity != new.transaction().author => {
-                by.may_read_private.then_some(()).ok_or_else(|| NotKept::NoReader(by.identity.clone()))?;
+                let is_other_tenant =
+                    !new.is_for(&by.identity.organisation) && !self.contents_of(new.transaction()).is_empty();
+                (by.may_read_private && !is_other_tenant)
+                    .then_some(())
+                    .ok_or_else(|| NotKept::NoReader(by.identity.clone()))?;
             }
             None if content.is_some() => {
                 return Err(Refusal::Malformed("it holds no private record, and came with a content".into()).into());
@@ -55,7 +59,7 @@ impl Inbox {
         if known.is_none() {
             self.store.now().check_privacy(&new)?;
             self.conflict(&new).map_or(Ok(()), Err)?;
-            self.hold(&new, content, &Payer::direct(&by.identity.organisation))?;
+            self.hold(&new, content, &by.identity.organisation, Payer::direct)?;
         }
         self.store.update(&new.id(), self.now(), |known| {
             let endorsed = self.endorsed(known.map_or(&new, |known| known), endorsements)?;
@@ -133,9 +137,9 @@ impl Inbox {
                 let new = self.conflict(&new).map_or_else(|| new.clone(), |conflict| self.failed(&new, conflict));
                 let is_needed = self.store.now().needs_content(&new, now);
                 // One that has ended is worth having without its content, unless this node is no holder.
-                let is_optional = new.ending().is_some() && new.is_for(&self.me.organisation);
+                let is_optional = new.ending().is_some() && new.is_for(registry.tenants(&self.me.organisation));
                 if is_needed || !is_optional {
-                    self.hold(&new, copy.content.clone(), &Payer::relayed(from))
+                    self.hold(&new, copy.content.clone(), from, Payer::relayed)
                         .or_else(|error| if is_optional { Ok(()) } else { Err(error) })?;
                 }
                 Some(new)
@@ -149,10 +153,16 @@ impl Inbox {
     }
 
     /// Checks and keeps the contents of a new proposal, if it has any. Refuses it as long as attachments are missing.
-    fn hold(&self, proposal: &Proposal, content: Option<PrivateContents>, payer: &Payer) -> Result<(), NotKept> {
+    fn hold(
+        &self,
+        proposal: &Proposal,
+        content: Option<PrivateContents>,
+        from: &Name,
+        payer: fn(&Name) -> Payer,
+    ) -> Result<(), NotKept> {
         let (transaction, vault, own) = (proposal.transaction(), &self.vault, &self.me.organisation);
         let refused = |refusal: PrivateRefused| Err(NotKept::Refused(refusal.into()));
-        let ids = transaction.contents_for(own);
+        let ids = self.contents_of(transaction);
         if ids.is_empty() {
             return if proposal.is_for(own) { Ok(()) } else { refused(PrivateRefused::Gateway(self.me.clone())) };
         }
@@ -160,14 +170,27 @@ impl Inbox {
         let contents = transaction.documents().map(PrivateContents::from).or(content);
         let contents = contents.or_else(|| sure(vault.get_all(&ids))).ok_or(NotKept::NoContent)?;
         let (registry, state) = (self.members.registry(), self.ledger.state());
-        let check = || sure(vault.check(transaction, (&ids, &contents), &state, &registry));
-        self.members.cpu_shares().check_contents(payer, (transaction, &contents), &registry, check)?;
+        let check = || {
+            sure(vault.check(
+                vault.checker(from, transaction, &registry),
+                transaction,
+                (&ids, &contents),
+                &state,
+                &registry,
+            ))
+        };
+        self.members.cpu_shares().check_contents(&payer(from), (transaction, &contents), &registry, check)?;
         let full = sure(vault.keep_proposed(&New::all(transaction, &ids, contents), self.now()));
         sure(vault.complete((transaction, &ids), &full, &state))?;
         if let Some(holders) = proposal.holders() {
             ids.iter().for_each(|id| sure(vault.offer_attachments(id, holders, transaction.expires)));
         }
         Ok(())
+    }
+
+    /// The contents of a transaction that this node keeps.
+    pub fn contents_of(&self, transaction: &Transaction) -> Vec<ContentId> {
+        transaction.contents_for(self.members.registry().tenants(&self.me.organisation))
     }
 
     /// Takes a note from a user.
@@ -191,14 +214,15 @@ impl Inbox {
 
     /// A proposal as a node of this organisation may have it.
     pub fn copy_for(&self, id: &Hash, organisation: &Name) -> Option<ProposalCopy> {
-        let is_given =
-            |one: &Arc<Proposal>| one.is_told_to(organisation) && one.digest_for(organisation).endorsers.is_some();
+        let registry = self.members.registry();
+        let tenants = registry.tenants(organisation);
+        let is_given = |one: &Arc<Proposal>| one.is_told_to(tenants) && one.digest_for(tenants).endorsers.is_some();
         let proposal = self.store.get(id).filter(is_given)?;
         let transaction = proposal.transaction();
         let declined = matches!(proposal.outcome(), Some(Outcome::Declined | Outcome::Replaced));
         let holders = proposal.holders().filter(|_| declined || proposal.ending().is_none());
-        let content = holders.and_then(|_| sure(self.vault.get_all(&transaction.contents_for(organisation))));
-        let notes = proposal.notes_for(organisation).cloned().collect();
+        let content = holders.and_then(|_| sure(self.vault.get_all(&transaction.contents_for(tenants))));
+        let notes = proposal.notes_for(tenants).cloned().collect();
         Some(ProposalCopy { transaction: transaction.bytes.clone(), notes, content, declined })
     }
 }

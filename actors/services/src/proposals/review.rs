@@ -86,9 +86,16 @@ impl Inbox {
 
     fn fits(&self, proposal: &Proposal) -> bool {
         let Some(transaction) = proposal.waiting().filter(|_| proposal.holders().is_some()) else { return true };
-        let ids = transaction.contents_for(&self.me.organisation);
+        let ids = self.contents_of(transaction);
         let Some(contents) = sure(self.vault.get_all(&ids)) else { return true };
-        let fits = self.vault.check(transaction, (&ids, &contents), &self.ledger.state(), &self.members.registry());
+        let registry = self.members.registry();
+        let fits = self.vault.check(
+            registry.tenants(&self.me.organisation),
+            transaction,
+            (&ids, &contents),
+            &self.ledger.state(),
+            &registry,
+        );
         sure(fits).err().is_none_or(|refusal| refusal.is_transient())
     }
 
@@ -101,7 +108,7 @@ impl Inbox {
     }
 
     pub(super) fn discard_content(&self, proposal: &Proposal, time: Timestamp) {
-        let ids = proposal.transaction().contents_for(&self.me.organisation);
+        let ids = self.contents_of(proposal.transaction());
         if !ids.is_empty() && !self.store.now().needs_content(proposal, time) {
             sure(self.vault.discard(&ids));
         }
@@ -118,7 +125,7 @@ impl Inbox {
         let transaction = proposal.transaction();
         let is_over =
             transaction.private_records().iter().filter_map(|private| private.until).any(|until| until < time);
-        transaction.contents_for(&self.me.organisation).iter().any(|id| match proposal.outcome() {
+        self.contents_of(transaction).iter().any(|id| match proposal.outcome() {
             None => !sure(self.vault.holds(id)) || !sure(self.vault.missing(id)).is_empty(),
             Some(Outcome::Committed) => is_over || sure(self.vault.is_purged(&id.record)),
             Some(_) => false,

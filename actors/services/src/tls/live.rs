@@ -123,8 +123,10 @@ impl Live {
     /// one had it first.
     pub fn set_authority<'a>(&self, organisations: impl IntoIterator<Item = &'a Organisation>) -> Result<(), TlsError> {
         self.change(|current| {
-            let (mut ordered, changed): (Vec<_>, Vec<_>) =
+            let (mut ordered, mut changed): (Vec<_>, Vec<_>) =
                 organisations.into_iter().partition(|organisation| current.authority.has(organisation));
+            // No majority has approved the CA of a member that left its host.
+            changed.sort_by_key(|one| one.hosting.as_ref().map(|hosting| hosting.requested));
             ordered.extend(changed);
             let (authority, bad) = Authority::of_those_that_hold(ordered);
             bad.iter().for_each(|bad| say(bad, &authority));

@@ -14,7 +14,7 @@ use minidlt_protocol::{
 use super::page::SearchError;
 use crate::vault::{
     IndexedContents,
-    index::{COMPLETE, LINKS, parts, prefix, subject, target},
+    index::{COMPLETE, LINKS, parts, subject, target},
 };
 
 /// The private records that a caller may read, at the moment of its query.
@@ -60,12 +60,17 @@ impl<'a> PrivateSource<'a> {
     }
 
     pub(super) fn is_indexed(&self, record_type: &Name, subject: &[u8]) -> Result<bool, HoldingsError> {
-        Ok(self.contents.scan(&prefix(record_type, &[COMPLETE, subject]), &[]).next().transpose()?.is_some())
+        Ok(self
+            .contents
+            .scan(&self.contents.prefix(record_type, &[COMPLETE, subject]), &[])
+            .next()
+            .transpose()?
+            .is_some())
     }
 
     /// The first record from `from` on in a list of the index. Both are given as keys of public records in the state.
     pub(super) fn seek(&self, (record_type, list): &List, from: &[u8]) -> Result<Option<Vec<u8>>, HoldingsError> {
-        let (start, list) = (start_of(record_type), prefix(record_type, &[list]));
+        let (start, list) = (start_of(record_type), self.contents.prefix(record_type, &[list]));
         let Some(name) = from.max(start.as_slice()).strip_prefix(start.as_slice()) else { return Ok(None) };
         for entry in self.contents.scan(&list, &[list.as_slice(), name].concat()) {
             if let Some(key) = state_key(record_type, &entry?).filter(|key| key.as_slice() >= from) {

@@ -34,8 +34,8 @@ use crate::{
     vault::{
         Vault, VaultError,
         index::{
-            AWAITED_AS_HOLDER, AWAITED_AS_READER, COMPLETE, KEYS, LINKS, PRESENT, PURGED, Status, Trace, VALUES, entry,
-            location, prefix, subject, target,
+            AWAITED_AS_HOLDER, AWAITED_AS_READER, COMPLETE, KEYS, LINKS, PRESENT, PURGED, Partition, Status, Trace,
+            VALUES, entry, location, subject, target,
         },
         sorted_set::{MAX_ENTRY_BYTES, SetError},
     },
@@ -103,10 +103,11 @@ fn run(vault: &Vault, ledger: &Reader) {
 }
 
 /// Names a block of this chain, so that a restored ledger with other blocks is noticed.
-fn marker(ledger: &Reader, height: Height) -> Result<Vec<u8>, ReadError> {
+/// So is a member that has moved here.
+fn marker(ledger: &Reader, height: Height, arrivals: u64) -> Result<Vec<u8>, ReadError> {
     let network = ledger.lineage().network_at(height);
     let block = if height == Height::GENESIS { None } else { ledger.outline(height)? };
-    Ok(codec::encode(&(FORMAT, height, block.map_or(network, |block| block.header.hash(&network)))))
+    Ok(codec::encode(&(FORMAT, height, block.map_or(network, |block| block.header.hash(&network)), arrivals)))
 }
 
 fn trace(scope: &Scope, tag: &Hash) -> Trace {
@@ -114,15 +115,19 @@ fn trace(scope: &Scope, tag: &Hash) -> Trace {
     std::array::from_fn(|at| record.as_bytes()[at])
 }
 
+fn awaited_as(organisation: &Name, readers: &[Name]) -> &'static [u8] {
+    if readers.contains(organisation) { AWAITED_AS_READER } else { AWAITED_AS_HOLDER }
+}
+
 fn belongs_to(entry: &[u8], traces: &BTreeSet<Trace>) -> bool {
     entry.last_chunk().is_some_and(|trace: &Trace| traces.contains(trace))
 }
 
 /// The entries which say that all indexes of a type are complete.
-fn completions(name: &Name, record_type: &RecordType) -> BTreeSet<Vec<u8>> {
+fn completions(partition: &Partition, record_type: &RecordType) -> BTreeSet<Vec<u8>> {
     let links = record_type.keyed.iter().flat_map(|rules| rules.references.keys()).map(|field| subject(LINKS, field));
     let all = fields_of(record_type).map(|field| subject(VALUES, field)).chain(links);
-    all.map(|subject| prefix(name, &[COMPLETE, &subject])).collect()
+    all.map(|subject| partition.prefix(&[COMPLETE, &subject])).collect()
 }
 
 struct Writer<'a> {
@@ -130,14 +135,18 @@ struct Writer<'a> {
     ledger: &'a Reader,
     state: SharedReader,
     registry: Arc<Registry>,
+    /// How often a member has moved to this host.
+    moved: u64,
+    /// The partitions that may await contents.
+    awaiting: BTreeSet<Partition>,
     /// The last block that was read completely.
     height: Height,
-    /// The types that have entries, each with its indexed fields.
-    types: BTreeMap<Name, Vec<String>>,
-    /// The types with a new index, each with the entry of the next record to add to it.
-    backlog: BTreeMap<Name, Vec<u8>>,
-    /// The types that may have entries of purged records: those being removed, and the next entry to check.
-    sweeps: BTreeMap<Name, (BTreeSet<Trace>, Vec<u8>)>,
+    /// The partitions that have entries, each with its indexed fields.
+    partitions: BTreeMap<Partition, Vec<String>>,
+    /// The partitions with a new index, each with the entry of the next record to add to it.
+    backlog: BTreeMap<Partition, Vec<u8>>,
+    /// The partitions that may have entries of purged records: those being removed, and the next entry to check.
+    sweeps: BTreeMap<Partition, (BTreeSet<Trace>, Vec<u8>)>,
     /// What is not written yet.
     entries: Vec<Vec<u8>>,
     bytes: usize,
@@ -147,10 +156,11 @@ struct Writer<'a> {
 impl<'a> Writer<'a> {
     fn resume(vault: &'a Vault, ledger: &'a Reader) -> Result<Self, Failure> {
         let (index, mut height) = (&vault.index, Height::GENESIS);
-        let is_damaged = index.status().is_damaged;
+        let registry = ledger.registry();
+        let (is_damaged, moved) = (index.status().is_damaged, registry.tenants(&vault.own).arrivals());
         let found = if is_damaged { vec![] } else { index.set.marker()? };
-        match codec::decode::<(u8, Height, Hash)>(&found, MAX_ENTRY_BYTES) {
-            Ok((_, last, _)) if last <= ledger.head().height && found == marker(ledger, last)? => height = last,
+        match codec::decode::<(u8, Height, Hash, u64)>(&found, MAX_ENTRY_BYTES) {
+            Ok((_, last, ..)) if last <= ledger.head().height && found == marker(ledger, last, moved)? => height = last,
             _ if found.is_empty() && !is_damaged => {}
             _ => {
                 log::warn!("the index of private records is damaged or does not match the ledger, and is rebuilt");
@@ -161,15 +171,34 @@ impl<'a> Writer<'a> {
             }
         }
         index.status().arrivals = None;
-        let (state, registry) = (ledger.state(), ledger.registry());
-        let (types, backlog, sweeps, entries, bytes, purged) = Default::default();
-        let mut writer =
-            Self { vault, ledger, state, registry, height, types, backlog, sweeps, entries, bytes, purged };
-        writer.adopt(ledger.registry())?;
+        let (state, awaiting) = (ledger.state(), BTreeSet::new());
+        let (partitions, backlog, sweeps, entries, bytes, purged) = Default::default();
+        let mut writer = Self {
+            vault,
+            ledger,
+            state,
+            registry,
+            moved,
+            awaiting,
+            height,
+            partitions,
+            backlog,
+            sweeps,
+            entries,
+            bytes,
+            purged,
+        };
+        let mut from = Vec::new();
+        while let Some(found) = index.set.scan(&[], &from).next().transpose()?.as_deref().and_then(Partition::of_entry)
+        {
+            from = found.prefix(&[&[u8::MAX]]);
+            writer.awaiting.insert(found.clone());
+            writer.adopt(found)?;
+        }
         Ok(writer)
     }
 
-    /// Returns when the thread is to end, or the index is damaged.
+    /// Returns when the thread is to end, or the index must be rebuilt.
     fn follow(mut self) -> Result<(), Failure> {
         let index = &self.vault.index;
         while !self.is_interrupted() {
@@ -177,7 +206,15 @@ impl<'a> Writer<'a> {
             let (head, registry) = (self.ledger.head().height, self.ledger.registry());
             self.state = self.ledger.state();
             if !Arc::ptr_eq(&registry, &self.registry) {
-                self.adopt(registry)?;
+                if registry.tenants(&self.vault.own).arrivals() != self.moved {
+                    break;
+                }
+                let before = mem::replace(&mut self.registry, registry).record_types.clone();
+                let is_changed =
+                    |one: &&Partition| before.get(&one.record_type) != self.registry.record_types.get(&one.record_type);
+                Vec::from_iter(self.partitions.keys().filter(is_changed).cloned())
+                    .into_iter()
+                    .try_for_each(|one| self.adopt(one))?;
             }
             self.add_arrivals(arrivals.as_deref())?;
             self.add_blocks(head)?;
@@ -203,23 +240,17 @@ impl<'a> Writer<'a> {
     }
 
     /// Starts new indexes, and retires those that were dropped. Their entries stay, since a request may be reading them.
-    fn adopt(&mut self, registry: Arc<Registry>) -> Result<(), Failure> {
-        let set = &self.vault.index.set;
-        for (name, record_type) in &registry.record_types {
-            let is_known = self.types.contains_key(name) && self.registry.record_types.get(name) == Some(record_type);
-            if is_known || !(self.types.contains_key(name) || self.has(&prefix(name, &[]))?) {
-                continue;
-            }
-            let (wanted, all) = (completions(name, record_type), prefix(name, &[COMPLETE]));
-            set.remove_where(&all, |entry| !wanted.contains(entry))?;
-            if set.scan(&all, &[]).collect::<Result<BTreeSet<_>, _>>()? != wanted {
-                log::info!("adding the private records of the type {name} to its new indexes");
-                self.backlog.insert(name.clone(), vec![]);
-            }
-            self.sweeps.entry(name.clone()).or_default();
-            self.types.insert(name.clone(), fields_of(record_type).cloned().collect());
+    fn adopt(&mut self, partition: Partition) -> Result<(), Failure> {
+        let (set, name) = (&self.vault.index.set, &partition.record_type);
+        let Some(record_type) = self.registry.record_types.get(name) else { return Ok(()) };
+        let (wanted, all) = (completions(&partition, record_type), partition.prefix(&[COMPLETE]));
+        set.remove_where(&all, |entry| !wanted.contains(entry))?;
+        if set.scan(&all, &[]).collect::<Result<BTreeSet<_>, _>>()? != wanted {
+            log::info!("adding the private records of the type {name} to its new indexes");
+            self.backlog.insert(partition.clone(), vec![]);
         }
-        self.registry = registry;
+        self.sweeps.entry(partition.clone()).or_default();
+        self.partitions.insert(partition, fields_of(record_type).cloned().collect());
         Ok(())
     }
 
@@ -265,9 +296,13 @@ impl<'a> Writer<'a> {
         kind: Kind<'_>,
         records: impl Iterator<Item = (Hash, &'t PrivateRecord)>,
     ) -> Result<(), Failure> {
-        let own = &self.vault.own;
-        for (id, private) in records.filter(|(_, private)| private.recipients().any(|name| name == own)) {
-            self.add_committed(&id, private)?;
+        let registry = self.registry.clone();
+        let tenants = registry.tenants(&self.vault.own);
+        for (id, private) in records {
+            private
+                .recipients()
+                .filter(|one| tenants.contains(one))
+                .try_for_each(|to| self.add_committed(&id, private, to))?;
         }
         let Kind::Custody(change) = kind else { return Ok(()) };
         if self.ledger.locate(id)?.is_none_or(|found| !found.outcome.is_ok()) {
@@ -277,7 +312,9 @@ impl<'a> Writer<'a> {
             return Ok(());
         };
         match (change, Scope::of(&private), private.keyed.as_ref().and_then(|keyed| keyed.tag())) {
-            (CustodyChange::Share(share), ..) if share.with == *own => self.add_committed(&share.record, &private)?,
+            (CustodyChange::Share(share), ..) if tenants.contains(&share.with) => {
+                self.add_committed(&share.record, &private, &share.with)?
+            }
             (CustodyChange::Purge(_), Some(scope), Some(tag)) => {
                 self.purged.entry(scope.record_type.clone()).or_default().insert(trace(&scope, tag));
             }
@@ -286,27 +323,37 @@ impl<'a> Writer<'a> {
         Ok(())
     }
 
-    fn add_committed(&mut self, id: &Hash, private: &PrivateRecord) -> Result<(), Failure> {
+    fn add_committed(&mut self, id: &Hash, private: &PrivateRecord, to: &Name) -> Result<(), Failure> {
         let Some((scope, keyed)) = Scope::of(private).zip(private.keyed) else { return Ok(()) };
         let (Some(tag), table) = (keyed.tag(), TagTable::at(&self.state, Moment::LATEST)) else { return Ok(()) };
         // The loser of a race has the tag of the winner.
         let made = table.get(&scope, Some(tag), keyed.revision())?.filter(|made| made.content().record == *id);
         let Some(made) = made else { return Ok(()) };
         let location = Location { owner: made.owner.clone(), first_holders: scope.holders, tag: *tag };
-        self.add(&scope.record_type, &location, &made.content(), self.awaited_as(&made.readers)).map(drop)
-    }
-
-    fn awaited_as(&self, readers: &[Name]) -> &'static [u8] {
-        if readers.contains(&self.vault.own) { AWAITED_AS_READER } else { AWAITED_AS_HOLDER }
+        self.add(
+            &self.vault.partition(&scope.record_type, to),
+            &location,
+            &made.content(),
+            awaited_as(to, &made.readers),
+        )
+        .map(drop)
     }
 
     /// Adds the entries of a revision. Returns `false` if its content is awaited.
-    fn add(&mut self, name: &Name, location: &Location, id: &ContentId, awaited: &[u8]) -> Result<bool, Failure> {
+    fn add(
+        &mut self,
+        partition: &Partition,
+        location: &Location,
+        id: &ContentId,
+        awaited: &[u8],
+    ) -> Result<bool, Failure> {
         let registry = self.registry.clone();
-        let Some(record_type @ RecordType { keyed: Some(rules), .. }) = registry.record_types.get(name) else {
+        let Some(record_type @ RecordType { keyed: Some(rules), .. }) =
+            registry.record_types.get(&partition.record_type)
+        else {
             return Ok(true);
         };
-        let scope = Scope { record_type: name.clone(), holders: location.first_holders.clone() };
+        let scope = Scope { record_type: partition.record_type.clone(), holders: location.first_holders.clone() };
         // The vault may not have seen the purge yet, and a sweep would miss new entries.
         let last = TagTable::at(&self.state, Moment::LATEST).last(&scope, Some(&location.tag))?;
         if last.is_some_and(|last| last.standing == Standing::Purged) {
@@ -317,22 +364,24 @@ impl<'a> Writer<'a> {
             return Ok(true);
         }
         let trace = trace(&scope, &location.tag);
-        let mut new = vec![prefix(name, &[PRESENT, &trace])];
-        let fields = self.types.entry(name.clone()).or_insert_with(|| {
-            new.extend(completions(name, record_type));
+        let mut new = vec![partition.prefix(&[PRESENT, &trace])];
+        let fields = self.partitions.entry(partition.clone()).or_insert_with(|| {
+            new.extend(completions(partition, record_type));
             fields_of(record_type).cloned().collect()
         });
         if content.is_none() {
-            new.push(entry(&prefix(name, &[awaited, &id.to_bytes()]), &[0], Some(location), &trace));
+            self.awaiting.insert(partition.clone());
+            new.push(entry(&partition.prefix(&[awaited, &id.to_bytes()]), &[0], Some(location), &trace));
         }
         // Dishonest holders can give a reader anything. A content without a key cannot be found.
         if let Some(content) = &content
-            && let Ok(record) = Edit::create(name.clone(), content.clone()).id(rules, &location.owner)
+            && let Ok(record) = Edit::create(partition.record_type.clone(), content.clone()).id(rules, &location.owner)
             && let Ok(json) = content.in_place()
         {
             let record = format!("{}\0{}", record.key, record.owner.as_ref().map_or("", Name::as_str)).into_bytes();
-            let under = |subject: &[u8], value: &[u8]| entry(&prefix(name, &[subject, value]), &record, None, &trace);
-            new.push(entry(&prefix(name, &[KEYS]), &record, Some(location), &trace));
+            let under =
+                |subject: &[u8], value: &[u8]| entry(&partition.prefix(&[subject, value]), &record, None, &trace);
+            new.push(entry(&partition.prefix(&[KEYS]), &record, Some(location), &trace));
             for field in &*fields {
                 new.extend(keys(json, field).iter().map(|value| under(&subject(VALUES, field), value)));
             }
@@ -352,21 +401,23 @@ impl<'a> Writer<'a> {
     /// Indexes those of these contents that are awaited. `None` stands for all.
     fn add_arrivals(&mut self, arrivals: Option<&[ContentId]>) -> Result<(), Failure> {
         let (vault, mut done) = (self.vault, Vec::new());
-        let lists =
-            self.types.keys().flat_map(|name| [AWAITED_AS_HOLDER, AWAITED_AS_READER].map(|it| (name.clone(), it)));
-        for (name, awaited) in Vec::from_iter(lists) {
-            let all = prefix(&name, &[awaited]);
+        let lists = mem::take(&mut self.awaiting)
+            .into_iter()
+            .flat_map(|partition| [AWAITED_AS_HOLDER, AWAITED_AS_READER].map(|it| (partition.clone(), it)));
+        for (partition, awaited) in Vec::from_iter(lists) {
+            let all = partition.prefix(&[awaited]);
             let prefixes: BTreeSet<Vec<u8>> = match arrivals {
                 _ if !self.has(&all)? => continue,
-                Some(ids) => ids.iter().map(|id| prefix(&name, &[awaited, &id.to_bytes()])).collect(),
+                Some(ids) => ids.iter().map(|id| partition.prefix(&[awaited, &id.to_bytes()])).collect(),
                 None => [all.clone()].into(),
             };
+            self.awaiting.insert(partition.clone());
             for entry in prefixes.iter().flat_map(|prefix| vault.index.set.scan(prefix, &[])) {
                 let entry = entry?;
                 let id = entry.get(all.len()..all.len() + size_of::<ContentId>()).and_then(ContentId::from_bytes);
                 if let Some((id, location)) = id.zip(location(&entry))
                     && vault.holds(&id)?
-                    && self.add(&name, &location, &id, awaited)?
+                    && self.add(&partition, &location, &id, awaited)?
                 {
                     done.push(entry);
                 }
@@ -388,26 +439,32 @@ impl<'a> Writer<'a> {
 
     /// Adds some records to the new indexes of their type. Its other indexes stay in use meanwhile.
     fn add_backlog(&mut self) -> Result<(), Failure> {
-        let Some((name, from)) = self.backlog.pop_first() else { return Ok(()) };
+        let Some((partition, from)) = self.backlog.pop_first() else { return Ok(()) };
         let (vault, state) = (self.vault, self.state.clone());
         let table = TagTable::at(&state, Moment::LATEST);
-        let mut records = vault.index.set.scan(&prefix(&name, &[KEYS]), &from);
+        let mut records = vault.index.set.scan(&partition.prefix(&[KEYS]), &from);
         for entry in records.by_ref().take(AT_ONCE) {
             let Some(location) = location(&entry?) else { continue };
-            let scope = Scope { record_type: name.clone(), holders: location.first_holders.clone() };
+            let scope = Scope { record_type: partition.record_type.clone(), holders: location.first_holders.clone() };
+            let (own, mut held_before) = (partition.hosted.as_ref().unwrap_or(&vault.own), false);
             for made in (1..=u64::MAX).map_while(|number| table.get(&scope, Some(&location.tag), number).transpose()) {
                 let made = made?;
                 let id = made.content();
-                if vault.is_lacking(&id)? || vault.holds(&id)? {
-                    self.add(&name, &location, &id, self.awaited_as(&made.readers))?;
+                let holds = made.holders_in(&scope).contains(own);
+                if mem::replace(&mut held_before, holds)
+                    || holds
+                    || made.readers.contains(own)
+                    || vault.is_shared(&id, own)?
+                {
+                    self.add(&partition, &location, &id, awaited_as(own, &made.readers))?;
                 }
             }
         }
         if let Some(next) = records.next().transpose()? {
-            self.backlog.insert(name, next);
-        } else if let Some(record_type) = self.registry.record_types.get(&name) {
-            log::info!("the indexes of the type {name} have all its private records");
-            self.entries.extend(completions(&name, record_type));
+            self.backlog.insert(partition, next);
+        } else if let Some(record_type) = self.registry.record_types.get(&partition.record_type) {
+            log::info!("the indexes of the type {} have all its private records", partition.record_type);
+            self.entries.extend(completions(&partition, record_type));
         }
         self.write()
     }
@@ -415,8 +472,8 @@ impl<'a> Writer<'a> {
     /// Removes some entries of purged records. That takes a pass over their type, so requests are served between steps.
     fn sweep(&mut self) -> Result<(), Failure> {
         let set = &self.vault.index.set;
-        for (name, (mut traces, from)) in mem::take(&mut self.sweeps) {
-            let notes = prefix(&name, &[PURGED]);
+        for (partition, (mut traces, from)) in mem::take(&mut self.sweeps) {
+            let notes = partition.prefix(&[PURGED]);
             if traces.is_empty() {
                 for note in set.scan(&notes, &[]).take(SWEPT_AT_ONCE) {
                     let trace: Option<Trace> = note?.last_chunk().copied();
@@ -426,7 +483,7 @@ impl<'a> Writer<'a> {
             if traces.is_empty() {
                 continue;
             }
-            let mut entries = set.scan(&prefix(&name, &[]), &from);
+            let mut entries = set.scan(&partition.prefix(&[]), &from);
             let mut found = entries.by_ref().take(SWEPT_AT_ONCE).collect::<Result<Vec<_>, _>>()?;
             found.retain(|entry| belongs_to(entry, &traces) && !entry.starts_with(&notes));
             let next = entries.next().transpose()?;
@@ -437,7 +494,7 @@ impl<'a> Writer<'a> {
             if next.is_none() {
                 set.remove_where(&notes, |note| belongs_to(note, &traces))?;
             }
-            self.sweeps.insert(name, next.map(|next| (traces, next)).unwrap_or_default());
+            self.sweeps.insert(partition, next.map(|next| (traces, next)).unwrap_or_default());
         }
         Ok(())
     }
@@ -446,14 +503,15 @@ impl<'a> Writer<'a> {
         let set = &self.vault.index.set;
         for (name, traces) in mem::take(&mut self.purged) {
             self.entries.retain(|entry| !belongs_to(entry, &traces));
-            for trace in &traces {
-                if self.has(&prefix(&name, &[PRESENT, trace]))? {
-                    self.entries.push(prefix(&name, &[PURGED, trace]));
-                    self.sweeps.entry(name.clone()).or_default();
+            let of_type = self.partitions.keys().filter(|one| one.record_type == name);
+            for (partition, trace) in of_type.flat_map(|one| traces.iter().map(move |trace| (one, trace))) {
+                if self.has(&partition.prefix(&[PRESENT, trace]))? {
+                    self.entries.push(partition.prefix(&[PURGED, trace]));
+                    self.sweeps.entry(partition.clone()).or_default();
                 }
             }
         }
         self.bytes = 0;
-        Ok(set.insert(mem::take(&mut self.entries), &marker(self.ledger, self.height)?)?)
+        Ok(set.insert(mem::take(&mut self.entries), &marker(self.ledger, self.height, self.moved)?)?)
     }
 }

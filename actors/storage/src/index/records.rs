@@ -28,7 +28,7 @@ use super::{
 };
 use crate::{
     ledger::reader::ReadError,
-    vault::index::{KEYS, VALUES, prefix, subject},
+    vault::index::{KEYS, VALUES, subject},
 };
 
 /// Limit: most entries of a range of values that a page reads and sorts. A wider range is looked for record by record.
@@ -324,7 +324,7 @@ impl<'a> Listing<'a> {
     fn of_private_ranges(&self, private: &'a PrivateSource<'a>) -> Result<Vec<Candidates<'a>>, SearchError> {
         let (RecordQuery { record_type, conditions, .. }, mut lists) = (self.query, Vec::new());
         for field in self.privately_indexed(private)? {
-            let under = |key: &[u8]| prefix(record_type, &[&subject(VALUES, field), key]);
+            let under = |key: &[u8]| private.contents.prefix(record_type, &[&subject(VALUES, field), key]);
             let Some(range) = key_range(conditions, field) else { continue };
             let [first, end] = range.map(|key| under(&key));
             let within = private.contents.scan(&under(&[]), &first);

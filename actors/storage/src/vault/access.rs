@@ -3,7 +3,7 @@
 use minidlt_protocol::{
     limits::MAX_PROPOSED_BYTES,
     private::{ContentId, PrivateContent, PrivateContents, PrivateRecord},
-    types::{Hash, Timestamp},
+    types::{Hash, Name, Timestamp},
 };
 use rocksdb::WriteBatch;
 
@@ -17,6 +17,8 @@ use super::{
 #[derive(Clone, Copy)]
 pub struct MemberView<'a> {
     pub vault: &'a Vault,
+    /// The node's own, or one that it hosts.
+    pub organisation: &'a Name,
     /// The ledger's time. What ends before it is not shown any more.
     pub now: Timestamp,
 }
@@ -31,25 +33,37 @@ pub enum Visibility {
 }
 
 impl MemberView<'_> {
+    /// Whether the organisation gets a committed record, here or not.
+    pub fn receives(&self, record: &Hash, private: &PrivateRecord) -> Result<bool, VaultError> {
+        // The vault learns of a new block a moment after its readers.
+        Ok(private.recipients().any(|name| name == self.organisation)
+            || self.vault.is_shared(&ContentId { record: *record, root: private.root }, self.organisation)?)
+    }
+
     /// The content of a committed record.
     pub fn content(&self, record: &Hash, private: &PrivateRecord) -> Result<Visibility, VaultError> {
         let (vault, id) = (self.vault, ContentId { record: *record, root: private.root });
-        if private.is_secret() || private.until.is_some_and(|until| until < self.now) {
+        if private.is_secret()
+            || private.until.is_some_and(|until| until < self.now)
+            || !self.receives(record, private)?
+        {
             return Ok(Visibility::Nothing);
         }
-        // The vault learns of a new block a moment after its readers.
-        let is_named = private.recipients().any(|name| *name == vault.own);
-        if (is_named || vault.is_held(&id)?)
-            && let Some(content) = vault.get(&id)?
-        {
-            return Ok(Visibility::Content(content.into()));
-        }
-        let is_lacking = !vault.is_purged(record)? && (is_named || vault.is_lacking(&id)?);
-        Ok(if is_lacking { Visibility::NotHere } else { Visibility::Nothing })
+        Ok(match vault.get(&id)? {
+            Some(content) => Visibility::Content(content.into()),
+            None if vault.is_purged(record)? => Visibility::Nothing,
+            None => Visibility::NotHere,
+        })
     }
 }
 
 impl Vault {
+    /// Whether an organisation gets a committed record that does not name it.
+    pub(crate) fn is_shared(&self, id: &ContentId, with: &Name) -> Result<bool, VaultError> {
+        // In this order, because a fetched content goes from lacking to held.
+        Ok((self.is_lacking(id)? || self.is_held(id)?) && self.is_granted(&id.record, with)?)
+    }
+
     /// The content, if it is here. A damaged one is taken for a lost one.
     pub fn get(&self, id: &ContentId) -> Result<Option<PrivateContent>, VaultError> {
         if let Ok(content) = self.open_content(id)?.transpose() {

@@ -11,11 +11,11 @@ use minidlt_protocol::{
     contract::SharedReader,
     limits::MAX_PROPOSED_BYTES,
     private::{ContentId, PrivateContent, PrivateRecord},
-    registry::Registry,
+    registry::{Registry, Tenants},
     state::StateError,
     tagged::{Holdings, check_purge},
     transaction::{Refusal, Transaction},
-    types::Hash,
+    types::{Hash, Name},
 };
 
 use super::{Vault, VaultError};
@@ -67,9 +67,21 @@ impl Vault {
         read(&Bookkeeping { own: &self.own, ledger, registry, books: &self.books, contents })
     }
 
+    /// The holders whose checks are made for a user of this organisation. A refusal may show what a holder knows, so those
+    /// of the host's other members wait until the node endorses.
+    pub fn checker<'a>(&'a self, caller: &'a Name, transaction: &Transaction, registry: &'a Registry) -> Tenants<'a> {
+        let all = registry.tenants(&self.own);
+        if all.contains(caller) && transaction.holders().is_some_and(|holders| holders.contains(caller)) {
+            caller.into()
+        } else {
+            all
+        }
+    }
+
     /// Checks contents against their transaction, their types, the revisions that they replace, and this node's limits.
     pub fn check(
         &self,
+        tenants: Tenants<'_>,
         transaction: &Transaction,
         (ids, contents): (&[ContentId], &[PrivateContent]),
         state: &SharedReader,
@@ -87,8 +99,14 @@ impl Vault {
                 return Ok(Err(refused.in_row(transaction.row(at)).into()));
             }
         }
-        let held = self.contents(state);
-        let holdings = Holdings::new(state, &held, &self.own, registry);
-        transaction.check_held(contents, &holdings).map_err(|error| self.failed(error))
+        // Each holder is checked as its own node would, so a host's members cannot tell that they share one.
+        for holder in transaction.holders().unwrap_or_default().iter().filter(|holder| tenants.contains(holder)) {
+            let held = self.contents(holder, state);
+            let checked = transaction.check_held(contents, &Holdings::new(state, &held, holder, registry));
+            if let Err(refusal) = checked.map_err(|error| self.failed(error))? {
+                return Ok(Err(refusal));
+            }
+        }
+        Ok(Ok(()))
     }
 }

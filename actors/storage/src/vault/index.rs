@@ -1,7 +1,7 @@
 //! The index of private records with a key: its entries, and how requests read it. [`crate::index::PrivateIndexer`]
 //! writes it.
 //!
-//! | after the type and a zero byte | then | means |
+//! | after the [`Partition`] | then | means |
 //! |---|---|---|
 //! | `k` | name, [`Location`] | a revision of this record is here |
 //! | `v`, field, value | name | some revision has this value |
@@ -58,8 +58,24 @@ const MAX_ARRIVALS: usize = 1 << 16;
 /// The beginning of a record's id in the state, which all members know.
 pub type Trace = [u8; 16];
 
-pub fn prefix(record_type: &Name, parts: &[&[u8]]) -> Vec<u8> {
-    [record_type.as_str().as_bytes(), &[0], &parts.concat()].concat()
+/// The entries of one type for one organisation. Those of a host's members are apart, so no count or cursor mixes them.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Partition {
+    pub record_type: Name,
+    /// `None` for the node's own organisation.
+    pub hosted: Option<Name>,
+}
+
+impl Partition {
+    pub fn prefix(&self, parts: &[&[u8]]) -> Vec<u8> {
+        let hosted = self.hosted.as_ref().map_or(["", ""], |name| ["@", name.as_str()]).map(str::as_bytes);
+        [self.record_type.as_str().as_bytes(), hosted[0], hosted[1], &[0], &parts.concat()].concat()
+    }
+
+    pub fn of_entry(entry: &[u8]) -> Option<Self> {
+        let mut names = std::str::from_utf8(entry.split(|byte| *byte == 0).next()?).ok()?.split('@').map(str::parse);
+        Some(Self { record_type: names.next()?.ok()?, hosted: names.next().transpose().ok()? })
+    }
 }
 
 /// `kind` is [`VALUES`] or [`LINKS`].
@@ -166,6 +182,7 @@ impl PrivateIndex {
 /// The vault as one request reads it. It waits for the index at most once, so later blocks do not delay it.
 pub struct IndexedContents<'a> {
     vault: &'a Vault,
+    organisation: &'a Name,
     state: &'a SharedReader,
     generation: u64,
     is_current: OnceCell<bool>,
@@ -174,9 +191,23 @@ pub struct IndexedContents<'a> {
 }
 
 impl Vault {
-    pub fn contents<'a>(&'a self, state: &'a SharedReader) -> IndexedContents<'a> {
+    pub(crate) fn partition(&self, record_type: &Name, organisation: &Name) -> Partition {
+        Partition {
+            record_type: record_type.clone(),
+            hosted: (*organisation != self.own).then(|| organisation.clone()),
+        }
+    }
+
+    pub fn contents<'a>(&'a self, organisation: &'a Name, state: &'a SharedReader) -> IndexedContents<'a> {
         let generation = self.index.status().generation;
-        IndexedContents { vault: self, state, generation, is_current: OnceCell::new(), types: RefCell::default() }
+        IndexedContents {
+            vault: self,
+            organisation,
+            state,
+            generation,
+            is_current: OnceCell::new(),
+            types: RefCell::default(),
+        }
     }
 
     /// Whether the blocks up to this one have nothing for this organisation.
@@ -187,6 +218,10 @@ impl Vault {
 }
 
 impl IndexedContents<'_> {
+    pub(crate) fn prefix(&self, record_type: &Name, parts: &[&[u8]]) -> Vec<u8> {
+        self.vault.partition(record_type, self.organisation).prefix(parts)
+    }
+
     /// How many revisions this node is still getting, of the types that were read.
     pub fn lacking(&self) -> usize {
         self.types.borrow().values().flatten().sum()
@@ -194,7 +229,7 @@ impl IndexedContents<'_> {
 
     /// Whether this organisation holds one of those. What it only reads, others can withhold for ever.
     pub fn lacks_held(&self, record_type: &Name) -> Result<bool, HoldingsError> {
-        let mut awaited = self.scan(&prefix(record_type, &[AWAITED_AS_HOLDER]), &[]);
+        let mut awaited = self.scan(&self.prefix(record_type, &[AWAITED_AS_HOLDER]), &[]);
         Ok(self.lacking() > 0 && awaited.next().transpose()?.is_some())
     }
 
@@ -215,9 +250,9 @@ impl IndexedContents<'_> {
                 return Err(PrivateRefused::NotHere.into());
             }
             // Counted first: what arrives during the request may be missed.
-            let mut awaited = self.scan(&prefix(record_type, &[AWAITED]), &[]).take(MAX_COUNTED);
+            let mut awaited = self.scan(&self.prefix(record_type, &[AWAITED]), &[]).take(MAX_COUNTED);
             let count = awaited.try_fold(0, |count, entry| entry.map(|_| count + 1))?;
-            lacking = self.scan(&prefix(record_type, &[]), &[]).next().transpose()?.map(|_| count);
+            lacking = self.scan(&self.prefix(record_type, &[]), &[]).next().transpose()?.map(|_| count);
         }
         self.types.borrow_mut().insert(record_type.clone(), lacking);
         Ok(lacking.is_some())
@@ -253,11 +288,15 @@ impl Contents for IndexedContents<'_> {
         self.vault.get(id).map_err(|error| StateError(error.to_string()))
     }
 
+    fn is_shared(&self, id: &ContentId) -> Result<bool, StateError> {
+        self.vault.is_shared(id, self.organisation).map_err(|error| StateError(error.to_string()))
+    }
+
     fn locate(&self, record_type: &Name, key: &str) -> Result<Vec<Location>, HoldingsError> {
         if !self.has(record_type)? {
             return Ok(vec![]);
         }
-        let entries = self.scan(&prefix(record_type, &[KEYS, key.as_bytes(), &[0]]), &[]);
+        let entries = self.scan(&self.prefix(record_type, &[KEYS, key.as_bytes(), &[0]]), &[]);
         entries.filter_map(|entry| entry.map(|entry| location(&entry)).transpose()).collect()
     }
 }

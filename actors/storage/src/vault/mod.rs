@@ -118,6 +118,8 @@ pub struct FetchedContent {
 pub enum Event {
     /// This node's organisation holds it, to the end of its term if it has one.
     Held { id: ContentId, until: Option<Timestamp> },
+    /// The node has it for this hosted member, or by a share with this organisation.
+    Granted { record: Hash, to: Name },
     /// Another organisation holds it, too.
     Shared { record: Hash, with: Name },
     /// The same, by a share that no node of its author's organisation has signed, as those of release 0.2.0. The
@@ -129,7 +131,7 @@ pub enum Event {
 
 pub struct Vault {
     /// The organisation whose vault it is.
-    pub(crate) own: Name,
+    pub own: Name,
     pub(crate) index: index::PrivateIndex,
     pub checks: check::RecentChecks,
     pub books: books::BookStore,
@@ -508,6 +510,7 @@ impl Vault {
                 }
                 Event::Shared { record, with } => batch.put(rows::shared(record, with.as_str()), []),
                 Event::Claimed { record, by } => batch.put(rows::claimed(record, by.as_str()), []),
+                Event::Granted { record, to } => batch.put(rows::granted(record, to.as_str()), []),
                 Event::Purged(_) => {}
             }
         }

@@ -11,9 +11,11 @@
 //! | `e`, time (8 bytes), id | nothing; it is forgotten at this time, if one of the rows above still says so |
 //! | `s`, id of the record, organisation | nothing; the organisation became a holder later |
 //! | `u`, id of the record, organisation | nothing; it says so, and may not fetch the content |
+//! | `g`, id of the record, organisation | nothing; the node has it for this hosted member, or by a share |
 //! | `f`, id of the record, organisation | until when it may fetch the attachments, although the ledger does not say so yet |
 //! | `p`, id of the record | nothing; the record was purged |
 //! | `d`, place of a key (4 bytes) | nothing; the key is to be destroyed |
+//! | `arrivals` | how many members had moved to this host when the search began |
 //! | `reached` | the network, and the height and hash of the last block that was searched for private records |
 
 use std::collections::BTreeSet;
@@ -22,6 +24,7 @@ use minidlt_protocol::{
     codec,
     limits::MAX_BULK_TRANSACTION_BYTES,
     private::ContentId,
+    registry::Tenants,
     types::{Hash, Name, Timestamp},
 };
 use rocksdb::{IterateBounds, IteratorMode, PrefixRange, ReadOptions, WriteBatch, WriteOptions};
@@ -39,8 +42,10 @@ pub const EXPIRY: u8 = b'e';
 pub const DOOMED: u8 = b'd';
 const SHARED: u8 = b's';
 const CLAIMED: u8 = b'u';
+const GRANTED: u8 = b'g';
 const OFFERED: u8 = b'f';
 const PURGED: u8 = b'p';
+pub const ARRIVALS: &[u8] = b"arrivals";
 pub const REACHED: &[u8] = b"reached";
 
 /// What is known of a content or an attachment without its key.
@@ -84,6 +89,10 @@ pub fn claimed(record: &Hash, by: &str) -> Vec<u8> {
 /// The same for what is only offered to an organisation.
 pub fn offered(record: &Hash, to: &str) -> Vec<u8> {
     [&[OFFERED], record.as_bytes().as_slice(), to.as_bytes()].concat()
+}
+
+pub fn granted(record: &Hash, to: &str) -> Vec<u8> {
+    [&[GRANTED], record.as_bytes().as_slice(), to.as_bytes()].concat()
 }
 
 pub fn purged(record: &Hash) -> Vec<u8> {
@@ -180,6 +189,32 @@ impl Vault {
         self.organisations_in(claimed(record, ""))
     }
 
+    /// Whether a committed record that does not name an organisation is here for it, if it is here at all. Earlier releases
+    /// wrote no such rows, and had records only for the node's own organisation.
+    pub fn is_granted(&self, record: &Hash, to: &Name) -> Result<bool, VaultError> {
+        let all = self.organisations_in(granted(record, ""))?;
+        Ok(all.contains(to) || (all.is_empty() && *to == self.own))
+    }
+
+    /// Makes the search begin again at the genesis if other members have moved to this host. Returns whether it does.
+    pub fn restart_for(&self, arrivals: u64) -> Result<bool, VaultError> {
+        let known = self.db.get_pinned(ARRIVALS).map_err(|error| self.failed(error))?;
+        if known.map_or(Ok(0), |bytes| self.decode::<u64>(&bytes))? == arrivals {
+            return Ok(false);
+        }
+        let mut batch = WriteBatch::default();
+        batch.delete(REACHED);
+        batch.put(ARRIVALS, codec::encode(&arrivals));
+        self.write(batch, true).map(|()| true)
+    }
+
+    /// Stops waiting for something of a member that has moved away.
+    pub fn give_up(&self, id: &ContentId) -> Result<(), VaultError> {
+        let (_alone, mut batch) = (self.change(), WriteBatch::default());
+        batch.delete_row(LACKING, id);
+        self.write(batch, false)
+    }
+
     /// The names that follow `from` in keys.
     fn organisations_in(&self, from: Vec<u8>) -> Result<Vec<Name>, VaultError> {
         let names = self.rows_in(PrefixRange(from.clone())).map(|row| row.map(|(key, _)| key));
@@ -198,10 +233,20 @@ impl Vault {
         self.write(batch, false)
     }
 
-    pub fn is_offered(&self, record: &Hash, to: &Name, now: Timestamp) -> Result<bool, VaultError> {
-        let found = self.db.get_pinned(offered(record, to.as_str())).map_err(|error| self.failed(error))?;
-        let until = found.map(|bytes| self.decode::<Timestamp>(&bytes)).transpose()?;
-        Ok(until.is_some_and(|until| now <= until))
+    pub fn is_offered<'a>(
+        &self,
+        record: &Hash,
+        to: impl Into<Tenants<'a>>,
+        now: Timestamp,
+    ) -> Result<bool, VaultError> {
+        let tenants = to.into();
+        for to in self.organisations_in(offered(record, ""))?.iter().filter(|one| tenants.contains(one)) {
+            let found = self.db.get_pinned(offered(record, to.as_str())).map_err(|error| self.failed(error))?;
+            if found.map(|bytes| self.decode(&bytes)).transpose()? >= Some(now) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Adds to a batch that a record is not offered any more.

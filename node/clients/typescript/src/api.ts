@@ -1735,6 +1735,8 @@ export interface components {
             readers?: components["schemas"]["Name"][];
         };
         Acceptance: {
+            /** @description For the invitation of an organisation: its request. */
+            join?: components["schemas"]["Join"];
             login: components["schemas"]["NewLogin"];
             token: string;
         };
@@ -1959,6 +1961,8 @@ export interface components {
         /** @description The member that a certificate names. */
         Caller: {
             certificate: components["schemas"]["Validity"] | null;
+            /** @description The organisation whose nodes serve the caller's. Left out unless that is hosted. */
+            host?: components["schemas"]["Name"];
             identity: components["schemas"]["Identity"];
             /** @description Empty for a node. */
             roles: components["schemas"]["UserRole"][];
@@ -1996,10 +2000,12 @@ export interface components {
             change_user?: components["schemas"]["ChangeUser"];
             enrol_node?: components["schemas"]["EnrolNode"];
             enrol_user?: components["schemas"]["EnrolUser"];
+            join?: components["schemas"]["Join"];
             remove_organisation?: components["schemas"]["RemoveOrganisation"];
             set_book?: components["schemas"]["SetBook"];
             set_policy?: components["schemas"]["SetPolicy"];
             set_record_type?: components["schemas"]["SetRecordType"];
+            set_vote?: components["schemas"]["SetVote"];
         };
         ChangeCount: {
             /** @description How often the list has changed since the node started. */
@@ -2482,6 +2488,16 @@ export interface components {
             /** @description Roles in addition to `admin`. */
             roles: components["schemas"]["UserRole"][];
         };
+        FirstNode: {
+            /** @description Empty if it only dials out. */
+            address: string;
+            /** @description The certificate of the organisation's CA, in PEM. */
+            ca: string;
+            name: components["schemas"]["Name"];
+            public_key: components["schemas"]["PublicKey"];
+            /** @description Whether it becomes a validator when it has caught up. */
+            validator?: boolean;
+        };
         /** @description How many proposals each folder has. */
         FolderCounts: {
             asks_you: number;
@@ -2717,6 +2733,17 @@ export interface components {
             transaction: components["schemas"]["Hash"];
             type: components["schemas"]["Name"];
         };
+        /** @description Who runs the nodes for an organisation that joined without any. */
+        Hosting: {
+            /** @description The host before its last move, which may still have its records. */
+            former_host?: components["schemas"]["Name"];
+            /** @description Left out once it has moved to its own node. */
+            host?: components["schemas"]["Name"];
+            /** @description Signs a move, or a new admin. */
+            recovery_key: components["schemas"]["PublicKey"];
+            /** @description When its last request was made. An older one is refused. */
+            requested: components["schemas"]["Time"];
+        };
         /** @description The identity of a node or user: its name within its organisation. In text, it is `name@organisation`. */
         Identity: {
             name: components["schemas"]["Name"];
@@ -2770,6 +2797,10 @@ export interface components {
             display_name: string | null;
             expires: components["schemas"]["Time"];
             invited_by: components["schemas"]["Identity"];
+            /** @description The request of an organisation that has accepted. Sign it as the change `join`. */
+            join?: components["schemas"]["Join"];
+            /** @description Whether it is for an organisation that is a member already, which accepts with its recovery key. */
+            moves?: boolean;
             /** @description The key of whoever has accepted it. Enrol the user with it, or replace the user's key by it. */
             public_key: components["schemas"]["PublicKey"] | null;
             roles: components["schemas"]["UserRole"][];
@@ -2793,6 +2824,30 @@ export interface components {
             invoke: components["schemas"]["Call"];
             /** @description One hour if it is left out. More than a day needs version 3 of the rules. */
             lifetime_s?: number;
+        };
+        /** @description A signed request. From version 4 of the rules on. */
+        Join: {
+            request: components["schemas"]["JoinRequest"];
+            /** @description By `admin_key` or, for a move, by `recovery_key`. Its domain is `minidlt/join/v1`. */
+            signature: components["schemas"]["Signature"];
+        };
+        /** @description It has either `host` and `recovery_key`, or `first_node`. */
+        JoinRequest: {
+            /** @description The name of its admin. */
+            admin: components["schemas"]["Name"];
+            admin_key: components["schemas"]["PublicKey"];
+            created: components["schemas"]["Time"];
+            first_node?: components["schemas"]["FirstNode"];
+            host?: components["schemas"]["Name"];
+            /** @description Whether it is a hosted member already. Its other users are then suspended, because the host may have their keys. */
+            moves?: boolean;
+            network: components["schemas"]["Hash"];
+            /** @description For a move: replaces the recovery key, which the old host's console may have seen. */
+            next_recovery_key?: components["schemas"]["PublicKey"];
+            organisation: components["schemas"]["Name"];
+            recovery_key?: components["schemas"]["PublicKey"];
+            /** @description Whether `majority` is to count it. A move does not change that. */
+            votes?: boolean;
         };
         /** @description The rules of a type whose records have a key. A field is named as in queries: `number`, or `lines.lot`. */
         KeyRules: {
@@ -2980,9 +3035,11 @@ export interface components {
         };
         NewInvitation: {
             display_name: string | null;
+            /** @description Invites this organisation as a hosted member, with the user as its admin. By default, the user is of the caller's. */
+            organisation?: components["schemas"]["Name"];
             /** @description For a new user. They count only when an enrolment with them is signed. */
             roles: components["schemas"]["UserRole"][];
-            /** @description The user's name in the node's organisation. */
+            /** @description The user's name. */
             user: components["schemas"]["Name"];
         };
         NewLink: {
@@ -3010,8 +3067,10 @@ export interface components {
         NewPublicKey: string;
         /** @description A node. */
         Node: {
-            /** @description The address for its peers, as `host:port`. */
+            /** @description The address for its peers, as `host:port`. Empty if it only dials out. */
             address: string;
+            /** @description Whether the members have approved it as a validator. It makes itself one when it has caught up. */
+            candidate?: boolean;
             /** @description The former public key, which may still sign messages for some time: a node that is behind does not know the new one yet. */
             former_key?: components["schemas"]["FormerKey"];
             name: components["schemas"]["Name"];
@@ -3069,11 +3128,19 @@ export interface components {
         Operation: components["schemas"]["RecordOperation"] | components["schemas"]["EvidenceOperation"] | components["schemas"]["ChangeOperation"] | components["schemas"]["ContractOperation"] | components["schemas"]["InvokeOperation"] | components["schemas"]["ReviseOperation"] | components["schemas"]["WithdrawOperation"];
         /** @description An organisation and its certificate authority. */
         Organisation: {
-            /** @description The certificate of its CA, in PEM. */
+            /** @description How often a member has moved here from another host. Each time, its nodes read old blocks again. */
+            arrivals?: number;
+            /** @description The certificate of its CA, in PEM. Empty if it is hosted. */
             ca: string;
             /** @description The certificate of the former CA, in PEM. It stays trusted until a change removes it. */
             former_ca?: string;
+            /** @description Left out if it never had a host. */
+            hosting?: components["schemas"]["Hosting"];
+            /** @description The users who were active when it was removed. They still read at its own nodes. */
+            last_users?: components["schemas"]["Name"][];
             name: components["schemas"]["Name"];
+            /** @description Whether `majority` leaves it out. From version 4 of the rules on, as are the next three. */
+            non_voting?: boolean;
             /** @description The number of changes. A change must name the current revision. */
             revision?: number;
             /** @description Active, or revoked if the organisation was removed. */
@@ -3109,6 +3176,11 @@ export interface components {
             last_error: string | null;
             name: components["schemas"]["Name"];
             organisation: components["schemas"]["Name"];
+            /**
+             * @description How it is connected. Left out while it is not.
+             * @enum {string}
+             */
+            route?: "inbound" | "direct" | "proxy";
             /** @enum {string} */
             state: "connected" | "disconnected";
             /** @description The version of its program, if it is connected and reports it. */
@@ -3697,6 +3769,8 @@ export interface components {
         Session: {
             /** @description Unless it is `active`: why, and what to do. */
             detail: string | null;
+            /** @description While the organisation waits to be admitted: the fingerprint of its request. */
+            fingerprint?: string;
             /** @description The id of the passkey by which the person came, if any. */
             passkey: string | null;
             /** @description The key that the user has on the ledger, or will have once it is confirmed. */
@@ -3746,6 +3820,12 @@ export interface components {
             /** @description Gives it a tally, so that statements can be made. A tally stays, also if a later change leaves this out. From version 3 of the rules on. */
             tally?: boolean;
         };
+        /** @description Gives an organisation a vote, or takes it away. From version 4 of the rules on. */
+        SetVote: {
+            organisation: components["schemas"]["Name"];
+            revision: number;
+            votes: boolean;
+        };
         SheetRow: {
             /** @description Any JSON. */
             content: unknown;
@@ -3757,6 +3837,8 @@ export interface components {
         SignIn: {
             /** @description Good for one passkey or one confirmation, for ten minutes. */
             challenge: string;
+            /** @description Whether it hosts others. Their users sign in here, too, and always by passkey. */
+            hosts?: boolean;
             /** @description The id of the network, which a confirmation covers. */
             network: components["schemas"]["Hash"];
             /** @description Whose users sign in here. */
@@ -4388,6 +4470,7 @@ export type Explanation = components['schemas']['Explanation'];
 export type ExtractRoots = components['schemas']['ExtractRoots'];
 export type FieldChange = components['schemas']['FieldChange'];
 export type FirstAdmin = components['schemas']['FirstAdmin'];
+export type FirstNode = components['schemas']['FirstNode'];
 export type FolderCounts = components['schemas']['FolderCounts'];
 export type Fork = components['schemas']['Fork'];
 export type FormerKey = components['schemas']['FormerKey'];
@@ -4406,6 +4489,7 @@ export type HeldContents = components['schemas']['HeldContents'];
 export type HistoricChange = components['schemas']['HistoricChange'];
 export type HistoricOperation = components['schemas']['HistoricOperation'];
 export type HistoricRecord = components['schemas']['HistoricRecord'];
+export type Hosting = components['schemas']['Hosting'];
 export type Identity = components['schemas']['Identity'];
 export type Inclusion = components['schemas']['Inclusion'];
 export type IndexState = components['schemas']['IndexState'];
@@ -4416,6 +4500,8 @@ export type Invitation = components['schemas']['Invitation'];
 export type Invitations = components['schemas']['Invitations'];
 export type Invocation = components['schemas']['Invocation'];
 export type InvokeOperation = components['schemas']['InvokeOperation'];
+export type Join = components['schemas']['Join'];
+export type JoinRequest = components['schemas']['JoinRequest'];
 export type KeyRules = components['schemas']['KeyRules'];
 export type KeyedRecord = components['schemas']['KeyedRecord'];
 export type LinkToken = components['schemas']['LinkToken'];
@@ -4507,6 +4593,7 @@ export type Session = components['schemas']['Session'];
 export type SetBook = components['schemas']['SetBook'];
 export type SetPolicy = components['schemas']['SetPolicy'];
 export type SetRecordType = components['schemas']['SetRecordType'];
+export type SetVote = components['schemas']['SetVote'];
 export type SheetRow = components['schemas']['SheetRow'];
 export type SignIn = components['schemas']['SignIn'];
 export type SignInLink = components['schemas']['SignInLink'];
@@ -5899,8 +5986,8 @@ export interface operations {
             query?: never;
             header?: never;
             path: {
-                /** @description The user's name. */
-                user: components["schemas"]["Name"];
+                /** @description The user's name or, for an organisation, `NAME@ORGANISATION`. */
+                user: string;
             };
             cookie?: never;
         };
@@ -7960,7 +8047,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Such as `wrong-network`, `expired-transaction`, `far-future-transaction`, `bad-signature`, `high-s-signature`, `bad-endorsement`, `bad-evidence`, `unknown-record-type`, `record-does-not-fit`, `wrong-operation`, `bad-record-key`, `fixed-field`, `bad-step`, `bad-record-type`, `bad-book`, `bad-move`, `bad-consent`, `unknown-organisation`, `unknown-gateway`, `bad-address`, `no-role`, `bad-former-key`, `bad-policy`, `bad-ca`, `key-kind`, `bad-schema`, `no-admin-left`, `no-orderer-left`, `too-many`, `unknown-contract`, `unknown-function`, `bad-module`, `no-migration`, `bad-private-content`. */
+            /** @description Such as `wrong-network`, `expired-transaction`, `far-future-transaction`, `bad-signature`, `high-s-signature`, `bad-endorsement`, `bad-evidence`, `unknown-record-type`, `record-does-not-fit`, `wrong-operation`, `bad-record-key`, `fixed-field`, `bad-step`, `bad-record-type`, `bad-join`, `bad-book`, `bad-move`, `bad-consent`, `unknown-organisation`, `unknown-gateway`, `bad-address`, `no-role`, `bad-former-key`, `bad-policy`, `bad-ca`, `key-kind`, `bad-schema`, `no-admin-left`, `no-orderer-left`, `too-many`, `unknown-contract`, `unknown-function`, `bad-module`, `no-migration`, `bad-private-content`. */
             422: {
                 headers: {
                     /** @description Seconds after which to try again. */

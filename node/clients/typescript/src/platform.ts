@@ -26,6 +26,8 @@ export interface Platform {
 
 /** A user with its key, and the nodes that it talks to. */
 export interface User extends Member {
+  /** For a hosted member: the organisation whose nodes count as those of the user's. */
+  readonly host?: string | undefined;
   /**
    * The addresses of its nodes, such as `https://localhost:3401`. Default: the node from which the page comes. Then
    * transactions have the private records that this node shows, and no others.

@@ -337,6 +337,11 @@ export class BadRecordType extends Refused {
   static override readonly kind = "bad-record-type";
 }
 
+/** A request to join or to move is not accepted, or a hosted member cannot do this. Do as the detail says. */
+export class BadJoin extends Refused {
+  static override readonly kind = "bad-join";
+}
+
 /** The definition of a book is not accepted. Correct it: the detail says how. */
 export class BadBook extends Refused {
   static override readonly kind = "bad-book";

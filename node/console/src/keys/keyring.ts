@@ -112,7 +112,7 @@ export class Keyring extends Observable implements Key {
 
   /** Learns whose node the page comes from. At home, it takes up the key that the browser keeps. */
   async locate(organisation: string): Promise<void> {
-    if (organisation !== this.me.identity.organisation) {
+    if (organisation !== (this.me.host ?? this.me.identity.organisation)) {
       // Earlier releases kept keys at every node.
       return forgetKeys(this.owner).catch(() => undefined);
     }

@@ -41,7 +41,7 @@ export async function openSession(): Promise<Session> {
   const initialStatus = await get<api.Status>("/v1/status");
   await keys.locate(initialStatus.node.organisation);
   // The ledger reads the genesis when it signs or proves something.
-  const user = { identity: me.identity, key: keys, genesis: "" };
+  const user = { identity: me.identity, host: me.host ?? undefined, key: keys, genesis: "" };
   const ledger = new Ledger(user);
   return {
     get me() {

@@ -13,7 +13,7 @@ import { Edits } from "./edits.js";
 import { ExactValue } from "./exact-value.js";
 import { FieldChanges } from "./fields.js";
 import { TypeImpact } from "./impact.js";
-import { addedRows, memberRows, removedRows, replacedCaRows } from "./members.js";
+import { addedRows, memberRows, removedRows, replacedCaRows, requestRows } from "./members.js";
 import { Records } from "./records.js";
 import { type FieldComparison, RowTable } from "./rows.js";
 import { KeptKeyRules, bookRows, policyRow, recordTypeRows } from "./rules.js";
@@ -124,6 +124,8 @@ function compareChange(change: api.Change, registry: Registry): Difference {
   if (enrol_node) return { rows: memberRows(enrol_node) };
   if (change_user) return ofEntry(change_user, memberOf(registry.users, change_user.user), memberRows);
   if (change_node) return ofEntry(change_node, memberOf(registry.nodes, change_node.node), memberRows);
+  if (change.join) return { rows: requestRows(change.join.request) };
+  if (change.set_vote) return { rows: [{ what: "Vote", then: change.set_vote.votes ? "yes" : "no" }] };
   if (add_organisation) return { rows: addedRows(add_organisation) };
   if (change_organisation ?? remove_organisation) {
     const { organisation, revision } = (change_organisation ?? remove_organisation)!;

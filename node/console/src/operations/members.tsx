@@ -6,6 +6,7 @@ import { enumerate, nameOf } from "../formats/words.js";
 import { CertificateView } from "../registry/certificate-view.js";
 import { KeyView, Roles } from "../registry/members.js";
 import { type Registry, lostMembers } from "../registry/registry.js";
+import { Fingerprint } from "../ui/key-code.js";
 import type { FieldComparison } from "./rows.js";
 
 /** What a user or a node has. */
@@ -23,7 +24,9 @@ export function memberRows(set: Members, now?: Members): readonly FieldCompariso
     ...(gateways
       ? [{ what: "Gateways", then: gatewaysText(gateways), ...(now && { now: gatewaysText(now.gateways ?? []) }) }]
       : []),
-    ...(address ? [{ what: "Address", then: address, ...(now && { now: now.address }) }] : []),
+    ...(address !== undefined
+      ? [{ what: "Address", then: address || "none: it only dials out", ...(now && { now: now.address }) }]
+      : []),
     ...(public_key
       ? [
           {
@@ -40,6 +43,23 @@ export function memberRows(set: Members, now?: Members): readonly FieldCompariso
 /** The nodes that a user may submit through. */
 export function gatewaysText(gateways: readonly Identity[]): string {
   return gateways.length === 0 ? "none" : enumerate(gateways.map(nameOf));
+}
+
+export function requestRows(request: api.JoinRequest): readonly FieldComparison[] {
+  const { admin, host, first_node: node, votes, moves } = request;
+  return [
+    { what: "Fingerprint, which it must have told you", then: <Fingerprint of={request} /> },
+    { what: "Admin", then: admin },
+    moves ? { what: "Other users", then: "suspended" } : { what: "Vote", then: votes ? "yes" : "no" },
+    ...(host ? [{ what: "Hosted by", then: host }] : []),
+    ...(node
+      ? [
+          { what: "Node", then: `${node.name}, ${node.address || "only dials out"}` },
+          { what: "Validator", then: node.validator ? "once it has caught up" : "no" },
+          { what: "Certificate authority", then: <CertificateView pem={node.ca} /> },
+        ]
+      : []),
+  ];
 }
 
 export function addedRows({
@@ -71,8 +91,10 @@ const FROZEN =
   "Any that it has are frozen permanently: it can neither pay nor receive. Transfer them and settle its records first.";
 
 export function removedRows(organisation: string, registry: Registry): readonly FieldComparison[] {
+  const hosted = registry.organisations.filter(({ hosting, standing }) => hosting?.host === organisation && !standing);
   return [
     { what: "Members", now: lostMembers(registry, organisation), then: "all revoked permanently" },
+    ...hosted.map(({ name }) => ({ what: `Hosted member ${name}`, then: "cannot work until it has moved" })),
     ...(registry.books.length > 0 ? [{ what: "Balances", then: FROZEN }] : []),
   ];
 }

@@ -120,8 +120,13 @@ function changeTitle(change: api.Change): string {
   if (accept) return `Accept the added holders and readers of record type ${accept.name} for ${accept.organisation}`;
   if (enrol_user) return `Enrol user ${nameOf(enrol_user.user)} as ${rolesText(enrol_user.roles)}`;
   if (change_user) return memberTitle(`user ${nameOf(change_user.user)}`, change_user);
-  if (enrol_node) return `Enrol node ${nameOf(enrol_node.node)} at ${enrol_node.address}`;
+  if (enrol_node)
+    return `Enrol node ${nameOf(enrol_node.node)} ${enrol_node.address ? `at ${enrol_node.address}` : "without an address"}`;
   if (change_node) return memberTitle(`node ${nameOf(change_node.node)}`, change_node);
+  if (change.join)
+    return `Let organisation ${change.join.request.organisation} ${change.join.request.moves ? "move" : "join"}`;
+  if (change.set_vote)
+    return `${change.set_vote.votes ? "Grant" : "Revoke"} the vote of ${change.set_vote.organisation}`;
   if (add_organisation) return `Let organisation ${add_organisation.organisation} join`;
   if (remove_organisation) return `Remove organisation ${remove_organisation.organisation}`;
   if (change_organisation) {
@@ -164,7 +169,9 @@ function memberTitle(whom: string, change: Omit<api.ChangeUser, "user"> | Omit<a
     standing && public_key !== undefined && "with another key",
     roles && `now ${rolesText(roles)}`,
     "gateways" in change && change.gateways && `may use ${enumerate(change.gateways.map(nameOf)) || "no node"}`,
-    "address" in change && change.address !== undefined && `now at ${change.address}`,
+    "address" in change &&
+      change.address !== undefined &&
+      (change.address ? `now at ${change.address}` : "only dials out"),
   ].filter(Boolean);
   return `${verb} ${whom}${more.length > 0 ? `: ${more.join("; ")}` : ""}`;
 }

@@ -25,14 +25,15 @@ export async function sendConfirmed<Contents>(
 
 async function confirmation(user: Identity, key: Key, request: string): Promise<string> {
   const { network, challenge } = await getSignIn();
+  const message = messageOf("request", network, `${nameOf(user)}\n${challenge}\n${request}`);
+  return `${challenge}.${toBase64Url(await key.sign(message))}`;
+}
+
+/** What a key signs for a text. */
+export function messageOf(domain: "request" | "join", network: string, content: string): Uint8Array {
   const encode = (text: string) => new TextEncoder().encode(text);
-  const text = encode(`${nameOf(user)}\n${challenge}\n${request}`);
+  const text = encode(content);
   // The network's id, and the text's length in 8 bytes.
   const between = `${network}${text.length.toString(16).padStart(16, "0")}`.match(/../g) ?? [];
-  const message = Uint8Array.of(
-    ...encode("minidlt/request/v1\0"),
-    ...between.map((byte) => parseInt(byte, 16)),
-    ...text,
-  );
-  return `${challenge}.${toBase64Url(await key.sign(message))}`;
+  return Uint8Array.of(...encode(`minidlt/${domain}/v1\0`), ...between.map((byte) => parseInt(byte, 16)), ...text);
 }

@@ -1,7 +1,7 @@
 /** An invitation, as the invited person sees it. */
 
 import { parseKey, type api } from "minidlt/browser";
-import { useEffect } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 
 import { keepInTab } from "../browser/tab-storage.js";
 import { nameOf } from "../formats/words.js";
@@ -13,14 +13,20 @@ import { Action } from "../ui/action.js";
 import { useResource } from "../ui/load.js";
 import { getSignIn, sendConfirmed } from "./confirmation.js";
 import { type Attempt, type SignInProps, goToProvider, isBackFromProvider } from "./flow.js";
-import { KeyCode } from "./key-code.js";
+import { KeyCode } from "../ui/key-code.js";
 import { thisDevice } from "./logins.js";
+import { RecoveryKey, type RecoveryKeys, signRequest } from "./recovery-key.js";
 
 const PAUSE_MS = 1000;
 
 export function Invitation({ stage, signInWith }: SignInProps<"invitation">) {
   const { user, display_name, invited_by } = stage.invitation;
-  const { provider, session } = stage.signIn;
+  const { session, organisation } = stage.signIn;
+  // The people of a hosted member have no account at the host.
+  const provider = user.organisation === organisation ? stage.signIn.provider : null;
+  const isOrganisation = user.organisation !== invited_by.organisation;
+  const [recovery, setRecovery] = useState<RecoveryKeys>();
+  const run = async () => signInWith(await accept({ ...stage, signIn: { ...stage.signIn, provider } }, recovery));
   // Somebody else may have signed in here, or the same person by a link.
   const needsAccount = provider !== null && (session === null || (session.user !== null && !isBackFromProvider));
   const leave = () => {
@@ -39,13 +45,14 @@ export function Invitation({ stage, signInWith }: SignInProps<"invitation">) {
         )}
         .
       </p>
-      {needsAccount ? (
+      {isOrganisation && <RecoveryKey invitation={stage.invitation} set={setRecovery} />}
+      {isOrganisation && !recovery ? null : needsAccount ? (
         <button class="main" onClick={goToProvider}>
           Use your company’s account
         </button>
       ) : (
         <>
-          <Action class="main" working="Waiting for your passkey …" run={async () => signInWith(await accept(stage))}>
+          <Action class="main" working="Waiting for your passkey …" run={run}>
             Accept the invitation
           </Action>
           <p class="quiet small">
@@ -66,7 +73,10 @@ export function Invitation({ stage, signInWith }: SignInProps<"invitation">) {
 }
 
 /** Makes the person's signing key, and a passkey. The invitation is used up only when the key is safe. */
-async function accept({ signIn, token, invitation }: SignInProps<"invitation">["stage"]): Promise<Attempt> {
+async function accept(
+  { signIn, token, invitation }: SignInProps<"invitation">["stage"],
+  recovery?: RecoveryKeys,
+): Promise<Attempt> {
   const user = nameOf(invitation.user);
   const making = makePasskey(user);
   // Beside a provider, a passkey only unlocks the key.
@@ -80,7 +90,8 @@ async function accept({ signIn, token, invitation }: SignInProps<"invitation">["
     sealed_key: secret ? await seal(pem, secret) : null,
     device: thisDevice(),
   };
-  await sendConfirmed(invitation.user, [key], "POST", "/v1/sign-in/acceptance", { token, login });
+  const join = recovery && (await signRequest(signIn.network, invitation, pem, recovery));
+  await sendConfirmed(invitation.user, [key], "POST", "/v1/sign-in/acceptance", { token, login, join });
   keepInTab("invitation", undefined);
   return { unsealed: secret && pem };
 }
@@ -98,7 +109,11 @@ export function Waiting({ stage: { signIn, unsealed }, signInWith }: SignInProps
     <>
       <p>The person who invited you must now confirm your identity. Tell them this code:</p>
       <p class="code">
-        <KeyCode of={signIn.session?.public_key ?? ""} />
+        {signIn.session?.fingerprint ? (
+          <span class="key-code">{signIn.session.fingerprint}</span>
+        ) : (
+          <KeyCode of={signIn.session?.public_key ?? ""} />
+        )}
       </p>
       <p class="quiet small" role="status">
         {now.state === "failed"

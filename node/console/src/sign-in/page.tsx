@@ -63,6 +63,11 @@ function SignIn({ stage: { signIn, refusal, notice }, signInWith }: SignInProps<
           Sign in with a passkey
         </Action>
       )}
+      {!user && provider && signIn.hosts && (
+        <Action working="Waiting for your passkey …" run={async () => signInWith(await signInByPasskey())}>
+          Not of {organisation}? Sign in with a passkey
+        </Action>
+      )}
       {!user && signIn.sign_out_url && (
         <Action class="plain" run={() => endSession(signIn)}>
           Sign out
@@ -70,8 +75,8 @@ function SignIn({ stage: { signIn, refusal, notice }, signInWith }: SignInProps<
       )}
       {!refusal && (
         <p class="quiet small">
-          New here, or lost your device? Ask an administrator of {organisation} for an invitation. To add this device,
-          create a link under “Your key” on a device where you are signed in.
+          New here, or lost your device? Ask an administrator of {signIn.hosts ? "your organisation" : organisation} for
+          an invitation. To add this device, create a link under “Your key” on a device where you are signed in.
         </p>
       )}
     </>

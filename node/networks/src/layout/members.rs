@@ -53,11 +53,11 @@ struct TlsConfig {
 }
 
 impl NodeConfig {
-    fn new(node: &NetworkNode) -> Self {
+    fn new(node: &NetworkNode, genesis: &'static str) -> Self {
         let at = |port| SocketAddr::new(node.listens_at(), port).to_string();
         Self {
             identity: Identity::new(node.name.clone(), node.organisation.clone()),
-            genesis: "../genesis.yaml",
+            genesis,
             key: "node.key",
             data_dir: "data",
             api_listen: at(node.port),
@@ -86,7 +86,11 @@ impl Members<'_> {
     /// Returns the nodes' public keys, in the network's order.
     pub fn write_nodes(&self) -> Result<Vec<PublicKey>, LayoutError> {
         let own = self.network.nodes.iter().filter(|node| self.authority(&node.organisation).is_some());
-        own.map(|node| self.write_node(node)).collect()
+        own.map(|node| {
+            self.staging.private_directory(node.name.as_str())?;
+            self.write_node(node, node.name.as_str(), "../genesis.yaml")
+        })
+        .collect()
     }
 
     /// Returns the users' public keys, in the network's order.
@@ -95,10 +99,8 @@ impl Members<'_> {
         own.map(|user| self.write_user(user)).collect()
     }
 
-    fn write_node(&self, node: &NetworkNode) -> Result<PublicKey, LayoutError> {
-        let at = node.name.as_str();
-        let config = NodeConfig::new(node);
-        self.staging.private_directory(at)?;
+    pub fn write_node(&self, node: &NetworkNode, at: &str, genesis: &'static str) -> Result<PublicKey, LayoutError> {
+        let config = NodeConfig::new(node, genesis);
         self.staging.private_directory(&format!("{at}/{}", config.data_dir))?;
         // Without a vote log, a node does not vote, because it cannot know whether it did so before.
         for (file, nothing_signed) in vote_log::of_a_new_node()? {

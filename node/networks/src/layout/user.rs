@@ -29,6 +29,7 @@ pub fn lay_out_user(
 ) -> Result<PublicKey, LayoutError> {
     let staging = StagingDirectory::new(dir, Stop::default())?.private_itself();
     file.genesis = share(&admin.genesis_path, Path::new(GENESIS_FILE), GENESIS_FILE, &staging)?;
+    file.host = Some(admin.home().clone()).filter(|host| *host != admin.identity.organisation);
     let own_ca = ca_of(&admin.identity.organisation);
     let shared = |ca: &Path| if ca.ends_with(&own_ca) { own_ca.as_path() } else { Path::new(CA_FILE) };
     file.ca = admin.ca.as_deref().map(|ca| share(ca, shared(ca), CA_FILE, &staging)).transpose()?;

@@ -16,11 +16,8 @@ use thiserror::Error;
 pub enum Unfit {
     #[error(transparent)]
     Refused(#[from] Refusal),
-    #[error(
-        "it comes from the CA of {owner}, but {member} needs a certificate from the CA of {}",
-        member.organisation
-    )]
-    OtherOrganisation { owner: Name, member: Identity },
+    #[error("it comes from the CA of {owner}, but {member} needs a certificate from the CA of {issuer}")]
+    OtherOrganisation { owner: Name, member: Identity, issuer: Name },
     #[error("it expired on {0}; the CA must issue one that is valid now")]
     Expired(String),
     #[error("it cannot be used as a {purpose}: {reason}; the CA must issue one with extendedKeyUsage = {uses}")]
@@ -36,9 +33,11 @@ pub enum Unfit {
 /// ledger may have a newer one.
 pub fn check_issuer(certificate: &X509Ref, genesis: &Authority, member: &Identity) -> Result<(), Unfit> {
     match genesis.issuer(certificate) {
-        Some(owner) if *owner != member.organisation => {
-            Err(Unfit::OtherOrganisation { owner: owner.clone(), member: member.clone() })
-        }
+        Some(owner) if owner != genesis.host_of(&member.organisation) => Err(Unfit::OtherOrganisation {
+            owner: owner.clone(),
+            member: member.clone(),
+            issuer: genesis.host_of(&member.organisation).clone(),
+        }),
         _ => Ok(()),
     }
 }

@@ -31,7 +31,7 @@ fn network() -> (TempDir, PathBuf) {
 }
 
 fn renew(path: PathBuf, ca: PathBuf) -> Result<(), Failure> {
-    Renew { path, ca: Some(ca), days: 40, csr: None, issued: None }.run()
+    Renew { user: None, path, ca: Some(ca), days: 40, csr: None, issued: None }.run()
 }
 
 fn certificate(dir: &Path) -> X509 {
@@ -171,7 +171,8 @@ fn renewal_with_a_ca_elsewhere_uses_a_request() {
     let (_parent, dir) = network();
     let (node, request, issued) = (dir.join("node0"), dir.join("node0.csr"), dir.join("node0.crt"));
     let run = |csr: Option<&PathBuf>, issued: Option<&PathBuf>| {
-        Renew { path: node.clone(), ca: None, days: LEAF_DAYS, csr: csr.cloned(), issued: issued.cloned() }.run()
+        Renew { user: None, path: node.clone(), ca: None, days: LEAF_DAYS, csr: csr.cloned(), issued: issued.cloned() }
+            .run()
     };
     let said = run(None, Some(&issued)).unwrap_err().to_string();
     assert!(said.contains("create one with --csr"), "{said}");

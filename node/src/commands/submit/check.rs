@@ -141,7 +141,8 @@ pub async fn check_holders(node: &NodeClient, holders: &[Name]) -> Result<(), Cl
         return Ok(());
     }
     let known = node.organisations().await?;
-    let known: BTreeSet<&str> = known.iter().map(|one| one.name.as_str()).collect();
+    let known: BTreeSet<&str> =
+        known.iter().filter(|one| one.standing.is_active()).map(|one| one.name.as_str()).collect();
     match holders.iter().find(|holder| !known.contains(holder.as_str())) {
         None => Ok(()),
         Some(unknown) => {

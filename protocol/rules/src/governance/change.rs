@@ -5,8 +5,9 @@ use std::collections::BTreeSet;
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
 
+use super::request::Join;
 use crate::{
-    registry::{Book, Check, KeyRules, MemberStatus, NodeRole, Policy, Privacy, RecordType, Role, TypeChecks},
+    registry::{Book, Check, KeyRules, MemberStatus, Node, NodeRole, Policy, Privacy, RecordType, Role, TypeChecks},
     schema::{Schema, SchemaError},
 };
 use minidlt_core::{
@@ -31,9 +32,27 @@ pub enum Change {
     SetRecordType(SetRecordType),
     AcceptRecordType(AcceptRecordType),
     SetBook(SetBook),
+    Join(Box<Join>),
+    SetVote(SetVote),
 }
 
 impl Change {
+    pub(crate) fn is_of_joining(&self) -> bool {
+        matches!(self, Self::Join(_) | Self::SetVote(_))
+    }
+
+    /// The change by which a [candidate](Node::candidate) makes itself a validator. `None` for any other node.
+    pub fn promotion(node: &Node) -> Option<Self> {
+        let roles = node.candidate.then(|| node.roles.iter().copied().chain([NodeRole::Orderer]).collect())?;
+        let (public_key, former_key, address, standing) = Default::default();
+        let (node, revision, roles) = (node.identity(), node.revision, Some(roles));
+        Some(Self::ChangeNode(ChangeNode { node, revision, public_key, former_key, roles, address, standing }))
+    }
+
+    pub(crate) fn promotes(&self, node: &Node) -> bool {
+        Self::promotion(node).as_ref() == Some(self)
+    }
+
     pub(crate) fn is_of_private_type(&self) -> bool {
         match self {
             Self::SetRecordType(set) => set.keyed.as_ref().is_some_and(|rules| rules.private.is_some()),
@@ -56,7 +75,9 @@ impl Change {
             Self::EnrolNode(enrol) => Some(&enrol.public_key),
             Self::ChangeNode(change) => change.public_key.as_ref(),
             Self::AddOrganisation(add) => Some(&add.admin.public_key),
-            Self::ChangeOrganisation(_)
+            Self::Join(join) => Some(&join.request.admin_key),
+            Self::SetVote(_)
+            | Self::ChangeOrganisation(_)
             | Self::RemoveOrganisation(_)
             | Self::SetPolicy(_)
             | Self::SetRecordType(_)
@@ -168,6 +189,15 @@ pub struct ChangeOrganisation {
 pub struct RemoveOrganisation {
     pub organisation: Name,
     pub revision: u64,
+}
+
+/// Gives an organisation a vote, or takes it away. From version 4 of the rules on.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SetVote {
+    pub organisation: Name,
+    pub revision: u64,
+    pub votes: bool,
 }
 
 /// A new policy, or a new rule for an existing one.

@@ -1,11 +1,13 @@
 //! The effect of each change: which entries it replaces. A change that would break an invariant ([`super::invariants`])
 //! has no effect.
 
-use std::collections::BTreeSet;
-
 use super::{
     AcceptRecordType, AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeRefused, ChangeUser, EnrolNode,
-    EnrolUser, RemoveOrganisation, SetBook, SetPolicy, SetRecordType, ca, invariants,
+    EnrolUser, RemoveOrganisation, SetBook, SetPolicy, SetRecordType, SetVote,
+    checks::{
+        check_address, check_ca, check_gateways, check_key_is_free, check_new_member, check_not_hosted, check_user,
+    },
+    invariants, joining,
 };
 use crate::{
     record_type::{RecordType, Schema},
@@ -14,19 +16,16 @@ use crate::{
         Privacy, Registry, Role, User,
     },
 };
-use minidlt_core::{
-    crypto::PublicKey,
-    limits::MAX_GATEWAYS,
-    types::{Identity, Name, RulesVersion, Timestamp},
-};
+use minidlt_core::types::{Identity, RulesVersion, Timestamp};
 
 /// Applies a change in a block created at `created`, and returns the keys of the changed entries. On an error, the
 /// registry stays as it was.
 pub fn apply(change: &Change, registry: &mut Registry, created: Timestamp) -> Result<Vec<EntryKey>, ChangeRefused> {
     let entries = entries(change, registry, created)?;
     let keys: Vec<EntryKey> = entries.iter().map(Entry::key).collect();
+    let excused = invariants::excused_types(change, registry);
     let before: Vec<Option<Entry>> = entries.into_iter().map(|entry| registry.put(entry)).collect();
-    if let Err(broken) = invariants::check(registry, &keys, &before) {
+    if let Err(broken) = invariants::check(registry, &keys, &before, &excused) {
         for (key, entry) in keys.iter().zip(before) {
             registry.take(key);
             entry.map(|entry| registry.put(entry));
@@ -50,6 +49,8 @@ pub fn entries(change: &Change, registry: &Registry, created: Timestamp) -> Resu
         Change::SetRecordType(set) => vec![set_record_type(set, registry, created)?],
         Change::AcceptRecordType(accept) => vec![accept_record_type(accept, registry)?],
         Change::SetBook(set) => vec![set_book(set, registry)?],
+        Change::Join(join) => joining::entries(join, registry, created)?,
+        Change::SetVote(set) => vec![Entry::Organisation(set_vote(set, registry)?)],
     })
 }
 
@@ -88,6 +89,7 @@ fn change_user(change: &ChangeUser, registry: &Registry) -> Result<User, ChangeR
 
 fn enrol_node(enrol: &EnrolNode, registry: &Registry) -> Result<Node, ChangeRefused> {
     check_new_member(&enrol.node, &enrol.public_key, registry)?;
+    check_not_hosted(&enrol.node.organisation, registry)?;
     check_address(&enrol.address, registry)?;
     if enrol.roles.is_empty() {
         return Err(ChangeRefused::NoRole);
@@ -118,6 +120,7 @@ fn change_node(change: &ChangeNode, registry: &Registry, created: Timestamp) -> 
     }
     if let Some(roles) = &change.roles {
         node.roles.clone_from(roles);
+        node.candidate = false;
     }
     node.standing = change.standing.unwrap_or(node.standing);
     if node.roles.is_empty() {
@@ -148,6 +151,7 @@ fn change_organisation(change: &ChangeOrganisation, registry: &Registry) -> Resu
     let key = || EntryKey::Organisation(change.organisation.clone());
     let before = registry.organisations.get(&change.organisation).ok_or_else(|| ChangeRefused::Missing(key()))?;
     check_changeable(key, before.standing, (change.revision, before.revision))?;
+    check_not_hosted(&change.organisation, registry)?;
     let mut organisation = before.clone();
     organisation.former_ca = None;
     if let Some(ca) = change.ca.as_ref().filter(|ca| **ca != before.ca) {
@@ -161,12 +165,14 @@ fn change_organisation(change: &ChangeOrganisation, registry: &Registry) -> Resu
     Ok(organisation)
 }
 
-/// Checks a new CA. The first version of the rules takes any text.
-fn check_ca(organisation: &Name, ca: &str, registry: &Registry) -> Result<(), ChangeRefused> {
-    if registry.rules < RulesVersion::SECOND {
-        return Ok(());
+fn set_vote(set: &SetVote, registry: &Registry) -> Result<Organisation, ChangeRefused> {
+    let key = || EntryKey::Organisation(set.organisation.clone());
+    let before = registry.organisations.get(&set.organisation).ok_or_else(|| ChangeRefused::Missing(key()))?;
+    check_changeable(key, before.standing, (set.revision, before.revision))?;
+    if set.votes != before.non_voting {
+        return Err(ChangeRefused::Nothing(key()));
     }
-    ca::check(ca).map_err(|reason| ChangeRefused::BadCa { organisation: organisation.clone(), reason })
+    Ok(Organisation { non_voting: !set.votes, revision: before.revision + 1, ..before.clone() })
 }
 
 fn remove_organisation(remove: &RemoveOrganisation, registry: &Registry) -> Result<Vec<Entry>, ChangeRefused> {
@@ -174,11 +180,13 @@ fn remove_organisation(remove: &RemoveOrganisation, registry: &Registry) -> Resu
     let before = registry.organisations.get(&remove.organisation).ok_or_else(|| ChangeRefused::Missing(key()))?;
     check_changeable(key, before.standing, (remove.revision, before.revision))?;
     let revoked = MemberStatus::Revoked;
-    let organisation = Organisation { standing: revoked, revision: before.revision + 1, ..before.clone() };
     let nodes = registry.nodes.values().filter(|node| node.organisation == remove.organisation);
     let nodes = nodes.filter(|node| node.standing != revoked);
     let nodes = nodes.map(|node| Node { standing: revoked, revision: node.revision + 1, ..node.clone() });
     let users = registry.users.values().filter(|user| user.organisation == remove.organisation);
+    let active = users.clone().filter(|user| user.standing.is_active() && registry.rules >= RulesVersion::FOURTH);
+    let last_users = active.map(|user| user.name.clone()).collect();
+    let organisation = Organisation { standing: revoked, revision: before.revision + 1, last_users, ..before.clone() };
     let users = users.filter(|user| user.standing != revoked);
     let users = users.map(|user| User { standing: revoked, revision: user.revision + 1, ..user.clone() });
     let members = nodes.map(Entry::Node).chain(users.map(Entry::User));
@@ -254,6 +262,7 @@ fn set_book(set: &SetBook, registry: &Registry) -> Result<Entry, ChangeRefused> 
     let SetBook { name, revision, decimals, issue, spend, assets, keeper } = set.clone();
     let (before, key) = (registry.books.get(&name), || EntryKey::Book(set.name.clone()));
     let revision = next_revision(key, revision, before.map(|it| (MemberStatus::Active, it.revision)))?;
+    keeper.iter().try_for_each(|keeper| check_not_hosted(keeper, registry))?;
     let after = Book { decimals, issue, spend, assets, keeper, revision };
     after.check_definition(&name, registry).map_err(|reason| ChangeRefused::BadBook { name: name.clone(), reason })?;
     if before.is_some_and(|before| before.issue == after.issue) {
@@ -290,52 +299,3 @@ fn check_changeable(
     }
     Ok(())
 }
-
-/// Checks that a new member has a free identity and key. Nodes and users must not share an identity, because endorsers
-/// are looked up by identity alone.
-fn check_new_member(identity: &Identity, public_key: &PublicKey, registry: &Registry) -> Result<(), ChangeRefused> {
-    if !registry.is_active(&identity.organisation) {
-        return Err(ChangeRefused::Organisation(identity.organisation.clone()));
-    }
-    if registry.users.contains_key(identity) {
-        return Err(ChangeRefused::Exists(EntryKey::User(identity.clone())));
-    }
-    if registry.nodes.contains_key(identity) {
-        return Err(ChangeRefused::Exists(EntryKey::Node(identity.clone())));
-    }
-    check_key_is_free(public_key, registry)
-}
-
-fn check_key_is_free(public_key: &PublicKey, registry: &Registry) -> Result<(), ChangeRefused> {
-    registry.owner_of_key(public_key).map_or(Ok(()), |owner| Err(ChangeRefused::KeyTaken(owner.clone())))
-}
-
-fn check_user(roles: &BTreeSet<Role>, gateways: &BTreeSet<Identity>, registry: &Registry) -> Result<(), ChangeRefused> {
-    if roles.is_empty() {
-        return Err(ChangeRefused::NoRole);
-    }
-    check_gateways(gateways, registry)
-}
-
-fn check_gateways(gateways: &BTreeSet<Identity>, registry: &Registry) -> Result<(), ChangeRefused> {
-    let (what, count, limit) = ("gateways of a user", gateways.len(), MAX_GATEWAYS);
-    if count > limit {
-        return Err(ChangeRefused::TooMany { what, count, limit });
-    }
-    let unknown = gateways.iter().find(|gateway| registry.active_node(gateway).is_none());
-    unknown.map_or(Ok(()), |gateway| Err(ChangeRefused::Gateway(gateway.clone())))
-}
-
-fn check_address(address: &str, registry: &Registry) -> Result<(), ChangeRefused> {
-    let port = |(host, port): (&str, &str)| !host.is_empty() && port.parse::<u16>().is_ok_and(|port| port > 0);
-    if address.len() > MAX_ADDRESS_BYTES || !address.rsplit_once(':').is_some_and(port) {
-        return Err(ChangeRefused::Address(minidlt_core::codec::clip(address)));
-    }
-    match registry.node_at(address) {
-        Some(owner) => Err(ChangeRefused::AddressTaken { address: address.to_owned(), owner: owner.clone() }),
-        None => Ok(()),
-    }
-}
-
-/// The longest host name (RFC 1035, 2.3.4), a colon and a port.
-const MAX_ADDRESS_BYTES: usize = 255 + 6;

@@ -5,19 +5,43 @@
 //! contracts are not checked, so they cannot prevent anybody from leaving. A contract whose policy cannot be met any
 //! more is disabled at the end of the block.
 
-use super::ChangeRefused;
-use crate::registry::{Entry, EntryKey, MAX_BOOKS, MemberStatus, Node, Registry, Role, User, policies};
+use super::{Change, ChangeRefused};
+use crate::registry::{Entry, EntryKey, MAX_BOOKS, MemberStatus, Node, Organisation, Registry, Role, User, policies};
 use minidlt_core::{
     limits::{
         MAX_MEMBERS, MAX_NODES_PER_ORGANISATION, MAX_OWN_ROLES, MAX_POLICIES, MAX_RECORD_TYPES,
         MAX_USERS_PER_ORGANISATION, MAX_VALIDATORS,
     },
-    types::Name,
+    types::{Identity, Name},
 };
 
+/// Limit: organisations, nodes and users without a vote, each. A host may admit them alone, and must leave room for others.
+const MAX_NON_VOTING: usize = MAX_MEMBERS / 4 * 3;
+
+/// The record types whose policies need not be meetable after a change. A move suspends users whom they may need, and
+/// no policy may prevent it. Until those are resumed, such a type must not prevent other changes either.
+pub fn excused_types(change: &Change, registry: &Registry) -> Vec<Name> {
+    let moves = matches!(change, Change::Join(join) if join.request.moves);
+    let has_hosted = registry.organisations.values().any(|one| one.hosting.is_some());
+    registry
+        .record_types
+        .keys()
+        .filter(|name| moves || (has_hosted && record_type(registry, name).is_err()))
+        .cloned()
+        .collect()
+}
+
 /// Checks a registry after the entries of `keys` were replaced. `before` has the replaced ones.
-pub fn check(registry: &Registry, keys: &[EntryKey], before: &[Option<Entry>]) -> Result<(), ChangeRefused> {
+pub fn check(
+    registry: &Registry,
+    keys: &[EntryKey],
+    before: &[Option<Entry>],
+    excused: &[Name],
+) -> Result<(), ChangeRefused> {
     bounds(registry)?;
+    if registry.users.len().max(registry.nodes.len()) > MAX_NON_VOTING {
+        non_voting_bounds(registry)?;
+    }
     for (key, replaced) in keys.iter().zip(before) {
         // A genesis may have more members of one organisation. They can still be changed, except by the first version of the
         // rules.
@@ -56,7 +80,11 @@ pub fn check(registry: &Registry, keys: &[EntryKey], before: &[Option<Entry>]) -
         let holds = |name: &&str| registry.rules.is_first() || policies::is_used(name);
         let all = registry.policies.keys().map(Name::as_str).filter(holds).chain(policies::ALL);
         all.into_iter().try_for_each(|name| policy(registry, name))?;
-        registry.record_types.keys().try_for_each(|name| record_type(registry, name))?;
+        registry
+            .record_types
+            .keys()
+            .filter(|name| !excused.contains(name))
+            .try_for_each(|name| record_type(registry, name))?;
     }
     Ok(())
 }
@@ -88,6 +116,14 @@ fn bounds(registry: &Registry) -> Result<(), ChangeRefused> {
         ("orderers", registry.nodes.values().filter(|node| Node::votes(node)).count(), MAX_VALIDATORS),
     ];
     counts.into_iter().try_for_each(|(what, count, limit)| at_most(what, count, limit))
+}
+
+fn non_voting_bounds(registry: &Registry) -> Result<(), ChangeRefused> {
+    let lacks_vote = |one: &Organisation| one.non_voting && one.standing.is_active();
+    let counts = |member: &&Identity| registry.organisations.get(&member.organisation).is_some_and(lacks_vote);
+    // Each organisation has a user.
+    at_most("users", registry.users.keys().filter(counts).count(), MAX_NON_VOTING)?;
+    at_most("nodes", registry.nodes.keys().filter(counts).count(), MAX_NON_VOTING)
 }
 
 fn at_most(what: &'static str, count: usize, limit: usize) -> Result<(), ChangeRefused> {

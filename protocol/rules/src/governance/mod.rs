@@ -9,17 +9,22 @@
 
 pub mod ca;
 mod change;
+mod checks;
 mod effects;
 mod invariants;
+mod joining;
 mod refusal;
+mod request;
 mod rules;
 
 pub use self::{
     change::{
         AcceptRecordType, AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeUser, EnrolNode, EnrolUser,
-        FirstAdmin, FormerKeyFor, RemoveOrganisation, SetBook, SetPolicy, SetRecordType,
+        FirstAdmin, FormerKeyFor, RemoveOrganisation, SetBook, SetPolicy, SetRecordType, SetVote,
     },
     effects::{apply, entries},
+    joining::check_new_name,
     refusal::ChangeRefused,
+    request::{FirstNode, Join, JoinRefusal, JoinRequest},
     rules::{RULES, Rule, explain, operations, permit, roles_for},
 };

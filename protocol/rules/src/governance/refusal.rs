@@ -2,7 +2,7 @@
 
 use thiserror::Error;
 
-use super::ca::CaRefused;
+use super::{ca::CaRefused, request::JoinRefusal};
 use crate::{
     detail::coded,
     record_type::SchemaError,
@@ -79,6 +79,7 @@ pub enum ChangeRefused {
     },
     Schema(#[from] SchemaError),
     BadCheck(CheckError),
+    Join(#[from] JoinRefusal),
     BadBook {
         name: Name,
         reason: DefinitionError,
@@ -124,6 +125,7 @@ coded! { ChangeRefused:
         since = kind.since();
     Schema(reason) => "bad-schema", "the schema: {reason}";
     BadCheck(reason) => "bad-check", "{reason}";
+    Join(reason) => "bad-join", "{reason}";
     BadBook { name, reason } => "bad-book", "book '{name}': {reason}";
     BadIssuer { name, reason } => "bad-issuer", "'issue' of book '{name}': {reason}";
 }
@@ -161,6 +163,8 @@ impl ChangeRefused {
             Self::Ca(_) | Self::BadCa { .. } => "bad-ca",
             Self::KeyKind { .. } => "key-kind",
             Self::Schema(_) => "bad-schema",
+            Self::Join(JoinRefusal::Rules(_)) => "rules-too-old",
+            Self::Join(_) => "bad-join",
         }
     }
 }

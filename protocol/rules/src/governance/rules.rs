@@ -2,12 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use super::{Change, ChangeNode, ChangeRefused, ChangeUser, EnrolNode, EnrolUser};
+use super::{Change, ChangeNode, ChangeRefused, ChangeUser, EnrolNode, EnrolUser, JoinRequest};
 use crate::registry::{
     Explanation, Node, NodeRole, PolicyContext, REMEMBERED, Registry, Role, ValidatorEpoch, policies,
 };
-use minidlt_core::crypto::PublicKey;
-use minidlt_core::types::{Identity, Name, RulesVersion};
+use minidlt_core::{
+    crypto::PublicKey,
+    types::{Identity, Name, RulesVersion},
+};
 
 /// Who may author an operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -50,6 +52,8 @@ const HOLDERS: &str =
     "a peer of each holder; a record of a type: also the type's policy, and a submitter of each joining holder";
 const BATCH: &str = "as for `private` and `revise`, for each of its records";
 const BOOKS: &str = "policy `policies`; for an existing book, also its `issue`";
+const JOINS: &str = "policy `organisations`, or `hosted-members` if it is set and the member is hosted without a vote; nobody for a \
+                     move; also `orderers` for a validator. If it names a host, its author is of the host";
 const NEW_HOLDER: &str = "a peer of the new holder";
 const PURGE: &str = "a peer of each holder; and policy `private.purge`, or an admin of each holder where there is none";
 const OR_MANY_KEYS: &str = "policy `orderers`, where the node becomes or ceases to be an active orderer. From version 2 of the rules on, also where an \
@@ -92,6 +96,8 @@ pub const RULES: &[Rule] = &[
         same_organisation: false,
         endorsed_by: "policy `organisations`, and `orderers` where it has an active orderer",
     },
+    Rule { operation: "join", roles: ADMIN, same_organisation: false, endorsed_by: JOINS },
+    Rule { operation: "set_vote", roles: ADMIN, same_organisation: false, endorsed_by: "policy `organisations`" },
     Rule { operation: "set_policy", roles: POLICIES, same_organisation: false, endorsed_by: "policy `policies`" },
     Rule { operation: "set_record_type", roles: POLICIES, same_organisation: false, endorsed_by: "policy `policies`" },
     Rule { operation: "accept_record_type", roles: ADMIN, same_organisation: true, endorsed_by: "nobody" },
@@ -134,6 +140,8 @@ impl Change {
             Self::SetRecordType(_) => "set_record_type",
             Self::AcceptRecordType(_) => "accept_record_type",
             Self::SetBook(_) => "set_book",
+            Self::Join(_) => "join",
+            Self::SetVote(_) => "set_vote",
         }
     }
 
@@ -164,7 +172,9 @@ impl Change {
             }
             Self::ChangeOrganisation(change) => Some(&change.organisation),
             Self::AcceptRecordType(accept) => Some(&accept.organisation),
-            Self::AddOrganisation(_)
+            Self::Join(join) => join.request.host.as_ref(),
+            Self::SetVote(_)
+            | Self::AddOrganisation(_)
             | Self::RemoveOrganisation(_)
             | Self::SetPolicy(_)
             | Self::SetBook(_)
@@ -192,6 +202,9 @@ impl Change {
             Self::EnrolUser(_) | Self::ChangeUser(_) | Self::AcceptRecordType(_) => vec![],
             Self::EnrolNode(enrol) if enrol.roles.contains(&NodeRole::Orderer) => vec![policies::ORDERERS],
             Self::EnrolNode(_) => vec![],
+            Self::ChangeNode(change) if registry.nodes.get(&change.node).is_some_and(|node| self.promotes(node)) => {
+                vec![]
+            }
             Self::ChangeNode(change) => {
                 let votes = registry.nodes.get(&change.node).is_some_and(Node::votes);
                 let would = registry.nodes.get(&change.node).is_some_and(|node| {
@@ -204,7 +217,18 @@ impl Change {
                     || !has_replaced_many_keys(&change.node.organisation, registry);
                 if votes == would && is_free { vec![] } else { vec![policies::ORDERERS] }
             }
-            Self::AddOrganisation(_) | Self::ChangeOrganisation(_) => vec![policies::ORGANISATIONS],
+            Self::Join(join) => {
+                let JoinRequest { host, first_node, votes, moves, .. } = &join.request;
+                let is_delegated = host.is_some() && !votes && registry.policy(policies::HOSTED_MEMBERS).is_some();
+                // With a policy for moves, the old host could keep its member.
+                let admits =
+                    (!moves).then_some(if is_delegated { policies::HOSTED_MEMBERS } else { policies::ORGANISATIONS });
+                admits
+                    .into_iter()
+                    .chain(first_node.iter().filter(|node| node.validator).map(|_| policies::ORDERERS))
+                    .collect()
+            }
+            Self::SetVote(_) | Self::AddOrganisation(_) | Self::ChangeOrganisation(_) => vec![policies::ORGANISATIONS],
             Self::RemoveOrganisation(remove) => {
                 let votes = |node: &Node| node.organisation == remove.organisation && node.votes();
                 let orderers = registry.nodes.values().any(votes).then_some(policies::ORDERERS);
@@ -228,6 +252,9 @@ fn has_replaced_many_keys(organisation: &Name, registry: &Registry) -> bool {
 
 /// Checks whether these signers may make this change. The author is the first signer.
 pub fn permit(change: &Change, signers: &[Identity], registry: &Registry) -> Result<(), ChangeRefused> {
+    if signers.first().and_then(|author| registry.active_node(author)).is_some_and(|node| change.promotes(node)) {
+        return Ok(());
+    }
     let author = signers.first().and_then(|author| registry.active_user(author));
     let Some(author) = author else {
         let unknown = signers.first().cloned();

@@ -273,7 +273,7 @@ impl Registry {
             }
             Entry::Node(node) => {
                 // The address of a revoked node may be used by another one.
-                if node.standing != MemberStatus::Revoked {
+                if node.standing != MemberStatus::Revoked && !node.address.is_empty() {
                     self.addresses.insert(node.address.clone(), node.identity());
                 }
                 self.nodes.insert(node.identity(), node);

@@ -46,12 +46,12 @@ impl Policy {
                 Explanation::of_members(organisation, *role, count, case)
             }
             Self::Majority { majority } => {
-                let all = case.registry.active_organisations().count();
-                let signed = case.registry.active_organisations().map(|name| case.people_in(name, *majority));
+                let all = case.registry.voters_as(*majority).count();
+                let signed = case.registry.voters_as(*majority).map(|name| case.people_in(name, *majority));
                 let signed: Vec<_> = signed.collect();
                 let count = signed.iter().filter(|by| !by.is_empty()).count();
                 let rule = format!("{majority} of {} of the {all} organisations ({count} signed)", all / 2 + 1);
-                let lacks = case.registry.active_organisations().zip(&signed).filter(|(_, by)| by.is_empty());
+                let lacks = case.registry.voters_as(*majority).zip(&signed).filter(|(_, by)| by.is_empty());
                 let lacks = lacks.map(|(name, _)| (name.clone(), *majority)).collect();
                 let asks = Requirement::Majority { majority: *majority, at_least: all / 2 + 1, organisations: all };
                 Explanation { met, rule, asks, by: signed.concat(), parts, lacks }
@@ -89,7 +89,7 @@ impl Explanation {
     fn of_members(organisation: &Name, role: SignerRole, count: usize, case: &PolicyContext) -> Self {
         let by = case.people_in(organisation, role);
         let met = by.len() >= count;
-        let lacks = if met { vec![] } else { vec![(organisation.clone(), role)] };
+        let lacks = if met { vec![] } else { vec![(case.registry.signs_for(organisation, role).clone(), role)] };
         let signed = if count == 1 { String::new() } else { format!(" ({} signed)", by.len()) };
         let rule = format!("{} of {organisation}{signed}", who(role, count));
         let asks = Requirement::Member { organisation: organisation.clone(), role, count };

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::{NodeRole, Role};
 use minidlt_core::{
     crypto::PublicKey,
+    private::is_false,
     types::{Identity, Name, Timestamp},
 };
 
@@ -50,7 +51,7 @@ fn is_first(revision: &u64) -> bool {
 #[serde(deny_unknown_fields)]
 pub struct Organisation {
     pub name: Name,
-    /// The certificate of its CA, in PEM.
+    /// The certificate of its CA, in PEM. Empty if it is hosted.
     pub ca: String,
     /// The certificate of the former CA, in PEM. It stays trusted until a change removes it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -61,11 +62,44 @@ pub struct Organisation {
     /// The number of changes. A change must name the current revision.
     #[serde(default, skip_serializing_if = "is_first")]
     pub revision: u64,
+    /// Whether `majority` leaves it out. From version 4 of the rules on, as are the next three.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub non_voting: bool,
+    /// Left out if it never had a host.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hosting: Option<Hosting>,
+    /// How often a member has moved here from another host. Each time, its nodes read old blocks again.
+    #[serde(default, skip_serializing_if = "is_first")]
+    pub arrivals: u64,
+    /// The users who were active when it was removed. They still read at its own nodes.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub last_users: BTreeSet<Name>,
+}
+
+/// Who runs the nodes for an organisation that joined without any.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Hosting {
+    /// Left out once it has moved to its own node.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub host: Option<Name>,
+    /// The host before its last move, which may still have its records.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub former_host: Option<Name>,
+    /// Signs a move, or a new admin.
+    pub recovery_key: PublicKey,
+    /// When its last request was made. An older one is refused.
+    pub requested: Timestamp,
 }
 
 impl Organisation {
+    pub fn host(&self) -> Option<&Name> {
+        self.hosting.as_ref()?.host.as_ref()
+    }
+
     pub fn new(name: Name, ca: String) -> Self {
-        Self { name, ca, former_ca: None, standing: MemberStatus::Active, revision: 0 }
+        let (former_ca, standing, revision, non_voting, hosting, arrivals, last_users) = Default::default();
+        Self { name, ca, former_ca, standing, revision, non_voting, hosting, arrivals, last_users }
     }
 }
 
@@ -81,13 +115,16 @@ pub struct Node {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub former_key: Option<FormerKey>,
     pub roles: BTreeSet<NodeRole>,
-    /// The address for its peers, as `host:port`.
+    /// The address for its peers, as `host:port`. Empty if it only dials out.
     pub address: String,
     #[serde(default, skip_serializing_if = "MemberStatus::is_active")]
     pub standing: MemberStatus,
     /// The number of changes. A change must name the current revision.
     #[serde(default, skip_serializing_if = "is_first")]
     pub revision: u64,
+    /// Whether the members have approved it as a validator. It makes itself one when it has caught up.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub candidate: bool,
 }
 
 /// A replaced key, and how long it may still sign messages. It may not sign votes.
@@ -110,6 +147,7 @@ impl Node {
             address,
             standing: MemberStatus::Active,
             revision: 0,
+            candidate: false,
         }
     }
 

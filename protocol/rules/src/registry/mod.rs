@@ -18,6 +18,7 @@ mod privacy;
 mod record_type;
 mod role;
 mod rules;
+mod tenants;
 mod type_checks;
 mod validators;
 pub(crate) mod wording;
@@ -33,13 +34,14 @@ pub use self::{
     key_rules::{
         DefinitionError, KeyRules, MAX_FIELD_BYTES, MAX_INDEXED_FIELDS, MAX_KEY_FIELDS, MAX_TYPE_LIST, States, Step,
     },
-    members::{FormerKey, MemberStatus, Node, Organisation, User},
+    members::{FormerKey, Hosting, MemberStatus, Node, Organisation, User},
     moves::{MAX_RECORD_MOVES, MAX_TYPE_MOVES, Move, Phase, organisation_of},
     policy::{Policy, PolicyContext, PolicyError},
     privacy::Privacy,
     record_type::{MAX_BLOCK_CHECK_COST, RecordType, Records, SCHEMA_CHECK_COST},
     role::{NodeRole, OWN_ROLES_SINCE, OwnRole, Role, SignerRole, UnknownRole},
     rules::{Agreement, UnfitRules},
+    tenants::Tenants,
     type_checks::{MAX_CHECK_FUEL, MAX_CHECK_MESSAGE_BYTES, MAX_CHECKS_COMPILE_COST, MAX_TYPE_CHECKS},
     validators::{REMEMBERED, VALIDATOR_UPDATE_DELAY, ValidatorEntry, ValidatorEpoch, ValidatorEpochs, epoch_at},
     wording::waits_for,
@@ -79,6 +81,8 @@ pub mod policies {
     pub const ALL: [&str; 3] = [ORDERERS, ORGANISATIONS, POLICIES];
     /// For purging private records. Without it, an admin of each holder must sign.
     pub const PURGE: &str = "private.purge";
+    /// For admitting hosted members without a vote. Without it, [`ORGANISATIONS`] applies.
+    pub const HOSTED_MEMBERS: &str = "hosted-members";
 
     /// Whether the network asks for a policy with this name. Members may store others.
     pub fn is_used(name: &str) -> bool {
@@ -147,9 +151,14 @@ impl Registry {
         self.organisations.values().filter(|one| one.standing.is_active()).map(|one| &one.name)
     }
 
-    /// The number of active members of an organisation with this role.
+    /// Those that `majority` counts.
+    pub fn voters(&self) -> impl Iterator<Item = &Name> {
+        self.organisations.values().filter(|one| one.standing.is_active() && !one.non_voting).map(|one| &one.name)
+    }
+
+    /// The number of active members who sign for an organisation in this role.
     pub fn holders(&self, organisation: &Name, role: SignerRole) -> usize {
-        self.holders.get(&(organisation.clone(), role)).copied().unwrap_or_default()
+        self.holders.get(&(self.signs_for(organisation, role).clone(), role)).copied().unwrap_or_default()
     }
 
     /// Whether this member is active and has this role.

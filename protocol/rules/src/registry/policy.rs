@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `{organisation: Org01, role: admin}` | a member of this organisation with this role signed |
 //! | the same with `count: 2`, also for `organisation_in` | so many different users did |
-//! | `{majority: admin}` | members with this role signed in more than half of all organisations |
+//! | `{majority: admin}` | members with this role signed in more than half of the organisations that vote |
 //! | `{organisation_in: /seller, role: peer}` | a peer signed of each organisation that records name there |
 //! | `{any: […]}`, `{all: […]}`, `{at_least: n, of: […]}` | one, all, or at least n of the parts are met |
 //!
@@ -319,8 +319,8 @@ impl Policy {
                 }
             }
             Self::Majority { majority } => {
-                let all = registry.active_organisations().count();
-                let able = registry.active_organisations().filter(|name| may_sign(name));
+                let all = registry.voters_as(*majority).count();
+                let able = registry.voters_as(*majority).filter(|name| may_sign(name));
                 let able = able.filter(|name| registry.holders(name, *majority) > 0).count();
                 let least = all / 2 + 1;
                 match able >= least {
@@ -351,10 +351,8 @@ impl Policy {
         match self {
             Self::Leaf { organisation, role } => case.signed_in(organisation, *role),
             Self::Majority { majority } => {
-                let signed = case.signers.iter().filter(|who| case.registry.has_role(who, *majority));
-                let signed: BTreeSet<&Name> = signed.map(|who| &who.organisation).collect();
-                let count = signed.into_iter().filter(|name| case.registry.is_active(name)).count();
-                count > case.registry.active_organisations().count() / 2
+                let count = case.registry.voters_as(*majority).filter(|name| case.signed_in(name, *majority)).count();
+                count > case.registry.voters_as(*majority).count() / 2
             }
             Self::Named { organisation_in, role } => case.contents.iter().all(|content| {
                 case.named_in(content, organisation_in).is_some_and(|organisation| case.signed_in(&organisation, *role))
@@ -387,7 +385,8 @@ impl<'a> PolicyContext<'a> {
         Self { registry, signers, contents: &[Value::Null] }
     }
 
-    fn signers_in(&self, organisation: &Name, role: SignerRole) -> impl Iterator<Item = &Identity> {
+    fn signers_in<'s>(&'s self, organisation: &'s Name, role: SignerRole) -> impl Iterator<Item = &'s Identity> {
+        let organisation = self.registry.signs_for(organisation, role);
         let of_it = move |who: &&Identity| who.organisation == *organisation && self.registry.has_role(who, role);
         self.signers.iter().filter(of_it)
     }

@@ -24,6 +24,12 @@ pub const MAX_LOOKBACK: u64 = 1_000;
 /// The private contents that a node has.
 pub trait Contents {
     fn content(&self, id: &ContentId) -> Result<Option<PrivateContent>, StateError>;
+    /// Whether the organisation got by a share a content that is here, and that does not name it. A host has contents of
+    /// several organisations.
+    fn is_shared(&self, _: &ContentId) -> Result<bool, StateError> {
+        Ok(true)
+    }
+
     /// The records with this key, of any owner, of which the node has a committed revision. An index that is not ready
     /// answers [`PrivateRefused::NotHere`].
     fn locate(&self, record_type: &Name, key: &str) -> Result<Vec<Location>, HoldingsError>;
@@ -209,15 +215,19 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
         let entry =
             if revision == held.last.revision { Some(held.last.clone()) } else { table.get(scope, tag, revision)? };
         let Some(entry) = entry.filter(|_| revision <= held.last.revision) else { return Ok(None) };
-        if let Some(content) = self.contents.content(&entry.content())? {
+        let holds = |entry: &TagEntry| entry.holders_in(scope).contains(self.own);
+        let is_named = holds(&entry)
+            || entry.readers.contains(self.own)
+            || table.get(scope, tag, revision - 1)?.as_ref().is_some_and(holds);
+        if (is_named || self.contents.is_shared(&entry.content())?)
+            && let Some(content) = self.contents.content(&entry.content())?
+        {
             return Ok(Some((entry, content)));
         }
         if table.last(scope, tag)?.is_some_and(|last| last.standing == Standing::Purged) {
             return Err(EditRefusal::Purged.into());
         }
-        let before = table.get(scope, tag, revision - 1)?;
-        let is_holder = before.iter().chain([&entry]).any(|entry| entry.holders_in(scope).contains(self.own));
-        if is_holder || entry.readers.contains(self.own) { Err(PrivateRefused::NotHere.into()) } else { Ok(None) }
+        if is_named { Err(PrivateRefused::NotHere.into()) } else { Ok(None) }
     }
 }
 

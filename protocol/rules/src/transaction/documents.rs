@@ -65,9 +65,11 @@ impl Transaction {
             return None;
         }
         let peer = NodeRole::Peer.into();
-        let able = registry.active_organisations().filter(|name| registry.holders(name, peer) > 0);
+        // A host must not count once for each member that it admits.
+        let hosts = || registry.voters_as(peer);
+        let able = hosts().filter(|name| registry.holders(name, peer) > 0);
         let able: Vec<Name> = able.cloned().collect();
-        let at_least = (registry.active_organisations().count() / 3 + 1).min(able.len()).clamp(1, MAX_CONFIRMATIONS);
+        let at_least = (hosts().count() / 3 + 1).min(able.len()).clamp(1, MAX_CONFIRMATIONS);
         let policy = Policy::AtLeast { at_least, of: each(&able, peer) };
         Some(policy.explain(&PolicyContext { registry, signers: &self.signers(registry), contents: &[] }))
     }

@@ -74,6 +74,11 @@ impl Effect {
             }
             Operation::Withdraw(withdrawal) => Ok(Self::Withdraw(withdrawal)),
             Operation::Change(change) => {
+                if let Change::Join(join) = &*change
+                    && join.request.network != *network
+                {
+                    return Err(Refusal::WrongNetwork { theirs: join.request.network, ours: *network });
+                }
                 if let Change::SetRecordType(set) = &*change {
                     let malformed = |error| Refusal::Malformed(format!("its schema: {error}"));
                     record_type::check_form(&set.schema).map_err(malformed)?;

@@ -165,7 +165,10 @@ impl Transaction {
         }
         let Some(holders) = self.holders() else { return vec![] };
         let (mut signers, mut seen) = (self.signers(registry), BTreeSet::new());
-        signers.retain(|signer| holders.contains(&signer.organisation));
+        let is_host = |signer: &Identity| {
+            registry.nodes.contains_key(signer) && registry.tenants(&signer.organisation).contains_any(holders)
+        };
+        signers.retain(|signer| holders.contains(&signer.organisation) || is_host(signer));
         let policies = self.distinct_private().flat_map(|(_, private)| private.policies(registry));
         explain_each(policies.filter(|policy| !self.is_batch() || seen.insert(policy.clone())), &signers, registry)
     }

@@ -9,7 +9,7 @@ use crate::{
     keyed::{self, EditRefusal, EditRefused, Edits},
     private::{ContentId, CustodyChange, PrivateRecord, PrivateRefused, Share, check_root, private_id},
     record_type::{self, TypeRefused},
-    registry::{Privacy, Registry},
+    registry::{Privacy, Registry, Tenants},
     tagged::{Holdings, HoldingsError},
 };
 use minidlt_core::{
@@ -123,15 +123,16 @@ impl Transaction {
         matches!(&self.effect, Effect::Custody(change) if matches!(**change, CustodyChange::Share(_)))
     }
 
-    /// The contents that a peer of this organisation must hold to endorse this: those of its private records in their
+    /// The contents that a peer of these organisations must hold to endorse this: those of its private records in their
     /// order, the one that is shared, or that of its documents.
-    pub fn contents_for(&self, organisation: &Name) -> Vec<ContentId> {
+    pub fn contents_for<'a>(&self, tenants: impl Into<Tenants<'a>>) -> Vec<ContentId> {
+        let tenants = tenants.into();
         match &self.effect {
-            _ if self.holders().is_some_and(|holders| holders.contains(organisation)) => {
+            _ if self.holders().is_some_and(|holders| tenants.contains_any(holders)) => {
                 self.private_ids().map(|(record, private)| ContentId { record, root: private.root }).collect()
             }
             Effect::Custody(change) => match &**change {
-                CustodyChange::Share(Share { record, root, with }) if with == organisation => {
+                CustodyChange::Share(Share { record, root, with }) if tenants.contains(with) => {
                     vec![ContentId { record: *record, root: *root }]
                 }
                 CustodyChange::Share(_) | CustodyChange::Purge(_) => vec![],

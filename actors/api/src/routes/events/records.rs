@@ -2,7 +2,6 @@
 
 use minidlt_protocol::{
     keyed::Edit,
-    private::ContentId,
     transaction::{id_of, open},
     types::{Height, Name},
 };
@@ -53,7 +52,7 @@ pub fn next(
     let block = ledger.block(height)?.ok_or_else(|| Problem::internal(format!("block {height} is missing")))?;
     let (registry, mut revisions) = (state.api.members.registry(), Vec::new());
     let (_, rules) = type_named(record_type, &registry)?;
-    let (own, mut omitted, mut size) = (&state.api.me.organisation, Vec::new(), 0);
+    let (mut omitted, mut size) = (Vec::new(), 0);
     let is_wanted = |made: &RecordEvent| meets(conditions, &made.content);
     for (bytes, position) in block.transactions.iter().zip(0..) {
         let broken = |reason: &dyn std::fmt::Display| ReadError(format!("transaction {height}.{position}: {reason}"));
@@ -74,9 +73,7 @@ pub fn next(
         let records = body.operation.private_ids(id).filter(|(_, one)| one.record_type.as_ref() == Some(record_type));
         for (id, private) in records.filter(|(_, one)| !one.is_secret()) {
             if size >= FRAME_CONTENT_BYTES {
-                if private.recipients().any(|name| name == own)
-                    || state.api.vault.is_held(&ContentId { record: id, root: private.root })?
-                {
+                if access.view().receives(&id, private)? {
                     omitted.push(id);
                 }
                 continue;
@@ -84,7 +81,7 @@ pub fn next(
             let mut lacking = 0;
             let held = contents::read(state, access, (id, private), true, &mut lacking)?;
             if lacking > 0 {
-                if !is_overdue || private.holders.contains(own) {
+                if !is_overdue || private.holders.contains(access.view().organisation) {
                     return Ok(None);
                 }
                 omitted.push(id);

@@ -138,7 +138,7 @@ pub async fn withdraw(
     if *own != author && !is_admin {
         return Err(Problem::forbidden(format!("only {author} and admins of {organisation} can withdraw it")));
     }
-    if state.api.me.organisation != *organisation {
+    if !state.api.serves(organisation) {
         return Err(Problem::forbidden(format!(
             "only a node of {organisation} can withdraw it for all: ask that; without one, it waits until it expires"
         )));

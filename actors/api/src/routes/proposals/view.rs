@@ -9,7 +9,7 @@ use minidlt_protocol::{
     private::{PrivateContent, PrivateRecord},
     proposals::{NotKept, NoteKind, Outcome, Proposal},
     registry::{MemberStatus, Registry},
-    transaction::{Readable, open},
+    transaction::{Readable, Transaction, open},
     types::{Hash, Identity, Timestamp},
 };
 use minidlt_services::private_records::Access;
@@ -47,7 +47,9 @@ impl Viewer {
 
     /// Who may not read private records still sees what became of his own.
     pub fn sees(&self, proposal: &Proposal) -> bool {
-        proposal.holders().is_none() || self.may_read_private() || proposal.transaction().author == self.who
+        proposal.holders().is_none()
+            || (self.may_read_private() && proposal.is_for(&self.who.organisation))
+            || proposal.transaction().author == self.who
     }
 
     pub fn find(&self, id: &Hash) -> Result<Arc<Proposal>, Problem> {
@@ -114,6 +116,18 @@ impl Viewer {
         })
     }
 
+    /// Nobody relays a private record, so its author must learn of a holder that this node cannot reach.
+    fn missing_link(&self, transaction: &Transaction) -> Option<String> {
+        let (api, registry) = (&self.state.api, &self.registry);
+        let is_connected = |node: &&Identity| **node == api.me || api.members.programs().known_by(node).is_some();
+        let holders = transaction.holders().filter(|_| api.serves(&transaction.author.organisation))?;
+        let reached = Vec::from_iter(registry.nodes.keys().filter(is_connected).map(|node| &node.organisation));
+        let holder = holders.iter().find(|one| registry.is_active(one) && !reached.contains(&registry.host_of(one)))?;
+        Some(format!(
+            ", and for a connection with a node of {holder}: one of the two nodes must be reachable by the other"
+        ))
+    }
+
     /// Other reasons follow from this one, and would mislead.
     fn suspension(&self, author: &Identity) -> Option<Objection> {
         self.registry.users.get(author).filter(|user| user.standing == MemberStatus::Suspended)?;
@@ -156,7 +170,8 @@ impl Viewer {
             content: contents.pop_if(|_| !transaction.is_batch()),
             contents,
             endorsers: proposal.endorsers().cloned().collect(),
-            waits_for: transaction.waits_for(&policies),
+            waits_for: transaction.waits_for(&policies)
+                + &waiting.and_then(|it| self.missing_link(it)).unwrap_or_default(),
             policies: policies.into_iter().map(NeededPolicy::from).collect(),
             complete,
             refusal: waiting.and_then(|_| self.suspension(&transaction.author)).or(refusal),

@@ -111,7 +111,7 @@ fn compare(
     let (record_type, author) = ((name, record_type, rules), &caller.organisation);
     let fields = fields.map(BTreeSet::from_iter);
     let mut new_keys = (!insist && !accept_keys).then(|| NewKeys::new(rules));
-    let known = (has_books && selection.access.is_some()).then(|| private_books::balances(state, moment));
+    let known = (has_books && selection.access.is_some()).then(|| private_books::balances(state, author, moment));
     let balances = |id: &_| known.as_ref().map_or(Ok(None), |known| known(id));
     selection.read(state, moment, |all, _| {
         let table = View { private: all.private.filter(|_| has_private), ..*all };

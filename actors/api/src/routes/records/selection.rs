@@ -74,10 +74,10 @@ impl Selection {
         moment: Moment,
         read: impl FnOnce(&View<'_>, Option<&IndexedContents<'_>>) -> Result<T, Problem>,
     ) -> Result<T, Problem> {
-        let (reader, registry, own) =
-            (&state.api.ledger.state(), &*state.api.members.registry(), &state.private.me.organisation);
-        let contents = self.access.as_ref().map(|access| access.view().vault.contents(reader));
-        let holdings = contents.as_ref().map(|contents| Holdings::new(reader, contents, own, registry));
+        let (reader, registry) = (&state.api.ledger.state(), &*state.api.members.registry());
+        let own = self.access.as_ref().map(|access| access.view().organisation);
+        let contents = own.map(|own| state.api.vault.contents(own, reader));
+        let holdings = own.zip(contents.as_ref()).map(|(own, contents)| Holdings::new(reader, contents, own, registry));
         read(&View { reader, registry, moment, private: holdings.as_ref(), holders: &self.holders }, contents.as_ref())
     }
 

@@ -1,8 +1,11 @@
 //! A person's own ways to sign in.
 
 use actix_web::{HttpRequest, HttpResponse, web};
-use minidlt_protocol::{crypto::PublicKey, types::Name};
-use minidlt_services::clock;
+use minidlt_protocol::crypto::PublicKey;
+use minidlt_services::{
+    clock,
+    logins::{Credential, Login, Logins, UserName},
+};
 use minidlt_wire::{self as wire, NewLogin, NewPasskey};
 
 use super::{at_home, change, end_sessions};
@@ -13,13 +16,7 @@ use crate::{
         auth::{By, Proof},
         body,
         problem::Problem,
-        sign_in::{
-            SignIn, Ticket,
-            logins::{Credential, Login, Logins},
-            passkey, refused,
-            sessions::Holder,
-            token,
-        },
+        sign_in::{SignIn, Ticket, passkey, refused, sessions::Holder, token},
     },
 };
 
@@ -44,7 +41,7 @@ impl Additions {
     /// `current` is the user's key on the ledger, if it has confirmed the request.
     pub fn new(
         sign_in: &SignIn,
-        user: &Name,
+        user: &UserName,
         current: Option<PublicKey>,
         held: Option<Credential>,
         new: NewLogin,
@@ -59,7 +56,7 @@ impl Additions {
             passkey::public_key(public_key).ok_or_else(|| Problem::bad_request(kinds))?;
         }
         let listed = held.as_ref().and_then(|held| sign_in.listed(held));
-        if let Some(other) = listed.filter(|listed| *listed != user) {
+        if let Some(other) = listed.as_ref().filter(|listed| *listed != user) {
             return Err(refused(format!("this sign-in is that of the user {other}; use another")));
         }
         // Its line in the settings is its login, so that removing the line ends it.
@@ -100,12 +97,12 @@ impl Additions {
             logins.with(&new.credential).any(|login| (&login.user, login.public_key) == (&new.user, new.public_key))
         };
         let held = self.held.filter(|held| held.sealed_key.is_some() || !is_known(held));
-        held.into_iter().chain(self.passkey).chain(self.sealing).try_for_each(|login| logins.add(login))
+        held.into_iter().chain(self.passkey).chain(self.sealing).try_for_each(|login| Ok(logins.add(login)?))
     }
 }
 
 pub async fn list(state: web::Data<State>, By(caller): By) -> Result<HttpResponse, Problem> {
-    let (sign_in, user) = (at_home(&state, &caller)?, &caller.identity.name);
+    let (sign_in, user) = &at_home(&state, &caller)?;
     let (all, key) = (sign_in.logins.now(), sign_in.key_of(user, &state.api.members.registry()));
     let own = all.logins.iter().filter(|login| login.user == *user && Some(login.public_key) == key);
     let shown = |Login { id, credential, sealed_key, device, created, .. }: Login| {
@@ -121,7 +118,7 @@ pub async fn add(
     request: HttpRequest,
     payload: web::Payload,
 ) -> Result<HttpResponse, Problem> {
-    let (sign_in, user) = (at_home(&state, &caller)?, caller.identity.name.clone());
+    let (sign_in, user) = at_home(&state, &caller)?;
     let new: NewLogin = body::json(&state, &caller.identity, &request, payload).await?;
     // A passkey outlasts the CA that a stolen certificate is from.
     let Proof::Ticket(ticket @ Ticket::Cookie(session)) = &caller.proof else {
@@ -139,7 +136,7 @@ pub async fn add(
     }
     let (is_by_link, additions) = (held.is_none(), Additions::new(sign_in, &user, on_ledger, held, new)?);
     // From now on it signs the person in, so a later key must be carried over to it.
-    let passkey = additions.passkey().filter(|_| sign_in.provider.is_none() && on_ledger == Some(key));
+    let passkey = additions.passkey().filter(|_| !sign_in.needs_provider(&user) && on_ledger == Some(key));
     change(&state, |logins| additions.add_to(logins)).await?;
     if is_by_link {
         let link = Holder::Link { user, keys: on_ledger.into_iter().chain([key]).collect() };
@@ -155,18 +152,18 @@ pub async fn remove(
     id: web::Path<String>,
     request: HttpRequest,
 ) -> Result<HttpResponse, Problem> {
-    let sign_in = at_home(&state, &caller)?;
+    let (sign_in, user) = at_home(&state, &caller)?;
     caller.confirms(&state, &request)?;
-    let who = caller.identity.clone();
+    let (who, name) = (caller.identity.clone(), user.clone());
     change(&state, move |all| {
-        let own = all.logins.iter().find(|login| login.id == *id && login.user == who.name);
+        let own = all.logins.iter().find(|login| login.id == *id && login.user == name);
         let credential = own.ok_or_else(|| Problem::not_found(format!("{who} has no such login")))?.credential.clone();
         all.logins.retain(|login| login.credential != credential);
         Ok(())
     })
     .await?;
     let own = if let Proof::Ticket(Ticket::Cookie(own)) = &caller.proof { Some(own) } else { None };
-    end_sessions(&state, sign_in, &caller.identity.name, own);
+    end_sessions(&state, sign_in, &user, own);
     audit::note(&caller.identity, format_args!("has removed a login"));
     Ok(HttpResponse::NoContent().finish())
 }

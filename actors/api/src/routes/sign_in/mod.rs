@@ -9,9 +9,10 @@ use std::{
 };
 
 use actix_web::{FromRequest, HttpRequest, HttpResponse, HttpResponseBuilder, dev::Payload, http::header, web};
-use minidlt_protocol::{
-    registry::MemberStatus,
-    types::{Hash, Name},
+use minidlt_protocol::{registry::MemberStatus, types::Hash};
+use minidlt_services::{
+    logins::{Credential, Login, Logins, UserName},
+    messages::sync::Progress,
 };
 use minidlt_wire::{
     self as wire, Assertion, Link, LinkToken, NewLink, OpenedLink, SessionState, limits::SIGN_IN_BYTES,
@@ -29,9 +30,7 @@ use crate::{
         parameters::{self, Query},
         problem::Problem,
         sign_in::{
-            SESSION_COOKIE, SignIn, Ticket, after, digest,
-            logins::{Credential, Login, Logins},
-            passkey,
+            SESSION_COOKIE, SignIn, Ticket, after, digest, passkey,
             provider::{Provider, error_text},
             refused,
             sessions::{Holder, SESSION_TIME, Session},
@@ -84,7 +83,7 @@ impl SignInRequest {
     /// Opens a session in place of the one that the browser has.
     fn open(&self, session: Session, response: &mut HttpResponseBuilder) -> Result<wire::Session, Problem> {
         let person = self.person(&session);
-        let token = self.sign_in.sessions.open(session, person.user.clone().map(|user| user.name))?;
+        let token = self.sign_in.sessions.open(session, person.user.as_ref().map(|user| self.sign_in.name_of(user)))?;
         self.end();
         response.append_header(self.sign_in.set_cookie(SESSION_COOKIE, Some(&token)));
         if let Some(user) = person.user.as_ref().filter(|_| person.state == SessionState::Active) {
@@ -114,11 +113,16 @@ pub async fn get(state: web::Data<State>, visit: Option<SignInRequest>) -> HttpR
     let sign_in = state.sign_in.as_deref();
     let sign_out_url = visit.as_ref().and_then(|visit| visit.session()?.sign_out_url);
     let session = visit.and_then(|visit| Some(visit.person(&visit.session()?)));
+    let own = &state.api.me.organisation;
+    let is_hosted = session.iter().flat_map(|session| &session.user).any(|user| user.organisation != *own);
     HttpResponse::Ok().json(wire::SignIn {
+        hosts: state.api.members.registry().tenants(own).hosted().next().is_some(),
         url: sign_in.map(|sign_in| sign_in.settings.url.clone()),
         organisation: state.api.me.organisation.clone(),
         network: state.network,
-        provider: sign_in.and_then(|sign_in| Some(sign_in.settings.provider.as_ref()?.issuer.clone())),
+        provider: sign_in
+            .filter(|_| !is_hosted)
+            .and_then(|sign_in| Some(sign_in.settings.provider.as_ref()?.issuer.clone())),
         challenge: sign_in.map(|sign_in| sign_in.challenges.issue()).unwrap_or_default(),
         // Its passkey was removed.
         session: session.filter(|session| session.user.is_some() || session.passkey.is_none()),
@@ -128,11 +132,11 @@ pub async fn get(state: web::Data<State>, visit: Option<SignInRequest>) -> HttpR
 
 pub async fn by_passkey(visit: SignInRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
     let (assertion, sign_in): (Assertion, _) = (visit.body(payload).await?, &visit.sign_in);
+    let logins = sign_in.logins.now();
     // Otherwise whoever has left the company would still get in.
-    if sign_in.provider.is_some() {
+    if sign_in.provider.is_some() && logins.with_passkey(&assertion.id).is_none_or(|login| !login.user.is_hosted()) {
         return Err(refused("here, everybody signs in with the company's account"));
     }
-    let logins = sign_in.logins.now();
     let Some(Login { user, credential: credential @ Credential::Passkey { public_key, .. }, .. }) =
         logins.with_passkey(&assertion.id)
     else {
@@ -142,7 +146,7 @@ pub async fn by_passkey(visit: SignInRequest, payload: web::Payload) -> Result<H
     };
     let challenge = passkey::verify(&assertion, public_key, &sign_in.settings.url);
     let challenge = challenge.ok_or_else(|| refused("the passkey has not verified you for this page; try again"))?;
-    sign_in.challenges.spend(&challenge, user.as_str()).map_err(refused)?;
+    sign_in.challenges.spend(&challenge, &user.to_string()).map_err(refused)?;
     let mut response = HttpResponse::Ok();
     let person = visit.open(Session::of(credential.clone()), &mut response)?;
     Ok(response.json(person))
@@ -211,7 +215,7 @@ pub async fn make_link(
     request: HttpRequest,
     payload: web::Payload,
 ) -> Result<HttpResponse, Problem> {
-    let (sign_in, user) = (at_home(&state, &caller)?, caller.identity.name.clone());
+    let (sign_in, user) = at_home(&state, &caller)?;
     let NewLink { sealed_key } = body::json(&state, &caller.identity, &request, payload).await?;
     logins::check_size("sealed_key", sealed_key.as_deref())?;
     caller.confirms(&state, &request)?;
@@ -229,14 +233,14 @@ pub async fn make_link(
 }
 
 /// The node's sign-in, if the caller is one of those whom it is for.
-fn at_home<'a>(state: &'a State, caller: &Caller) -> Result<&'a SignIn, Problem> {
+fn at_home<'a>(state: &'a State, caller: &Caller) -> Result<(&'a SignIn, UserName), Problem> {
     let none = "nobody signs in at this node; its operator can give it the setting sign_in";
     let (sign_in, who) = (state.sign_in.as_deref().ok_or_else(|| Problem::not_found(none))?, &caller.identity);
-    if who.organisation != sign_in.organisation || !state.api.members.registry().users.contains_key(who) {
+    if !state.api.serves(&who.organisation) || !state.api.members.registry().users.contains_key(who) {
         let detail = format!("only users of {} sign in here; ask a node of {}", sign_in.organisation, who.organisation);
         return Err(Problem::forbidden(detail));
     }
-    Ok(sign_in)
+    Ok((sign_in, sign_in.name_of(who)))
 }
 
 /// Changes the logins. A node that is behind does not: it would forget those of users whom it does not know yet.
@@ -246,20 +250,26 @@ async fn change<T: Send + 'static>(
 ) -> Result<T, Problem> {
     is_up_to_date(state).await?;
     let sign_in: Arc<SignIn> = state.sign_in.clone().ok_or_else(|| Problem::internal("nobody signs in here"))?;
-    let members = state.api.members.clone();
+    // What it forgets, the other nodes of its organisation forget, too.
+    let (members, is_current) = (state.api.members.clone(), *state.api.progress.borrow() == Progress::CaughtUp);
     let changed = blocking(move || {
-        let key_of = |user: &Name| {
-            let user =
-                members.registry().users.get(&sign_in.identity(user)).map(|user| (user.standing, user.public_key));
-            user.filter(|(standing, _)| *standing != MemberStatus::Revoked).map(|(_, key)| key)
+        let key_of = |user: &UserName| {
+            let (registry, user) = (members.registry(), sign_in.identity(user));
+            let listed = registry.users.get(&user).filter(|user| user.standing != MemberStatus::Revoked);
+            listed.or_else(|| registry.reader_at(&user, &sign_in.organisation)).map(|user| user.public_key)
         };
-        sign_in.logins.change(key_of, change)
+        sign_in.logins.change(|logins| {
+            if is_current {
+                logins.prune(key_of);
+            }
+            change(logins)
+        })
     });
     changed.await
 }
 
 /// A device that is lost may hold any session of its user, or a link.
-fn end_sessions(state: &State, sign_in: &SignIn, user: &Name, but: Option<&Hash>) {
+fn end_sessions(state: &State, sign_in: &SignIn, user: &UserName, but: Option<&Hash>) {
     sign_in.sessions.end_of(user, but);
     state.signed_out.send_replace(());
 }

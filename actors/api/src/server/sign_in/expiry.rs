@@ -16,14 +16,29 @@ pub async fn follow(state: web::Data<State>, sign_in: Arc<SignIn>) {
         if Arc::ptr_eq(&before, &now) {
             continue;
         }
-        let inactive = before.users.values().filter(|user| user.organisation == *own && !user.standing.is_active());
+        let inactive = before.users.values().filter(|user| !user.standing.is_active());
         let resumed =
             inactive.filter(|user| now.users.get(&user.identity()).is_some_and(|user| user.standing.is_active()));
-        resumed.for_each(|user| sign_in.sessions.end_of(&user.name, None));
+        resumed.for_each(|user| sign_in.sessions.end_of(&sign_in.name_of(&user.identity()), None));
         if before.organisations.get(own) != now.organisations.get(own) {
             sign_in.sessions.end_links();
             state.signed_out.send_replace(());
         }
         before = now;
+    }
+}
+
+/// A login may be removed at another node, and its user's sessions must end here, too.
+pub async fn follow_logins(state: web::Data<State>, sign_in: Arc<SignIn>) {
+    let mut removals = sign_in.logins.removals();
+    loop {
+        tokio::select! {
+            removal = removals.recv() => match removal {
+                Ok(user) => sign_in.sessions.end_of(&user, None),
+                Err(_too_many) => sign_in.sessions.end_links(),
+            },
+            () = state.closed() => return,
+        }
+        state.signed_out.send_replace(());
     }
 }

@@ -13,16 +13,12 @@ pub mod certificate;
 pub mod challenges;
 mod claims;
 pub mod expiry;
-pub mod logins;
+
 pub mod passkey;
 pub mod provider;
 pub mod sessions;
 
-use std::{
-    io,
-    path::Path,
-    sync::{Mutex, PoisonError},
-};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use actix_web::{HttpRequest, HttpResponse, ResponseError as _, http::header};
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
@@ -31,13 +27,16 @@ use minidlt_protocol::{
     registry::Registry,
     types::{Hash, Identity, Name, Timestamp},
 };
-use minidlt_services::{clock, log_limit::LogLimit};
+use minidlt_services::{
+    clock,
+    log_limit::LogLimit,
+    logins::{Credential, LoginError, LoginStore, UserName},
+};
 use minidlt_wire::{self as wire, CONFIRMATION_HEADER, ProblemKind, SessionState};
 use openssl::{rand::rand_bytes, sha::sha256};
 
 use self::{
     challenges::Challenges,
-    logins::{Credential, LoginStore},
     provider::Provider,
     sessions::{Holder, Session, Sessions},
 };
@@ -47,7 +46,7 @@ pub struct SignIn {
     pub settings: minidlt_config::SignIn,
     pub organisation: Name,
     pub challenges: Challenges,
-    pub logins: LoginStore,
+    pub logins: Arc<LoginStore>,
     pub sessions: Sessions,
     pub provider: Option<Provider>,
     log: Mutex<LogLimit>,
@@ -63,24 +62,33 @@ pub enum Ticket {
 }
 
 impl SignIn {
-    pub fn open(settings: minidlt_config::SignIn, organisation: Name, data_dir: &Path) -> io::Result<Self> {
-        Ok(Self {
+    pub fn new(settings: minidlt_config::SignIn, organisation: Name, logins: Arc<LoginStore>) -> Self {
+        Self {
             challenges: Challenges::new(random()),
-            logins: LoginStore::open(data_dir)?,
+            logins,
             sessions: Sessions::default(),
             provider: settings.provider.clone().map(|provider| Provider::new(provider, &settings.url)),
             log: Mutex::default(),
             settings,
             organisation,
-        })
+        }
     }
 
-    pub fn identity(&self, user: &Name) -> Identity {
-        Identity::new(user.clone(), self.organisation.clone())
+    pub fn identity(&self, user: &UserName) -> Identity {
+        user.identity(&self.organisation)
     }
 
-    /// The key that the ledger has for a user of this organisation.
-    pub fn key_of(&self, user: &Name, registry: &Registry) -> Option<PublicKey> {
+    pub fn name_of(&self, user: &Identity) -> UserName {
+        UserName::new(user, &self.organisation)
+    }
+
+    /// The people of hosted members have no account at the host's provider.
+    pub fn needs_provider(&self, user: &UserName) -> bool {
+        self.provider.is_some() && !user.is_hosted()
+    }
+
+    /// The key that the ledger has for a user.
+    pub fn key_of(&self, user: &UserName, registry: &Registry) -> Option<PublicKey> {
         registry.users.get(&self.identity(user)).map(|user| user.public_key)
     }
 
@@ -110,38 +118,54 @@ impl SignIn {
             Holder::Credential(credential) => credential.passkey().map(str::to_owned),
             Holder::Link { .. } => None,
         };
-        let nobody =
-            wire::Session { state: SessionState::Unknown, user: None, public_key: None, passkey, detail: None };
-        let admin = format!("an administrator of {}", self.organisation);
+        let nobody = wire::Session {
+            state: SessionState::Unknown,
+            user: None,
+            public_key: None,
+            passkey,
+            fingerprint: None,
+            detail: None,
+        };
+
         let Some((user, keys)) = self.user_and_keys(holder, registry) else {
+            let admin = format!("an administrator of {}", self.organisation);
             let subject = subject_of(holder).map(|subject| format!(" (subject {subject:?})")).unwrap_or_default();
             let detail = format!("this node knows no user by this sign-in{subject}; ask {admin} for an invitation");
             return wire::Session { detail: Some(detail), ..nobody };
         };
         let (identity, on_ledger) = (self.identity(&user), self.key_of(&user, registry));
+
         let logins = self.logins.now();
-        let awaited = logins.invitation(&user, on_ledger).and_then(|invitation| invitation.public_key);
-        let awaited = awaited.filter(|key| keys.contains(key));
-        let (state, detail) = match roles(&identity, registry) {
+        let accepted =
+            logins.invitation(&user, on_ledger).filter(|one| one.public_key.is_some_and(|key| keys.contains(&key)));
+        let (awaited, fingerprint) = (
+            accepted.and_then(|one| one.public_key),
+            accepted.and_then(|one| Some(one.join.as_ref()?.request.fingerprint())),
+        );
+        let admin = format!("an administrator of {}", accepted.map_or(&identity, |one| &one.invited_by).organisation);
+        let (state, detail) = match roles(&identity, &self.organisation, registry) {
             _ if awaited.is_some() => (SessionState::Unconfirmed, Some(format!("{admin} has yet to confirm it"))),
             Err(refusal) => (SessionState::Refused, Some(refusal.to_string())),
+            Ok(_) if !registry.tenants(&self.organisation).contains(&identity.organisation) => {
+                (SessionState::Refused, Some(format!("{} is not hosted here any more", identity.organisation)))
+            }
             Ok(_) if on_ledger.is_some_and(|key| keys.contains(&key)) => (SessionState::Active, None),
             Ok(_) => {
                 let detail = format!("{identity} has another signing key now; ask {admin} for a new invitation");
                 (SessionState::Refused, Some(detail))
             }
         };
-        wire::Session { state, user: Some(identity), public_key: awaited.or(on_ledger), detail, ..nobody }
+        wire::Session { state, user: Some(identity), public_key: awaited.or(on_ledger), fingerprint, detail, ..nobody }
     }
 
     /// A user, and the signing keys of which the ledger must have one.
-    fn user_and_keys(&self, holder: &Holder, registry: &Registry) -> Option<(Name, Vec<PublicKey>)> {
+    fn user_and_keys(&self, holder: &Holder, registry: &Registry) -> Option<(UserName, Vec<PublicKey>)> {
         let credential = match holder {
             Holder::Link { user, keys } => return Some((user.clone(), keys.clone())),
             Holder::Credential(credential) => credential,
         };
         if let Some(user) = self.listed(credential) {
-            return Some((user.clone(), self.key_of(user, registry).into_iter().collect()));
+            return Some((user.clone(), self.key_of(&user, registry).into_iter().collect()));
         }
         let logins = self.logins.now();
         let user = logins.with(credential).next()?.user.clone();
@@ -149,9 +173,9 @@ impl SignIn {
     }
 
     /// The user whom the settings name for this account.
-    pub fn listed(&self, credential: &Credential) -> Option<&Name> {
+    pub fn listed(&self, credential: &Credential) -> Option<UserName> {
         let Credential::Account { subject, .. } = credential else { return None };
-        self.settings.provider.as_ref()?.users.get(subject)
+        self.settings.provider.as_ref()?.users.get(subject).cloned().map(UserName::from)
     }
 
     /// The user of a ticket, if it may use the API now.
@@ -196,7 +220,7 @@ impl SignIn {
         let said = request.headers().get(CONFIRMATION_HEADER).and_then(|value| value.to_str().ok()).unwrap_or_default();
         let mut said = said.splitn(2, ',').filter_map(|one| one.trim().split_once('.'));
         let (challenge, _) = said.find(is_signed).ok_or_else(missing)?;
-        let spent = self.challenges.spend(challenge, user.name.as_str());
+        let spent = self.challenges.spend(challenge, &self.name_of(user).to_string());
         spent.map_err(|why| Problem::new(ProblemKind::ConfirmationRequired, why))
     }
 
@@ -244,6 +268,16 @@ pub fn required(detail: impl Into<String>) -> Problem {
 
 pub fn refused(detail: impl Into<String>) -> Problem {
     Problem::new(ProblemKind::SignInRefused, detail)
+}
+
+impl From<LoginError> for Problem {
+    fn from(error: LoginError) -> Self {
+        match error {
+            LoginError::Taken(_) => refused(error.to_string()),
+            LoginError::TooManyLogins | LoginError::TooManyInvitations => Self::too_many_requests(error.to_string()),
+            LoginError::Unwritten => Self::internal(error.to_string()),
+        }
+    }
 }
 
 fn random() -> [u8; 32] {

@@ -9,7 +9,7 @@ use std::{
 };
 
 use minidlt_protocol::types::Timestamp;
-use minidlt_services::log_limit::LogLimit;
+use minidlt_services::{log_limit::LogLimit, logins::Credential};
 use openidconnect::{
     AdditionalProviderMetadata, AuthorizationCode, ClaimsVerificationError, ClientId, ClientSecret, CsrfToken,
     EndpointMaybeSet, EndpointNotSet, EndpointSet, HttpRequest, HttpResponse, IdToken, IssuerUrl, JsonWebTokenType,
@@ -27,7 +27,6 @@ use tokio::{sync::Semaphore, time::timeout};
 use super::{
     challenges::Challenges,
     claims::{Claims, ExtraClaims, account_name, is_ahead, is_issued_to},
-    logins::Credential,
     refused, required,
     sessions::Session,
 };

@@ -8,11 +8,14 @@ use std::{
 
 use minidlt_protocol::{
     crypto::PublicKey,
-    types::{Hash, Name, Timestamp},
+    types::{Hash, Timestamp},
 };
-use minidlt_services::clock;
+use minidlt_services::{
+    clock,
+    logins::{Credential, UserName},
+};
 
-use super::{after, digest, logins::Credential, token};
+use super::{after, digest, token};
 use crate::server::problem::Problem;
 
 /// Limit: how long a session lasts. Then the person signs in again.
@@ -30,7 +33,7 @@ pub enum Holder {
     Credential(Credential),
     /// A link of this user. It counts while the ledger has one of these keys.
     Link {
-        user: Name,
+        user: UserName,
         keys: Vec<PublicKey>,
     },
 }
@@ -55,7 +58,7 @@ struct Entry {
     session: Session,
     ends: Timestamp,
     /// Whose it was when it began. Anybody may have an account at a provider.
-    user: Option<Name>,
+    user: Option<UserName>,
     kind: Kind,
 }
 
@@ -69,7 +72,7 @@ pub struct Sessions(Mutex<HashMap<Hash, Entry>>);
 
 impl Sessions {
     /// Returns the cookie's value.
-    pub fn open(&self, session: Session, user: Option<Name>) -> Result<String, Problem> {
+    pub fn open(&self, session: Session, user: Option<UserName>) -> Result<String, Problem> {
         self.insert(Entry { ends: session.expires, session, user, kind: Kind::Open })
     }
 
@@ -77,7 +80,7 @@ impl Sessions {
     pub fn link(
         &self,
         session: Session,
-        user: Name,
+        user: UserName,
         sealed_key: Option<String>,
     ) -> Result<(String, Timestamp), Problem> {
         let ends = after(LINK_TIME).min(session.expires);
@@ -106,7 +109,7 @@ impl Sessions {
     }
 
     /// Ends the sessions and links of a user, but for one.
-    pub fn end_of(&self, user: &Name, but: Option<&Hash>) {
+    pub fn end_of(&self, user: &UserName, but: Option<&Hash>) {
         self.all().retain(|id, entry| entry.user.as_ref() != Some(user) || Some(id) == but);
     }
 

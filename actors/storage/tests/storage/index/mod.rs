@@ -99,7 +99,7 @@ impl World {
 
     /// What a member of this organisation sees.
     fn shown(&self) -> MemberView<'_> {
-        MemberView { vault: &self.vault, now: self.reader.head().created }
+        MemberView { vault: &self.vault, organisation: &self.vault.own, now: self.reader.head().created }
     }
 
     /// All transactions, with their places and the times of their blocks.

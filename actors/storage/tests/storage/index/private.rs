@@ -76,7 +76,7 @@ fn start(world: &World, directory: &Path) -> (Arc<Vault>, PrivateIndexer) {
 /// Returns how many records were read to find those with the price 3.
 fn check(world: &World, vault: &Vault, model: &Model, lacking: Option<usize>) -> usize {
     let (reader, registry, own) = (&world.reader.state(), &*world.reader.registry(), identity(0).organisation);
-    let (index, contents) = (world.indexed(&[]), vault.contents(reader));
+    let (index, contents) = (world.indexed(&[]), vault.contents(&vault.own, reader));
     let holdings = Holdings::new(reader, &contents, &own, registry);
     let view = RecordView { reader, registry, moment: Moment::LATEST, private: Some(&holdings), holders: &[] };
     let private = PrivateSource::new(&view, &contents);
@@ -174,7 +174,7 @@ fn purge_continues_over_several_steps() {
     let (mut world, directory) = (World::of(Network::of(Arc::new(genesis))), tempdir().unwrap());
     let (vault, indexer) = start(&world, directory.path());
     // Each request waits for a step of the indexer.
-    let step = |world: &World| vault.contents(&world.reader.state()).locate(&deal(), &key(2)).is_ok();
+    let step = |world: &World| vault.contents(&vault.own, &world.reader.state()).locate(&deal(), &key(2)).is_ok();
     let await_steps = |world: &World, count| assert_eq!((0..30).filter(|_| step(world)).take(count).count(), count);
     revise(&mut world, vec![(PrivateEdit::Secret, content(0, 0))]);
     // These have 20,000 indexed values, and a step reads 16,384 entries.

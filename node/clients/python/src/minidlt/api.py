@@ -406,6 +406,14 @@ class Sent(TypedDict):
     status: Literal["sent"]
 
 
+class SetVote(TypedDict):
+    """Gives an organisation a vote, or takes it away. From version 4 of the rules on."""
+
+    organisation: Name
+    revision: int
+    votes: bool
+
+
 class SheetRow(TypedDict):
     content: Any
     """Any JSON."""
@@ -772,6 +780,17 @@ class ExtractRoots(TypedDict):
     """The root of the extract: a private content with the movements, which outlives a purge of their records."""
 
 
+class FirstNode(TypedDict):
+    address: str
+    """Empty if it only dials out."""
+    ca: str
+    """The certificate of the organisation's CA, in PEM."""
+    name: Name
+    public_key: PublicKey
+    validator: NotRequired[bool]
+    """Whether it becomes a validator when it has caught up."""
+
+
 class FormerKey(TypedDict):
     """A replaced key, and how long it may still sign messages. It may not sign votes."""
 
@@ -797,6 +816,19 @@ class Funds(TypedDict):
     """An exact decimal number."""
 
 
+class Hosting(TypedDict):
+    """Who runs the nodes for an organisation that joined without any."""
+
+    former_host: NotRequired[Name]
+    """The host before its last move, which may still have its records."""
+    host: NotRequired[Name]
+    """Left out once it has moved to its own node."""
+    recovery_key: PublicKey
+    """Signs a move, or a new admin."""
+    requested: Time
+    """When its last request was made. An older one is refused."""
+
+
 class Identity(TypedDict):
     """The identity of a node or user: its name within its organisation. In text, it is `name@organisation`."""
 
@@ -804,20 +836,24 @@ class Identity(TypedDict):
     organisation: Name
 
 
-class Invitation(TypedDict):
-    account: str | None
-    """The account at the provider with which it was accepted: its e-mail address, user name or subject."""
-    display_name: str | None
-    expires: Time
-    invited_by: Identity
-    public_key: PublicKey | None
-    """The key of whoever has accepted it. Enrol the user with it, or replace the user's key by it."""
-    roles: list[UserRole]
-    user: Identity
+class JoinRequest(TypedDict):
+    """It has either `host` and `recovery_key`, or `first_node`."""
 
-
-class Invitations(TypedDict):
-    invitations: list[Invitation]
+    admin: Name
+    """The name of its admin."""
+    admin_key: PublicKey
+    created: Time
+    first_node: NotRequired[FirstNode]
+    host: NotRequired[Name]
+    moves: NotRequired[bool]
+    """Whether it is a hosted member already. Its other users are then suspended, because the host may have their keys."""
+    network: Hash
+    next_recovery_key: NotRequired[PublicKey]
+    """For a move: replaces the recovery key, which the old host's console may have seen."""
+    organisation: Name
+    recovery_key: NotRequired[PublicKey]
+    votes: NotRequired[bool]
+    """Whether `majority` is to count it. A move does not change that."""
 
 
 class KeyedRecord(TypedDict):
@@ -931,10 +967,12 @@ class NeededSigner(TypedDict):
 
 class NewInvitation(TypedDict):
     display_name: str | None
+    organisation: NotRequired[Name]
+    """Invites this organisation as a hosted member, with the user as its admin. By default, the user is of the caller's."""
     roles: list[UserRole]
     """For a new user. They count only when an enrolment with them is signed."""
     user: Name
-    """The user's name in the node's organisation."""
+    """The user's name."""
 
 
 class NewLogin(TypedDict):
@@ -954,7 +992,9 @@ class Node(TypedDict):
     """A node."""
 
     address: str
-    """The address for its peers, as `host:port`."""
+    """The address for its peers, as `host:port`. Empty if it only dials out."""
+    candidate: NotRequired[bool]
+    """Whether the members have approved it as a validator. It makes itself one when it has caught up."""
     former_key: NotRequired[FormerKey]
     """The former public key, which may still sign messages for some time: a node that is behind does not know the new one yet."""
     name: Name
@@ -1004,11 +1044,19 @@ class OneRecord(TypedDict):
 class Organisation(TypedDict):
     """An organisation and its certificate authority."""
 
+    arrivals: NotRequired[int]
+    """How often a member has moved here from another host. Each time, its nodes read old blocks again."""
     ca: str
-    """The certificate of its CA, in PEM."""
+    """The certificate of its CA, in PEM. Empty if it is hosted."""
     former_ca: NotRequired[str]
     """The certificate of the former CA, in PEM. It stays trusted until a change removes it."""
+    hosting: NotRequired[Hosting]
+    """Left out if it never had a host."""
+    last_users: NotRequired[list[Name]]
+    """The users who were active when it was removed. They still read at its own nodes."""
     name: Name
+    non_voting: NotRequired[bool]
+    """Whether `majority` leaves it out. From version 4 of the rules on, as are the next three."""
     revision: NotRequired[int]
     """The number of changes. A change must name the current revision."""
     standing: NotRequired[Standing]
@@ -1043,6 +1091,8 @@ class Peer(TypedDict):
     """Why it is not connected."""
     name: Name
     organisation: Name
+    route: NotRequired[Literal["inbound", "direct", "proxy"]]
+    """How it is connected. Left out while it is not."""
     state: Literal["connected", "disconnected"]
     version: str | None
     """The version of its program, if it is connected and reports it."""
@@ -1389,6 +1439,8 @@ class Session(TypedDict):
 
     detail: str | None
     """Unless it is `active`: why, and what to do."""
+    fingerprint: NotRequired[str]
+    """While the organisation waits to be admitted: the fingerprint of its request."""
     passkey: str | None
     """The id of the passkey by which the person came, if any."""
     public_key: PublicKey | None
@@ -1423,6 +1475,8 @@ class SetPolicy(TypedDict):
 class SignIn(TypedDict):
     challenge: str
     """Good for one passkey or one confirmation, for ten minutes."""
+    hosts: NotRequired[bool]
+    """Whether it hosts others. Their users sign in here, too, and always by passkey."""
     network: Hash
     """The id of the network, which a confirmation covers."""
     organisation: Name
@@ -1632,11 +1686,6 @@ class Withdrawal(TypedDict):
     """Its author or an endorser: the user who withdraws, or for an admin any user of the organisation."""
 
 
-class Acceptance(TypedDict):
-    login: NewLogin
-    token: str
-
-
 class Activity(TypedDict):
     """What a node saw in the last hours."""
 
@@ -1708,6 +1757,8 @@ class Caller(TypedDict):
     """The member that a certificate names."""
 
     certificate: Validity | None
+    host: NotRequired[Name]
+    """The organisation whose nodes serve the caller's. Left out unless that is hosted."""
     identity: Identity
     roles: list[UserRole]
     """Empty for a node."""
@@ -2150,6 +2201,14 @@ class InvokeOperation(TypedDict):
     """One hour if it is left out. More than a day needs version 3 of the rules."""
 
 
+class Join(TypedDict):
+    """A signed request. From version 4 of the rules on."""
+
+    request: JoinRequest
+    signature: Signature
+    """By `admin_key` or, for a move, by `recovery_key`. Its domain is `minidlt/join/v1`."""
+
+
 class NeededPolicy(TypedDict):
     """A policy, and what of it is met."""
 
@@ -2258,6 +2317,13 @@ class WithdrawOperation(TypedDict):
     withdraw: Withdrawal
 
 
+class Acceptance(TypedDict):
+    join: NotRequired[Join]
+    """For the invitation of an organisation: its request."""
+    login: NewLogin
+    token: str
+
+
 class AddOrganisation(TypedDict):
     """A new organisation with its first admin."""
 
@@ -2324,6 +2390,26 @@ class Fork(TypedDict):
     seen: Time
     shown_by: Identity
     theirs: CertifiedHeader
+
+
+class Invitation(TypedDict):
+    account: str | None
+    """The account at the provider with which it was accepted: its e-mail address, user name or subject."""
+    display_name: str | None
+    expires: Time
+    invited_by: Identity
+    join: NotRequired[Join]
+    """The request of an organisation that has accepted. Sign it as the change `join`."""
+    moves: NotRequired[bool]
+    """Whether it is for an organisation that is a member already, which accepts with its recovery key."""
+    public_key: PublicKey | None
+    """The key of whoever has accepted it. Enrol the user with it, or replace the user's key by it."""
+    roles: list[UserRole]
+    user: Identity
+
+
+class Invitations(TypedDict):
+    invitations: list[Invitation]
 
 
 class KeyRules(TypedDict):
@@ -2487,10 +2573,12 @@ class Change(TypedDict):
     change_user: NotRequired[ChangeUser]
     enrol_node: NotRequired[EnrolNode]
     enrol_user: NotRequired[EnrolUser]
+    join: NotRequired[Join]
     remove_organisation: NotRequired[RemoveOrganisation]
     set_book: NotRequired[SetBook]
     set_policy: NotRequired[SetPolicy]
     set_record_type: NotRequired[SetRecordType]
+    set_vote: NotRequired[SetVote]
 
 
 class ChangeOperation(TypedDict):

@@ -88,5 +88,6 @@ _READERS: dict[str, Callable[[Any, str], Any]] = {
 }
 _BYTES: dict[str, Callable[[str], bytes]] = {
     "module": b64decode,
+    **dict.fromkeys(("admin_key", "network", "next_recovery_key", "recovery_key"), bytes.fromhex),
     **dict.fromkeys(("block", "proposal", "public_key", "record", "root", "sha256", "signature", "tag"), bytes.fromhex),
 }

@@ -476,6 +476,13 @@ class BadRecordType(Refused, kind="bad-record-type"):
     """
 
 
+class BadJoin(Refused, kind="bad-join"):
+    """A request to join or to move is not accepted, or a hosted member cannot do this.
+
+    Do as the detail says.
+    """
+
+
 class BadBook(Refused, kind="bad-book"):
     """The definition of a book is not accepted.
 

@@ -64,6 +64,8 @@ class User:
     """The CA certificates of each organisation, PEM. Each is trusted for this organisation's nodes alone."""
     later_authorities: list[str] = field(default_factory=list)
     """Those of them that the genesis does not have. Their subjects may name any organisation."""
+    host: str | None = None
+    """For a hosted member: the organisation whose nodes count as those of the user's."""
 
     @classmethod
     def read(cls, directory: str | Path, *, key: Key | None = None) -> User:
@@ -73,13 +75,15 @@ class User:
         tls = settings.get("tls", {})
         genesis = (directory / settings.get("genesis", "../../genesis.yaml")).read_text(encoding="utf-8")
         organisations = _texts(_organisations_in(genesis))["organisations"]
-        cas = {one["name"]: [one[which] for which in ("ca", "former_ca") if which in one] for one in organisations}
+        cas = {one["name"]: [one[which] for which in ("ca", "former_ca") if one.get(which)] for one in organisations}
         # The genesis of a recovered network also has the organisations that were removed before. They have a standing.
-        authorities = {one["name"]: list(cas[one["name"]]) for one in organisations if "standing" not in one}
-        identity = Identity.of(settings["identity"])
+        authorities = {
+            one["name"]: list(cas[one["name"]]) for one in organisations if "standing" not in one and one["ca"]
+        }
+        identity, host = Identity.of(settings["identity"]), settings.get("host")
         later = []
         if "ca" in settings:
-            later = _trust_also(authorities, directory / settings["ca"], identity.organisation, cas)
+            later = _trust_also(authorities, directory / settings["ca"], host or identity.organisation, cas)
         if key is None:
             path = directory / settings.get("key", "user.key")
             key = read_key(path) if path.exists() else MissingKey(path)
@@ -92,6 +96,7 @@ class User:
             certificate_key=directory / tls.get("key", "tls.key"),
             authorities=authorities,
             later_authorities=later,
+            host=host,
         )
 
     def tls(self, check: Callable[[bytes], None]) -> ssl.SSLContext:
@@ -150,7 +155,7 @@ class User:
         """
         shown = x509.load_der_x509_certificate(certificate)
         ca = next(ca for ca in self.authorities[owner] if _issued(shown, ca))
-        is_users = owner == self.identity.organisation and _issued(own, ca)
+        is_users = owner == (self.host or self.identity.organisation) and _issued(own, ca)
         return ca if ca in self.later_authorities and not is_users else None
 
     def is_proven(self, ca: str, organisation: str, proof: str) -> bool:

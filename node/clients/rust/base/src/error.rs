@@ -41,7 +41,9 @@ pub enum ClientError {
     )]
     Certificate { url: String, subject: String, reason: String, remedy: Remedy },
     /// The node refused the connection with a TLS alert, so nothing can be asked.
-    #[error("{url} refuses this user's certificate ({reason}); check --as and --node")]
+    #[error(
+        "{url} refuses this user's certificate ({reason}); check --as and --node, and that your organisation is admitted"
+    )]
     RefusesUs { url: String, reason: String },
     #[error("{url} refused: {problem}")]
     Refused { url: String, problem: Box<Problem>, retry_after: Option<Duration> },

@@ -65,10 +65,7 @@ impl Session {
         let urls = if urls.is_empty() { &user.nodes } else { urls };
         let urls: Vec<NodeUrl> = urls.iter().map(|url| url.parse()).collect::<Result<_, _>>()?;
         let tls = Rc::new(Tls::new(&user, ca)?);
-        let asker = Rc::new(UserOrganisation {
-            organisation: user.identity.organisation.clone(),
-            genesis: user.genesis.clone(),
-        });
+        let asker = Rc::new(UserOrganisation { organisation: user.home().clone(), genesis: user.genesis.clone() });
         let nodes = urls
             .into_iter()
             .map(|url| connect(&tls, url).map(|node| node.asked_by(asker.clone(), notices.clone())))
@@ -160,6 +157,9 @@ impl Session {
     /// Keeps only the nodes of these organisations, because others must not see what is sent. Each node is asked for its
     /// status: only its certificate says whose it is.
     pub async fn only_of(&mut self, organisations: &[Name]) -> Result<(), ClientError> {
+        let (own, home) = (&self.user.identity.organisation, self.user.home());
+        let organisations =
+            &Vec::from_iter(organisations.iter().map(|one| if one == own { home } else { one }).cloned());
         let answers = join_all(self.nodes.iter().map(status_once_trusted)).await;
         let unproven = self.prove(organisations, &answers).await;
         let failed = answers.into_iter().find_map(Result::err).or(unproven);

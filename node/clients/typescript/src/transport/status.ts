@@ -3,7 +3,7 @@
 import type * as api from "../api.js";
 import { parseJson } from "../encoding/json.js";
 import { Unanswered } from "../errors.js";
-import type { Node } from "../platform.js";
+import type { Node, User } from "../platform.js";
 import { AnySignal } from "../support/signals.js";
 import { Watchdog } from "../support/watchdog.js";
 import { accepted, textOf } from "./problems.js";
@@ -33,4 +33,9 @@ export async function isCutOff(node: Node, signal: AbortSignal): Promise<boolean
     signal.throwIfAborted();
     return undefined;
   }
+}
+
+/** A node's owner or, if that is the user's host, the user's organisation. */
+export function servedBy(owner: string, { host, identity }: User): string {
+  return owner === host ? identity.organisation : owner;
 }

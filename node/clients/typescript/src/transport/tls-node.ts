@@ -28,6 +28,7 @@ import { type User, withCertificateOfFiles } from "../user/directory.js";
 import { isIssued, isProven } from "./authority.js";
 import { bodyOf } from "./body.js";
 import { Tunnel } from "./proxy.js";
+import { servedBy } from "./status.js";
 import { framesOf } from "./tls-frames.js";
 
 // A node lets a user wait for 128 commits at a time.
@@ -156,7 +157,7 @@ class TlsNode implements Node {
     if (isShown && this.#owner === undefined) await this.ask({ method: "GET", path: "/v1/status", signal });
     this.#isOwnerTold = true;
     await this.#settleDoubts(signal);
-    return this.#owner ?? "";
+    return servedBy(this.#owner ?? "", this.#access.user);
   }
 
   /** Throws `Untrusted` unless the node proves that its CAs are those of its owner. */
@@ -251,7 +252,7 @@ class TlsNode implements Node {
       return new Untrusted(`${this.url}: it was a node of ${this.#owner}, and is one of ${owner} now`);
     }
     this.#owner = owner;
-    const isUsers = owner === user.identity.organisation && isIssued(user.certificate, ca);
+    const isUsers = servedBy(owner, user) === user.identity.organisation && isIssued(user.certificate, ca);
     if (user.laterAuthorities?.includes(ca) && !isUsers && !this.#proven.has(ca)) {
       this.#doubted.add(ca);
       // What waits for this connection may be private. The next attempt asks for the proof first.

@@ -15,20 +15,23 @@ import {
 import { Watchdog } from "../support/watchdog.js";
 import { bodyOf } from "./body.js";
 import { refusalOf } from "./problems.js";
-import { statusOf } from "./status.js";
+import { servedBy, statusOf } from "./status.js";
 import { framesOf } from "./web-frames.js";
 
 // A node takes a file that comes at this speed, 256 KiB in 30 s. Browsers do not tell how far they are.
 const SLOWEST_BYTES_PER_MS = (256 << 10) / 30_000;
 
-export function nodesOf({ nodes = [location.origin] }: User): readonly Node[] {
-  return nodes.map((url) => new WebNode(url));
+export function nodesOf(user: User): readonly Node[] {
+  return (user.nodes ?? [location.origin]).map((url) => new WebNode(url, user));
 }
 
 class WebNode implements Node {
   #owner: string | undefined;
 
-  constructor(readonly url: string) {
+  constructor(
+    readonly url: string,
+    private readonly user: User,
+  ) {
     if (!/^https?:\/\/./.test(url))
       throw new TypeError(`${url}: an address such as https://localhost:3401 is expected`);
   }
@@ -74,7 +77,7 @@ class WebNode implements Node {
     if (this.#owner === undefined) {
       this.#owner = (await statusOf(this, signal)).node.organisation;
     }
-    return this.#owner;
+    return servedBy(this.#owner, this.user);
   }
 
   async *frames(path: string, signal: AbortSignal): AsyncGenerator<string, void> {

@@ -44,6 +44,7 @@ export interface User extends AnyUser {
 
 interface Settings {
   readonly identity: Identity;
+  readonly host?: string;
   readonly nodes: readonly string[];
   readonly genesis?: string;
   readonly key?: string;
@@ -54,16 +55,16 @@ interface Settings {
 /** Reads a user's directory, such as `network/users/trader`. */
 export async function readUser(directory: string): Promise<User> {
   const read = (path: string) => readFile(join(directory, path), "utf8");
-  const { identity, nodes, tls = {}, ...settings } = texts<Settings>(await read("user.yaml"));
+  const { identity, host, nodes, tls = {}, ...settings } = texts<Settings>(await read("user.yaml"));
   const genesis = await read(settings.genesis ?? "../../genesis.yaml");
   const { organisations } = texts<Pick<api.Genesis, "organisations">>(organisationsIn(genesis));
   // Only organisations that were removed before the network was recovered have a standing.
-  const active = organisations.filter(({ standing }) => standing === undefined);
+  const active = organisations.filter(({ standing, ca }) => standing === undefined && ca !== "");
   const authorities = new Map(
     active.map(({ name, ca, former_ca }) => [name, former_ca === undefined ? [ca] : [ca, former_ca]]),
   );
   const ofGenesis = [...authorities.values()].flat();
-  if (settings.ca !== undefined) trustAlso(authorities, await read(settings.ca), identity.organisation);
+  if (settings.ca !== undefined) trustAlso(authorities, await read(settings.ca), host ?? identity.organisation);
   const certificateFiles = {
     directory,
     certificate: join(directory, tls.certificate ?? "tls.crt"),
@@ -71,6 +72,7 @@ export async function readUser(directory: string): Promise<User> {
   };
   return {
     identity,
+    ...(host && { host }),
     key: await keyIfAny(join(directory, settings.key ?? "user.key")),
     nodes: nodes.map((url) => url.replace(/\/+$/, "")),
     genesis,

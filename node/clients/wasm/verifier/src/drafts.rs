@@ -102,6 +102,7 @@ fn check_ca(operation: &Operation) -> Result<(), ChangeRefused> {
     let (organisation, ca) = match &**change {
         Change::AddOrganisation(AddOrganisation { organisation, ca, .. })
         | Change::ChangeOrganisation(ChangeOrganisation { organisation, ca: Some(ca), .. }) => (organisation, ca),
+        Change::Join(join) if let Some(node) = &join.request.first_node => (&join.request.organisation, &node.ca),
         _ => return Ok(()),
     };
     ca::check(ca).map_err(|reason| ChangeRefused::BadCa { organisation: organisation.clone(), reason })

@@ -10,8 +10,7 @@ export function AddressField({ value, set }: AddressProps) {
   return (
     <InputField
       label="Address for connections from other nodes"
-      required
-      placeholder="host:port"
+      placeholder="host:port, or nothing if it only dials out"
       pattern="\S+:[0-9]{1,5}"
       title="host:port, such as node5.example.org:3401"
       spellcheck={false}

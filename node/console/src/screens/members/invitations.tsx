@@ -13,7 +13,7 @@ import { hasRole, useSession } from "../../ledger/session.js";
 import { useNodeStatus } from "../../ledger/status.js";
 import { Roles } from "../../registry/members.js";
 import { activeMembers, memberOf, useRegistry } from "../../registry/registry.js";
-import { KeyCode } from "../../sign-in/key-code.js";
+import { Fingerprint, KeyCode } from "../../ui/key-code.js";
 import { useSigning } from "../../signing/provider.js";
 import { asError } from "../../ui/load.js";
 import { Mark, Notice } from "../../ui/notice.js";
@@ -80,7 +80,8 @@ export function Invitations({ list = [], again }: InvitationList) {
     setError(undefined);
     work.then(again, (error: unknown) => setError(asError(error)));
   };
-  const confirm = async ({ user, roles, display_name }: api.Invitation, public_key: string) => {
+  const confirm = async ({ user, roles, display_name, join }: api.Invitation, public_key: string) => {
+    if (join) return void (await sign({ what: { change: { join } } }));
     const known = memberOf(registry.users, user);
     const gateways = activeMembers(registry, user.organisation).nodes.map(nameOf);
     const what: Operation = known
@@ -98,10 +99,14 @@ export function Invitations({ list = [], again }: InvitationList) {
     names.again();
   };
   const rowOf = (invitation: api.Invitation) => {
-    const { user, roles, display_name, public_key, account, expires } = invitation;
-    const withdraw = () => run(session.change("POST", `/v1/invitations/${user.name}/withdraw`));
+    const { user, roles, display_name, public_key, account, expires, join, invited_by } = invitation;
+    const isOrganisation = user.organisation !== invited_by.organisation;
+    const name = isOrganisation ? nameOf(user) : user.name;
+    const withdraw = () => run(session.change("POST", `/v1/invitations/${name}/withdraw`));
     const held = memberOf(registry.users, user)?.roles ?? [];
-    const mayManage = mayChangeUser(session, { ...user, roles: [...held, ...roles] });
+    const mayManage = isOrganisation
+      ? hasRole(session, "admin")
+      : mayChangeUser(session, { ...user, roles: [...held, ...roles] });
     const cells = [
       <>
         {display_name && <bdi>{display_name} </bdi>}
@@ -112,11 +117,15 @@ export function Invitations({ list = [], again }: InvitationList) {
           </div>
         )}
       </>,
-      memberOf(registry.users, user) ? <Mark tone="warn">a new key</Mark> : <Roles of={roles} />,
+      isOrganisation ? (
+        "a hosted member"
+      ) : memberOf(registry.users, user) ? (
+        <Mark tone="warn">a new key</Mark>
+      ) : (
+        <Roles of={roles} />
+      ),
       public_key ? (
-        <>
-          accepted, with the code <KeyCode of={public_key} />
-        </>
+        <>accepted, with the code {join ? <Fingerprint of={join.request} /> : <KeyCode of={public_key} />}</>
       ) : (
         <span class="quiet">
           valid until <Time ms={expires} short />
@@ -125,15 +134,11 @@ export function Invitations({ list = [], again }: InvitationList) {
       mayManage ? (
         <div class="row">
           {public_key && (
-            <button
-              class="main"
-              aria-label={`Confirm ${user.name}`}
-              onClick={() => run(confirm(invitation, public_key))}
-            >
+            <button class="main" aria-label={`Confirm ${name}`} onClick={() => run(confirm(invitation, public_key))}>
               Confirm
             </button>
           )}
-          <button class="plain" aria-label={`Withdraw the invitation of ${user.name}`} onClick={withdraw}>
+          <button class="plain" aria-label={`Withdraw the invitation of ${name}`} onClick={withdraw}>
             Withdraw
           </button>
         </div>
@@ -141,7 +146,7 @@ export function Invitations({ list = [], again }: InvitationList) {
         <span class="quiet">needs an admin</span>
       ),
     ];
-    return { key: user.name, cells };
+    return { key: name, cells };
   };
   return (
     <>

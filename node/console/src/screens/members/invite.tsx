@@ -17,21 +17,33 @@ import { Invitations, useInvitations } from "./invitations.js";
 const ADVICE =
   "Send this link only to the person you are inviting. When they accept, compare the code and confirm it here.";
 
-export function InviteUser({ done, close }: { readonly done: () => void; readonly close: () => void }) {
+interface Props {
+  /** Whether the person is the admin of an organisation that is to be hosted here. */
+  readonly isHosted?: boolean;
+  readonly done: () => void;
+  readonly close: () => void;
+}
+
+export function InviteUser({ isHosted, done, close }: Props) {
   const session = useSession();
   const { users } = useRegistry();
-  const { organisation } = session.me.identity;
+  const [organisation, setOrganisation] = useState(isHosted ? "" : session.me.identity.organisation);
   const form = useRef<HTMLFormElement>(null);
   const [name, setName] = useState("");
   const [shown, setShown] = useState("");
   const [roles, setRoles] = useState<readonly api.UserRole[]>(["submitter"]);
   const [state, setState] = useState<{ isWorking?: true; link?: api.SignInLink; error?: Error }>({});
-  const isTaken = memberOf(users, { name, organisation }) !== undefined;
+  const isTaken = !isHosted && memberOf(users, { name, organisation }) !== undefined;
   // At once: later, it would take the focus from somebody who types already.
   useLayoutEffect(() => form.current?.querySelector("input")?.focus(), []);
   const invite = async () => {
     setState({ isWorking: true });
-    const invitation: api.NewInvitation = { user: name, roles: [...roles], display_name: shown.trim() || null };
+    const invitation: api.NewInvitation = {
+      user: name,
+      organisation,
+      roles: [...roles],
+      display_name: shown.trim() || null,
+    };
     setState({ link: await session.change<api.SignInLink>("POST", "/v1/invitations", invitation) });
     done();
   };
@@ -60,10 +72,12 @@ export function InviteUser({ done, close }: { readonly done: () => void; readonl
         invite().catch((error: unknown) => setState({ error: asError(error) }));
       }}
     >
-      <h2 id="invite">Invite a person to {organisation}</h2>
+      <h2 id="invite">{isHosted ? "Invite an organisation, and its admin" : `Invite a person to ${organisation}`}</h2>
+      {isHosted && <p class="quiet">It needs no server: your nodes keep its records. It gets no vote.</p>}
       <div class="columns">
+        {isHosted && <NameField label="Name of the organisation" value={organisation} set={setOrganisation} />}
         <NameField label="User name (stored on the ledger permanently)" value={name} set={setName} />
-        {hasRole(session, "admin") && (
+        {hasRole(session, "admin") && !isHosted && (
           <InputField
             label="Display name (can be changed or erased)"
             dir="auto"
@@ -74,7 +88,7 @@ export function InviteUser({ done, close }: { readonly done: () => void; readonl
         )}
       </div>
       {isTaken && <Notice tone="warn">User {name} already exists. If they lost a device, open the user below.</Notice>}
-      <RoleChoice value={roles} set={setRoles} />
+      {!isHosted && <RoleChoice value={roles} set={setRoles} />}
       {state.error && <Notice tone="bad">{state.error.message}</Notice>}
       <div class="row">
         <button class="main" disabled={isTaken || roles.length === 0 || state.isWorking}>

@@ -63,7 +63,7 @@ export function CertificateField({ label, value, set }: FileProps) {
 }
 
 /** Gives on what was read of a text, or says why nothing was. */
-function useReader(reader: (text: string) => string | Promise<string>, set: (value: string) => void) {
+export function useReader(reader: (text: string) => string | Promise<string>, set: (value: string) => void) {
   const [error, setError] = useState<string>();
   const read = async (text: string) => {
     try {
@@ -77,7 +77,7 @@ function useReader(reader: (text: string) => string | Promise<string>, set: (val
   return { error, read };
 }
 
-function onFile(take: (text: string) => void) {
+export function onFile(take: (text: string) => void) {
   return ({ currentTarget: { files } }: { readonly currentTarget: HTMLInputElement }) => {
     void files?.[0]?.text().then(take);
   };

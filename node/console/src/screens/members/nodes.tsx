@@ -30,7 +30,7 @@ export function Nodes() {
           cells: [
             <Member of={node} kind="nodes" />,
             <Roles of={node.roles} />,
-            node.address,
+            node.address || "only dials out",
             <StatusMark of={node.standing} />,
           ],
         }))}

@@ -22,7 +22,7 @@ export function OrganisationEntry({ name }: { readonly name: string }) {
   const entry = registry.organisations.find((organisation) => organisation.name === name);
   const { edited, edit, close } = useEditor<api.Organisation>();
   if (entry === undefined) return <Notice>There is no organisation {name}.</Notice>;
-  const { ca, former_ca, standing, revision = 0 } = entry;
+  const { ca, former_ca, standing, hosting, non_voting, revision = 0 } = entry;
   const { users, nodes } = activeMembers(registry, name);
   const members = lostMembers(registry, name);
   const isAdmin = hasRole(session, "admin") && isActive(entry);
@@ -34,9 +34,14 @@ export function OrganisationEntry({ name }: { readonly name: string }) {
           <Fact name="Status">
             <StatusMark of={standing} />
           </Fact>
-          <Fact name="Certificate authority">
-            <CertificateView pem={ca} />
-          </Fact>
+          <Fact name="Vote">{non_voting ? "no" : "yes"}</Fact>
+          {hosting?.host ? (
+            <Fact name="Hosted by">{hosting.host}, which can read its private records</Fact>
+          ) : (
+            <Fact name="Certificate authority">
+              <CertificateView pem={ca} />
+            </Fact>
+          )}
           {former_ca && (
             <Fact name="Former CA, still trusted">
               <CertificateView pem={former_ca} />
@@ -54,7 +59,7 @@ export function OrganisationEntry({ name }: { readonly name: string }) {
         </dl>
         {isAdmin && !edited && (
           <div class="row">
-            {isOwn && <button {...edit(entry)}>Replace the CA</button>}
+            {isOwn && ca && <button {...edit(entry)}>Replace the CA</button>}
             {isOwn && former_ca && (
               <button
                 onClick={() =>

@@ -3,34 +3,97 @@ import { useState } from "preact/hooks";
 
 import { href } from "../../browser/router.js";
 import { hasRole, useSession } from "../../ledger/session.js";
+import { useNodeStatus } from "../../ledger/status.js";
 import { EntryTable } from "../../registry/entry-table.js";
 import { StatusMark } from "../../registry/members.js";
 import { activeFirst, activeMembers, useRegistry } from "../../registry/registry.js";
 import { Choices, Form, NameField } from "../../signing/form.js";
-import { FormButton } from "../../ui/form-button.js";
+import { useEditor } from "../../ui/editor.js";
 import { GatewayChoice, useOwnGateways, userRoleOptions } from "./choices.js";
-import { CertificateField, KeyField } from "./key-fields.js";
+import { Invitations, useInvitations } from "./invitations.js";
+import { InviteUser } from "./invite.js";
+import { CertificateField, KeyField, onFile, useReader } from "./key-fields.js";
+
+const JOINING_RULES = 4;
 
 export function Organisations() {
   const registry = useRegistry();
-  const mayAdd = hasRole(useSession(), "admin");
+  const session = useSession();
+  const mayAdd = hasRole(session, "admin");
+  const mayAdmit = useNodeStatus().status.rules.version >= JOINING_RULES && mayAdd;
+  const { list, again } = useInvitations();
+  const [inviting, admitting, adding] = [useEditor<true>(), useEditor<true>(), useEditor<true>()];
+  const invited = list?.filter(({ user, invited_by }) => user.organisation !== invited_by.organisation);
   return (
     <>
-      <FormButton label="Add an organisation" isAllowed={mayAdd}>
-        {(close) => <AddOrganisation close={close} />}
-      </FormButton>
+      {inviting.edited ? (
+        <InviteUser isHosted done={again} close={inviting.close} />
+      ) : admitting.edited ? (
+        <Admit close={admitting.close} />
+      ) : adding.edited ? (
+        <AddOrganisation close={adding.close} />
+      ) : (
+        mayAdd && (
+          <div class="row">
+            <button {...adding.edit(true)}>Add an organisation</button>
+            {mayAdmit && <button {...admitting.edit(true)}>Open a request to join</button>}
+            {mayAdmit && list && !session.me.host && (
+              <button class="main" {...inviting.edit(true)}>
+                Invite an organisation
+              </button>
+            )}
+          </div>
+        )
+      )}
+      <Invitations list={invited} again={again} />
       <EntryTable
         label="Organisations"
-        columns={["Organisation", "Active users", "Active nodes", "Status"]}
+        columns={["Organisation", "Active users", "Active nodes", "Vote", "Status"]}
         none="There are no organisations."
-        rows={activeFirst(registry.organisations).map(({ name, standing }) => {
+        rows={activeFirst(registry.organisations).map(({ name, standing, hosting, non_voting }) => {
           const { users, nodes } = activeMembers(registry, name);
           const link = <a href={href("organisations", name)}>{name}</a>;
-          return { key: name, cells: [link, users.length, nodes.length, <StatusMark of={standing} />] };
+          return {
+            key: name,
+            cells: [
+              link,
+              users.length,
+              hosting?.host ? `hosted by ${hosting.host}` : nodes.length,
+              non_voting ? "no" : "yes",
+              <StatusMark of={standing} />,
+            ],
+          };
         })}
       />
     </>
   );
+}
+
+function Admit({ close }: { readonly close: () => void }) {
+  const [text, setText] = useState("");
+  const { error, read } = useReader(checkRequest, setText);
+  const join = JSON.parse(text || "{}") as api.Join;
+  return (
+    <Form
+      title="Admit an organisation"
+      submit="Admit"
+      isReady={text !== ""}
+      operation={{ change: { join } }}
+      close={close}
+    >
+      <label>
+        The file request.json that it has sent you
+        <input type="file" onChange={onFile((text) => void read(text))} />
+      </label>
+      {error && <p role="status">{error}</p>}
+    </Form>
+  );
+}
+
+/** The node checks the rest. */
+function checkRequest(text: string): string {
+  if (text.includes('"admin_key"') && (JSON.parse(text) as Partial<api.Join>).request?.admin_key) return text;
+  throw new Error("This is not a request. The organisation makes one with minidlt join.");
 }
 
 /** What its first admin has besides `admin`, unless it is chosen otherwise. */

@@ -18,7 +18,7 @@ const CERTIFICATES: &str = include_str!("cas.pem");
 const GOOD: &str = "A CA with a P-256 key";
 
 /// The certificate with this title, in PEM.
-fn certificate(title: &str) -> &'static str {
+pub fn certificate(title: &str) -> &'static str {
     let mut all = CERTIFICATES.split("\n\n").filter_map(|one| one.split_once('\n'));
     all.find(|(name, _)| *name == title).expect("there is one with this title").1
 }

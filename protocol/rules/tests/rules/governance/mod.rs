@@ -4,6 +4,7 @@ mod any_changes;
 pub mod blocks;
 mod cas;
 mod causes;
+mod joining;
 mod rules_version;
 mod validators;
 

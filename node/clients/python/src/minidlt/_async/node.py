@@ -116,7 +116,7 @@ class AsyncNode:
         """
         if self._owner is None:
             await self.ask("GET", "/v1/status")
-        if self._owner not in organisations:
+        if self._serves() not in organisations:
             return False
         self._is_chosen = True
         await self._require_proof()
@@ -124,9 +124,14 @@ class AsyncNode:
 
     async def owner(self) -> str:
         """Return whose node has answered. It is empty if it names the user's organisation, and does not prove it."""
-        if self._owner == self._user.identity.organisation and not await self._is_proven():
+        if self._serves() == self._user.identity.organisation and not await self._is_proven():
             return ""
-        return self._owner or ""
+        return self._serves()
+
+    def _serves(self) -> str:
+        """Return the node's owner or, if that is the user's host, the user's organisation."""
+        owner = self._owner or ""
+        return self._user.identity.organisation if owner == self._user.host else owner
 
     async def websocket(self, path: str) -> WebSocket:
         """Open a websocket."""

@@ -23,7 +23,7 @@ pub fn certificate(path: &Path) -> Result<String, ClientError> {
 /// Checks the CA in an operation against the CAs that a node knows. An operation without a CA passes.
 pub async fn check_ca(operation: &Operation, node: &NodeClient) -> Result<(), ClientError> {
     let Operation::Change(change) = operation else { return Ok(()) };
-    if !matches!(**change, Change::AddOrganisation(_) | Change::ChangeOrganisation(_)) {
+    if !matches!(**change, Change::AddOrganisation(_) | Change::Join(_) | Change::ChangeOrganisation(_)) {
         return Ok(());
     }
     let entries = node.raw_list("organisations").await?.into_iter();

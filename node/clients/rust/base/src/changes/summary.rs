@@ -5,7 +5,8 @@ use std::fmt;
 use minidlt_protocol::{
     contract::{ContractChange, PendingProposal},
     governance::{
-        AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeUser, RemoveOrganisation, SetRecordType,
+        AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeUser, JoinRequest, RemoveOrganisation,
+        SetRecordType,
     },
     keyed::Edit,
     private::{CustodyChange, PrivateEdit, PrivateRecord},
@@ -36,6 +37,7 @@ pub fn advice(operation: &Operation) -> Option<String> {
             _ => None,
         },
         Operation::Change(change) => match &**change {
+            Change::Join(join) => Some(terms(&join.request)),
             Change::ChangeOrganisation(ChangeOrganisation { organisation, ca: None, .. }) => Some(format!(
                 "this drops the former CA of {organisation}: its nodes and users that still have a certificate of that one \
                  are cut off"
@@ -143,6 +145,14 @@ impl From<&Change> for Summary {
             Change::ChangeNode(change @ ChangeNode { node, public_key, .. }) => {
                 (format!("node {node}"), changed(change.standing, public_key.is_some()))
             }
+            Change::Join(join) => (
+                format!("organisation {}", join.request.organisation),
+                if join.request.moves { "moved" } else { "added" },
+            ),
+            Change::SetVote(set) => (
+                format!("organisation {}", set.organisation),
+                if set.votes { "given a vote" } else { "left without a vote" },
+            ),
             Change::AddOrganisation(AddOrganisation { organisation, .. }) => {
                 (format!("organisation {organisation}"), "added")
             }
@@ -184,4 +194,18 @@ fn changed(standing: Option<MemberStatus>, has_new_key: bool) -> &'static str {
         None if has_new_key => "given another key",
         None => "changed",
     }
+}
+
+fn terms(request @ JoinRequest { organisation, host, first_node, votes, moves, .. }: &JoinRequest) -> String {
+    let what = match (moves, votes) {
+        (true, _) => "moves, with all users but its admin suspended (give them new keys before resuming them)",
+        (false, true) => "joins with a vote",
+        (false, false) => "joins without a vote",
+    };
+    let place = match (host, first_node) {
+        (Some(host), _) => format!("hosted by {host}"),
+        (_, Some(node)) if node.validator => "with its own node, which becomes a validator".into(),
+        _ => "with its own node".into(),
+    };
+    format!("{organisation} {what}, {place}; sign only if it has told you the fingerprint {}", request.fingerprint())
 }

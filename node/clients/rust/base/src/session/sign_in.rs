@@ -16,7 +16,14 @@ impl Session {
     pub async fn console_link(mut self, with_key: bool) -> Result<String, ClientError> {
         let (sealed_key, secret) = with_key.then(|| self.sealed_key()).transpose()?.unzip();
         // Whoever supplies the page can read the link.
-        self.only_of(&[self.user.identity.organisation.clone()]).await?;
+        let home = self.user.home().clone();
+        self.only_of(std::slice::from_ref(&home)).await.map_err(|error| match error {
+ClientError::Usage(_) => ClientError::Usage(format!(
+                "a link to the console needs a node of {home}, and none of the nodes tried is proven to be one; specify one \
+                 with --node. An organisation without a node works in the console only if it joined as a hosted member"
+)),
+other => other,
+})?;
         let (node, _) = self.first_answering().await?;
         let request = serde_json::to_vec(&NewLink { sealed_key }).expect("text is JSON");
         let Link { url, .. } = node.post("/v1/sign-in-links", JSON, request).await?;

@@ -34,7 +34,7 @@ pub fn is_signed(certificate: &X509Ref, ca: &X509Ref) -> bool {
 
 /// The claims that need no proof. `given` has the CAs of `--ca`.
 pub fn evident(user: &UserSettings, given: &[X509]) -> BTreeSet<Claim> {
-    let own = &user.identity.organisation;
+    let own = user.home();
     let cas = user.authority.of(own).map(|(_, ca)| ca).chain(given.iter().map(|ca| &**ca));
     let issuers = cas.filter(|ca| is_signed(&user.tls.certificate, ca)).filter_map(|ca| Claim::new(own, ca));
     user.genesis.organisations.iter().flat_map(claims_of).chain(issuers).collect()

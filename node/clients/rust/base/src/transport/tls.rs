@@ -69,6 +69,8 @@ struct Members {
     registry: Registry,
     /// The organisations whose CA the user's file names. Their nodes need not be in the genesis.
     later: BTreeSet<Name>,
+    /// The user's organisation, or its host. It may have added nodes, too.
+    home: Name,
 }
 
 impl Tls {
@@ -77,7 +79,12 @@ impl Tls {
         let trust = match ca {
             None => {
                 let (authority, registry) = (user.authority.clone(), user.genesis.registry());
-                Trust::Genesis(Arc::new(Members { authority, registry, later: user.later.clone() }))
+                Trust::Genesis(Arc::new(Members {
+                    authority,
+                    registry,
+                    later: user.later.clone(),
+                    home: user.home().clone(),
+                }))
             }
             Some(path) => Trust::File(authorities(path)?),
         };
@@ -150,7 +157,8 @@ impl Trust {
 impl Members {
     fn check(&self, certificate: &X509Ref) -> Result<(), Refusal> {
         let identity = self.authority.check(certificate, Purpose::Server)?;
-        if self.later.contains(&identity.organisation) || self.registry.active_node(&identity).is_some() {
+        let is_added = identity.organisation == self.home && !self.registry.users.contains_key(&identity);
+        if is_added || self.later.contains(&identity.organisation) || self.registry.active_node(&identity).is_some() {
             return Ok(());
         }
         Err(Refusal::NotANode(identity))

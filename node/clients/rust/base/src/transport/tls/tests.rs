@@ -61,7 +61,13 @@ fn node_certificate_must_match_its_organisation_and_the_genesis() {
             "the CA of Org01 does not vouch for",
             Remedy::Report,
         ),
-        ("a later node", issue(&one, "node9@Org01"), "localhost", "not a node in your genesis file", Remedy::LaterNode),
+        (
+            "another member's later node",
+            issue(&two, "node9@Org02"),
+            "localhost",
+            "not a node in your genesis file",
+            Remedy::LaterNode,
+        ),
         (
             "a user as a server",
             issue(&one, "trader@Org01"),
@@ -82,12 +88,13 @@ fn node_certificate_must_match_its_organisation_and_the_genesis() {
             visit(&tls, host, &server).expect_err(what);
         assert!(!found.is_empty() && found.contains(reason), "{what}: {found}");
         assert_eq!(advised, remedy, "{what}");
-        assert!(subject.contains("Org01"), "{what}: {subject}");
+        assert!(subject.contains(if what.contains("later") { "Org02" } else { "Org01" }), "{what}: {subject}");
     }
 
-    let with_own_ca = UserSettings { later: [one.organisation().clone()].into(), ..user };
-    let tls = Tls::new(&with_own_ca, None).unwrap();
-    assert_eq!(visit(&tls, "localhost", &issue(&one, "node9@Org01")), Ok(()), "as the remedy says");
+    assert_eq!(visit(&tls, "localhost", &issue(&one, "node9@Org01")), Ok(()), "a second node of its own");
+    let with_its_ca = UserSettings { later: [two.organisation().clone()].into(), ..user };
+    let tls = Tls::new(&with_its_ca, None).unwrap();
+    assert_eq!(visit(&tls, "localhost", &issue(&two, "node9@Org02")), Ok(()), "as the remedy says");
 }
 
 #[test]

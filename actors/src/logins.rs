@@ -1,0 +1,137 @@
+//! Keeps the logins the same at all nodes of one organisation. No other node gets them, or is believed.
+//!
+//! Each node tells the hashes of its buckets when they change, and sends the buckets that differ from the other's. That is
+//! done in rounds, so more messages make no more work.
+
+use std::{collections::BTreeMap, mem, sync::Arc, time::Duration};
+
+use actix::{Actor, ActorFutureExt, AsyncContext, Context, Handler, Recipient, WrapFuture};
+use minidlt_protocol::{
+    merkle,
+    message::{Content, LoginMessage, Recipient as To},
+    types::{Hash, Identity, RulesVersion},
+};
+use minidlt_services::{
+    blocking,
+    logins::{LoginStore, Logins},
+    members::Members,
+    messages::{
+        network::{Class, FromPeer, PeerChanged},
+        signer::SignMessage,
+    },
+};
+use tokio::sync::watch;
+
+const ROUND_PAUSE: Duration = Duration::from_millis(200);
+/// A message may be lost.
+const REPEAT_EVERY: Duration = Duration::from_secs(30);
+
+pub struct LoginExchange {
+    me: Identity,
+    store: Arc<LoginStore>,
+    changes: watch::Receiver<Arc<Logins>>,
+    members: Members,
+    signer: Recipient<SignMessage>,
+    siblings: BTreeMap<Identity, Sibling>,
+    received: Vec<Vec<u8>>,
+}
+
+/// The hashes that another node was told last, and those that it told last.
+#[derive(Default)]
+struct Sibling {
+    told: Vec<Hash>,
+    has: Vec<Hash>,
+}
+
+impl LoginExchange {
+    pub fn new(me: Identity, store: Arc<LoginStore>, members: Members, signer: Recipient<SignMessage>) -> Self {
+        Self { me, changes: store.changes(), store, members, signer, siblings: BTreeMap::new(), received: Vec::new() }
+    }
+
+    fn round(&mut self, ctx: &mut Context<Self>) {
+        if self.siblings.is_empty() || !self.changes.borrow_and_update().has_changed() {
+            ctx.run_later(ROUND_PAUSE, Self::round);
+            return;
+        }
+        let (store, received) = (self.store.clone(), mem::take(&mut self.received));
+        let merged = blocking::or_stop(move || {
+            // The store logs the error, and the other node sends its buckets again.
+            let _unwritten = store.merge(&received);
+            Vec::from_iter(store.now().buckets().into_iter().map(|bucket| (merkle::leaf_hash(&bucket), bucket)))
+        });
+        let sent = merged.into_actor(self).then(|buckets, actor, _| {
+            let (messages, signer) = (actor.messages(&buckets), actor.signer.clone());
+            let sent = async move {
+                for message in messages {
+                    let _ended = signer.send(message).await;
+                }
+            };
+            sent.into_actor(actor)
+        });
+        ctx.spawn(sent.map(|(), _, ctx| _ = ctx.run_later(ROUND_PAUSE, Self::round)));
+    }
+
+    fn messages(&mut self, buckets: &[(Hash, Vec<u8>)]) -> Vec<SignMessage> {
+        let (own, mut messages) = (Vec::from_iter(buckets.iter().map(|(hash, _)| *hash)), Vec::new());
+        for (peer, Sibling { told, has }) in &mut self.siblings {
+            let have = (mem::replace(told, own.clone()) != own).then(|| LoginMessage::Have(own.clone()));
+            // Until the other node tells again, it is taken to have what it was sent.
+            let differing = buckets.iter().zip(has).filter_map(|((hash, bucket), theirs)| {
+                (mem::replace(theirs, *hash) != *hash).then(|| LoginMessage::Bucket(bucket.clone().into()))
+            });
+            let all = differing.chain(have).map(Content::Logins);
+            messages.extend(all.map(|content| SignMessage {
+                recipient: To::One(peer.clone()),
+                class: Class::Sync,
+                content,
+            }));
+        }
+        messages
+    }
+
+    /// `None` for another organisation's node, and for an older program, which would close the connection.
+    fn sibling(&mut self, peer: Identity) -> Option<&mut Sibling> {
+        let is_new_enough = self.members.programs().known_by(&peer) >= Some(RulesVersion::FOURTH);
+        (peer.organisation == self.me.organisation && is_new_enough).then(|| {
+            self.changes.mark_changed();
+            self.siblings.entry(peer).or_default()
+        })
+    }
+}
+
+impl Actor for LoginExchange {
+    type Context = Context<Self>;
+
+    fn started(&mut self, ctx: &mut Self::Context) {
+        self.round(ctx);
+        ctx.run_interval(REPEAT_EVERY, |actor, _| {
+            actor.siblings.values_mut().for_each(|sibling| sibling.told.clear());
+            actor.changes.mark_changed();
+        });
+    }
+}
+
+impl Handler<PeerChanged> for LoginExchange {
+    type Result = ();
+
+    fn handle(&mut self, PeerChanged { peer, connected }: PeerChanged, _: &mut Self::Context) {
+        if !connected {
+            self.siblings.remove(&peer);
+        } else if let Some(sibling) = self.sibling(peer) {
+            sibling.told.clear();
+        }
+    }
+}
+
+impl Handler<FromPeer<LoginMessage>> for LoginExchange {
+    type Result = ();
+
+    fn handle(&mut self, FromPeer { peer, content }: FromPeer<LoginMessage>, _: &mut Self::Context) {
+        let has_room = self.received.len() < Logins::BUCKETS;
+        match (self.sibling(peer), content) {
+            (Some(sibling), LoginMessage::Have(has)) if has.len() == Logins::BUCKETS => sibling.has = has,
+            (Some(_), LoginMessage::Bucket(bucket)) if has_room => self.received.push(bucket.into_vec()),
+            _ => {}
+        }
+    }
+}

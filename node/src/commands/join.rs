@@ -1,0 +1,125 @@
+//! `minidlt join`: writes the files and the request of an organisation that joins a network, or leaves its host.
+
+use std::{io::Write as _, path::PathBuf};
+
+use minidlt_client::{ClientError, NodeUrl, block_on};
+use minidlt_config::{
+    load_genesis,
+    network::{DEFAULT_BASE_PORT, Network, Newcomer},
+    read_key, typed,
+};
+use minidlt_networks::{
+    interrupt::Interrupts,
+    layout::{Applicant, RECOVERY_KEY_FILE, REQUEST_FILE, Seat, Stop, lay_out_applicant},
+};
+use minidlt_protocol::{crypto::KeyKind, governance::check_new_name, types::Name};
+
+use super::init::{unless_told_to_end, warn_of_leftovers};
+use crate::{failure::Failure, say};
+
+/// Ask to join a network, or to move from your host
+///
+/// This creates your keys and DIR/request.json, without connecting to anything. Send that file to a member, who runs
+/// `minidlt organisation admit`. It has no secrets, and is valid for 30 days.
+#[derive(Debug, clap::Args)]
+pub struct Join {
+    /// The network's genesis file
+    #[arg(value_name = "GENESIS")]
+    genesis: PathBuf,
+    /// Your organisation's name
+    #[arg(long, value_name = "NAME")]
+    organisation: Name,
+    /// The output directory, which must be empty or not exist
+    #[arg(long, value_name = "DIR")]
+    dir: PathBuf,
+    /// Whether majorities count your organisation [default: true with your own node, false with a host]
+    #[arg(long, value_name = "true|false", conflicts_with = "recovery_key", hide_possible_values = true)]
+    vote: Option<bool>,
+    /// Move a hosted member, with the key that it saved when it joined or last moved; all its users but the new admin are suspended
+    #[arg(long, value_name = "FILE")]
+    recovery_key: Option<PathBuf>,
+    /// Signing key algorithm: secp256k1, ed25519 or p256
+    #[arg(long, value_name = "KIND", default_value_t)]
+    keys: KeyKind,
+    /// Host name or IP address at which your users and other nodes reach the node
+    #[arg(long, value_name = "HOST", required_unless_present_any = ["dial_out", "hosted_by"], help_heading = "Own node")]
+    host: Option<String>,
+    /// Other nodes cannot reach the node, so it only connects to them, through HTTPS_PROXY if necessary
+    ///
+    /// Two such nodes cannot exchange private records, or both be validators.
+    #[arg(long, help_heading = "Own node")]
+    dial_out: bool,
+    /// Make the node a validator once it has caught up
+    #[arg(long, help_heading = "Own node")]
+    validator: bool,
+    /// The node's API port; the next two are its peer and health ports
+    #[arg(long, value_name = "PORT", default_value_t = DEFAULT_BASE_PORT, help_heading = "Own node")]
+    base_port: u16,
+    /// Use this member's nodes instead of your own; it can read your private records
+    #[arg(long, value_name = "NAME", requires = "node", conflicts_with_all = ["host", "dial_out", "validator", "base_port"], help_heading = "Hosted")]
+    hosted_by: Option<Name>,
+    /// A node of that member, https://HOST:PORT; can be repeated
+    #[arg(long, value_name = "URL", requires = "hosted_by", help_heading = "Hosted")]
+    node: Vec<String>,
+}
+
+impl Join {
+    pub fn run(self) -> Result<(), Failure> {
+        warn_of_leftovers(&self.dir);
+        let (genesis, recovery_key) =
+            (load_genesis(&self.genesis)?, self.recovery_key.as_deref().map(read_key).transpose()?);
+        if recovery_key.is_none() {
+            check_new_name(&self.organisation, &genesis.registry())
+                .map_err(|refused| ClientError::Usage(refused.to_string()))?;
+        }
+        self.node.iter().try_for_each(|url| url.parse::<NodeUrl>().map(drop))?;
+        let network = Network::joining(Newcomer {
+            network: genesis.network.clone(),
+            nodes: 0,
+            organisation: self.organisation,
+            host: self.host.unwrap_or_else(|| "127.0.0.1".into()),
+            base_port: self.base_port,
+        })?;
+        let votes = self.vote.unwrap_or(self.hosted_by.is_none() && recovery_key.is_none());
+        let seat = match self.hosted_by {
+            Some(organisation) => Seat::Host { organisation, urls: self.node },
+            None => Seat::OwnNode { has_address: !self.dial_out, validator: self.validator },
+        };
+        let (applicant, dir) = (
+            Applicant { network: Network { keys: self.keys, ..network }, seat, votes, recovery_key },
+            self.dir.clone(),
+        );
+        let lay_out = move |stop: &Stop| lay_out_applicant(applicant, &genesis, &dir, stop);
+        let request =
+            block_on(async { unless_told_to_end(&mut Interrupts::listen()?, lay_out).await.map_err(Failure::from) })?;
+
+        let (path, mut out) = (|name: &str| typed(&self.dir.join(name)), say::lines());
+        let (member, admin) =
+            (request.host.as_ref().map_or("any member", Name::as_str), path(&format!("users/{}", request.admin)));
+        let propose = if request.moves && !self.validator { "" } else { " --propose" };
+        writeln!(
+            out,
+            "1. send {} to an admin of {member}, who runs: minidlt organisation admit {REQUEST_FILE}{propose}",
+            path(REQUEST_FILE)
+        )?;
+        writeln!(out, "2. tell those who approve it your fingerprint, by phone: {}", request.fingerprint())?;
+        match &request.first_node {
+            Some(node) => writeln!(
+                out,
+                "3. start your node, which connects once you are admitted: minidlt start {}",
+                path(node.name.as_str())
+            )?,
+            None => {
+                writeln!(out, "3. ask {member} for your admin's certificate: minidlt renew {admin} --csr admin.csr")?
+            }
+        }
+        if request.host.is_some() {
+            writeln!(
+                out,
+                "4. keep {} offline: only with it can you leave {member}, or replace your admin",
+                path(RECOVERY_KEY_FILE)
+            )?;
+        }
+        Ok(writeln!(out, "then work as your admin with --as {admin}")?)
+    }
+}

@@ -1,0 +1,129 @@
+//! The entries that a request to join or to move makes.
+
+use std::collections::BTreeSet;
+
+use super::{
+    ChangeRefused, FirstNode, Join, JoinRefusal, JoinRequest,
+    checks::{check_address, check_ca, check_key_is_free},
+};
+use crate::registry::{Entry, EntryKey, Hosting, MemberStatus, Node, NodeRole, Organisation, Registry, Role, User};
+use minidlt_core::types::{Identity, Name, Timestamp};
+
+/// An admin could give them to itself anyway.
+const ADMIN_ROLES: [Role; 6] =
+    [Role::Admin, Role::UserInvoker, Role::NodeInvoker, Role::PolicyInvoker, Role::ContractInvoker, Role::Submitter];
+
+pub fn entries(join: &Join, registry: &Registry, now: Timestamp) -> Result<Vec<Entry>, ChangeRefused> {
+    join.check(now)?;
+    let request = &join.request;
+    let mut organisation = if request.moves { moved(request, registry)? } else { admitted(request, registry)? };
+    if let Some(host) = &request.host
+        && (registry.host_of(host) != host || registry.holders(host, NodeRole::Peer.into()) == 0)
+    {
+        return Err(JoinRefusal::UnfitHost(host.clone()).into());
+    }
+    let node = request.first_node.as_ref().map(|first| node(first, &request.organisation, registry)).transpose()?;
+    organisation.ca = request.first_node.iter().map(|first| first.ca.as_str()).collect();
+    let users = users(request, &node.iter().map(Node::identity).collect(), registry)?.into_iter().map(Entry::User);
+    let new_host =
+        request.host.as_ref().filter(|host| request.moves && *host != registry.host_of(&request.organisation));
+    let new_host = new_host
+        .and_then(|host| registry.organisations.get(host))
+        .map(|host| Organisation { arrivals: host.arrivals + 1, ..host.clone() });
+    Ok([organisation]
+        .into_iter()
+        .chain(new_host)
+        .map(Entry::Organisation)
+        .chain(node.map(Entry::Node))
+        .chain(users)
+        .collect())
+}
+
+/// Refuses a name that is taken, or that people could mistake for one that is.
+pub fn check_new_name(name: &Name, registry: &Registry) -> Result<(), ChangeRefused> {
+    if registry.organisations.contains_key(name) {
+        return Err(ChangeRefused::Exists(EntryKey::Organisation(name.clone())));
+    }
+    let own = skeleton(name);
+    match registry.organisations.keys().find(|other| skeleton(other) == own) {
+        Some(other) => Err(JoinRefusal::Lookalike { name: name.clone(), organisation: other.clone() }.into()),
+        None => Ok(()),
+    }
+}
+
+/// What names that look alike have in common. Names are ASCII.
+fn skeleton(name: &Name) -> String {
+    let letters = name.as_str().chars().filter(char::is_ascii_alphanumeric).map(|one| match one.to_ascii_lowercase() {
+        '0' => 'o',
+        '1' | 'i' => 'l',
+        other => other,
+    });
+    String::from_iter(letters).replace("rn", "m").replace("vv", "w")
+}
+
+fn admitted(request: &JoinRequest, registry: &Registry) -> Result<Organisation, ChangeRefused> {
+    check_new_name(&request.organisation, registry)?;
+    let (host, requested) = (request.host.clone(), request.created);
+    let hosting = request.recovery_key.map(|recovery_key| Hosting { host, former_host: None, recovery_key, requested });
+    let new = Organisation::new(request.organisation.clone(), String::new());
+    Ok(Organisation { non_voting: !request.votes, hosting, ..new })
+}
+
+/// A move names a time instead of a revision, because the member may have no node left to ask for that. Nor does it
+/// change an organisation's revision, or it could outdate each proposal to remove that.
+fn moved(request: &JoinRequest, registry: &Registry) -> Result<Organisation, ChangeRefused> {
+    let name = || request.organisation.clone();
+    let before = registry.organisations.get(&request.organisation).filter(|one| one.standing.is_active());
+    let before = before.ok_or_else(|| ChangeRefused::Organisation(name()))?;
+    let old = before.hosting.clone().filter(|old| old.host.is_some()).ok_or_else(|| JoinRefusal::NotHosted(name()))?;
+
+    if request.created <= old.requested {
+        return Err(JoinRefusal::Superseded(name()).into());
+    }
+    if request.signer() != old.recovery_key {
+        return Err(JoinRefusal::RecoveryKey(name()).into());
+    }
+    let former_host = if request.host == old.host { old.former_host } else { old.host };
+    let hosting = Hosting {
+        host: request.host.clone(),
+        former_host,
+        requested: request.created,
+        recovery_key: request.next_recovery_key.unwrap_or(old.recovery_key),
+    };
+    Ok(Organisation { hosting: Some(hosting), ..before.clone() })
+}
+
+fn node(first: &FirstNode, organisation: &Name, registry: &Registry) -> Result<Node, ChangeRefused> {
+    let identity = Identity::new(first.name.clone(), organisation.clone());
+    if registry.users.contains_key(&identity) {
+        return Err(ChangeRefused::Exists(EntryKey::User(identity)));
+    }
+    check_ca(organisation, &first.ca, registry)?;
+    check_key_is_free(&first.public_key, registry)?;
+    check_address(&first.address, registry)?;
+    let node = Node::new(identity, first.public_key, [NodeRole::Peer].into(), first.address.clone());
+    Ok(Node { candidate: first.validator, ..node })
+}
+
+/// The admin, and the other users of a member that moves. The admin may have been revoked with a stolen key, so its name
+/// can be used again.
+fn users(
+    request: &JoinRequest,
+    gateways: &BTreeSet<Identity>,
+    registry: &Registry,
+) -> Result<Vec<User>, ChangeRefused> {
+    check_key_is_free(&request.admin_key, registry)?;
+    let mut admin = User::new(request.admin(), request.admin_key, ADMIN_ROLES.into(), gateways.clone());
+    let mut all = Vec::new();
+    for user in registry.users.values().filter(|user| user.organisation == request.organisation) {
+        let (standing, revision) = (MemberStatus::Suspended, user.revision + 1);
+        if user.name == admin.name {
+            admin.roles.extend(&user.roles);
+            admin.revision = revision;
+        } else if user.standing != MemberStatus::Revoked {
+            all.push(User { standing, revision, gateways: gateways.clone(), ..user.clone() });
+        }
+    }
+    all.push(admin);
+    Ok(all)
+}

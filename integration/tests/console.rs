@@ -85,6 +85,11 @@ fn console_lets_people_in_by_invitations_passkeys_and_links() {
 }
 
 #[test]
+fn console_hosts_an_invited_organisation_on_two_nodes() {
+    run(&mut with_own_nodes("hosted", 2));
+}
+
+#[test]
 fn console_lets_people_in_by_their_provider() {
     run(&mut with_own_nodes("provider", 1));
 }

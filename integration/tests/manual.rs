@@ -471,7 +471,11 @@ fn manual_private_record_is_shown_disclosed_shared_and_purged() {
 }
 
 /// A script is faster than people: their nodes may not have a proposal yet. So they try again.
-const PATIENTLY: &str = r#"minidlt() { for _ in $(seq 100); do command minidlt "$@" && return; sleep 0.2; done; false; }
+const PATIENTLY: &str = r#"minidlt() {
+    [ "$1" != start ] || exec minidlt "$@"
+    for _ in $(seq 100); do command minidlt "$@" && return; sleep 0.2; done
+    false
+}
 "#;
 
 /// Enrols two treasurers of Org01, and sets the type `order`, as the manual does.
@@ -590,21 +594,21 @@ fn manual_steps_let_a_fifth_organisation_join() {
     let cluster = Cluster::start(4, Mode::Bft);
     let own = free_base_port(1);
     // The page uses `network/` and the default ports. Only the ports are different here.
-    let ports = [("3401", cluster.base_port), ("3441", own), ("3442", own + 1), ("3443", own + 2)];
-    let _node = PidFile(cluster.directory.path().join("org05/node4.pid"));
-    let printed = type_in(&cluster, &marked("node/docs/govern/joining.md", JOINS, &ports));
-    assert!(printed.contains("node node4@Org05 enrolled in block "), "{printed}");
-    assert!(printed.contains("node node4@Org05 changed in block "), "{printed}");
-    assert!(printed.contains("1 committed, 0 rejected, 0 dumped"), "{printed}");
-    assert!(printed.contains("node       node4@Org05, version "), "{printed}");
-    let validators = || cluster.get(0, "/v1/nodes")["nodes"].as_array().expect("nodes").clone();
-    assert!(validators().iter().any(|node| node["name"] == "node4" && node["roles"] == json!(["peer", "orderer"])));
-    let fifth = |status: serde_json::Value| {
-        let accepted = status["consensus"]["accepted_by"].as_array().into_iter().flatten();
-        let peers = status["peers"].as_array().into_iter().flatten();
-        accepted.chain(peers).any(|peer| peer["name"] == "node4")
-    };
-    until("the others know it", || (0..4).all(|node| fifth(cluster.get(node, "/v1/status"))));
+    let ports = [("3441", own), ("3443", own + 2)];
+    let _node = PidFile(cluster.directory.path().join("org05/node.pid"));
+    let printed = type_in(&cluster, &[PATIENTLY, &marked("node/docs/govern/joining.md", JOINS, &ports)].concat());
+    assert!(printed.contains("node       node0@Org05, version "), "{printed}");
+    let roles = |node| cluster.get(node, "/v1/nodes/node0@Org05")["value"]["roles"].take();
+    cluster.wait_agreed();
+    until("it is a validator", || (0..4).all(|node| roles(node) == json!(["peer", "orderer"])));
+}
+
+#[test]
+fn manual_steps_host_a_member() {
+    let cluster = Cluster::start(4, Mode::Bft);
+    let steps = marked("node/docs/govern/hosting.md", JOINS, &[("3401", cluster.base_port)]);
+    let printed = type_in(&cluster, &[PATIENTLY, &steps].concat());
+    assert!(printed.contains("Farm  active  hosted by Org01  no vote"), "{printed}");
 }
 
 /// The pid file of a node that the script starts. Dropping it kills the node.

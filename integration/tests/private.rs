@@ -494,19 +494,18 @@ fn committed_private_records_survive_kills_and_lost_disks() {
 
 /// What the manual says about an organisation that leaves: nobody answers it afterwards, and its copy is its own.
 #[test]
-fn organisation_exports_its_private_records_before_it_is_removed() {
+fn removed_organisation_exports_its_private_records_at_its_own_node() {
     let cluster = network();
     let record = json!({ "price": SECRET });
     let id = submit(&cluster, &record);
+    agree(&cluster, 0, &["organisation", "remove", "Org03"], "admin", &["admin-Org02", "admin-Org04"]);
+    let ask = ["status", "--node", &cluster.api(0)];
+    until("others refuse its users", || minidlt(&cluster, "admin-Org03", &ask).1.contains("refuses this user"));
+    crate::hosting::eventually(&cluster, "admin-Org03", "organisation list", "Org03  revoked");
     let exported = cluster.directory.path().join("records.jsonl");
     done(&cluster, "admin-Org03", &["export", "records", "--out", &exported.display().to_string()]);
     assert!(fs::read_to_string(exported).expect("written").contains(SECRET));
 
-    agree(&cluster, 0, &["organisation", "remove", "Org03"], "admin", &["admin-Org02", "admin-Org04"]);
-    for node in [0, 2] {
-        let ask = ["status", "--node", &cluster.api(node)];
-        until("its users are refused", || minidlt(&cluster, "admin-Org03", &ask).1.contains("refuses this user"));
-    }
     let said = done(&cluster, "trader", &["private", "show", &id]);
     assert!(shown(&said) == record && said.contains("its author named these holders: Org01, Org03"), "{said}");
     let of_org03 = |name: &str| cluster.network().join("organisations/Org03").join(name).display().to_string();

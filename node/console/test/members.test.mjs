@@ -219,7 +219,7 @@ describe("members", { skip }, () => {
     const page = await people.show("admin-Org04", "organisations/Org04");
     const entry = part(page, "Organisation");
     const former = entry.getByText("Former CA, still trusted");
-    const current = entry.getByRole("definition").nth(1);
+    const current = entry.getByRole("definition").nth(2);
     // The network goes on with the one that it had.
     for (const file of [await newCa("Org04"), fileOf(Buffer.from(ca))]) {
       await entry.getByRole("button", { name: "Replace the CA" }).click();

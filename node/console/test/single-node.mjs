@@ -70,7 +70,7 @@ async function start() {
   await until("the node is ready", isReady).catch((cause) => Promise.reject(new Error(log, { cause })));
 }
 
-async function stop() {
+export async function stop() {
   if (node?.kill()) await once(node, "exit");
 }
 

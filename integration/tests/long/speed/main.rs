@@ -7,6 +7,7 @@
 mod absence;
 mod bench;
 mod fairness;
+mod hosted;
 mod inbox;
 mod large_state;
 mod loading;

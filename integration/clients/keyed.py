@@ -327,9 +327,9 @@ class Keyed(unittest.TestCase):
         draft = third.proposal(found["proposal"])
         self.assertEqual([(one["kind"], one["amount"]) for one in third.payments(draft)], [("pay", 3)])
         next(ledger.blocks(third.status()["height"]))
-        page = ledger.proposal_page()
+        page = self.admin.proposal_page()
         while all(one["id"] != draft.id for one in page["proposals"]):
-            page = ledger.proposal_page(changes=page["changes"])
+            page = self.admin.proposal_page(changes=page["changes"])
         self.assertEqual(ours.load(rows).signed, 1)
 
         # Our node does not know what the payer has.

@@ -177,9 +177,9 @@ describe("records with a key", () => {
       ["pay 3"],
     );
     await all(ledger.blocks({ start: (await third.status()).height }), 1);
-    let page = await ledger.proposalPage();
+    let page = await admin.proposalPage();
     while (!page.proposals.some(({ id }) => id === proposal))
-      page = await ledger.proposalPage({ changes: page.changes });
+      page = await admin.proposalPage({ changes: page.changes });
     assert.equal((await ours.load(rows)).signed, 1);
 
     // Our node does not know what the payer has.

@@ -65,6 +65,15 @@ class Proposals(unittest.TestCase):
         self.assertEqual((len(other.bodies()), len(own.bodies())), (0, 3))
         self.assertEqual(list(cbor2.loads(own.bodies()[2])), ["body", "signature", "endorsements"])
 
+    def test_private_ones_are_listed_again_after_a_failover(self):
+        other = FakeNode(self, lambda *_: (200, {"proposals": ["public"]}), "Org02")
+        own = FakeNode(self, lambda *_: None)
+        ledger = self.open(own, other)
+        with self.assertWarnsRegex(RuntimeWarning, "no node of Org01 answered, so private proposals are not listed"):
+            self.assertEqual(ledger.proposals(), ["public"])
+        own.answer = lambda *_: (200, {"proposals": ["public", "private"]})
+        self.assertEqual(ledger.proposal_page()["proposals"], ["public", "private"])
+
     def test_all_pages_are_read(self):
         pages = {"": {"proposals": [1], "next": "a"}, "a": {"proposals": [], "next": "b"}, "b": {"proposals": [2]}}
         node = FakeNode(self, lambda _method, path, _body: (200, pages[path.partition("after=")[2]]))

@@ -299,7 +299,10 @@ export class Ledger {
     return proposeAll(this.#table(type, known(options, PROPOSE_ALL_OPTIONS)), records, options);
   }
 
-  /** Returns all proposals that wait for signatures, or all of a folder. Only the organisation's nodes show private ones. */
+  /**
+   * Returns all proposals that wait for signatures, or all of a folder. Only the organisation's nodes show private ones,
+   * so they are asked first. Falling back on another node gives a warning.
+   */
   async proposals(options: Pick<ProposalsQuery, "folder"> = {}): Promise<readonly api.WaitingProposal[]> {
     return this.#proposals.all(known(options, { folder: true }).folder);
   }

@@ -1,6 +1,7 @@
 /** The requests about proposals. The methods of `Ledger` say what they do. */
 
 import { sha256 } from "@noble/hashes/sha2.js";
+import { platform } from "#platform";
 
 import type * as api from "../api.js";
 import { toHex } from "../encoding/bytes.js";
@@ -10,7 +11,7 @@ import { partsOf } from "../encoding/private-content.js";
 import { privateRecordsIn } from "../encoding/rows.js";
 import { type Signer, sign } from "../encoding/transaction.js";
 import { BadDraft, Failed, LedgerError, Refused, Unreachable } from "../errors.js";
-import type { User } from "../platform.js";
+import type { Answer, User } from "../platform.js";
 import type { Outcome } from "../queries/model.js";
 import { NotFound, PolicyNotMet, PrivateNotHeld } from "../refusals.js";
 import { Draft } from "../submissions/draft.js";
@@ -66,6 +67,8 @@ export interface ProposalResult {
 
 export class Proposals {
   #rules = 1;
+  /** Whether the last page came from another organisation. One warning is enough while that lasts. */
+  #wasForeign = false;
 
   constructor(
     readonly connection: Connection,
@@ -96,8 +99,22 @@ export class Proposals {
     return asked;
   }
 
-  page(query: ProposalsQuery, signal?: AbortSignal): Promise<api.WaitingProposals> {
-    return this.connection.json("/v1/proposals", { query: { ...known(query, QUERY) }, signal });
+  async page(query: ProposalsQuery, signal?: AbortSignal): Promise<api.WaitingProposals> {
+    const request = { query: { ...known(query, QUERY) }, signal };
+    const read = (answer: Answer) => [parseJson(textOf(answer)) as api.WaitingProposals, answer.node] as const;
+    const get = (more?: Request) => this.connection.ask("GET", "/v1/proposals", { ...request, ...more }, read);
+    if (this.connection.nodes.length === 1) return (await get())[0];
+    const [page, node] = await get({ only: this.#own, patienceMs: 0 }).catch((error: unknown) => {
+      if (!(error instanceof LedgerError)) throw error;
+      return get();
+    });
+    const { organisation } = this.user.identity;
+    const isForeign = !["", organisation].includes(await this.connection.ownerOf(node));
+    if (isForeign && !this.#wasForeign) {
+      platform.warn(`no node of ${organisation} answered, so private proposals are not listed`);
+    }
+    this.#wasForeign = isForeign;
+    return page;
   }
 
   async all(folder: Folder | undefined): Promise<api.WaitingProposal[]> {
@@ -252,8 +269,8 @@ export class Proposals {
     return this.#post(route`/v1/proposals/${id}/notes`, { type: "application/json", body, only });
   }
 
-  #post<Answer = api.WholeProposal>(path: string, request: Request): Promise<Answer> {
-    return this.connection.ask("POST", path, request, (answer) => parseJson(textOf(answer)) as Answer);
+  #post<Result = api.WholeProposal>(path: string, request: Request): Promise<Result> {
+    return this.connection.ask("POST", path, request, (answer) => parseJson(textOf(answer)) as Result);
   }
 }
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import logging
 import time
+import warnings
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from contextlib import suppress
 from functools import partial
@@ -65,10 +66,21 @@ class AsyncProposals:
         return self._rules >= version
 
     async def page(self, **query: str | int | None) -> api.WaitingProposals:
-        """Return one page."""
+        """Return one page, from the user's organisation if it answers."""
         params = {name: value for name, value in query.items() if value is not None}
         timeout = _CHANGE_TIMEOUT if "changes" in params else None
-        return await self._connection.json("/v1/proposals", params=params, timeout=timeout)
+
+        async def get(node: AsyncNode) -> tuple[api.WaitingProposals, AsyncNode]:
+            return await node.json("GET", "/v1/proposals", params=params, timeout=timeout), node
+
+        if has_choice := len(self._connection.nodes) > 1:
+            with suppress(LedgerError):
+                return (await self._connection.first(get, only=self._own, is_enough=lambda: True))[0]
+        page, node = await self._connection.first(get)
+        if has_choice and await node.owner() not in self._own:
+            text = f"no node of {self._own[0]} answered, so private proposals are not listed"
+            warnings.warn(text, RuntimeWarning, stacklevel=3)
+        return page
 
     async def all(self, folder: str | None) -> list[api.WaitingProposal]:
         """Return those of all pages."""

@@ -6,6 +6,7 @@ from __future__ import annotations
 import json
 import logging
 import time
+import warnings
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from functools import partial
@@ -66,10 +67,21 @@ class Proposals:
         return self._rules >= version
 
     def page(self, **query: str | int | None) -> api.WaitingProposals:
-        """Return one page."""
+        """Return one page, from the user's organisation if it answers."""
         params = {name: value for name, value in query.items() if value is not None}
         timeout = _CHANGE_TIMEOUT if "changes" in params else None
-        return self._connection.json("/v1/proposals", params=params, timeout=timeout)
+
+        def get(node: Node) -> tuple[api.WaitingProposals, Node]:
+            return node.json("GET", "/v1/proposals", params=params, timeout=timeout), node
+
+        if has_choice := len(self._connection.nodes) > 1:
+            with suppress(LedgerError):
+                return (self._connection.first(get, only=self._own, is_enough=lambda: True))[0]
+        page, node = self._connection.first(get)
+        if has_choice and node.owner() not in self._own:
+            text = f"no node of {self._own[0]} answered, so private proposals are not listed"
+            warnings.warn(text, RuntimeWarning, stacklevel=3)
+        return page
 
     def all(self, folder: str | None) -> list[api.WaitingProposal]:
         """Return those of all pages."""

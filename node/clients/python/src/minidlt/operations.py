@@ -65,7 +65,7 @@ def _decision(value: Any, _path: str) -> dict[str, Any]:
 
 # In evidence, these tell something also when they are null.
 _NULLABLE = {"block", "polka_round"}
-_OPTIONAL_LISTS = {"checks", "indexes", "moves", "pending", "posted", "readers"}
+_OPTIONAL_LISTS = {"checks", "indexes", "moves", "pending", "posted", "readers", "serials"}
 
 # How members are encoded that JSON shows in another form.
 _READERS: dict[str, Callable[[Any, str], Any]] = {
@@ -83,8 +83,10 @@ _READERS: dict[str, Callable[[Any, str], Any]] = {
     # Its members are fields of records, whatever they are called.
     "references": plain,
     "schema": content,
+    # A text stays, and is refused: each of its digits would be a serial number.
+    "serials": lambda given, path: plain(given if isinstance(given, str) else sorted(given), path),
     "gateways": _gateways,
-    **dict.fromkeys(("node", "proposer", "user", "voter"), _identity),
+    **dict.fromkeys(("member", "node", "proposer", "user", "voter"), _identity),
 }
 _BYTES: dict[str, Callable[[str], bytes]] = {
     "module": b64decode,

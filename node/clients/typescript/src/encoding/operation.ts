@@ -63,7 +63,7 @@ const objectOf =
 
 /** Members that the API shows as `null`, `[]` or `false`, and that are signed only with a value. */
 const OPTIONAL = new Set(["before", "checks", "content", "indexes", "keyed", "match", "private", "tally"]);
-const OPTIONAL_LISTS = new Set(["checks", "indexes", "moves", "pending", "posted", "readers"]);
+const OPTIONAL_LISTS = new Set(["checks", "indexes", "moves", "pending", "posted", "readers", "serials"]);
 const isLeftOut = ([name, member]: [string, unknown]) =>
   (OPTIONAL.has(name) && member === null) ||
   (OPTIONAL_LISTS.has(name) && Array.isArray(member) && member.length === 0) ||
@@ -88,6 +88,7 @@ const READERS: Readonly<Record<string, Reader>> = {
   revise: listOf(publicEdit),
   edits: listOf(publicEdit),
   schema: encodeJson,
+  serials: (value, path, depth) => structure(Array.isArray(value) ? value.toSorted() : value, path, depth),
   module: bytes(fromBase64),
   admin_key: hex,
   block: hex,
@@ -102,6 +103,7 @@ const READERS: Readonly<Record<string, Reader>> = {
   signature: hex,
   tag: hex,
   gateways: listOf(identity),
+  member: identity,
   node: identity,
   proposer: identity,
   user: identity,

@@ -71,7 +71,7 @@ class FakeNode:
     def __init__(self, test, answer, organisation="Org01", port=0, authority=None, *, issuer=None):
         self.answer, self.requests = answer, []
         path, _ = _certificate(organisation, "node", issuer or AUTHORITIES[authority or organisation][1])
-        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        self.tls = tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         tls.load_cert_chain(path)
         tls.verify_mode = ssl.CERT_REQUIRED
         for ca, _ in AUTHORITIES.values():

@@ -148,8 +148,8 @@ class Private(unittest.TestCase):
         (path / "ca.crt").write_text(ca)
         self.assertEqual(list(User.read(path).authorities), ["Org02"])
         issued, _ = _certificate("Org01", "below Org02", AUTHORITIES["Org02"][1], is_ca=True)
-        (path / "ca.crt").write_text(issued.read_text())
-        self.assertRaisesRegex(ValueError, "is not self-signed", User.read, path)
+        (path / "ca.crt").write_text(AUTHORITIES["Org02"][0].read_text() + issued.read_text())
+        self.assertRaisesRegex(ValueError, "issued by that of Org02 cannot vouch for Org01", User.read, path)
 
     def test_node_of_another_organisation_is_not_believed_about_a_record(self):
         author = {"name": "trader", "organisation": "Org02"}

@@ -14,5 +14,5 @@
 export * from "./browser.js";
 export { keepIn, readDraft, writeDraft } from "./files.js";
 export { Ledger } from "./ledger-node.js";
-export { readKey } from "./user/pem.js";
+export { type KeyOptions, readKey } from "./user/pem.js";
 export { type User, readUser } from "./user/directory.js";

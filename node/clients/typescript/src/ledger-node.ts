@@ -3,6 +3,7 @@ import { inspect } from "node:util";
 import { Ledger as AnyLedger } from "./ledger.js";
 import type { LedgerOptions } from "./options.js";
 import { type User, readUser } from "./user/directory.js";
+import type { KeyOptions } from "./user/pem.js";
 
 /**
  * A ledger, used as one of its users, with the user's certificate.
@@ -18,8 +19,8 @@ export class Ledger extends AnyLedger {
   }
 
   /** Uses the ledger as the user of this directory, such as `network/users/trader`. */
-  static async open(directory: string, options?: LedgerOptions): Promise<Ledger> {
-    return new Ledger(await readUser(directory), options);
+  static async open(directory: string, { passphrase, ...options }: LedgerOptions & KeyOptions = {}): Promise<Ledger> {
+    return new Ledger(await readUser(directory, { passphrase }), options);
   }
 
   /** What `console.log` shows: not the whole genesis. */

@@ -33,6 +33,27 @@ export function certificateOf(organisation, name, { days = 1, issuer = organisat
   return { certificate: files.crt, key: files.key };
 }
 
+let serial = 0;
+
+/** Returns a new certificate below another one, or a root. `chain` has it and its issuers, without the root. */
+export function issue(organisation, issuer, { isCa = true, days = 1 } = {}) {
+  const files = keyFor(
+    organisation,
+    `link${serial++}`,
+    isCa ? "basicConstraints=critical,CA:TRUE" : "subjectAltName=IP:127.0.0.1",
+  );
+  sign(files, days, ...(issuer ? ["-CA", issuer.crt, "-CAkey", issuer.key] : ["-key", files.key]));
+  const pem = readFileSync(files.crt, "utf8");
+  return { ...files, pem, chain: issuer ? pem + issuer.chain : "" };
+}
+
+/** Returns another certificate for the same name and key, PEM. */
+export function crossSign({ csr }, issuer) {
+  const crt = join(folder, "cross.crt");
+  sign({ csr, crt }, 1, "-CA", issuer.crt, "-CAkey", issuer.key);
+  return readFileSync(crt, "utf8");
+}
+
 function keyFor(organisation, name, extension) {
   const [csr, crt, key] = ["csr", "crt", "key"].map((kind) => join(folder, `${name}.${kind}`));
   const kind = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes"];
@@ -56,6 +77,6 @@ function sign({ csr, crt }, days, ...issuer) {
   openssl("x509", "-req", "-in", csr, "-copy_extensions", "copy", ...issuer, "-days", String(days), "-out", crt);
 }
 
-function openssl(...parameters) {
+export function openssl(...parameters) {
   execFileSync("openssl", parameters, { stdio: ["ignore", "ignore", "pipe"] });
 }

@@ -17,6 +17,7 @@ from typing import Any, Protocol
 from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, utils
+from cryptography.hazmat.primitives.asymmetric.types import PrivateKeyTypes
 
 coincurve: Any = import_module("coincurve") if find_spec("coincurve") else None
 
@@ -145,11 +146,49 @@ def _warn_if_exposed(path: Path) -> None:
         warnings.warn(text, RuntimeWarning, stacklevel=3)
 
 
-def read_key(path: str | Path) -> Key:
-    """Read a private key from a PEM file. Warn if others than its owner can read it."""
+def passphrase_for(key: Path, given: str | bytes | None) -> bytes:
+    """Return the given passphrase, or else the first line of the file that the environment names."""
+    file = os.environ.get("MINIDLT_PASSPHRASE_FILE")
+    if not file and (credentials := os.environ.get("CREDENTIALS_DIRECTORY")):
+        file = f"{credentials}/passphrase"
+    why = "no passphrase is given"
+    if given is None and file:
+        try:
+            given = Path(file).read_bytes().partition(b"\n")[0].removesuffix(b"\r")
+        except OSError as error:
+            # Without its name: the variable may hold the passphrase itself by mistake.
+            why = f"the passphrase file cannot be read ({error.strerror})"
+    if not given:
+        raise ValueError(f"{key} is encrypted, and {why}: pass `passphrase`, or name a file in MINIDLT_PASSPHRASE_FILE")
+    return given.encode() if isinstance(given, str) else given
+
+
+def private_key_in(path: Path, passphrase: str | bytes | None) -> PrivateKeyTypes:
+    """Read a PEM file that may be encrypted."""
+    pem = path.read_bytes()
+    if b"BEGIN ENCRYPTED PRIVATE KEY" not in pem:
+        return serialization.load_pem_private_key(pem, None)
+    passphrase = passphrase_for(path, passphrase)
+    try:
+        return serialization.load_pem_private_key(pem, passphrase)
+    except ValueError as error:
+        raise ValueError(f"{path}: the passphrase is wrong, or the file is damaged") from error
+
+
+def is_token_uri(text: str) -> bool:
+    """Whether this names a key in a token. Never show it: it may contain the PIN."""
+    return text.lstrip().lower().startswith("pkcs11:")
+
+
+def read_key(path: str | Path, *, passphrase: str | bytes | None = None) -> Key:
+    """Read a private key from a PEM file. Warn if others than its owner can read it.
+
+    If it is encrypted, the default `passphrase` is the first line of the file that ``MINIDLT_PASSPHRASE_FILE`` names,
+    or else of ``$CREDENTIALS_DIRECTORY/passphrase``.
+    """
     path = Path(path)
     _warn_if_exposed(path)
-    key = serialization.load_pem_private_key(path.read_bytes(), None)
+    key = private_key_in(path, passphrase)
     if isinstance(key, ed25519.Ed25519PrivateKey):
         return _Ed25519(key)
     if isinstance(key, ec.EllipticCurvePrivateKey) and key.curve.name in _ORDERS:

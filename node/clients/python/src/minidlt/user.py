@@ -6,7 +6,7 @@ import re
 import shlex
 import ssl
 from base64 import b64decode
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from errno import ENOENT
@@ -22,8 +22,10 @@ from cryptography.x509.oid import NameOID
 
 from . import api
 from .errors import BadProof
-from .keys import Key, MissingKey, read_key
+from .keys import Key, MissingKey, is_token_uri, passphrase_for, private_key_in, read_key
 from .proofs import Proof
+
+_MAX_INTERMEDIATES = 3
 
 
 class Identity(NamedTuple):
@@ -66,12 +68,20 @@ class User:
     """Those of them that the genesis does not have. Their subjects may name any organisation."""
     host: str | None = None
     """For a hosted member: the organisation whose nodes count as those of the user's."""
+    passphrase: str | bytes | None = field(default=None, repr=False)
+    """For `certificate_key`, which is read again after a renewal."""
 
     @classmethod
-    def read(cls, directory: str | Path, *, key: Key | None = None) -> User:
-        """Read a user's directory, such as ``network/users/trader``. A `key` signs in place of its ``user.key``."""
+    def read(cls, directory: str | Path, *, key: Key | None = None, passphrase: str | bytes | None = None) -> User:
+        """Read a user's directory, such as ``network/users/trader``. A `key` signs in place of its ``user.key``.
+
+        `passphrase` opens encrypted keys. Its default is that of `read_key`.
+        """
         directory = Path(directory)
-        settings = _texts((directory / "user.yaml").read_text(encoding="utf-8"))
+        # Errors quote the file, and must not show a PIN.
+        settings = _texts(
+            re.sub(r"""pin-value=[^\s"',}]*""", "", (directory / "user.yaml").read_text(encoding="utf-8"))
+        )
         tls = settings.get("tls", {})
         genesis = (directory / settings.get("genesis", "../../genesis.yaml")).read_text(encoding="utf-8")
         organisations = _texts(_organisations_in(genesis))["organisations"]
@@ -85,8 +95,7 @@ class User:
         if "ca" in settings:
             later = _trust_also(authorities, directory / settings["ca"], host or identity.organisation, cas)
         if key is None:
-            path = directory / settings.get("key", "user.key")
-            key = read_key(path) if path.exists() else MissingKey(path)
+            key = _key_if_any(directory, settings.get("key", "user.key"), passphrase)
         return cls(
             identity=identity,
             key=key,
@@ -97,46 +106,60 @@ class User:
             authorities=authorities,
             later_authorities=later,
             host=host,
+            passphrase=passphrase,
         )
 
-    def tls(self, check: Callable[[bytes], None]) -> ssl.SSLContext:
+    def tls(self, check: Callable[..., None]) -> ssl.SSLContext:
         """Return a context that shows the user's certificate, and trusts only the organisations' CAs.
 
-        `check` gets the certificate that a node shows, and may refuse it before anything is sent.
+        `check` gets a node's certificate and then its intermediate CAs, and may refuse them before anything is sent.
         """
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.minimum_version = ssl.TLSVersion.TLSv1_3
+        # An organisation's CA need not be a root.
+        context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
         context.load_verify_locations(cadata="\n".join(ca for all_of in self.authorities.values() for ca in all_of))
         for path in self.certificate, self.certificate_key:
             # The error of `load_cert_chain` does not say which file.
             if not path.exists():
                 why = f"there is no certificate yet; to make one, run {self.renewal}"
                 raise FileNotFoundError(ENOENT, why, str(path))
-        context.load_cert_chain(self.certificate, self.certificate_key)
+        key = self.certificate_key
+        try:
+            # Without the function, OpenSSL would prompt.
+            context.load_cert_chain(self.certificate, key, lambda: passphrase_for(key, self.passphrase))
+        except ssl.SSLError:
+            # Unlike OpenSSL, this says so if the passphrase is wrong.
+            private_key_in(key, self.passphrase)
+            raise
 
         class Socket(ssl.SSLSocket):
             def do_handshake(self, block: bool = False) -> None:
                 super().do_handshake(block)
-                check(self.getpeercert(True) or b"")
+                check(*_verified_chain(self))
 
         class Object(ssl.SSLObject):
             def do_handshake(self) -> None:
                 super().do_handshake()
-                check(self.getpeercert(True) or b"")
+                check(*_verified_chain(self))
 
         context.sslsocket_class, context.sslobject_class = Socket, Object
         return context
 
     def read_certificate(self) -> x509.Certificate:
         """Return the certificate that the user's file has now."""
-        return x509.load_pem_x509_certificate(self.certificate.read_bytes())
+        return self.read_chain()[0]
+
+    def read_chain(self) -> list[x509.Certificate]:
+        """Return the same, followed by its intermediate CAs."""
+        return x509.load_pem_x509_certificates(self.certificate.read_bytes())
 
     @property
     def renewal(self) -> str:
         """The command that gives the user a new certificate."""
         return f"minidlt renew {shlex.quote(str(self.certificate.parent))} --ca DIRECTORY_OF_THE_CA"
 
-    def owner(self, certificate: bytes) -> str:
+    def owner(self, certificate: bytes, *intermediates: bytes) -> str:
         """Return the organisation whose node showed this certificate.
 
         An organisation's CA may vouch only for its own nodes.
@@ -144,18 +167,26 @@ class User:
         shown = x509.load_der_x509_certificate(certificate)
         names = shown.subject.get_attributes_for_oid(NameOID.ORGANIZATION_NAME)
         owner = str(names[0].value) if names else ""
-        if not any(_issued(shown, ca) for ca in self.authorities.get(owner, [])):
+        if self.ca_of([shown, *map(x509.load_der_x509_certificate, intermediates)], owner) is None:
             raise ssl.SSLCertVerificationError(1, f"{shown.subject.rfc4514_string()} is not from the CA of {owner}")
         return owner
 
-    def doubted_ca(self, certificate: bytes, owner: str, own: x509.Certificate) -> str | None:
-        """Return the CA of a node's certificate, if only a file says that it is that of the node's owner.
+    def ca_of(self, chain: Sequence[x509.Certificate], organisation: str) -> str | None:
+        """Return the organisation's CA in which a chain ends. It ends at the first CA of any organisation."""
+        for at, link in enumerate(chain[: _MAX_INTERMEDIATES + 1]):
+            if at and not (_is_ca(link) and _issued(chain[at - 1], link.public_bytes(Encoding.PEM).decode())):
+                break
+            if issuers := _issuers(link, self.authorities):
+                return issuers.get(organisation)
+        return None
 
-        The CA that issued the user's `own` certificate is that of the user's organisation.
+    def doubted_ca(self, chain: Sequence[bytes], owner: str, own: Sequence[x509.Certificate]) -> str | None:
+        """Return the CA of a node's chain, if only a file says that it is that of the node's owner.
+
+        The CA in which the user's `own` chain ends is that of the user's organisation.
         """
-        shown = x509.load_der_x509_certificate(certificate)
-        ca = next(ca for ca in self.authorities[owner] if _issued(shown, ca))
-        is_users = owner == (self.host or self.identity.organisation) and _issued(own, ca)
+        ca = self.ca_of([*map(x509.load_der_x509_certificate, chain)], owner)
+        is_users = owner == (self.host or self.identity.organisation) and self.ca_of(own, owner) == ca
         return ca if ca in self.later_authorities and not is_users else None
 
     def is_proven(self, ca: str, organisation: str, proof: str) -> bool:
@@ -167,6 +198,26 @@ class User:
         entry = cbor2.loads(b64decode(value)) if value else {}
         certificate = x509.load_pem_x509_certificate(ca.encode())
         return any(_has_key_of(certificate, entry[which]) for which in ("ca", "former_ca") if entry.get(which))
+
+
+def _key_if_any(directory: Path, name: str, passphrase: str | bytes | None) -> Key:
+    if is_token_uri(name):
+        return MissingKey(directory)
+    path = directory / name
+    if not path.exists() or is_token_uri(path.read_text(encoding="latin-1")):
+        return MissingKey(path)
+    return read_key(path, passphrase=passphrase)
+
+
+def _verified_chain(connection: Any) -> list[bytes]:
+    """Return the peer's certificate and the intermediate CAs that OpenSSL has verified, DER."""
+    if hasattr(connection, "get_verified_chain"):
+        leaf, *issuers = connection.get_verified_chain()
+    else:
+        # It is public only from Python 3.13 on.
+        chain = connection._sslobj.get_verified_chain()
+        leaf, *issuers = (ssl.PEM_cert_to_DER_cert(one.public_bytes()) for one in chain)
+    return [leaf, *issuers[:-1]]
 
 
 def _trust_also(authorities: dict[str, list[str]], file: Path, own: str, founders: dict[str, list[str]]) -> list[str]:
@@ -183,15 +234,14 @@ def _trust_also(authorities: dict[str, list[str]], file: Path, own: str, founder
         pem = ca.public_bytes(Encoding.PEM).decode()
         if any(pem.strip() in known for all_of in authorities.values() for known in all_of):
             continue
-        if not _issued(ca, pem):
-            # Any organisation's CA could issue one that names another.
-            raise ValueError(f"{file}: {ca.subject.rfc4514_string()} is not self-signed, as an organisation's CA is")
         founder = next((name for name, cas in founders.items() if any(_has_key_of(ca, one) for one in cas)), None)
         names = [str(name.value) for name in ca.subject.get_attributes_for_oid(NameOID.ORGANIZATION_NAME)]
         is_named = len(names) == 1 and re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9._-]*", names[0])
         owner = founder or joined or (names[0] if is_named else own_if_single)
         if owner is None:
             raise ValueError(f"{file}: the CA {ca.subject.rfc4514_string()} does not name its organisation (O)")
+        if founder is None and (others := _issuers(ca, authorities).keys() - {owner}):
+            raise ValueError(f"{file}: a CA that is issued by that of {min(others)} cannot vouch for {owner}")
         authorities.setdefault(owner, []).append(pem)
         if founder is None:
             later.append(pem)
@@ -202,6 +252,15 @@ def _has_key_of(certificate: x509.Certificate, ca: str) -> bool:
     with suppress(ValueError):
         return certificate.public_key() == x509.load_pem_x509_certificate(ca.encode()).public_key()
     return False
+
+
+def _is_ca(certificate: x509.Certificate) -> bool:
+    return any(isinstance(one.value, x509.BasicConstraints) and one.value.ca for one in certificate.extensions)
+
+
+def _issuers(certificate: x509.Certificate, authorities: dict[str, list[str]]) -> dict[str, str]:
+    """Return each organisation's first CA that issued a certificate directly."""
+    return {name: ca for name, cas in authorities.items() for ca in reversed(cas) if _issued(certificate, ca)}
 
 
 def _issued(certificate: x509.Certificate, ca: str) -> bool:

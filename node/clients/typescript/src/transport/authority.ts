@@ -12,12 +12,6 @@ import { Proof } from "../proofs/proof.js";
 import type { ProvenEntry } from "../proofs/verifier.js";
 import { accepted, textOf } from "./problems.js";
 
-/** Whether this very CA issued a certificate. Both are PEM, or DER. */
-export function isIssued(certificate: string | Buffer, ca: string): boolean {
-  const [issued, authority] = [new X509Certificate(certificate), new X509Certificate(ca)];
-  return issued.checkIssued(authority) && issued.verify(authority.publicKey);
-}
-
 /** Whether a node proves that the ledger has this CA for the organisation. The proof is checked from the genesis on. */
 export async function isProven(
   node: Node,

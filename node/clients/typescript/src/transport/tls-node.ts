@@ -6,7 +6,13 @@ import { X509Certificate } from "node:crypto";
 import { open } from "node:fs/promises";
 import type { Socket } from "node:net";
 import { Readable } from "node:stream";
-import { type PeerCertificate, type SecureContext, checkServerIdentity, createSecureContext } from "node:tls";
+import {
+  type DetailedPeerCertificate,
+  type PeerCertificate,
+  type SecureContext,
+  checkServerIdentity,
+  createSecureContext,
+} from "node:tls";
 
 import { Pool, buildConnector } from "undici";
 import { WebSocket } from "ws";
@@ -24,8 +30,9 @@ import {
   type User as AnyUser,
 } from "../platform.js";
 import { visible } from "../proofs/explanation.js";
+import { caOf, certificatesIn, chainOf } from "../user/chain.js";
 import { type User, withCertificateOfFiles } from "../user/directory.js";
-import { isIssued, isProven } from "./authority.js";
+import { isProven } from "./authority.js";
 import { bodyOf } from "./body.js";
 import { Tunnel } from "./proxy.js";
 import { servedBy } from "./status.js";
@@ -35,7 +42,8 @@ import { framesOf } from "./tls-frames.js";
 const MAX_CONNECTIONS = 100;
 const MAX_FRAME_BYTES = 128 << 20;
 /** How the codes begin with which Node.js refuses a certificate. */
-const BAD_CERTIFICATE = /^(CERT_|DEPTH_ZERO_|ERR_TLS_CERT_|INVALID_|SELF_SIGNED_|UNABLE_TO_)/;
+const BAD_CERTIFICATE = /^(CERT_|DEPTH_ZERO_|ERR_TLS_CERT_|INVALID_|PATH_LENGTH_|SELF_SIGNED_|UNABLE_TO_)/;
+const NO_ISSUER = /^UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)/;
 
 interface Tls {
   readonly secureContext: SecureContext;
@@ -86,6 +94,8 @@ class TlsNode implements Node {
       secureContext: createSecureContext({
         minVersion: "TLSv1.3",
         ca: [...user.authorities.values()].flat(),
+        // An organisation's CA need not be a root.
+        allowPartialTrustChain: true,
         cert: user.certificate,
         key: user.certificateKey,
       }),
@@ -208,8 +218,22 @@ class TlsNode implements Node {
   #lost(cause: unknown, Reason: typeof Unreachable = Unanswered): LedgerError {
     if (cause instanceof LedgerError) return cause;
     const { code = "" } = cause as { readonly code?: string };
+    if (NO_ISSUER.test(code)) {
+      const why = "its CA is unknown, or its tls.crt lacks an intermediate CA";
+      return new Untrusted(`${this.url}: ${(cause as Error).message}; ${why}`, { cause });
+    }
     if (BAD_CERTIFICATE.test(code)) return lost(this.url, cause, Untrusted);
-    return this.#refused(cause, Reason) ?? lost(this.url, cause, Reason);
+    return this.#refused(cause, Reason) ?? this.#incomplete(lost(this.url, cause, Reason));
+  }
+
+  /** Says so if the user's own chain may be why the node ended the connection. */
+  #incomplete(error: LedgerError): LedgerError {
+    const { user } = this.#access;
+    const own = user.host ?? user.identity.organisation;
+    if (error instanceof Unanswered && user.certificate !== "" && ownCa(user, own) === undefined) {
+      error.message += `; the user's certificate leads to no known CA of ${own}: its file may lack an intermediate CA`;
+    }
+    return error;
   }
 
   /**
@@ -245,14 +269,14 @@ class TlsNode implements Node {
   #checkOwner(shown: PeerCertificate, user: User): Error | undefined {
     if (this.#known?.equals(shown.raw)) return undefined;
     const owner = [shown.subject.O].flat().join();
-    const ca = user.authorities.get(owner)?.find((ca) => isIssued(shown.raw, ca));
+    const ca = caOf(chainOf(shown as DetailedPeerCertificate), owner, user.authorities);
     if (ca === undefined) return new Untrusted(`${this.url}: its certificate is not from the CA of ${visible(owner)}`);
     // What is meant for one organisation must never go to another that took over the address.
     if (this.#owner !== undefined && this.#owner !== owner) {
       return new Untrusted(`${this.url}: it was a node of ${this.#owner}, and is one of ${owner} now`);
     }
     this.#owner = owner;
-    const isUsers = servedBy(owner, user) === user.identity.organisation && isIssued(user.certificate, ca);
+    const isUsers = servedBy(owner, user) === user.identity.organisation && ownCa(user, owner) === ca;
     if (user.laterAuthorities?.includes(ca) && !isUsers && !this.#proven.has(ca)) {
       this.#doubted.add(ca);
       // What waits for this connection may be private. The next attempt asks for the proof first.
@@ -261,6 +285,10 @@ class TlsNode implements Node {
     this.#known = shown.raw;
     return undefined;
   }
+}
+
+function ownCa({ certificate, authorities }: User, organisation: string): string | undefined {
+  return caOf(certificatesIn(String(certificate)), organisation, authorities);
 }
 
 /** When the certificate of a user expires, in milliseconds since 1970. Without TLS, it needs none. */

@@ -13,7 +13,11 @@ import { parse } from "yaml";
 import type { Identity } from "../encoding/identity.js";
 import type { Key } from "../encoding/keys.js";
 import type { User as AnyUser } from "../platform.js";
-import { readKey } from "./pem.js";
+import { certificatesIn, issuerOf } from "./chain.js";
+import { type KeyOptions, readKey, readPem } from "./pem.js";
+
+/** Names a key in a token. Never show it: it may contain the PIN. */
+const TOKEN_URI = /^\s*pkcs11:/i;
 
 /** Where the certificate of a user is, which `minidlt renew` replaces. */
 export interface CertificateFiles {
@@ -21,13 +25,15 @@ export interface CertificateFiles {
   readonly directory: string;
   readonly certificate: string;
   readonly key: string;
+  /** Reads a key that may be encrypted. Unlike a passphrase, a function is safe to print. */
+  readonly readKey?: (path: string) => Buffer;
 }
 
 /** A user with its keys, the nodes that it talks to, and the CAs that it trusts. */
 export interface User extends AnyUser {
   /** The addresses of its nodes, such as `https://localhost:3401`. */
   readonly nodes: readonly string[];
-  /** The certificate with which it connects, PEM. */
+  /** The certificate with which it connects, followed by its intermediate CAs, PEM. */
   readonly certificate: string;
   /** Its key, PEM. `readUser` gives bytes, so that nobody prints it by mistake. */
   readonly certificateKey: string | Buffer;
@@ -53,9 +59,11 @@ interface Settings {
 }
 
 /** Reads a user's directory, such as `network/users/trader`. */
-export async function readUser(directory: string): Promise<User> {
+export async function readUser(directory: string, options: KeyOptions = {}): Promise<User> {
   const read = (path: string) => readFile(join(directory, path), "utf8");
-  const { identity, host, nodes, tls = {}, ...settings } = texts<Settings>(await read("user.yaml"));
+  // Errors quote the file, and must not show a PIN.
+  const yaml = (await read("user.yaml")).replace(/pin-value=[^\s"',}]*/g, "");
+  const { identity, host, nodes, tls = {}, ...settings } = texts<Settings>(yaml);
   const genesis = await read(settings.genesis ?? "../../genesis.yaml");
   const { organisations } = texts<Pick<api.Genesis, "organisations">>(organisationsIn(genesis));
   // Only organisations that were removed before the network was recovered have a standing.
@@ -69,37 +77,46 @@ export async function readUser(directory: string): Promise<User> {
     directory,
     certificate: join(directory, tls.certificate ?? "tls.crt"),
     key: join(directory, tls.key ?? "tls.key"),
+    readKey: (path: string) => readPem(path, options),
   };
   return {
     identity,
     ...(host && { host }),
-    key: await keyIfAny(join(directory, settings.key ?? "user.key")),
+    key: await keyIfAny(directory, settings.key ?? "user.key", options),
     nodes: nodes.map((url) => url.replace(/\/+$/, "")),
     genesis,
     certificate: await readFile(certificateFiles.certificate, "utf8"),
-    certificateKey: await readFile(certificateFiles.key),
+    certificateKey: readPem(certificateFiles.key, options),
     certificateFiles,
     authorities,
     laterAuthorities: [...authorities.values()].flat().filter((ca) => !ofGenesis.includes(ca)),
   };
 }
 
-/** Reading needs no key, so a missing file is an error only when something is signed. */
-async function keyIfAny(path: string): Promise<Key> {
+/** Reading needs no key, so one that is missing or in a token is an error only when something is signed. */
+async function keyIfAny(directory: string, name: string, options: KeyOptions): Promise<Key> {
+  if (TOKEN_URI.test(name)) return missingKey(directory);
+  const path = join(directory, name);
   try {
-    return await readKey(path);
+    return TOKEN_URI.test(await readFile(path, "utf8")) ? missingKey(path) : await readKey(path, options);
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code !== "ENOENT") throw cause;
-    const advice = "if it is in a token, use new Ledger({ ...(await readUser(directory)), key: { sign } })";
-    return { sign: () => Promise.reject(new Error(`there is no key to sign with at ${path}; ${advice}`, { cause })) };
+    return missingKey(path, { cause });
   }
+}
+
+function missingKey(path: string, options?: ErrorOptions): Key {
+  const advice = "if it is in a token, use new Ledger({ ...(await readUser(directory)), key: { sign } })";
+  return { sign: () => Promise.reject(new Error(`there is no key to sign with at ${path}; ${advice}`, options)) };
 }
 
 /** Returns the user with the certificate that its files have now. */
 export function withCertificateOfFiles(user: User): User {
-  const { certificate, key } = user.certificateFiles ?? {};
+  const { certificate, key, readKey = readPem } = user.certificateFiles ?? {};
   if (certificate === undefined || key === undefined) return user;
-  return { ...user, certificate: readFileSync(certificate, "utf8"), certificateKey: readFileSync(key) };
+  const now = readFileSync(certificate, "utf8");
+  // Decrypting a key is slow, and this follows every failed connection.
+  return now === user.certificate ? user : { ...user, certificate: now, certificateKey: readKey(key) };
 }
 
 /**
@@ -107,18 +124,22 @@ export function withCertificateOfFiles(user: User): User {
  * its subject names none, or if the genesis does not have the user's organisation.
  */
 function trustAlso(authorities: Map<string, string[]>, file: string, own: string): void {
-  const found = file.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
+  const found = certificatesIn(file);
   if (found.length === 0) throw new Error("the file that `ca` in user.yaml names holds no certificate in PEM");
   const ownIfSingle = found.length === 1 ? own : undefined;
   const joined = authorities.has(own) ? undefined : ownIfSingle;
   for (const ca of found) {
     if ([...authorities.values()].flat().some((known) => known.includes(ca))) continue;
-    const { subject } = new X509Certificate(ca);
+    const certificate = new X509Certificate(ca);
+    const { subject } = certificate;
     const names = subject.split("\n").filter((part) => part.startsWith("O="));
     const owner = joined ?? /^O=([A-Za-z0-9][\w.-]*)$/.exec(names.join())?.[1] ?? ownIfSingle;
     if (owner === undefined) {
       throw new Error(`the CA ${subject.replaceAll("\n", ", ")} does not name its organisation (O)`);
     }
+    // A root issues itself, and the genesis may have it in another form.
+    const issuer = certificate.checkIssued(certificate) ? owner : (issuerOf(certificate, authorities) ?? owner);
+    if (issuer !== owner) throw new Error(`a CA that is issued by that of ${issuer} cannot vouch for ${owner}`);
     authorities.set(owner, [...(authorities.get(owner) ?? []), ca]);
   }
 }

@@ -92,12 +92,15 @@ class AsyncLedger:
         self._network: bytes | None = None
 
     @classmethod
-    def open(cls, directory: str | Path, *, key: Key | None = None, **settings: Any) -> AsyncLedger:
+    def open(
+        cls, directory: str | Path, *, key: Key | None = None, passphrase: str | bytes | None = None, **settings: Any
+    ) -> AsyncLedger:
         """Use the ledger as the user of this directory, such as ``network/users/trader``.
 
         A `key`, such as a `TokenKey`, signs in place of its ``user.key``. Reading needs neither.
+        `passphrase` opens encrypted keys. Its default is that of `read_key`.
         """
-        return cls(User.read(directory, key=key), **settings)
+        return cls(User.read(directory, key=key, passphrase=passphrase), **settings)
 
     async def close(self) -> None:
         """Close all connections. What still waits ends with an error."""
@@ -386,7 +389,8 @@ class AsyncLedger:
     async def proposals(self, *, folder: Folder | None = None) -> list[api.WaitingProposal]:
         """Return all proposals that wait for signatures, or all of a folder.
 
-        Only the nodes of the user's organisation show private ones.
+        Only the nodes of the user's organisation show private ones, so they are asked first. Falling back on another
+        node gives a `RuntimeWarning`.
         """
         return await self._proposals.all(folder)
 

@@ -34,6 +34,8 @@ _ANSWER = 35.0
 _LEAST = 8.0
 _TRANSFER = 3600.0
 _CHUNK = 256 << 10
+# OpenSSL's codes for a certificate whose issuer it does not find.
+_NO_ISSUER = {2, 20, 21}
 _NOT_SENT = (httpx.ConnectError, httpx.ConnectTimeout, httpx.PoolTimeout, httpx.ProxyError)
 
 
@@ -49,7 +51,7 @@ class AsyncNode:
         self._user = user
         self._patience = max(_LEAST, patience)
         self._owner: str | None = None
-        self._known = b""
+        self._known: tuple[bytes, ...] = ()
         # The CAs of its certificates of which only a file says that they are the owner's, and those that it has proven.
         self._doubted: set[str] = set()
         self._proven: set[str] = set()
@@ -192,29 +194,29 @@ class AsyncNode:
     def _read_certificate(self) -> None:
         """Show the certificate that the user's files have now on all new connections."""
         self._tls = self._user.tls(self._check)
-        self._certificate = self._user.read_certificate()
+        self._chain = self._user.read_chain()
 
     def _check_open(self) -> None:
         if self._closed:
             raise LedgerError("the ledger was closed")
 
-    def _check(self, certificate: bytes) -> None:
+    def _check(self, *chain: bytes) -> None:
         """Refuse a connection before anything is sent, unless the node's own organisation vouches for it."""
-        if certificate == self._known:
+        if chain == self._known:
             return
-        owner = self._user.owner(certificate)
+        owner = self._user.owner(*chain)
         # What is meant for one organisation must never go to another that took over the address.
         if self._owner not in {None, owner}:
             raise ssl.SSLCertVerificationError(1, f"it was a node of {self._owner}, and is one of {owner} now")
         self._owner = owner
-        ca = self._user.doubted_ca(certificate, owner, self._certificate)
+        ca = self._user.doubted_ca(chain, owner, self._chain)
         if ca is not None and ca not in self._proven:
             self._doubted.add(ca)
             # What waits for this connection may be private. The next attempt asks for the proof first.
             if self._is_chosen:
                 raise _UnprovenError
             return
-        self._known = certificate
+        self._known = chain
 
     def _lost(self, error: BaseException, kind: type[Unreachable]) -> LedgerError:
         self._check_open()
@@ -224,10 +226,20 @@ class AsyncNode:
                 return Unreachable("its certificate is from another CA than before")
             if isinstance(cause, ssl.SSLCertVerificationError):
                 why = getattr(cause, "verify_message", "") or cause.strerror
+                if getattr(cause, "verify_code", None) in _NO_ISSUER:
+                    why = f"{why}; its CA is unknown, or its tls.crt lacks an intermediate CA"
                 return Untrusted(f"{self.url}: the node's certificate is refused: {why}")
             cause = cause.__cause__ or cause.__context__
         way = f" (through the proxy {self._proxy.address} of HTTPS_PROXY)" if self._proxy else ""
-        return kind(self._outdated() or f"{str(error) or type(error).__name__}{way}")
+        hint = self._incomplete() if kind is Unanswered else ""
+        return kind(self._outdated() or f"{str(error) or type(error).__name__}{way}{hint}")
+
+    def _incomplete(self) -> str:
+        """Say so if the user's own chain may be why a node ended the connection."""
+        own = self._user.host or self._user.identity.organisation
+        if self._user.ca_of(self._chain, own):
+            return ""
+        return f"; the user's certificate leads to no known CA of {own}: its file may lack an intermediate CA"
 
     def _outdated(self) -> str:
         """Say so if nodes may refuse the user's certificate as outdated. If it was renewed, use the new one.
@@ -236,10 +248,10 @@ class AsyncNode:
         """
         # The files may be replaced just now.
         with suppress(OSError, ValueError):
-            if self._user.read_certificate() != self._certificate:
+            if self._user.read_chain() != self._chain:
                 self._read_certificate()
                 return "the user's certificate was renewed"
-        path, end = self._user.certificate, self._certificate.not_valid_after_utc
+        path, end = self._user.certificate, self._chain[0].not_valid_after_utc
         if end > datetime.now(timezone.utc):
             return ""
         return (

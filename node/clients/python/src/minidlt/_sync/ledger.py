@@ -93,12 +93,15 @@ class Ledger:
         self._network: bytes | None = None
 
     @classmethod
-    def open(cls, directory: str | Path, *, key: Key | None = None, **settings: Any) -> Ledger:
+    def open(
+        cls, directory: str | Path, *, key: Key | None = None, passphrase: str | bytes | None = None, **settings: Any
+    ) -> Ledger:
         """Use the ledger as the user of this directory, such as ``network/users/trader``.
 
         A `key`, such as a `TokenKey`, signs in place of its ``user.key``. Reading needs neither.
+        `passphrase` opens encrypted keys. Its default is that of `read_key`.
         """
-        return cls(User.read(directory, key=key), **settings)
+        return cls(User.read(directory, key=key, passphrase=passphrase), **settings)
 
     def close(self) -> None:
         """Close all connections. What still waits ends with an error."""
@@ -387,7 +390,8 @@ class Ledger:
     def proposals(self, *, folder: Folder | None = None) -> list[api.WaitingProposal]:
         """Return all proposals that wait for signatures, or all of a folder.
 
-        Only the nodes of the user's organisation show private ones.
+        Only the nodes of the user's organisation show private ones, so they are asked first. Falling back on another
+        node gives a `RuntimeWarning`.
         """
         return self._proposals.all(folder)
 

@@ -46,6 +46,7 @@ impl Candidate {
                 .signer
                 .send(SignOperation { operation, created, expires: created.plus_millis(LIFETIME_MILLIS) })
                 .await?;
+            let Ok(signed) = signed else { continue };
             let mut answers =
                 self.submit.send(Submit { caller: self.me.clone(), transactions: vec![(&signed).into()] }).await?;
             match answers.pop().and_then(|answer| answer.and_then(Admission::admitted).err()) {

@@ -104,7 +104,7 @@ impl Links {
         let mut signed = Vec::new();
         for naming in namings {
             // The Signer ends only when the node does.
-            signed.extend(self.sign.send(SignNaming { origin: self.origin, naming }).await);
+            signed.extend(self.sign.send(SignNaming { origin: self.origin, naming }).await.into_iter().flatten());
         }
         signed
     }
@@ -238,7 +238,9 @@ impl Handler<SetDisplayName> for DisplayNames {
             links.keep(vec![links.signed(vec![naming.clone()]).await]).await?;
             match links.store.now().get(&naming.user) {
                 Some(last) if last.naming.changed >= naming.changed => Ok(()),
-                _ => Err(io::Error::other("this node is not active on the ledger, or lacks the key that it has there")),
+                _ => Err(io::Error::other(
+                    "this node is not active on the ledger, or cannot sign with the key that it has there",
+                )),
             }
         };
         Box::pin(set.into_actor(self).map(|set, actor, ctx| {

@@ -124,12 +124,19 @@ impl Reporter {
         let created = clock::now();
         let expires = created.plus_millis(MAX_LIFETIME_MILLIS);
         let sign = SignEvidence { evidence: case.evidence.clone(), created, expires };
-        let reported = self.links.signer.send(sign).into_actor(self).then(|signed, actor, _| {
-            let signed: SignedTransaction = answer_of(signed, "signer");
-            let submit = Submit { caller: actor.me.clone(), transactions: vec![TransactionBytes::from(&signed)] };
-            actor.links.mempool.send(submit).into_actor(actor)
-        });
-        ctx.spawn(reported.map(move |answers, actor, ctx| match answer_of(answers, "mempool").pop() {
+        let (signed, mempool, caller) = (self.links.signer.send(sign), self.links.mempool.clone(), self.me.clone());
+        let reported = async move {
+            let signed: SignedTransaction = match answer_of(signed.await, "signer") {
+                Ok(signed) => signed,
+                Err(error) => return Some(Err(error.into())),
+            };
+            answer_of(
+                mempool.send(Submit { caller, transactions: vec![TransactionBytes::from(&signed)] }).await,
+                "mempool",
+            )
+            .pop()
+        };
+        ctx.spawn(reported.into_actor(self).map(move |answer, actor, ctx| match answer {
             Some(answer) => actor.on_answer(case, answer.and_then(Admission::admitted), expires, ctx),
             None => fatal::stop("the mempool answers for fewer transactions than it was given"),
         }));

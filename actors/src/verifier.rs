@@ -7,6 +7,7 @@
 use std::sync::Arc;
 
 use actix::{Actor, Addr, Context, Handler, ResponseFuture, SyncArbiter, SyncContext};
+use minidlt_config::tls::Validity;
 use minidlt_protocol::{
     block::SharedTransaction,
     contract::SharedReader,
@@ -114,6 +115,7 @@ impl Verifier {
             Content::Logins(logins) => CheckedContent::Logins(logins),
             Content::DisplayNames(names) => CheckedContent::DisplayNames(names),
             Content::Text(text) => CheckedContent::Text(text),
+            Content::Renewed { issued, expires } => CheckedContent::Renewed(Validity::between(issued, expires)),
         })
     }
 

@@ -5,10 +5,10 @@
 //! organisation. [`Authority::check`] accepts the certificate if it was issued by the CA of this organisation, as the
 //! genesis or the ledger has it, or by the organisation's former CA. The rules are:
 //!
-//! 1. A CA is self-signed, is marked as a CA, and shares its key with no other. Otherwise, whoever is above it or has
-//!    the same key could name members, too. CAs of different organisations have different subjects; the two CAs of one
-//!    organisation may have the same.
-//! 2. The CA issued the certificate directly. An intermediate CA could name members, too, and no genesis lists it.
+//! 1. A CA is marked as a CA, and shares its key with no other. It may be a company's intermediate CA: whoever is above
+//!    it is not trusted. CAs of different organisations have different subjects; the two CAs of one organisation may
+//!    have the same.
+//! 2. The CA issued the certificate, directly or through the intermediate CAs that come with it.
 //! 3. The certificate is valid now, and for its purpose: as a server for whoever accepts a connection, as a client for
 //!    whoever opens it. Certificates of nodes are for both. Those of users are only for clients, so that no user can
 //!    pretend to be a node.
@@ -20,12 +20,13 @@
 //! corrects this. What a member may do is not in its certificate, but in the registry.
 
 mod ca;
+pub(crate) mod chain;
 mod change;
 
 use std::{collections::BTreeMap, fmt};
 
 use minidlt_protocol::{
-    registry::Organisation,
+    registry::{Organisation, Registry},
     types::{Identity, Name},
 };
 use openssl::{
@@ -40,7 +41,8 @@ use thiserror::Error;
 use self::ca::{Ca, store};
 pub use self::{
     ca::{CaFault, sole_certificate},
-    change::{BadChange, check_change},
+    chain::{Chain, issued},
+    change::{BadChange, check_change, check_root},
 };
 
 /// Most bytes of CA names that a server sends to clients. The TLS message has room for 64 KiB (RFC 8446, 4.2.4), but
@@ -93,6 +95,9 @@ pub enum Refusal {
     /// Not counted: only the API refuses for this.
     #[error("the certificate is for {0}, who is not enrolled on this ledger")]
     NotAMember(Identity),
+    /// The ledger has revoked the certificate. If the node is yours, renew it. Otherwise, tell its organisation.
+    #[error("this certificate of {0} is revoked on the ledger; get a new one with minidlt renew")]
+    Revoked(Identity),
 }
 
 impl Refusal {
@@ -105,6 +110,7 @@ impl Refusal {
             Self::OtherAuthority { .. } => "other-authority",
             Self::NotANode(_) => "not-a-node",
             Self::NotAMember(_) => "not-a-member",
+            Self::Revoked(_) => "certificate-revoked",
         }
     }
 }
@@ -193,28 +199,28 @@ impl Authority {
     /// Identifies the other end of a connection by its certificate. Its purpose is client if this end accepted the
     /// connection, and server if this end opened it.
     pub fn identify(&self, ssl: &SslRef) -> Result<Identity, Refusal> {
-        let certificate = ssl.peer_certificate().ok_or(Refusal::NoCertificate)?;
+        let certificate = Chain::of_peer(ssl).ok_or(Refusal::NoCertificate)?;
         let purpose = if ssl.is_server() { Purpose::Client } else { Purpose::Server };
         self.check(&certificate, purpose)
     }
 
     /// Checks a certificate for a purpose, and returns the member that it names.
-    pub fn check(&self, certificate: &X509Ref, purpose: Purpose) -> Result<Identity, Refusal> {
-        self.check_by(certificate, purpose, Ca::objection)
+    pub fn check(&self, certificate: impl Into<Chain>, purpose: Purpose) -> Result<Identity, Refusal> {
+        self.check_by(&certificate.into(), purpose, Ca::objection)
     }
 
     /// As [`Self::check`], but ignores the validity period. For callers that report expired certificates themselves.
-    pub fn check_undated(&self, certificate: &X509Ref, purpose: Purpose) -> Result<Identity, Refusal> {
-        self.check_by(certificate, purpose, Ca::undated_objection)
+    pub fn check_undated(&self, certificate: impl Into<Chain>, purpose: Purpose) -> Result<Identity, Refusal> {
+        self.check_by(&certificate.into(), purpose, Ca::undated_objection)
     }
 
     fn check_by(
         &self,
-        certificate: &X509Ref,
+        certificate: &Chain,
         purpose: Purpose,
-        objection: impl Fn(&Ca, &X509Ref, Purpose) -> Option<String>,
+        objection: impl Fn(&Ca, &Chain, Purpose) -> Option<String>,
     ) -> Result<Identity, Refusal> {
-        let identity = subject(certificate)?;
+        let identity = subject(&certificate.leaf)?;
         let issuer =
             if purpose == Purpose::Client { self.host_of(&identity.organisation) } else { &identity.organisation };
         let Some(cas) = self.cas.get(issuer) else {
@@ -235,20 +241,30 @@ impl Authority {
     }
 
     /// The organisation whose CA issued the certificate, if it is one of these.
-    pub fn issuer(&self, certificate: &X509Ref) -> Option<&Name> {
-        let issuer = self.cas.iter().find(|(_, cas)| cas.signed(certificate));
-        drop(ErrorStack::get());
-        issuer.map(|(organisation, _)| organisation)
+    pub fn issuer(&self, certificate: impl Into<Chain>) -> Option<&Name> {
+        let chain = certificate.into();
+        // One organisation's CA may be below another's.
+        let named = organisation_of(&chain.leaf).and_then(|named| self.cas.get_key_value(self.host_of(&named)));
+        named.into_iter().chain(&self.cas).find(|(_, cas)| cas.signed(&chain)).map(|(organisation, _)| organisation)
+    }
+
+    /// Whether TLS has built the chain to the CA of another organisation than the certificate names. That one may imitate an
+    /// intermediate CA, so its failure proves nothing.
+    pub fn is_misled(&self, context: &X509StoreContextRef) -> bool {
+        let chain = Vec::from_iter(context.chain().into_iter().flatten());
+        let [leaf, .., top] = chain[..] else { return false };
+        let owner = self.every().find(|(_, _, ca)| *ca == top).map(|(owner, ..)| owner);
+        owner.zip(organisation_of(leaf)).is_some_and(|(owner, named)| owner != self.host_of(&named))
     }
 
     /// Decides in TLS' verify callback whether to accept a certificate although OpenSSL refused it. The two CAs of an
     /// organisation may have the same subject. If a certificate does not identify the key of its issuer
     /// (`authorityKeyIdentifier`), OpenSSL tries only one of them.
     pub fn overrules(&self, context: &mut X509StoreContextRef, purpose: Purpose) -> bool {
-        if context.error().as_raw() != NOT_SIGNED_BY_THAT_CA || context.error_depth() != 0 {
+        if context.error().as_raw() != NOT_SIGNED_BY_THAT_CA {
             return false;
         }
-        let believed = context.current_cert().is_some_and(|leaf| self.check(leaf, purpose).is_ok());
+        let believed = context.chain().and_then(Chain::new).is_some_and(|chain| self.check(chain, purpose).is_ok());
         if believed {
             context.set_error(X509VerifyResult::OK);
         }
@@ -266,7 +282,12 @@ impl Authority {
     }
 
     fn all(&self) -> impl Iterator<Item = &X509Ref> {
-        self.cas.values().flat_map(Cas::both).map(|(_, ca)| ca)
+        self.every().map(|(_, _, ca)| ca)
+    }
+
+    /// All CAs, each with its organisation.
+    pub fn every(&self) -> impl Iterator<Item = (&Name, Which, &X509Ref)> {
+        self.cas.iter().flat_map(|(name, cas)| cas.both().map(move |(which, ca)| (name, which, ca)))
     }
 
     /// The names of all CAs. They tell a client with several certificates which one to send. `None` if they exceed
@@ -280,6 +301,12 @@ impl Authority {
         }
         Ok((bytes <= MAX_NAMES_BYTES).then_some(names))
     }
+}
+
+/// Refuses a member's certificate if the ledger has revoked it.
+pub fn check_revocation(chain: &Chain, member: &Identity, registry: &Registry) -> Result<(), Refusal> {
+    let is_revoked = registry.revocations(member).is_some_and(|revoked| chain.is_revoked(revoked));
+    if is_revoked { Err(Refusal::Revoked(member.clone())) } else { Ok(()) }
 }
 
 /// Why a certificate cannot be used for a purpose, whichever CA issued it. Ignores the validity period.
@@ -359,12 +386,13 @@ impl Cas {
     }
 
     /// The CA that issued the certificate. If neither did, the first one, which then gives the reason for refusing it.
-    fn issuer_of(&self, certificate: &X509Ref) -> &Ca {
-        let former = self.former.as_ref().filter(|former| former.signed(certificate));
+    fn issuer_of(&self, certificate: &Chain) -> &Ca {
+        let former =
+            self.former.as_ref().filter(|former| former.signed(certificate) && !self.first.1.signed(certificate));
         former.unwrap_or(&self.first.1)
     }
 
-    fn signed(&self, certificate: &X509Ref) -> bool {
+    fn signed(&self, certificate: &Chain) -> bool {
         self.first.1.signed(certificate) || self.former.as_ref().is_some_and(|former| former.signed(certificate))
     }
 

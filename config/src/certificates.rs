@@ -6,13 +6,14 @@ use std::{net::IpAddr, time::UNIX_EPOCH};
 use minidlt_protocol::types::{Identity, Name};
 use openssl::{
     asn1::{Asn1Integer, Asn1Time},
-    bn::{BigNum, MsbOption},
+    bn::BigNum,
     ec::{EcGroup, EcKey},
     error::ErrorStack,
     hash::MessageDigest,
     nid::Nid,
     pkcs12::Pkcs12,
     pkey::{HasPublic, PKey, PKeyRef, Private, Public},
+    rand::rand_bytes,
     stack::Stack,
     x509::{
         X509, X509Builder, X509Name, X509NameBuilder, X509NameRef, X509Ref, X509Req, X509ReqBuilder,
@@ -23,17 +24,17 @@ use openssl::{
     },
 };
 
-use crate::tls::hosts;
+use crate::{
+    authority::chain::{BACKDATED_SECONDS, Chain},
+    tls::hosts,
+};
 
 const DAY_SECONDS: i64 = 24 * 3_600;
 /// Ten years.
 const AUTHORITY_DAYS: i64 = 3_650;
 /// The longest validity that browsers accept.
 pub const LEAF_DAYS: u16 = 825;
-/// A new certificate is valid from a little earlier on, because the clocks of machines differ.
-const BACKDATED_SECONDS: i64 = 3_600;
-/// Bits of a random serial number, so that it is positive and fits the 20 bytes of RFC 5280.
-const SERIAL_BITS: i32 = 159;
+
 /// X.509 counts versions from 0.
 const VERSION_3: i32 = 2;
 
@@ -41,12 +42,14 @@ const VERSION_3: i32 = 2;
 pub struct Authority {
     organisation: Name,
     certificate: X509,
+    /// The intermediate CAs above it.
+    above: Vec<X509>,
     key: PKey<Private>,
 }
 
 /// A certificate with its key, and the CA that issued it, if this is known.
 pub struct Credential {
-    certificate: X509,
+    pub chain: Chain,
     key: PKey<Private>,
     authority: Option<X509>,
 }
@@ -65,12 +68,12 @@ impl Authority {
         let key = new_key()?;
         let name = subject("certificate authority", organisation)?;
         let mut builder = builder(&name, &name, &key, AUTHORITY_DAYS)?;
-        builder.append_extension(BasicConstraints::new().critical().ca().pathlen(0).build()?)?;
+        builder.append_extension(BasicConstraints::new().critical().ca().pathlen(1).build()?)?;
         builder.append_extension(KeyUsage::new().critical().key_cert_sign().crl_sign().build()?)?;
         let identifier = SubjectKeyIdentifier::new().build(&builder.x509v3_context(None, None))?;
         builder.append_extension(identifier)?;
         builder.sign(&key, MessageDigest::sha256())?;
-        Ok(Self { organisation: organisation.clone(), certificate: builder.build(), key })
+        Ok(Self { organisation: organisation.clone(), certificate: builder.build(), above: Vec::new(), key })
     }
 
     pub fn organisation(&self) -> &Name {
@@ -87,17 +90,31 @@ impl Authority {
 
     /// A CA that exists already: its certificate and its key.
     pub fn of(organisation: Name, certificate: X509, key: PKey<Private>) -> Self {
-        Self { organisation, certificate, key }
+        Self { organisation, certificate, above: Vec::new(), key }
+    }
+
+    pub fn below(self, above: Vec<X509>) -> Self {
+        Self { above, ..self }
+    }
+
+    /// A certificate of this CA, with the intermediate CAs that must come with it.
+    pub fn chain(&self, leaf: &X509) -> Chain {
+        Chain::new([leaf, &self.certificate].into_iter().chain(&self.above).map(|one| &**one))
+            .unwrap_or_else(|| leaf.into())
     }
 
     /// Issues a certificate with a new key.
     pub fn issue(&self, member: &Identity, purpose: &Purpose<'_>) -> Result<Credential, ErrorStack> {
+        self.issue_for(member, purpose, LEAF_DAYS)
+    }
+
+    pub fn issue_for(&self, member: &Identity, purpose: &Purpose<'_>, days: u16) -> Result<Credential, ErrorStack> {
         let name = subject(member.name.as_str(), &member.organisation)?;
         let (names, is_server) = match purpose {
             Purpose::Node { host } => (Some(alternative_names(host)), true),
             Purpose::User => (None, false),
         };
-        self.certify(&name, names, is_server, LEAF_DAYS)
+        self.certify(&name, names, is_server, days)
     }
 
     /// Issues a certificate with the same names, a new key and new dates. If `is_server`, it is also valid for a
@@ -115,16 +132,16 @@ impl Authority {
     ) -> Result<Credential, ErrorStack> {
         let key = new_key()?;
         Ok(Credential {
-            certificate: self.sign((name, &key), names, is_server, days)?,
+            chain: self.chain(&self.sign((name, &key), names, is_server, days)?),
             key,
             authority: Some(self.certificate.clone()),
         })
     }
 
-    /// Issues a user's certificate for the key of a request.
-    pub fn answer(&self, user: &Identity, key: &PKey<Public>, days: u16) -> Result<X509, ErrorStack> {
-        let name = subject(user.name.as_str(), &user.organisation)?;
-        self.sign((&name, key), None, false, days)
+    /// Issues a certificate for the key of a request: a node's if there are hosts, else a user's.
+    pub fn answer(&self, name: &str, hosts: &[String], key: &PKey<Public>, days: u16) -> Result<Chain, ErrorStack> {
+        let names = (!hosts.is_empty()).then(|| names(hosts.iter().map(String::as_str)));
+        Ok(self.chain(&self.sign((&*subject(name, &self.organisation)?, key), names, !hosts.is_empty(), days)?))
     }
 
     fn sign(
@@ -167,16 +184,16 @@ impl Authority {
 
 impl Credential {
     /// A certificate that was issued by other means.
-    pub fn elsewhere(certificate: X509, key: PKey<Private>) -> Self {
-        Self { certificate, key, authority: None }
+    pub fn elsewhere(certificate: impl Into<Chain>, key: PKey<Private>) -> Self {
+        Self { chain: certificate.into(), key, authority: None }
     }
 
     pub fn ends_with_its_ca(&self) -> bool {
-        self.authority.as_ref().is_some_and(|ca| ca.not_after() == self.certificate.not_after())
+        self.authority.as_ref().is_some_and(|ca| ca.not_after() == self.chain.leaf.not_after())
     }
 
     pub fn certificate(&self) -> &X509Ref {
-        &self.certificate
+        &self.chain.leaf
     }
 
     pub fn key(&self) -> &PKeyRef<Private> {
@@ -184,7 +201,7 @@ impl Credential {
     }
 
     pub fn certificate_pem(&self) -> Result<Vec<u8>, ErrorStack> {
-        self.certificate.to_pem()
+        self.chain.to_pem()
     }
 
     pub fn key_pem(&self) -> Result<Vec<u8>, ErrorStack> {
@@ -196,9 +213,10 @@ impl Credential {
     /// also beside this file without encryption. The file's mode does.
     pub fn pkcs12(&self, name: &str, password: &str) -> Result<Vec<u8>, ErrorStack> {
         let mut authorities = Stack::new()?;
-        self.authority.iter().try_for_each(|authority| authorities.push(authority.clone()))?;
+        let root = self.authority.iter().filter(|_| self.chain.intermediates.is_empty());
+        self.chain.intermediates.iter().chain(root).try_for_each(|authority| authorities.push(authority.clone()))?;
         let mut bundle = Pkcs12::builder();
-        bundle.name(name).pkey(&self.key).cert(&self.certificate).ca(authorities);
+        bundle.name(name).pkey(&self.key).cert(&self.chain.leaf).ca(authorities);
         bundle.key_algorithm(Nid::PBE_WITHSHA1AND3_KEY_TRIPLEDES_CBC);
         bundle.cert_algorithm(Nid::PBE_WITHSHA1AND3_KEY_TRIPLEDES_CBC).mac_md(MessageDigest::sha1());
         bundle.build2(password)?.to_der()
@@ -222,9 +240,11 @@ fn builder(
     key: &PKey<impl HasPublic>,
     days: i64,
 ) -> Result<X509Builder, ErrorStack> {
-    let mut serial = BigNum::new()?;
-    serial.rand(SERIAL_BITS, MsbOption::MAYBE_ZERO, false)?;
-    let start = UNIX_EPOCH.elapsed().unwrap_or_default().as_secs().cast_signed() - BACKDATED_SECONDS;
+    // The time of issue, then 112 random bits: see `issued`.
+    let (now, mut random) = (UNIX_EPOCH.elapsed().unwrap_or_default(), [0; 14]);
+    rand_bytes(&mut random)?;
+    let serial = BigNum::from_slice(&[&now.as_millis().to_be_bytes()[..], &random].concat())?;
+    let start = now.as_secs().cast_signed() - BACKDATED_SECONDS;
     let (not_before, not_after) = (Asn1Time::from_unix(start)?, Asn1Time::from_unix(start + days * DAY_SECONDS)?);
     let serial: Asn1Integer = serial.to_asn1_integer()?;
     let mut builder = X509::builder()?;
@@ -263,12 +283,24 @@ fn names<'a>(hosts: impl Iterator<Item = &'a str>) -> SubjectAlternativeName {
 
 /// A request to a CA that is elsewhere, for the certificate that [`Authority::renew`] would issue, and its new key.
 pub fn request(old: &X509Ref) -> Result<(X509Req, PKey<Private>), ErrorStack> {
+    request_with(old.subject_name(), names_of(old))
+}
+
+/// A request for a certificate that matters only by its name. Nobody has its key.
+pub fn request_named(name: &str, organisation: &Name) -> Result<X509Req, ErrorStack> {
+    Ok(request_with(&*subject(name, organisation)?, None)?.0)
+}
+
+fn request_with(
+    subject: &X509NameRef,
+    names: Option<SubjectAlternativeName>,
+) -> Result<(X509Req, PKey<Private>), ErrorStack> {
     let key = new_key()?;
     let mut builder: X509ReqBuilder = X509Req::builder()?;
     builder.set_version(0)?;
-    builder.set_subject_name(old.subject_name())?;
+    builder.set_subject_name(subject)?;
     builder.set_pubkey(&key)?;
-    if let Some(names) = names_of(old) {
+    if let Some(names) = names {
         let mut extensions = Stack::new()?;
         extensions.push(names.build(&builder.x509v3_context(None))?)?;
         builder.add_extensions(&extensions)?;

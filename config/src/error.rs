@@ -12,6 +12,7 @@ use thiserror::Error;
 use crate::{
     authority::{BadCa, CaFault, Refusal},
     raw::{MAX_FIELD_BYTES, MAX_PRUNE_AFTER_SECONDS},
+    token_error::TokenError,
     typed::typed,
 };
 
@@ -156,14 +157,31 @@ pub enum Problem {
     )]
     Exposed { path: PathBuf, mode: u32 },
     #[error(
-        "{} does not exist; put the signing key there, or, if it is in a token, write a file with --out and have the \
+        "{} does not exist; put the signing key or its pkcs11: URI there, or, if it is in a token, write a file with --out and have the \
          token sign that: minidlt endorse --help",
         .0.display()
     )]
     NoKey(PathBuf),
     #[error("holds a private key instead of a path; use the path of the key file")]
     KeyItself,
-    #[error("{} holds no private key in unencrypted PEM; write one with 'minidlt keygen'", path.display())]
+    #[error("{} is encrypted; use a terminal, name a file with the passphrase in MINIDLT_PASSPHRASE_FILE, or load the \
+         systemd credential 'passphrase'", .0.display())]
+    NoPassphrase(PathBuf),
+    #[error("the passphrase of {} is wrong, or the file is damaged", .0.display())]
+    WrongPassphrase(PathBuf),
+    #[error("a new passphrase is needed; type it at a terminal, or name a file with it in MINIDLT_PASSPHRASE_FILE")]
+    NoNewPassphrase,
+    #[error("the two passphrases differ; nothing was changed")]
+    PassphrasesDiffer,
+    #[error("{} does not begin with a line of UTF-8 text; write the passphrase or PIN there", .0.display())]
+    NoSecret(PathBuf),
+    #[error(transparent)]
+    Token(#[from] TokenError),
+    #[error("{} is not a wrapping key, which is 32 bytes or 64 hexadecimal digits; create one with: openssl rand -hex 32", .0.display())]
+    NotAWrappingKey(PathBuf),
+    #[error("{} is inside data_dir, so a copy of that would include it; move it elsewhere", .0.display())]
+    KeyBesideData(PathBuf),
+    #[error("{} holds no private key in PEM; write one with 'minidlt keygen'", path.display())]
     NotAKey { path: PathBuf },
     #[error("{} holds a key that is not secp256k1, ed25519 or p256; create one with 'minidlt keygen'", path.display())]
     WrongKind { path: PathBuf },
@@ -184,11 +202,11 @@ pub enum Problem {
     #[error("{}: {reason}; fetch another from a node of this network: minidlt membership-proof", path.display())]
     MembershipProof { path: PathBuf, reason: Box<MembershipProofError> },
 
-    #[error("no {0} of P-256 or RSA in unencrypted PEM; node/docs/operate/archive.md says how to make one")]
+    #[error("no {0} of P-256 or RSA in PEM; node/docs/operate/archive.md says how to make one")]
     Recipient(&'static str),
     #[error("{} holds no certificate in PEM; use the one its organisation issued", path.display())]
     NotACertificate { path: PathBuf },
-    #[error("{} holds no private key in unencrypted PEM; use the one its certificate was made for", path.display())]
+    #[error("{} holds no private key in PEM; use the one its certificate was made for", path.display())]
     NotATlsKey { path: PathBuf },
     #[error("{} is not the key of the certificate {}; use a matching pair", key.display(), certificate.display())]
     NotAPair { key: PathBuf, certificate: PathBuf },

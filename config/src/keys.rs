@@ -1,7 +1,8 @@
-//! Signing keys, of any kind, in PKCS#8 PEM files that only their owner can read.
+//! Signing keys, of any kind, in files that only their owner can read. A file has PKCS#8 PEM, or the URI of a key in a token.
 
 use std::{
     ffi::OsString,
+    fmt,
     fs::{self, File},
     io,
     path::{Path, PathBuf},
@@ -24,6 +25,9 @@ use zeroize::Zeroizing;
 use crate::{
     error::{ConfigError, Problem},
     files::{read_private, sync_parent},
+    pkcs8,
+    secrets::Secret,
+    token,
 };
 
 /// The length of a private key of any kind.
@@ -38,17 +42,55 @@ pub struct NewKey {
 
 /// The files of a node's signing key. While the key is replaced, the new one is in a file ending in `.next`.
 /// Afterwards, the old one is in a file ending in `.former`.
-#[derive(Debug, Clone)]
-pub struct KeyFiles(PathBuf);
+#[derive(Clone)]
+pub struct KeyFiles {
+    path: PathBuf,
+    /// If the setting is a URI, and no path. It may hold a PIN.
+    uri: Option<Secret>,
+}
+
+impl fmt::Debug for KeyFiles {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.name().fmt(f)
+    }
+}
 
 impl KeyFiles {
     /// `key` is the path of the current key.
     pub fn new(key: PathBuf) -> Self {
-        Self(key)
+        Self { path: key, uri: None }
+    }
+
+    /// `path` is the setting as a path. If it is a URI, the files of other keys are named after `usual`.
+    pub(crate) fn of_setting(setting: &str, path: PathBuf, usual: PathBuf) -> Self {
+        if setting.starts_with(token::SCHEME) {
+            Self { path: usual, uri: Some(Secret::new(setting.into())) }
+        } else {
+            Self::new(path)
+        }
+    }
+
+    /// Reads the key that the setting names.
+    pub fn first(&self) -> Result<SecretKey, Problem> {
+        self.uri.as_ref().map_or_else(
+            || read_signing_key(&self.path),
+            |uri| match in_token(uri, &self.path) {
+                // The key was replaced by the one in the file, and destroyed.
+                Err(Problem::Token(token::TokenError::Matches { count: 0, .. })) if self.path.exists() => {
+                    read_signing_key(&self.path)
+                }
+                found => found,
+            },
+        )
+    }
+
+    /// What messages call that key.
+    pub(crate) fn name(&self) -> &Path {
+        if self.uri.is_some() { Path::new("the token") } else { &self.path }
     }
 
     pub fn current(&self) -> &Path {
-        &self.0
+        &self.path
     }
 
     pub fn next(&self) -> PathBuf {
@@ -60,7 +102,7 @@ impl KeyFiles {
     }
 
     fn beside(&self, ending: &str) -> PathBuf {
-        let mut path = OsString::from(&self.0);
+        let mut path = OsString::from(&self.path);
         path.push(ending);
         path.into()
     }
@@ -84,10 +126,12 @@ impl KeyFiles {
             _ => {}
         }
         // Not every file system has hard links.
-        fs::hard_link(&self.0, &former)
-            .or_else(|_| fs::copy(&self.0, &former).and_then(|_| File::open(&former)?.sync_all()))?;
-        fs::rename(self.next(), &self.0)?;
-        sync_parent(&self.0)
+        if self.path.exists() {
+            fs::hard_link(&self.path, &former)
+                .or_else(|_| fs::copy(&self.path, &former).and_then(|_| File::open(&former)?.sync_all()))?;
+        }
+        fs::rename(self.next(), &self.path)?;
+        sync_parent(&self.path)
     }
 }
 
@@ -131,8 +175,8 @@ fn kind_of<T: HasPublic>(key: &PKeyRef<T>) -> Option<KeyKind> {
 /// Reads a public key from PEM. If it is a private key, only its public part leaves this function. `None` if members
 /// cannot have such a key.
 pub fn public_key_in(pem: &[u8]) -> Result<Option<PublicKey>, ErrorStack> {
-    match private_key(pem) {
-        Some(key) => public_key_of(&key),
+    match pkcs8::with_passphrase(pem, None) {
+        Some(found) => public_key_of(&found.key),
         None => public_key_alone(pem),
     }
 }
@@ -162,7 +206,11 @@ pub fn read_key(path: &Path) -> Result<SecretKey, ConfigError> {
 
 pub(crate) fn read_signing_key(path: &Path) -> Result<SecretKey, Problem> {
     let not_a_key = || Problem::NotAKey { path: path.to_owned() };
-    let key = private_key(&read_private(path)?).ok_or_else(not_a_key)?;
+    let bytes = Zeroizing::new(read_private(path)?);
+    if let Some(uri) = uri_in(&bytes) {
+        return in_token(uri, path);
+    }
+    let key = pkcs8::decode(&bytes, path)?.ok_or_else(not_a_key)?.key;
     if kind_of(&key).is_none() {
         return Err(Problem::WrongKind { path: path.to_owned() });
     }
@@ -181,9 +229,14 @@ pub(crate) fn doubt_key(path: &Path, identity: &Identity, found: PublicKey, expe
     })
 }
 
-/// Parses a private key of any type. Refuses encrypted ones, because nobody can enter a passphrase when a node starts.
-pub(crate) fn private_key(pem: &[u8]) -> Option<PKey<Private>> {
-    PKey::private_key_from_pem_callback(pem, |_| Ok(0)).ok()
+/// The URI in a key file, if it has one.
+pub fn uri_in(file: &[u8]) -> Option<&str> {
+    Some(str::from_utf8(file).ok()?.trim_start_matches('\u{feff}').trim())
+        .filter(|text| text.starts_with(token::SCHEME))
+}
+
+fn in_token(uri: &str, beside: &Path) -> Result<SecretKey, Problem> {
+    Ok(token::open(uri, beside.parent().unwrap_or(beside))?)
 }
 
 fn secret_of(key: &PKey<Private>) -> Result<Option<SecretKey>, ErrorStack> {

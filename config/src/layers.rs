@@ -15,12 +15,13 @@ use crate::{
     error::{ConfigError, Origin, Problem, one_line},
     files::{MAX_FILE_BYTES, parse_yaml, read_text},
     raw::{Defaults, NodeFile},
+    secrets::PASSPHRASE_VARIABLE,
 };
 
 /// Each key of the node file has a variable: `MINIDLT_` and the key in capitals, with `__` for a dot, such as
 /// `MINIDLT_TLS__KEY`. Lists are written with commas. Paths in variables and flags are relative to the working
 /// directory. An unknown variable with this prefix is refused, except `MINIDLT_AS`, which selects the user of
-/// commands, and those that Kubernetes sets for a Service named `minidlt`.
+/// commands, `MINIDLT_PASSPHRASE_FILE`, and those that Kubernetes sets for a Service named `minidlt`.
 pub const ENVIRONMENT_PREFIX: &str = "MINIDLT_";
 /// Selects the user of commands. Nodes ignore it.
 pub const USER_VARIABLE: &str = "MINIDLT_AS";
@@ -158,7 +159,7 @@ fn file_values(file: &Path, text: &str) -> Result<Dict, ConfigError> {
 
 /// One dictionary for each variable. Each `__` in its name opens a nested level.
 fn environment_values(variables: impl Iterator<Item = (String, String)>) -> Vec<Dict> {
-    let variables = variables.filter(|(name, _)| name != USER_VARIABLE);
+    let variables = variables.filter(|(name, _)| name != USER_VARIABLE && name != PASSPHRASE_VARIABLE);
     let named = variables.filter_map(|(name, text)| Some((name.strip_prefix(ENVIRONMENT_PREFIX)?.to_owned(), text)));
     let named = named.filter(|(name, text)| !is_service_link(name, text));
     let nested = named.map(|(name, text)| {

@@ -27,8 +27,8 @@ pub struct NodeFile {
     /// afterwards. Up to [`minidlt_protocol::membership::MAX_MEMBERSHIP_FILE_BYTES`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub introduction: Option<String>,
-    /// The signing key, of any kind, as PKCS#8 PEM. During a rotation, the new key is `node.key.next` and the previous
-    /// one `node.key.former`.
+    /// The signing key: a file in PKCS#8 PEM, a file with a `pkcs11:` URI, or such a URI. During a rotation, the new key is
+    /// `node.key.next` and the previous one `node.key.former`.
     pub key: String,
     /// The ledger and the vote log (`signer-*.log`). To change it, move the whole directory: without its vote log, a
     /// node does not vote.
@@ -84,7 +84,7 @@ pub struct RawSignIn {
     /// An ordinary server certificate for that host, followed by its intermediate ones, as PEM. A renewed certificate
     /// is loaded automatically.
     pub certificate: Option<String>,
-    /// Its key, as PEM, not encrypted.
+    /// Its key, as PEM.
     pub key: Option<String>,
     /// The company's OpenID Connect provider. Setting it disables sign-in with passkeys.
     pub provider: Option<RawProvider>,
@@ -149,6 +149,12 @@ pub struct RawPrivate {
     /// the node only encrypted to it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub archive_to: Option<String>,
+    /// A file outside `data_dir` with 64 random hexadecimal digits. It encrypts the keys of private records.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub wrapping_key: Option<String>,
+    /// The previous `wrapping_key`. It is needed for one start after that was changed or removed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub former_wrapping_key: Option<String>,
 }
 
 /// Either a list of roles, or one text: a word, or the list in an environment variable.
@@ -187,10 +193,15 @@ pub struct RawIdentity {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RawTls {
-    /// The node's certificate. With an expired one a node starts, and waits for the renewed one.
+    /// The node's certificate, followed by any intermediate CAs.
+    /// With an expired one a node starts, and waits for the renewed one.
     pub certificate: String,
-    /// The certificate's key, as PEM, not encrypted. It may be in the same file as the certificate.
+    /// The certificate's key, as PEM. It may be in the same file as the certificate.
     pub key: String,
+    /// A shell command that renews the certificate after two thirds of its life. It runs in the node's directory, reads a
+    /// signing request, and prints the certificate and any intermediate CAs, all in PEM.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub renew_command: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -262,7 +273,7 @@ impl Default for Defaults {
             administrators: "all",
             peers_listen: "127.0.0.1:3402",
             health_listen: "127.0.0.1:3403",
-            tls: RawTls { certificate: "tls.crt".into(), key: "tls.key".into() },
+            tls: RawTls { certificate: "tls.crt".into(), key: "tls.key".into(), renew_command: None },
             log_level: "info",
             log_format: "text",
             core_dumps: false,
@@ -273,6 +284,8 @@ impl Default for Defaults {
                 readers: RawReaders::Text("everybody".into()),
                 log_reads: RawFlag::Flag(false),
                 archive_to: None,
+                wrapping_key: None,
+                former_wrapping_key: None,
             },
             limits: RawLimits::default(),
         }

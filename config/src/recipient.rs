@@ -17,6 +17,7 @@ use openssl::{
 use crate::{
     error::{ConfigError, Problem},
     files::{MAX_FILE_BYTES, read, read_private},
+    pkcs8,
 };
 
 /// The public half. Of its certificate only the key counts, not the issuer or the dates.
@@ -61,12 +62,11 @@ impl Recipient {
 
 impl RecipientKey {
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
-        let of = |pem: Vec<u8>| {
-            // Without a passphrase, OpenSSL would ask the terminal for one.
-            let key = PKey::private_key_from_pem_passphrase(&pem, b"")?;
-            Ok(Self { fingerprint: fingerprint(&key)?, key })
-        };
-        let key = read_private(path).and_then(|pem| of(pem).map_err(|_: ErrorStack| Problem::Recipient("private key")));
+        let key = read_private(path).and_then(|pem| {
+            let unusable = || Problem::Recipient("private key");
+            let key = pkcs8::decode(&pem, path)?.ok_or_else(unusable)?.key;
+            Ok(Self { fingerprint: fingerprint(&key).map_err(|_| unusable())?, key })
+        });
         key.map_err(|problem| ConfigError::file(path, problem))
     }
 

@@ -22,13 +22,14 @@ use crate::{
     error::{ConfigError, Origin, Problem},
     files::read_text,
     genesis::read_genesis,
-    keys::{KeyFiles, check_apart, doubt_key, read_signing_key},
+    keys::{KeyFiles, check_apart, doubt_key},
     layers::{Flags, Layers},
     limits::Limits,
     private::PrivateReading,
-    raw::{NodeFile, RawIdentity, RawSignIn, RawTls},
+    raw::{NodeFile, RawIdentity, RawPrivate, RawSignIn, RawTls},
     sign_in::SignIn,
     tls::{NODE, Tls, TlsFiles},
+    wrapping::{self, WrappingKeys},
 };
 
 /// The name of the node file in the node's directory.
@@ -69,6 +70,8 @@ pub struct Settings {
     pub sign_in: Option<SignIn>,
     /// The certificate and its key. The certificate may have expired, and its CA may be missing in the genesis.
     pub tls: Tls,
+    pub renew_command: Option<String>,
+    pub wrapping: WrappingKeys,
     pub log_level: LevelFilter,
     pub log_format: LogFormat,
     /// Whether the system may write the node's memory, with its keys and private records, to a file.
@@ -160,6 +163,7 @@ impl Check {
         let indexes = raw.indexes.check().map_err(|problem| self.wrong("indexes", problem))?;
         let prune_after =
             raw.prune_after_seconds.check().map_err(|problem| self.wrong("prune_after_seconds", problem))?;
+        let wrapping = self.wrapping(&raw.private, &raw.data_dir)?;
         let private = raw.private.check(|key, text| self.path(key, text));
         let private = private.map_err(|(key, problem)| self.wrong(key, problem))?;
         let api_listen = self.address("api_listen", &raw.api_listen)?;
@@ -183,8 +187,9 @@ impl Check {
         let peers = genesis.nodes.iter().filter(|node| node.identity() != identity).count();
         let limits = raw.limits.check(peers).map_err(|(key, problem)| self.wrong(key, problem))?;
 
-        let key_path = self.path("key", &raw.key);
-        let key = read_signing_key(&key_path).map_err(|problem| self.wrong("key", problem))?;
+        let key_files = KeyFiles::of_setting(&raw.key, self.path("key", &raw.key), self.directory.join("node.key"));
+        let key_path = key_files.name().to_owned();
+        let key = key_files.first().map_err(|problem| self.wrong("key", problem))?;
         let mut warnings = Vec::new();
         warnings.extend(self.check_key(&key_path, &identity, key.public_key(), &genesis)?);
         let tls =
@@ -202,7 +207,9 @@ impl Check {
             introduction,
             authority: Arc::new(authority),
             key,
-            key_files: KeyFiles::new(key_path),
+            key_files,
+            wrapping,
+            renew_command: raw.tls.renew_command.filter(|command| !command.trim().is_empty()),
             peers_listen,
             api_listen,
             api_origins,
@@ -219,6 +226,18 @@ impl Check {
             private,
             limits,
             warnings,
+        })
+    }
+
+    fn wrapping(&self, raw: &RawPrivate, data_dir: &str) -> Result<WrappingKeys, ConfigError> {
+        let read = |key, file: &Option<String>| {
+            let read =
+                file.as_ref().map(|file| wrapping::read(&self.path(key, file), &self.path("data_dir", data_dir)));
+            read.transpose().map_err(|problem| self.wrong(key, problem))
+        };
+        Ok(WrappingKeys {
+            current: read("private.wrapping_key", &raw.wrapping_key)?,
+            former: read("private.former_wrapping_key", &raw.former_wrapping_key)?,
         })
     }
 

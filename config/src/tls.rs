@@ -5,6 +5,7 @@
 //! member, and a start of validity in the future. Two others do not prevent a node from starting: an expired
 //! certificate can be renewed while the node runs, and an unknown issuer may be a newer CA on the ledger.
 
+pub mod fitness;
 mod replace;
 mod validity;
 
@@ -17,7 +18,6 @@ use std::{
 use minidlt_protocol::types::Identity;
 use openssl::{
     asn1::Asn1Time,
-    error::ErrorStack,
     hash::MessageDigest,
     pkey::{PKey, Private},
     x509::{GeneralName, X509, X509Ref},
@@ -25,14 +25,15 @@ use openssl::{
 use thiserror::Error;
 
 pub use self::{
-    replace::{ReplaceError, Turn},
+    replace::{ReplaceError, Turn, replace_key_file},
     validity::{ExpiryNotice, Validity, WARNING_DAYS},
 };
 use crate::{
-    authority::{Authority, Purpose, Refusal, Which, subject},
+    authority::{Authority, Chain, Purpose, Refusal, Which, subject},
     error::Problem,
     files::{MAX_FILE_BYTES, read, read_private},
-    keys::private_key,
+    pkcs8::{self, PrivateKey},
+    secrets::Secret,
     typed::typed,
 };
 
@@ -61,8 +62,8 @@ pub struct TlsFiles {
 /// The contents of both files at one moment.
 #[derive(Clone, PartialEq, Eq)]
 pub struct TlsBytes {
-    certificate: Vec<u8>,
-    key: Vec<u8>,
+    pub certificate: Vec<u8>,
+    pub key: Vec<u8>,
 }
 
 /// A certificate with its private key.
@@ -70,6 +71,9 @@ pub struct Tls {
     pub certificate: X509,
     pub key: PKey<Private>,
     pub files: TlsFiles,
+    pub intermediates: Vec<X509>,
+    /// That of the key's file. A renewed key gets the same.
+    pub passphrase: Option<Secret>,
 }
 
 /// A certificate or key that cannot be used.
@@ -128,13 +132,14 @@ impl TlsFiles {
     pub fn parse(&self, bytes: &TlsBytes) -> Result<Tls, TlsFault> {
         let (of_certificate, of_key) = (Part::Certificate.fault(), Part::Key.fault());
         let path = || self.certificate.clone();
-        let certificate = X509::from_pem(&bytes.certificate);
-        let certificate = certificate.map_err(|_| of_certificate(Problem::NotACertificate { path: path() }))?;
-        let keys = private_keys(&bytes.key);
+        let chain = Chain::from_pem(&bytes.certificate);
+        let Chain { leaf: certificate, intermediates } =
+            chain.ok_or_else(|| of_certificate(Problem::NotACertificate { path: path() }))?;
+        let keys = private_keys(&bytes.key, &self.key).map_err(&of_key)?;
         if keys.is_empty() {
             return Err(of_key(Problem::NotATlsKey { path: self.key.clone() }));
         }
-        let Some(key) = keys.into_iter().find(|key| fits(&certificate, key)) else {
+        let Some(PrivateKey { key, passphrase }) = keys.into_iter().find(|found| fits(&certificate, &found.key)) else {
             return Err(of_key(Problem::NotAPair { key: self.key.clone(), certificate: path() }));
         };
         self.check_subject(&certificate).map_err(&of_certificate)?;
@@ -143,7 +148,13 @@ impl TlsFiles {
             let when = certificate.not_before().to_string();
             return Err(of_certificate(Problem::NotYetValid { path: path(), when }));
         }
-        Ok(Tls { certificate, key, files: self.clone() })
+        Ok(Tls { certificate, key, files: self.clone(), intermediates, passphrase })
+    }
+
+    /// The passphrase of the key's file, even if the certificate is unusable.
+    pub fn passphrase(&self) -> Result<Option<Secret>, Problem> {
+        let keys = private_keys(&read(&self.key, MAX_FILE_BYTES).unwrap_or_default(), &self.key)?;
+        Ok(keys.into_iter().find_map(|key| key.passphrase))
     }
 
     fn check_subject(&self, certificate: &X509Ref) -> Result<(), Problem> {
@@ -209,7 +220,17 @@ impl TlsFiles {
 
 impl Tls {
     pub fn validity(&self) -> Result<Validity, Problem> {
-        Ok(Validity::of(&self.certificate)?)
+        Ok(Validity::of_chain(&self.chain())?)
+    }
+
+    pub fn chain(&self) -> Chain {
+        Chain { leaf: self.certificate.clone(), intermediates: self.intermediates.clone() }
+    }
+
+    /// When the first certificate of its chain expires.
+    pub fn end(&self) -> String {
+        let ends = self.intermediates.iter().map(|one| one.not_after());
+        ends.fold(self.certificate.not_after(), |first, end| if end < first { end } else { first }).to_string()
     }
 
     /// The message about the end of validity, if it is near or past.
@@ -219,7 +240,7 @@ impl Tls {
 
     /// The same with this command to renew it.
     pub(crate) fn lapse_with(&self, renewal: &str) -> Result<Option<ExpiryNotice>, Problem> {
-        let (path, when) = (|| self.files.certificate.display(), self.certificate.not_after());
+        let (path, when) = (|| self.files.certificate.display(), self.end());
         Ok(self.validity()?.lapse(|days| match days {
             Some(days) => format!("{} expires on {when}, in {days} days; renew it: {renewal}", path()),
             None => format!("{} expired on {when}; renew it: {renewal}", path()),
@@ -247,7 +268,7 @@ impl Tls {
     }
 
     pub(crate) fn expired(&self, renewal: String) -> Problem {
-        let when = self.certificate.not_after().to_string();
+        let when = self.end();
         Problem::Expired { path: self.files.certificate.clone(), when, renewal }
     }
 
@@ -266,9 +287,7 @@ impl Tls {
     /// A warning if its organisation's former CA issued it. That is right only while the organisation replaces its CA.
     pub(crate) fn of_former_ca(&self, authority: &Authority) -> Option<String> {
         let organisation = &self.files.identity.organisation;
-        let signed = |ca: &X509Ref| ca.public_key().and_then(|key| self.certificate.verify(&key)).unwrap_or(false);
-        let issuer = authority.of(organisation).find(|(_, ca)| signed(ca));
-        drop(ErrorStack::get());
+        let issuer = authority.of(organisation).find(|(_, ca)| self.chain().descends_from(ca));
         issuer.filter(|(which, _)| *which == Which::Former).map(|_| {
             format!(
                 "{} is from the former CA of {organisation}: nodes refuse it as soon as the ledger has dropped this CA. \
@@ -282,7 +301,7 @@ impl Tls {
     /// Checks that the CA of its organisation issued it. Ignores the validity period.
     fn check_issuer(&self, authority: &Authority, purposes: &[Purpose]) -> Result<(), Problem> {
         for purpose in purposes {
-            let checked = authority.check_undated(&self.certificate, *purpose);
+            let checked = authority.check_undated(self.chain(), *purpose);
             checked.map_err(|refusal| Problem::Certificate { path: self.files.certificate.clone(), refusal })?;
         }
         Ok(())
@@ -331,12 +350,12 @@ fn fits(certificate: &X509Ref, key: &PKey<Private>) -> bool {
 }
 
 /// The private keys in a file: usually one, or two after an interrupted renewal.
-pub(crate) fn private_keys(pem: &[u8]) -> Vec<PKey<Private>> {
+pub(crate) fn private_keys(pem: &[u8], path: &Path) -> Result<Vec<PrivateKey>, Problem> {
     const BEGIN: &str = "-----BEGIN ";
     let text = String::from_utf8_lossy(pem);
     let starts = || text.match_indices(BEGIN).map(|(at, _)| at);
     let blocks = starts().zip(starts().skip(1).chain([text.len()])).map(|(from, to)| &text[from..to]);
-    blocks.filter_map(|block| private_key(block.as_bytes())).take(MAX_KEYS).collect()
+    blocks.filter_map(|block| pkcs8::decode(block.as_bytes(), path).transpose()).take(MAX_KEYS).collect()
 }
 
 #[cfg(test)]

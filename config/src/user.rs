@@ -23,7 +23,7 @@ use crate::{
     error::{ConfigError, Origin, Problem},
     files::{MAX_FILE_BYTES, parse_yaml, read_text},
     genesis::read_genesis,
-    keys::{check_apart, doubt_key, read_signing_key},
+    keys::{KeyFiles, check_apart, doubt_key},
     tls::{ExpiryNotice, Tls, TlsFiles, USER},
 };
 
@@ -50,7 +50,7 @@ pub struct UserFile {
     /// your organisation. `init --join` sets it. Release 0.1.0 refuses this key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<PathBuf>,
-    /// The signing key. Commands that only read do not need it, and it can be in a token.
+    /// The signing key, in the same forms as for a node. Commands that only read do not need it.
     #[serde(default = "default_key")]
     pub key: PathBuf,
     #[serde(default)]
@@ -61,7 +61,7 @@ pub struct UserFile {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct UserTls {
-    /// The client certificate.
+    /// The client certificate, followed by any intermediate CAs.
     pub certificate: PathBuf,
     /// Its key.
     pub key: PathBuf,
@@ -120,6 +120,8 @@ pub struct UserSettings {
     pub file: PathBuf,
     /// The file with the signing key, which [`Self::signing_key`] reads.
     pub key: PathBuf,
+    /// The setting, if it is a URI.
+    pub uri: Option<KeyFiles>,
     pub tls: Tls,
     /// Problems that do not prevent the use. They are shown to the user.
     pub warnings: Vec<String>,
@@ -135,15 +137,17 @@ impl UserSettings {
     /// no such file.
     pub fn signing_key(&self) -> Result<(SecretKey, Option<String>), ConfigError> {
         let wrong = |problem| ConfigError::key("key", Origin::File(self.file.clone()), problem);
-        let key = read_signing_key(&self.key).map_err(|problem| match problem {
+        let files = self.uri.clone().unwrap_or_else(|| KeyFiles::new(self.key.clone()));
+        let key = files.first().map_err(|problem| match problem {
             Problem::UnreadablePath { path, error } if error.kind() == ErrorKind::NotFound => {
                 wrong(Problem::NoKey(path))
             }
             other => wrong(other),
         })?;
-        check_apart(&self.key, &key, &self.tls.certificate).map_err(wrong)?;
+        check_apart(files.name(), &key, &self.tls.certificate).map_err(wrong)?;
         let enrolled = self.genesis.users.iter().find(|user| user.identity() == self.identity);
-        let doubt = enrolled.and_then(|user| doubt_key(&self.key, &self.identity, key.public_key(), user.public_key));
+        let doubt =
+            enrolled.and_then(|user| doubt_key(files.name(), &self.identity, key.public_key(), user.public_key));
         Ok((key, doubt))
     }
 
@@ -211,8 +215,10 @@ pub fn load(path: &Path) -> Result<UserSettings, ConfigError> {
         None => None,
     };
     let warnings = lapse.into_iter().chain(tls.doubts(&authority, USER)).collect();
+    let key = KeyFiles::of_setting(&raw.key.to_string_lossy(), directory.join(&raw.key), directory.join(default_key()));
     Ok(UserSettings {
-        key: directory.join(&raw.key),
+        key: key.current().into(),
+        uri: Some(key).filter(|key| key.name() != key.current()),
         directory,
         identity: raw.identity,
         nodes: raw.nodes.iter().map(|url| url.trim_end_matches('/').to_owned()).collect(),

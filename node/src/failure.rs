@@ -120,6 +120,7 @@ impl Failure {
     pub fn of_node(error: ConfigError) -> Self {
         match error.problem() {
             Problem::NotYetValid { .. } => Self::failed(error),
+            Problem::Token(token) if token.is_transient() => Self::failed(error),
             _ => Self::usage(error),
         }
     }
@@ -261,6 +262,7 @@ impl From<MirrorError> for Failure {
 impl From<LayoutError> for Failure {
     fn from(error: LayoutError) -> Self {
         match error {
+            LayoutError::NotSigned(_) => Self::failed(error),
             LayoutError::Exists(_)
             | LayoutError::NoName(_)
             | LayoutError::NotReplaceable(_)

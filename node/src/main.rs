@@ -20,6 +20,7 @@ mod from_archive;
 mod health;
 mod help;
 mod lines;
+mod local_ledger;
 mod logging;
 mod manual;
 mod output;
@@ -30,9 +31,13 @@ mod say;
 mod service;
 mod xdg;
 
-use std::process::ExitCode;
+use std::{
+    io::{self, IsTerminal as _},
+    process::ExitCode,
+};
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand, error::ErrorKind};
+use minidlt_config::{secrets, token};
 
 use crate::{
     failure::{Failure, Misuse, exit_codes},
@@ -94,11 +99,13 @@ fn main() -> ExitCode {
     if let Err(error) = nix::sys::prctl::set_dumpable(false) {
         say::warn(format_args!("core dumps cannot be turned off: {error}"));
     }
+    secrets::allow_prompts(io::stdin().is_terminal() || say::is_terminal());
     let matches = help::grouped(Arguments::command()).try_get_matches();
     let outcome = match matches.and_then(|matches| Arguments::from_arg_matches(&matches)) {
         Ok(arguments) => arguments.command.run(),
         Err(error) => answer(&error),
     };
+    token::close_all();
     match outcome {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => failure.tell().into(),

@@ -12,7 +12,7 @@ use thiserror::Error;
 
 use crate::{
     codec,
-    crypto::{Domain, PublicKey, SecretKey, Signature, Statement},
+    crypto::{Domain, NotSigned, PublicKey, SecretKey, Signature, Statement},
     limits::CLOCK_WINDOW_MILLIS,
     merkle,
     registry::Registry,
@@ -109,6 +109,11 @@ impl Naming {
     /// `origin` is the id of the network at block 0, so names outlast a recovery.
     pub fn sign(self, origin: &Hash, key: &SecretKey) -> SignedNaming {
         SignedNaming { key: key.public_key(), signature: key.sign(&self.statement(origin)), naming: self }
+    }
+
+    /// The same with a key that may be in a token.
+    pub fn try_sign(self, origin: &Hash, key: &SecretKey) -> Result<SignedNaming, NotSigned> {
+        Ok(SignedNaming { key: key.public_key(), signature: key.try_sign(&self.statement(origin))?, naming: self })
     }
 
     fn statement(&self, origin: &Hash) -> Statement<'static> {

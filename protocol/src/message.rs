@@ -20,7 +20,7 @@ use crate::{
     block::{CertifiedBlock, CompactBlock},
     codec::{self, CodecError},
     consensus::{self, ConsensusMessage, ConsensusMessageError},
-    crypto::{CryptoError, Domain, SecretKey, Signature, Statement},
+    crypto::{CryptoError, Domain, NotSigned, SecretKey, Signature, Statement},
     display_names::NameMessage,
     endorsement::{EndorsementContent, EndorsementError},
     limits::{CLOCK_WINDOW_MILLIS, MAX_BLOCK_TRANSACTIONS, MAX_FRAME_BYTES},
@@ -99,6 +99,12 @@ pub enum Content {
     Text(String),
     DisplayNames(NameMessage),
     Logins(LoginMessage),
+    /// The dates of the sender's new certificate, because a connection outlasts the one that it began with. They are only
+    /// shown to operators. For programs that know version 4 of the rules.
+    Renewed {
+        issued: Timestamp,
+        expires: Timestamp,
+    },
 }
 
 /// Messages by which the nodes of one organisation keep the same logins. These are divided into buckets.
@@ -114,7 +120,7 @@ pub enum LoginMessage {
 impl Content {
     /// Whether the message needs no signature.
     pub fn is_signed(&self) -> bool {
-        matches!(self, Self::Consensus(_) | Self::Pool(PoolContent::Gossip(_)))
+        matches!(self, Self::Consensus(_) | Self::Pool(PoolContent::Gossip(_)) | Self::Renewed { .. })
     }
 }
 
@@ -286,10 +292,23 @@ impl UnsignedMessage {
     }
 
     pub fn sign(self, key: &SecretKey) -> Message {
-        let Self { network, sender, recipient, timestamp, content, digest } = self;
-        let parts = parts(&sender, &recipient, timestamp, &content);
-        let signature = key.sign(&Statement::with_digest(Domain::Message, &network, parts, digest));
-        Message::new(sender, recipient, timestamp, Some(signature), content)
+        let signature = key.sign(&self.statement());
+        self.with(signature)
+    }
+
+    /// The same with a key that may be in a token.
+    pub fn try_sign(self, key: &SecretKey) -> Result<Message, NotSigned> {
+        let signature = key.try_sign(&self.statement())?;
+        Ok(self.with(signature))
+    }
+
+    fn statement(&self) -> Statement<'_> {
+        let parts = parts(&self.sender, &self.recipient, self.timestamp, &self.content);
+        Statement::with_digest(Domain::Message, &self.network, parts, self.digest)
+    }
+
+    fn with(self, signature: Signature) -> Message {
+        Message::new(self.sender, self.recipient, self.timestamp, Some(signature), self.content)
     }
 }
 

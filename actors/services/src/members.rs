@@ -34,6 +34,7 @@ pub struct Members {
     clocks: Clocks,
     programs: Programs,
     cpu_shares: CpuShares,
+    token_failure: watch::Sender<Option<String>>,
 }
 
 impl Members {
@@ -47,6 +48,7 @@ impl Members {
             clocks: Clocks::default(),
             programs: Programs::default(),
             cpu_shares: CpuShares::default(),
+            token_failure: watch::Sender::default(),
         }
     }
 
@@ -57,6 +59,15 @@ impl Members {
 
     pub fn cpu_shares(&self) -> &CpuShares {
         &self.cpu_shares
+    }
+
+    /// Why this node cannot sign, while its token fails.
+    pub fn token_failure(&self) -> Option<String> {
+        self.token_failure.borrow().clone()
+    }
+
+    pub fn set_token_failure(&self, failure: Option<String>) {
+        self.token_failure.send_replace(failure);
     }
 
     pub fn registry(&self) -> Arc<Registry> {

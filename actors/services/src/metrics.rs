@@ -112,9 +112,17 @@ metrics! {
         /// What the data directory takes of the disk, with the backups in it.
         pub data_bytes: Gauge,
         /// When a certificate ends, in seconds since 1970: `own`, `ca` (of this organisation), `former_ca` (while it is
-        /// trusted), `sign_in` (of the setting `sign_in.certificate`), or `peer` (the first to end of those that the
-        /// connected peers showed when they connected).
+        /// trusted), `sign_in` (of the setting `sign_in.certificate`), or `peer` (the first to end among the
+        /// connected peers).
         pub certificate_expires_seconds: Family<Certificate, Gauge>,
+        /// When the first certificate of any node or CA ends, in seconds since 1970.
+        pub next_expiry_seconds: Gauge,
+        /// How many of these are in their last 30 days, and in the last fifth of their life.
+        pub certificates_expiring: Gauge,
+        /// 1 if `tls.renew_command` is set.
+        pub renewal_automatic: Gauge,
+        /// 1 if its last run gave no usable certificate.
+        pub renewal_failing: Gauge,
         /// Committed transactions, also those in blocks from other nodes.
         pub transactions_committed: Counter,
         /// Committed transactions that failed: calls of contracts, and changes that came too late.

@@ -7,6 +7,7 @@
 //! A connection uses the certificate and the trusted CAs of the moment in which it begins ([`Live`]). Both can change
 //! while the node runs: its certificate is renewed ([`Renewal`]), and CAs are replaced on the ledger.
 
+mod command;
 mod issuer;
 mod live;
 mod renewal;
@@ -15,7 +16,10 @@ mod rules;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 pub use minidlt_config::authority::{Authority, Refusal as TlsRefusal};
-use minidlt_config::authority::{Purpose, check_change, subject};
+use minidlt_config::{
+    authority::{Purpose, check_change, check_root, subject},
+    tls::Tls,
+};
 use minidlt_protocol::{
     crypto::{Domain, digest},
     governance::ChangeRefused,
@@ -36,7 +40,8 @@ use openssl::{
 use thiserror::Error;
 
 pub use self::{
-    live::{Certificates, Current, Live},
+    command::RenewCommand,
+    live::{Certificates, Current, Expiry, Live},
     renewal::{LOOK_EVERY, Renewal, RenewalOutcome},
     rules::known_to_both,
 };
@@ -62,10 +67,15 @@ pub struct TlsError(#[from] ErrorStack);
 /// A certificate and its key.
 #[derive(Clone)]
 pub struct Credentials {
-    /// The certificate, followed by the intermediate certificates that are sent with it. A node has none of these,
-    /// because its CA issued the certificate directly. Other clients may have some.
+    /// The certificate, followed by the intermediate certificates that are sent with it.
     pub chain: Vec<X509>,
     pub key: PKey<Private>,
+}
+
+impl From<&Tls> for Credentials {
+    fn from(tls: &Tls) -> Self {
+        Self { chain: tls.chain().iter().cloned().collect(), key: tls.key.clone() }
+    }
 }
 
 impl Credentials {
@@ -140,7 +150,10 @@ fn verifying(authority: &Arc<Authority>) -> impl Fn(bool, &mut X509StoreContextR
 fn believed(chain: &mut X509StoreContextRef, authority: &Authority) -> bool {
     let connection = X509StoreContext::ssl_idx().ok();
     let is_server = connection.and_then(|index| chain.ex_data(index)).is_some_and(|ssl| ssl.is_server());
-    if authority.overrules(chain, if is_server { Purpose::Client } else { Purpose::Server }) {
+    // `Authority::identify` checks the whole chain again after the handshake.
+    if authority.is_misled(chain)
+        || authority.overrules(chain, if is_server { Purpose::Client } else { Purpose::Server })
+    {
         return true;
     }
     let shown = chain.chain().and_then(|chain| chain.get(0)).map(named);
@@ -195,5 +208,6 @@ pub fn binding(ssl: &SslRef, network: &Hash) -> Result<Hash, ErrorStack> {
 /// of blocks.
 pub fn check_ca(transaction: &Transaction, registry: &Registry) -> Result<(), Refusal> {
     let Effect::Change(change) = &transaction.effect else { return Ok(()) };
+    check_root(change, registry.rules)?;
     check_change(change, registry.organisations.values()).map_err(|bad| ChangeRefused::from(bad).into())
 }

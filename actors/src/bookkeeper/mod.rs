@@ -208,6 +208,8 @@ impl Bookkeeper {
         let (own, expires) = (&self.me.organisation, now.plus_millis(DECISION_LIFETIME_MILLIS));
         let operation = Operation::Decide(decision.clone().into());
         let signed = self.links.signer.send(SignOperation { operation, created: now, expires }).await?;
+        // The Signer has reported it, and a later round decides again.
+        let Ok(signed) = signed else { return Ok(()) };
         let id = id_of(&self.links.reader.network(), &signed.body);
         let records = decision.records(id, own).zip(extracts);
         let new = Vec::from_iter(records.map(|((record, private), content)| New {

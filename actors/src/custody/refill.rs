@@ -20,7 +20,8 @@ impl Refill {
     /// Opens the node's vault, and searches its ledger. `searched` is told how far that has come.
     pub fn open(settings: &Settings, reader: Reader, mut searched: impl FnMut(Height)) -> Result<Self, DiskError> {
         let (organisation, head) = (settings.identity.organisation.clone(), reader.head());
-        let vault = open_vault(&settings.data_dir, &organisation, &reader, settings.limits.private)?;
+        let vault =
+            open_vault(&settings.data_dir, &organisation, &reader, settings.limits.private, &settings.wrapping)?;
         let worker = Worker { members: Members::of(&reader), reader, vault, organisation };
         let mut reached = worker.begin()?;
         let mut written = reached;

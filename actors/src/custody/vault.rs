@@ -2,7 +2,7 @@
 
 use std::{path::Path, sync::Arc};
 
-use minidlt_config::PrivateLimits;
+use minidlt_config::{PrivateLimits, WrappingKeys};
 use minidlt_protocol::types::{Height, Name};
 use minidlt_storage::{
     ledger::reader::Reader,
@@ -14,8 +14,10 @@ pub fn open_vault(
     own: &Name,
     ledger: &Reader,
     limits: PrivateLimits,
+    wrapping: &WrappingKeys,
 ) -> Result<Arc<Vault>, VaultError> {
     let PrivateLimits { organisation_bytes, attachment_bytes } = limits;
     let founding = ledger.lineage().network_at(Height::GENESIS);
-    Vault::open(data_dir, own.clone(), founding, Limits { organisation_bytes, attachment_bytes }).map(Arc::new)
+    Vault::open_wrapped(data_dir, own.clone(), founding, Limits { organisation_bytes, attachment_bytes }, wrapping)
+        .map(Arc::new)
 }

@@ -8,7 +8,8 @@
 use actix::{ActorFutureExt, AsyncContext, Context, WrapFuture};
 use minidlt_protocol::{
     block::SharedTransaction,
-    transaction::{self, Transaction},
+    crypto::NotSigned,
+    transaction::{self, Refusal, Transaction},
 };
 use minidlt_services::messages::signer::SignEndorsements;
 
@@ -24,6 +25,9 @@ impl Endorsement {
             answer_of(signer.send(SignEndorsements(signed)).await, "signer")
         };
         ctx.spawn(signatures.into_actor(self).map(move |signatures, actor, ctx| {
+            if signatures.is_empty() {
+                return actor.end(&share.id, Err(Refusal::from(NotSigned("this node's token fails".into())).into()));
+            }
             let others = share.endorsements.iter().filter(|one| one.endorser != actor.me).cloned();
             let own = |signature| transaction::Endorsement { endorser: actor.me.clone(), signature };
             let all: Vec<_> = others.chain(signatures.into_iter().map(own)).collect();

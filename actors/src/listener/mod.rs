@@ -14,6 +14,7 @@
 mod accept;
 mod addresses;
 mod backoff;
+mod certificates;
 mod dial;
 mod limits;
 mod peer;
@@ -37,7 +38,7 @@ use minidlt_services::{
     log_limit::OneLine,
     members::Members,
     messages::network::{Begin, CloseAll, GetPeers, OutgoingFrame, PeerChanged, PeerRoute, Routes},
-    metrics::{Metrics, certificate_gauge, count},
+    metrics::{Metrics, count},
     quota::{Budget, Full},
     tls::Live,
 };
@@ -169,6 +170,7 @@ impl Listener {
         self.phase = Phase::Running { handshaker, learnt, accepting, looking_up, names: vec![] };
         self.follow(ctx);
         self.await_changes(ctx);
+        self.watch_certificates(ctx);
     }
 
     /// Follows each change of who is enrolled. With `outgoing`, it follows each new head, too.
@@ -231,6 +233,7 @@ impl Listener {
         }
         self.settings.metrics.peers.set(self.others.len() as i64);
         self.part_from_old_programs(registry.rules, ctx);
+        self.close_revoked(ctx);
     }
 
     /// Ends the connection with a node that is not in good standing any more.
@@ -359,8 +362,9 @@ impl Listener {
                 ctx.run_later(wait, move |listener, _| listener.tell_to_move(&peer, id));
             }
         }
-        self.measure();
         self.tell(PeerChanged { peer, connected: true }, ctx);
+        // The block may have come during the handshake.
+        self.close_revoked(ctx);
     }
 
     /// Takes the part that a frame needs. Small ones need none, so that questions and endorsements always get through.
@@ -387,13 +391,6 @@ impl Listener {
              of {} runs: minidlt node change {me} --address HOST:PORT (with the port of peers_listen)",
             me.organisation
         );
-    }
-
-    /// Shows which certificate of the connected peers expires first.
-    fn measure(&self) {
-        let sessions = self.others.values().filter_map(PeerEntry::session);
-        let first = sessions.filter_map(|session| session.certificate).min();
-        certificate_gauge(&self.settings.metrics, "peer", first);
     }
 
     fn tell(&mut self, change: PeerChanged, ctx: &mut Context<Self>) {

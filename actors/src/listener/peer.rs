@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use minidlt_config::tls::Validity;
 use minidlt_protocol::{registry::Node, types::Identity};
 use minidlt_services::{
     log_limit::{OneLine, RepeatedErrorLog, TroubleAge},
@@ -16,6 +17,8 @@ const GOOD: Duration = Duration::from_secs(5);
 
 pub struct PeerEntry {
     pub node: Node,
+    /// Its last known certificate, also while it is away: its expiry may be the reason.
+    pub certificate: Option<Validity>,
     /// An attempt to connect is under way or scheduled.
     pub dialling: bool,
     session: Option<Session>,
@@ -36,6 +39,7 @@ impl PeerEntry {
         Self {
             node,
             dialling: false,
+            certificate: None,
             session: None,
             since: Instant::now(),
             route: PeerRoute::Direct,
@@ -49,6 +53,10 @@ impl PeerEntry {
 
     pub fn session(&self) -> Option<&Session> {
         self.session.as_ref()
+    }
+
+    pub fn session_mut(&mut self) -> Option<&mut Session> {
+        self.session.as_mut()
     }
 
     pub fn needs_dialling(&self) -> bool {
@@ -127,7 +135,7 @@ impl PeerEntry {
             route: self.session.as_ref().map(|_| self.route),
             last_error: undialled.or_else(|| self.last_error.clone()),
             turned_away: self.turned_away,
-            certificate: self.session.as_ref().and_then(|session| session.certificate),
+            certificate: self.session.as_ref().and_then(Session::certificate),
         }
     }
 }

@@ -3,6 +3,7 @@
 use std::io;
 
 use minidlt_protocol::{
+    crypto::NotSigned,
     membership::MembershipProofError,
     message::MessageError,
     registry::UnfitRules,
@@ -39,6 +40,9 @@ pub enum DisconnectReason {
     Tls(String),
     #[error(transparent)]
     Refused(#[from] TlsRefusal),
+    /// This node's token fails. See `minidlt status`.
+    #[error("this node cannot sign: {0}")]
+    NotSigned(#[from] NotSigned),
     /// The other node's program does not know the rules that are in force. Ask its operator to upgrade.
     #[error("its program knows version {knows} of the rules, and version {in_force} is in force: it takes minidlt {} or later", .in_force.release())]
     OldProgram { knows: RulesVersion, in_force: RulesVersion },
@@ -101,6 +105,7 @@ impl DisconnectReason {
             Self::Unreachable(_) => "unreachable",
             Self::UntrustedCertificate { .. } => "untrusted-certificate",
             Self::Tls(_) => "tls",
+            Self::NotSigned(_) => "not-signed",
             Self::Refused(refusal) => refusal.kind(),
             Self::OtherNode { .. } => "other-node",
             Self::OldProgram { .. } => "old-program",

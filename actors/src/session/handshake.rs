@@ -26,7 +26,8 @@ use std::{io, net::SocketAddr, pin::Pin, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use futures_util::{StreamExt, stream::FuturesUnordered};
-use minidlt_config::tls::Validity;
+use minidlt_config::authority::{Chain, check_revocation};
+
 use minidlt_protocol::{
     limits::MAX_FRAME_BYTES,
     membership::MAX_MEMBERSHIP_PROOF_BYTES,
@@ -77,8 +78,7 @@ pub struct Connection {
     pub address: SocketAddr,
     /// When it was connected.
     pub began: Instant,
-    /// The validity of the certificate that the peer showed.
-    pub certificate: Option<Validity>,
+    pub certificate: Chain,
     pub alive: Alive,
     pub program: Program,
     pub reader: FrameReader<ReadHalf<Stream>>,
@@ -210,7 +210,8 @@ impl Handshaker {
             // Release 0.1.0 may close the connection without a word, so its `Alive` is not waited for.
             self.check_rules(&peer, Program { knows, in_force: knows, version: None })?;
         }
-        let certificate = stream.ssl().peer_certificate().and_then(|shown| Validity::of(&shown).ok());
+        let certificate = Chain::of_peer(stream.ssl()).ok_or(TlsRefusal::NoCertificate)?;
+        check_revocation(&certificate, &peer, &self.members.peers())?;
         let (from, to) = tokio::io::split(stream);
         let mut reader = FrameReader::new(from, MAX_HANDSHAKE_FRAME_BYTES, self.limit).measured_by(progress.clone());
         let mut writer = FrameWriter::new(to, self.stall).measured_by(progress);
@@ -244,7 +245,7 @@ impl Handshaker {
         let program = if knows.is_first() { None } else { env!("CARGO_PKG_VERSION").parse().ok() };
         let alive = Alive { network, height: head.height, head: head.hash, binding: Some(binding), rules, program };
         let content = Content::Sync(SyncContent::Alive(alive));
-        Ok(self.routes.sign_message.send(SignFrame { recipient: Recipient::One(peer.clone()), content }).await?)
+        Ok(self.routes.sign_message.send(SignFrame { recipient: Recipient::One(peer.clone()), content }).await??)
     }
 
     async fn check(&self, frame: &Bytes, peer: &Identity, binding: Hash) -> Result<Alive, DisconnectReason> {

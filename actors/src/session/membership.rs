@@ -91,7 +91,7 @@ impl ProofRequest<'_> {
         let from = self.members.newest().1.validator_epochs.last().from;
         let content = Content::Sync(SyncContent::GetMembershipProof { from });
         let recipient = Recipient::One(self.peer.clone());
-        writer.write(&self.routes.sign_message.send(SignFrame { recipient, content }).await?).await?;
+        writer.write(&self.routes.sign_message.send(SignFrame { recipient, content }).await??).await?;
         writer.flush().await?;
         let mut room = PASSED_OVER_BYTES;
         loop {

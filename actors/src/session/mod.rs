@@ -22,7 +22,7 @@ use std::{
 
 use actix::Message;
 use bytes::Bytes;
-use minidlt_config::tls::Validity;
+use minidlt_config::{authority::Chain, tls::Validity};
 use minidlt_protocol::{
     message::{Alive, MessageError, SyncContent},
     types::{Height, Identity},
@@ -38,7 +38,7 @@ use minidlt_services::{
 use minidlt_storage::panics;
 use tokio::{
     io::{AsyncRead, AsyncWrite},
-    sync::oneshot,
+    sync::{oneshot, watch},
     time::{Instant, timeout},
 };
 
@@ -80,8 +80,11 @@ pub struct Session {
     rank: Rank,
     queue: Arc<Queue>,
     height: Arc<AtomicU64>,
-    /// The validity of the certificate that the peer showed.
-    pub certificate: Option<Validity>,
+    /// What the peer showed in the handshake.
+    pub chain: Chain,
+    validity: watch::Receiver<Option<Validity>>,
+    /// The renewal of this node that the peer was told last.
+    pub told: Option<Validity>,
     close: oneshot::Sender<DisconnectReason>,
 }
 
@@ -113,7 +116,9 @@ impl Session {
         let height = Arc::new(AtomicU64::new(alive.height.get()));
         let (close, closed) = oneshot::channel();
         let (ended, metrics) = (surroundings.ended.clone(), surroundings.metrics.clone());
+        let (renewed, validity) = watch::channel(Validity::of_chain(&certificate).ok());
         let receiving = ReadLoop {
+            renewed,
             peer: peer.clone(),
             height: height.clone(),
             surroundings,
@@ -135,7 +140,12 @@ impl Session {
                 log::debug!("a session ended after the listener");
             }
         });
-        Self { id, rank, queue, height, certificate, close }
+        Self { id, rank, queue, height, chain: certificate, validity, told: None, close }
+    }
+
+    /// The validity of the peer's newest certificate.
+    pub fn certificate(&self) -> Option<Validity> {
+        *self.validity.borrow()
     }
 
     /// Whether this session stays, and the other connection with the same peer is closed.
@@ -178,6 +188,7 @@ async fn write<W: AsyncWrite + Unpin>(queue: &Queue, metrics: &Metrics, mut writ
 }
 
 struct ReadLoop {
+    renewed: watch::Sender<Option<Validity>>,
     peer: Identity,
     height: Arc<AtomicU64>,
     surroundings: SessionContext,
@@ -217,6 +228,7 @@ impl ReadLoop {
         let (peer, routes) = (self.peer.clone(), &self.surroundings.routes);
         match opened {
             CheckedContent::Ahead => {}
+            CheckedContent::Renewed(validity) => drop(self.renewed.send_replace(Some(validity))),
             CheckedContent::Panic => return Err(DisconnectReason::Panic),
             CheckedContent::Consensus(content) => send_oneway(&routes.consensus, FromPeer { peer, content }).await?,
             CheckedContent::Endorsement(content) => routes.endorsement.send(FromPeer { peer, content }).await?,

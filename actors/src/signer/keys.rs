@@ -7,15 +7,19 @@
 //! The operator puts the new key beside the one in use (`node.key.next`), and then has it enrolled. As soon as it is on
 //! the ledger, it replaces the other one here and on disk, without a restart.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{
+    cell::RefCell,
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use log::{error, info, warn};
 use minidlt_config::{ConfigError, KeyFiles};
 use minidlt_protocol::{
-    crypto::{PublicKey, SecretKey, Signature, Statement},
+    crypto::{Domain, NotSigned, PublicKey, SecretKey, Signature, Statement},
     limits::CLOCK_WINDOW_MILLIS,
     registry::{FormerKey, Node, Registry, VALIDATOR_UPDATE_DELAY},
-    types::{Height, Identity, RulesVersion, Timestamp},
+    types::{Hash, Height, Identity, RulesVersion, Timestamp},
 };
 use minidlt_services::{clock, members::Members, messages::signer::HeldKeys};
 use tokio::sync::watch;
@@ -37,6 +41,8 @@ pub struct Keys {
     shown: watch::Sender<BTreeSet<PublicKey>>,
     /// The missing key that was reported last, so that it is reported only once.
     said: Option<PublicKey>,
+    /// The keys whose token fails. They count as missing.
+    failing: RefCell<BTreeMap<PublicKey, NotSigned>>,
 }
 
 impl Keys {
@@ -44,7 +50,17 @@ impl Keys {
     pub fn new(me: Identity, first: SecretKey, files: KeyFiles, members: Members) -> Self {
         let shown = watch::Sender::new([first.public_key()].into());
         let current = first.public_key();
-        let mut keys = Self { me, held: vec![first], current, replaced: None, files, members, shown, said: None };
+        let mut keys = Self {
+            me,
+            held: vec![first],
+            current,
+            replaced: None,
+            files,
+            members,
+            shown,
+            said: None,
+            failing: RefCell::default(),
+        };
         keys.look();
         keys
     }
@@ -60,6 +76,33 @@ impl Keys {
     /// Whether all nodes that get messages know these rules. Where they are in force, older programs are not connected.
     pub fn peers_know(&self, rules: RulesVersion) -> bool {
         self.members.registry().rules >= rules || self.members.programs().all_know(rules)
+    }
+
+    /// Signs, and reports when the key's token begins or ceases to fail.
+    pub fn using<T>(
+        &self,
+        key: &SecretKey,
+        sign: impl FnOnce(&SecretKey) -> Result<T, NotSigned>,
+    ) -> Result<T, NotSigned> {
+        let signed = sign(key);
+        let before = match &signed {
+            Ok(_) => self.failing.borrow_mut().remove(&key.public_key()),
+            Err(error) => self.failing.borrow_mut().insert(key.public_key(), error.clone()),
+        };
+        match signed.as_ref().err() {
+            now if now == before.as_ref() => return signed,
+            Some(error) => error!(error:%; "this node cannot sign, and resumes when it can: {error}"),
+            None => info!("the token signs again"),
+        }
+        self.show();
+        signed
+    }
+
+    /// Finds out whether a token is back. Nobody else asks for a vote while its key is missing.
+    pub fn try_failing(&self) {
+        for key in self.held.iter().filter(|key| self.failing.borrow().contains_key(&key.public_key())) {
+            let _reported = self.using(key, |key| key.try_sign(&Statement::new(Domain::Alive, &Hash::ZERO, [vec![]])));
+        }
     }
 
     /// The key for votes of a height. `None` if this node is no validator there, or does not have that key.
@@ -86,6 +129,7 @@ impl Keys {
         let node = registry.nodes.get(&self.me);
         let good = |former: &FormerKey| now.plus_millis(CLOCK_WINDOW_MILLIS) <= former.until;
         let former = node.and_then(|node| node.former_key).filter(good);
+        let former = former.filter(|former| !self.failing.borrow().contains_key(&former.public_key));
         let former = former.and_then(|former| self.find(&former.public_key));
         former.unwrap_or_else(|| self.of_entry(node))
     }
@@ -162,8 +206,13 @@ impl Keys {
                     _ => {}
                 }
                 self.hold(key);
-                break;
+                return Ok(());
             }
+        }
+        // The setting may be a URI.
+        if let Some(key) = self.files.first().ok().filter(|key| key.public_key() == *wanted) {
+            self.current = *wanted;
+            self.hold(key);
         }
         Ok(())
     }
@@ -174,7 +223,14 @@ impl Keys {
     }
 
     fn show(&self) {
-        self.shown.send_replace(self.held.iter().map(SecretKey::public_key).collect());
+        let mut failing = self.failing.borrow_mut();
+        failing.retain(|key, _| self.find(key).is_some());
+        self.members.set_token_failure(
+            failing.get(&self.of_transactions().public_key()).map(|error| format!("this node cannot sign: {error}")),
+        );
+        self.shown.send_replace(
+            self.held.iter().map(SecretKey::public_key).filter(|key| !failing.contains_key(key)).collect(),
+        );
     }
 
     /// Moves the new key to the file for the current key, once the ledger has it.

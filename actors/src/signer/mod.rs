@@ -8,7 +8,8 @@
 //! A node without a vote log does not know what it signed. So it signs nothing about consensus until it is told from
 //! which height on this is safe ([`VoteFrom`]). That height is on disk before anything is signed.
 //!
-//! If the disk fails, the process ends: a vote that the node could forget must not be sent.
+//! If the disk fails, the process ends: a vote that the node could forget must not be sent. If a token fails,
+//! messages are dropped as on a broken link. The guard still knows every vote that has left this node.
 
 mod keys;
 
@@ -21,7 +22,7 @@ use actix::{Actor, ActorFutureExt, AsyncContext, Context, Handler, MessageResult
 use bytes::Bytes;
 use minidlt_protocol::{
     codec,
-    crypto::Signature,
+    crypto::{NotSigned, Signature},
     message::{Content, Message, Recipient, UnsignedMessage},
     sync::VoteRecord,
     transaction::{Body, Operation, SignedTransaction},
@@ -187,7 +188,10 @@ impl Signer {
             );
             return None;
         }
-        let signature = self.keys.of_votes(vote.height)?.sign(&vote.statement(&self.network));
+        let signature = self
+            .keys
+            .using(self.keys.of_votes(vote.height)?, |key| key.try_sign(&vote.statement(&self.network)))
+            .ok()?;
         let signed = SignedVote { voter: self.me.clone(), vote, signature };
         self.append(&Record::Vote(signed.clone()));
         self.guard.votes.insert(slot, signed);
@@ -213,7 +217,10 @@ impl Signer {
             );
             return None;
         }
-        let signature = self.keys.of_votes(proposal.height)?.sign(&proposal.statement(&self.network));
+        let signature = self
+            .keys
+            .using(self.keys.of_votes(proposal.height)?, |key| key.try_sign(&proposal.statement(&self.network)))
+            .ok()?;
         let signed = SignedProposal { proposer: self.me.clone(), proposal, signature };
         self.append(&Record::Proposal(signed.clone()));
         self.guard.proposals.insert(round, signed);
@@ -230,8 +237,8 @@ impl Signer {
         UnsignedMessage::new(&self.network, self.me.clone(), recipient, clock::now(), content)
     }
 
-    fn frame(&self, draft: UnsignedMessage) -> Bytes {
-        codec::encode(&draft.sign(self.keys.of_messages(clock::now()))).into()
+    fn frame(&self, draft: UnsignedMessage) -> Result<Bytes, NotSigned> {
+        Ok(codec::encode(&self.keys.using(self.keys.of_messages(clock::now()), |key| draft.try_sign(key))?).into())
     }
 
     fn sign_message(&mut self, SignMessage { recipient, class, content }: SignMessage) {
@@ -240,11 +247,13 @@ impl Signer {
         }
         let frame = match content.is_signed() && self.keys.peers_know(RulesVersion::SECOND) {
             true => {
-                codec::encode(&Message::unsigned(self.me.clone(), recipient.clone(), clock::now(), &content)).into()
+                Ok(codec::encode(&Message::unsigned(self.me.clone(), recipient.clone(), clock::now(), &content)).into())
             }
             false => self.frame(self.draft(recipient.clone(), &content)),
         };
-        self.send(OutgoingFrame { recipient, class, frame });
+        if let Ok(frame) = frame {
+            self.send(OutgoingFrame { recipient, class, frame });
+        }
     }
 
     /// Looks for the signing keys whenever the registry has changed, and repeatedly while one is missing. `members` is
@@ -285,6 +294,7 @@ impl Actor for Signer {
 
     fn started(&mut self, ctx: &mut Self::Context) {
         ctx.set_mailbox_capacity(MAILBOX_MESSAGES);
+        ctx.run_interval(LOOK_EVERY, |signer, _| signer.keys.try_failing());
         self.follow_ledger(self.keys.members(), ctx);
     }
 }
@@ -327,9 +337,14 @@ impl Handler<SignOperation> for Signer {
 }
 
 impl Signer {
-    fn sign_own(&self, operation: Operation, created: Timestamp, expires: Timestamp) -> SignedTransaction {
+    fn sign_own(
+        &self,
+        operation: Operation,
+        created: Timestamp,
+        expires: Timestamp,
+    ) -> Result<SignedTransaction, NotSigned> {
         let body = Body { network: self.network, author: self.me.clone(), created, expires, nonce: 0, operation };
-        SignedTransaction::sign(&body, self.keys.of_transactions())
+        self.keys.using(self.keys.of_transactions(), |key| SignedTransaction::try_sign(&body, key))
     }
 }
 
@@ -337,8 +352,10 @@ impl Handler<SignEndorsements> for Signer {
     type Result = MessageResult<SignEndorsements>;
 
     fn handle(&mut self, SignEndorsements(transactions): SignEndorsements, _: &mut Self::Context) -> Self::Result {
-        let key = self.keys.of_transactions();
-        MessageResult(transactions.iter().map(|transaction| key.sign(&transaction.statement())).collect())
+        let statements = Vec::from_iter(transactions.iter().map(|transaction| transaction.statement()));
+        MessageResult(
+            self.keys.using(self.keys.of_transactions(), |key| key.try_sign_all(&statements)).unwrap_or_default(),
+        )
     }
 }
 
@@ -346,7 +363,7 @@ impl Handler<SignNaming> for Signer {
     type Result = MessageResult<SignNaming>;
 
     fn handle(&mut self, SignNaming { origin, naming }: SignNaming, _: &mut Self::Context) -> Self::Result {
-        MessageResult(naming.sign(&origin, self.keys.of_transactions()))
+        MessageResult(self.keys.using(self.keys.of_transactions(), |key| naming.try_sign(&origin, key)))
     }
 }
 
@@ -374,7 +391,9 @@ impl Handler<SignPrepared> for Signer {
     fn handle(&mut self, SignPrepared { class, draft }: SignPrepared, _: &mut Self::Context) {
         let recipient = draft.recipient().clone();
         let frame = self.frame(draft);
-        self.send(OutgoingFrame { recipient, class, frame });
+        if let Ok(frame) = frame {
+            self.send(OutgoingFrame { recipient, class, frame });
+        }
     }
 }
 

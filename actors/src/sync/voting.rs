@@ -13,6 +13,9 @@ impl Sync {
             let reason = exclusion.unwrap_or_else(|| "this node is not an orderer".into());
             return voting(VotingState::Following, None, Some(reason));
         };
+        if let Some(reason) = self.members.token_failure() {
+            return voting(VotingState::Following, None, Some(reason));
+        }
         if !self.links.keys.borrow().contains(&voter.key) {
             let reason = format!(
                 "the ledger has another signing key for this node, {}: put the file with its private key beside the one in \

@@ -34,7 +34,7 @@ use minidlt_services::{
     },
     metrics::Metrics,
     proposals::Inbox,
-    tls::{Credentials, Live, Renewal, TlsError},
+    tls::{Credentials, Live, RenewCommand, Renewal, TlsError},
 };
 use minidlt_storage::{
     fork::ForkError,
@@ -180,7 +180,8 @@ pub async fn start(
     console: ConsoleFiles,
     vote_from: Option<Height>,
 ) -> Result<RunningNode, StartError> {
-    let Settings { tls: Tls { certificate, key: tls_key, files }, authority, limits, .. } = settings;
+    let credentials = Credentials::from(&settings.tls);
+    let Settings { tls: Tls { files, .. }, authority, limits, .. } = settings;
     let (node, storage) = storage::open(storage::Settings {
         me: settings.identity,
         network: settings.network,
@@ -189,6 +190,7 @@ pub async fn start(
         data_dir: settings.data_dir,
         indexes: settings.indexes,
         private: limits.private,
+        wrapping: settings.wrapping,
         ports: Ports {
             api: settings.api_listen,
             peers: settings.peers_listen,
@@ -197,7 +199,7 @@ pub async fn start(
         },
     })?;
     let disk_watch = DiskWatch::new(node.data_dir.clone(), node.metrics.clone());
-    let credentials = Credentials { chain: vec![certificate], key: tls_key };
+
     let tls = Live::new(node.me.clone(), credentials, authority, node.metrics.clone())?;
     let arbiters = Arbiters::start();
     let shares = node.members.cpu_shares().clone();
@@ -242,7 +244,8 @@ pub async fn start(
     let pruner = settings.prune_after.map(|after| Pruner::new(node.reader.clone()).start(after, node.metrics.clone()));
     let pruner = pruner.transpose().map_err(StartError::Pruner)?;
     let renew = Arc::new(Notify::new());
-    let renewing = actix_rt::spawn(Renewal::new(files, tls).run(renew.clone()));
+    let command = settings.renew_command.map(|line| RenewCommand::new(line, files.clone(), tls.clone()));
+    let renewing = actix_rt::spawn(Renewal::new(files, tls).with_command(command).run(renew.clone()));
     let Arbiters { network, mempool, consensus, endorsement, signer, store: store_arbiter } = arbiters;
     Ok(RunningNode {
         stop,

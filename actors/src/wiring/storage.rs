@@ -6,7 +6,7 @@ use std::{
     sync::Arc,
 };
 
-use minidlt_config::PrivateLimits;
+use minidlt_config::{PrivateLimits, WrappingKeys};
 use minidlt_protocol::{
     genesis::Genesis,
     membership::MembershipProof,
@@ -32,6 +32,7 @@ pub struct Settings {
     /// The fields of records for which an index is kept.
     pub indexes: Vec<String>,
     pub private: PrivateLimits,
+    pub wrapping: WrappingKeys,
     pub ports: Ports<SocketAddr>,
 }
 
@@ -54,7 +55,7 @@ pub struct Storage {
 
 /// The ledger comes first, because its lock shows whether another process runs this node.
 pub fn open(settings: Settings) -> Result<(Node, Storage), StartError> {
-    let Settings { me, network, genesis, introduction, data_dir, indexes, private, ports } = settings;
+    let Settings { me, network, genesis, introduction, data_dir, indexes, private, wrapping, ports } = settings;
     let metrics = Arc::new(Metrics::new());
     let (writer, reader) = ledger::open(ledger::Settings {
         directory: data_dir.join(restore::LEDGER),
@@ -79,13 +80,13 @@ pub fn open(settings: Settings) -> Result<(Node, Storage), StartError> {
     }
     let index_settings = index::Settings { directory: data_dir.join(index::DIRECTORY), fields: indexes };
     let (index, follower) = index::open(&index_settings, Arc::new(reader.clone()), metrics.clone())?;
-    let vault = open_vault(&data_dir, &me.organisation, &reader, private)?;
+    let vault = open_vault(&data_dir, &me.organisation, &reader, private, &wrapping)?;
     let private_indexer = PrivateIndexer::start(vault.clone(), reader.clone()).map_err(StartError::Indexer)?;
     let inbox = Arc::new(Inbox {
         me: me.clone(),
         network,
         members: members.clone(),
-        store: ProposalStore::open(&data_dir, &network, &reader.registry(), clock::now())?.into(),
+        store: ProposalStore::open(&data_dir, &network, &reader.registry(), clock::now(), &wrapping)?.into(),
         vault: vault.clone(),
         ledger: Arc::new(reader.clone()),
     });

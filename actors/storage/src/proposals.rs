@@ -7,6 +7,7 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
+use minidlt_config::WrappingKeys;
 use minidlt_protocol::{
     codec,
     private::ID_PREFIX_BYTES,
@@ -19,9 +20,12 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 use tokio::sync::watch;
 
-use crate::{atomic_file, own_files::own_files};
+use crate::{
+    atomic_file,
+    own_files::own_files,
+    vault::sealer::{self, DIRECTORY, Sealer},
+};
 
-const DIRECTORY: &str = "proposals";
 const MODE: u32 = 0o600;
 
 /// Why the proposals of the last run cannot be read.
@@ -44,6 +48,8 @@ enum ProposalFile {
 
 pub struct ProposalStore {
     directory: PathBuf,
+    /// Comments may quote private records.
+    sealer: Option<Sealer>,
     proposals: Mutex<Proposals>,
     /// Held while a change is made and written. Readers need not wait for the disk.
     writing: Mutex<()>,
@@ -57,15 +63,29 @@ impl ProposalStore {
         network: &Hash,
         registry: &Arc<Registry>,
         now: Timestamp,
+        wrapping: &WrappingKeys,
     ) -> Result<Self, ProposalsError> {
         let directory = data_dir.join(DIRECTORY);
         let failed = |reason| ProposalsError { path: directory.clone(), reason };
         fs::create_dir_all(&directory).map_err(failed)?;
+        let sealer = Sealer::open(&directory, wrapping).map_err(failed)?;
         let (mut proposals, mut loaded) = (Proposals::default(), Vec::new());
         for path in own_files(&directory, |name| name.parse::<Hash>().is_ok()).map_err(failed)? {
             // An error of the disk says nothing about the proposal.
             let bytes = fs::read(&path).map_err(|reason| ProposalsError { path: path.clone(), reason })?;
             let id = path.file_name().and_then(|name| name.to_str()?.parse::<Hash>().ok());
+            let unsealed = sealer.as_ref().and_then(|sealer| sealer.unseal(&bytes));
+            if unsealed.is_none() && bytes.starts_with(sealer::MARK) {
+                log::error!(path:% = path.display(); "{}: skipped, since it cannot be decrypted; if the key file beside it was lost, put that back", path.display());
+                continue;
+            }
+            if let (Some(sealer), Some(id), None) = (&sealer, id, &unsealed) {
+                sealer
+                    .seal(&bytes)
+                    .and_then(|sealed| atomic_file::write(&directory, &id.to_string(), MODE, &sealed))
+                    .map_err(failed)?;
+            }
+            let bytes = unsealed.unwrap_or(bytes);
             let stored = match (id, codec::decode(&bytes, MAX_COPIES_BYTES)) {
                 (Some(id), Ok(ProposalFile::Withdrawn(withdrawal))) => {
                     proposals.put_withdrawal(id, withdrawal);
@@ -90,7 +110,7 @@ impl ProposalStore {
         loaded.sort_by_key(|proposal| proposal.ending().map(|ending| ending.time));
         loaded.into_iter().for_each(|proposal| proposals.put(proposal.into()));
         let changes = watch::Sender::new(proposals.changes());
-        Ok(Self { directory, proposals: proposals.into(), writing: Mutex::default(), changes })
+        Ok(Self { directory, sealer, proposals: proposals.into(), writing: Mutex::default(), changes })
     }
 
     pub fn changes(&self) -> watch::Receiver<Changes> {
@@ -158,7 +178,10 @@ impl ProposalStore {
             }
             stored => ProposalFile::Whole(stored),
         };
-        let kept = atomic_file::write(&self.directory, &proposal.id().to_string(), MODE, &codec::encode(&file));
+        let bytes = codec::encode(&file);
+        let bytes = self.sealer.as_ref().map(|sealer| sealer.seal(&bytes)).unwrap_or(Ok(bytes));
+        let kept =
+            bytes.and_then(|bytes| atomic_file::write(&self.directory, &proposal.id().to_string(), MODE, &bytes));
         kept.map_err(|error| NotKept::Unwritten(format!("{}: {error}", self.directory.display())))
     }
 

@@ -43,6 +43,8 @@ async fn api_accepts_users_that_their_own_ca_certified() {
     let forged = network.cas[1].issue("trader", "Org0");
     assert!(matches!(visit(&network, &forged).await, Some(Err(TlsRefusal::OtherAuthority { .. }))));
     let indirect = network.cas[0].intermediate("Org0").issue("trader", "Org0");
+    assert_eq!(visit(&network, &indirect).await, Some(Ok("trader@Org0".into())));
+    let indirect = network.cas[1].intermediate("Org0").issue("trader", "Org0");
     assert!(matches!(visit(&network, &indirect).await, Some(Err(TlsRefusal::OtherAuthority { .. }))));
     let stranger = Ca::new("Org0").issue("trader", "Org0");
     assert_eq!(visit(&network, &stranger).await, None);

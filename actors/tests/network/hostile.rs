@@ -60,7 +60,7 @@ async fn handshake_with_an_invalid_certificate_is_refused() {
     let cases = [
         (Ca::new("Org0").issue("node0", "Org0"), "untrusted-certificate"),
         (network.cas[2].issue("node0", "Org0"), "other-authority"),
-        (network.cas[0].intermediate("Org0").issue("node0", "Org0"), "other-authority"),
+        (network.cas[2].intermediate("Org0").issue("node0", "Org0"), "other-authority"),
         (network.cas[0].issue("trader", "Org0"), "not-a-node"),
         (network.cas[0].issue("node9", "Org0"), "not-a-node"),
         (network.cas[0].issue("node0", "Elsewhere"), "unknown-organisation"),

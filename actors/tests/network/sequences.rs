@@ -414,7 +414,7 @@ fn heard_of(network: &Network, content: Content) -> Delivery {
         Content::Proposals(content) => Delivery::Proposals(identity(PEER), content),
         Content::Logins(content) => Delivery::Logins(identity(PEER), content),
         Content::DisplayNames(content) => Delivery::DisplayNames(identity(PEER), content),
-        Content::Text(_) => unreachable!("a text is for the log"),
+        Content::Text(_) | Content::Renewed { .. } => unreachable!("a text is for the log"),
     }
 }
 

@@ -193,7 +193,7 @@ impl Fixture {
         let entry = Node { public_key: key, ..node(0, "127.0.0.1:1".into()) };
         let registry = Registry::new(ConsensusMode::Bft, [Entry::Node(entry)]);
         let (me, sender) = (identity(1), identity(0));
-        Message::open(&frame, &NETWORK, (&registry, Height::new(1)), &me, &sender, clock::now()).is_ok()
+        Message::open(&frame.unwrap(), &NETWORK, (&registry, Height::new(1)), &me, &sender, clock::now()).is_ok()
     }
 
     /// Waits until the Signer has loaded this key.
@@ -390,7 +390,7 @@ async fn signer_signs_no_transactions_except_its_own_evidence() {
     let evidence = Evidence::Votes { first: prevote(None), second: prevote(Some(Hash::ZERO)) };
     let [created, expires] = [1, 2].map(Timestamp::from_millis);
     let request = SignEvidence { evidence: evidence.clone(), created, expires };
-    let signed = fixture.signer.send(request).await.unwrap();
+    let signed = fixture.signer.send(request).await.unwrap().unwrap();
     let (_, body) = open(TransactionBytes::from(&signed).as_slice()).unwrap();
     assert_eq!((body.network, body.author, body.created, body.expires), (NETWORK, identity(0), created, expires));
     assert_eq!(body.operation, Operation::Evidence(evidence.into()));

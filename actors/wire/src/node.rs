@@ -225,7 +225,7 @@ pub struct Peer {
     /// The version of its program, if it is connected and reports it.
     #[schemars(with = "Option<String>")]
     pub version: Option<Name>,
-    /// The validity of the certificate that it showed, while it is connected.
+    /// The validity of its newest certificate, while it is connected.
     pub certificate: Option<Validity>,
 }
 
@@ -270,6 +270,31 @@ pub struct Certificates {
     pub ca: Option<Validity>,
     /// The CA that its organisation had before, while that is still trusted.
     pub former_ca: Option<Validity>,
+    /// The next expiry among all CAs, and all nodes seen since this one started. An urgent one takes precedence.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next: Option<NextExpiry>,
+    /// Left out unless the node renews its certificate automatically.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub renewal: Option<RenewalStatus>,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct NextExpiry {
+    /// What expires, in words.
+    pub of: String,
+    pub expires: Timestamp,
+    pub days_left: i64,
+    /// Whether it is in its last 30 days, and in the last fifth of its life.
+    pub urgent: bool,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct RenewalStatus {
+    /// The next attempt.
+    pub due: Timestamp,
+    /// Why the last one failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub error: Option<String>,
 }
 
 /// When a certificate expires.

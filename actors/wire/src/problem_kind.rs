@@ -383,6 +383,8 @@ mod tests {
         ];
         let mut names = BTreeSet::from(of_nodes.map(str::to_owned));
         names_in(Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../../protocol/rules/src")), &mut names);
+        // A failing token says nothing about the transaction.
+        names.remove(ProblemKind::NotReady.name());
         let kinds = ProblemKind::all().filter(|kind| kind.is_refusal()).map(|kind| kind.name().to_owned());
         assert_eq!(kinds.collect::<BTreeSet<_>>(), names);
     }

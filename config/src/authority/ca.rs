@@ -13,14 +13,21 @@ use openssl::{
 };
 use thiserror::Error;
 
-use super::{Purpose, Which};
+use super::{Chain, Purpose, Which};
+
+/// OpenSSL's `X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY`.
+const NO_ISSUER: i32 = 20;
+const INCOMPLETE: &str =
+    " (it is from another CA, or its chain is incomplete: intermediate CAs must follow it in its file)";
 
 /// Why a CA cannot be used.
 #[derive(Debug, Error)]
 pub enum CaFault {
     #[error("holds no certificate in PEM")]
     None,
-    #[error("holds {0} certificates in PEM, exactly one is needed")]
+    #[error(
+        "holds {0} certificates in PEM, exactly one is needed: the root, or the intermediate CA that alone is to be trusted"
+    )]
     Count(usize),
     #[error("holds several certificates, and one does not name its organisation (O) in its subject")]
     NoOrganisation,
@@ -54,12 +61,13 @@ pub struct Ca {
 }
 
 impl Ca {
-    /// Reads a CA from PEM. It must be exactly one certificate, self-signed, and marked as a CA.
+    /// Reads a CA from PEM. It must be exactly one certificate, and marked as a CA.
     pub fn read(pem: &str) -> Result<Self, CaFault> {
         let certificate = only_certificate(pem.as_bytes())?;
         let signed = certificate.public_key().is_ok_and(|key| certificate.verify(&key).unwrap_or(false));
         let named = certificate.issuer_name().to_der()? == certificate.subject_name().to_der()?;
-        if !(signed && named) {
+        drop(ErrorStack::get());
+        if named && !signed {
             return Err(CaFault::NotSelfSigned);
         }
         if !marked_as_ca(&certificate.to_der()?) {
@@ -89,12 +97,12 @@ impl Ca {
         Ok(self.certificate.public_key()?.public_key_to_der()?)
     }
 
-    pub fn signed(&self, certificate: &X509Ref) -> bool {
-        self.certificate.public_key().and_then(|key| certificate.verify(&key)).unwrap_or(false)
+    pub fn signed(&self, certificate: &Chain) -> bool {
+        certificate.descends_from(&self.certificate)
     }
 
     /// The reason why a certificate is not accepted, if there is one.
-    pub fn objection(&self, certificate: &X509Ref, purpose: Purpose) -> Option<String> {
+    pub fn objection(&self, certificate: &Chain, purpose: Purpose) -> Option<String> {
         let store = match purpose {
             Purpose::Server => &self.server,
             Purpose::Client => &self.client,
@@ -102,7 +110,7 @@ impl Ca {
         objection(store, certificate).unwrap_or_else(|error| Some(error.to_string()))
     }
 
-    pub fn undated_objection(&self, certificate: &X509Ref, purpose: Purpose) -> Option<String> {
+    pub fn undated_objection(&self, certificate: &Chain, purpose: Purpose) -> Option<String> {
         let store = store_for(&self.certificate, purpose, X509VerifyFlags::NO_CHECK_TIME);
         store.and_then(|store| objection(&store, certificate)).unwrap_or_else(|error| Some(error.to_string()))
     }
@@ -110,8 +118,8 @@ impl Ca {
 
 /// The reason why a certificate would not be accepted even if it were trusted.
 pub fn own_objection(certificate: &X509Ref, purpose: Purpose) -> Option<String> {
-    let itself = store_for(certificate, purpose, X509VerifyFlags::NO_CHECK_TIME | X509VerifyFlags::PARTIAL_CHAIN);
-    itself.and_then(|store| objection(&store, certificate)).unwrap_or_else(|error| Some(error.to_string()))
+    let itself = store_for(certificate, purpose, X509VerifyFlags::NO_CHECK_TIME);
+    itself.and_then(|store| objection(&store, &certificate.into())).unwrap_or_else(|error| Some(error.to_string()))
 }
 
 /// The only certificate in a PEM file. Anything else in the file, such as a private key, is left out.
@@ -128,17 +136,21 @@ fn only_certificate(pem: &[u8]) -> Result<X509, CaFault> {
     }
 }
 
-fn objection(store: &X509Store, certificate: &X509Ref) -> Result<Option<String>, ErrorStack> {
-    let (nothing_between, mut context) = (Stack::<X509>::new()?, X509StoreContext::new()?);
-    context.init(store, certificate, &nothing_between, |context| {
+fn objection(store: &X509Store, chain: &Chain) -> Result<Option<String>, ErrorStack> {
+    let (mut between, mut context) = (Stack::<X509>::new()?, X509StoreContext::new()?);
+    chain.intermediates.iter().try_for_each(|one| between.push(one.clone()))?;
+    context.init(store, &chain.leaf, &between, |context| {
         let verified = context.verify_cert()?;
-        Ok((!verified).then(|| context.error().error_string().to_owned()))
+        let hint = if context.error().as_raw() == NO_ISSUER { INCOMPLETE } else { "" };
+        Ok((!verified).then(|| format!("{}{hint}", context.error().error_string())))
     })
 }
 
 pub fn store<'a>(cas: impl IntoIterator<Item = &'a X509Ref>) -> Result<X509StoreBuilder, ErrorStack> {
     let mut store = X509StoreBuilder::new()?;
     cas.into_iter().try_for_each(|ca| store.add_cert(ca.to_owned()))?;
+    // A trusted CA need not be a root.
+    store.set_flags(X509VerifyFlags::PARTIAL_CHAIN)?;
     Ok(store)
 }
 

@@ -5,9 +5,12 @@
 //! alike. So whoever drafts, endorses, sends or accepts a change must call [`check_change`].
 
 use minidlt_protocol::{
-    governance::{AddOrganisation, Change, ChangeOrganisation, ChangeRefused},
+    governance::{
+        AddOrganisation, Change, ChangeOrganisation, ChangeRefused,
+        ca::{self, CaRefused},
+    },
     registry::Organisation,
-    types::Name,
+    types::{Name, RulesVersion},
 };
 use thiserror::Error;
 
@@ -81,6 +84,18 @@ pub fn check_change<'a>(
     taken.read(name, Which::Current, ca).map(drop).map_err(|wrong| bad(wrong.fault))
 }
 
+/// Refuses an intermediate CA while older programs may take part, because they trust only a root.
+pub fn check_root(change: &Change, rules: RulesVersion) -> Result<(), ChangeRefused> {
+    if let Change::AddOrganisation(AddOrganisation { organisation, ca, .. })
+    | Change::ChangeOrganisation(ChangeOrganisation { organisation, ca: Some(ca), .. }) = change
+        && ca::check_by(ca, rules) == Err(CaRefused::NotSelfSigned)
+    {
+        let what = "is not self-signed; an intermediate CA needs version 4 of the rules";
+        return Err(ChangeRefused::Ca(format!("the CA that it gives {organisation} {what}")));
+    }
+    Ok(())
+}
+
 fn usable(ca: &str) -> Result<(), CaFault> {
     Ca::read(ca)?.check_use()
 }
@@ -146,7 +161,7 @@ mod tests {
             (next.clone(), ""),
             (for_use(KeyUsage::new().critical().key_cert_sign().crl_sign()), ""),
             (for_use(KeyUsage::new().critical().digital_signature()), "may not issue certificates"),
-            (issuing, "is not self-signed"),
+            (issuing, ""),
             (private.clone(), "holds no certificate in PEM"),
             (format!("{private}{next}"), "holds a private key"),
             (format!("{next}{next}"), "holds 2 certificates"),

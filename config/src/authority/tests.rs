@@ -21,7 +21,7 @@ fn certificate_is_accepted_only_from_the_organisations_own_ca() {
         ("its own CA", node, &one, Ok("node0@Org01")),
         ("another organisation's CA", node, &two, Err("other-authority")),
         ("a stranger of the CA's name", node, &stranger, Err("other-authority")),
-        ("an intermediate", node, &between, Err("other-authority")),
+        ("an intermediate that is not sent", node, &between, Err("other-authority")),
         ("expired", Kind { from: -9, to: -1, ..node }, &one, Err("other-authority")),
         ("not valid yet", Kind { from: 2, ..node }, &one, Err("other-authority")),
         ("two names", Kind { second_name: Some("node1"), ..node }, &one, Err("bad-subject")),

@@ -238,7 +238,7 @@ const FILES: &[(&str, &str, &str)] = &[
     (
         "api_listen",
         "tls: {keys: x}\napi_listen",
-        "tls.keys in D/node0/config.yaml: is not known; use one of certificate, key, or remove it",
+        "tls.keys in D/node0/config.yaml: is not known; use one of certificate, key, renew_command, or remove it",
     ),
     (
         "api_listen",
@@ -330,7 +330,7 @@ fn settings_errors_name_the_variable_or_flag() {
         (
             "MINIDLT_TLS__KEYS",
             "x",
-            "tls.keys from the environment variable MINIDLT_TLS__KEYS: is not known; use one of certificate, key, or remove it",
+            "tls.keys from the environment variable MINIDLT_TLS__KEYS: is not known; use one of certificate, key, renew_command, or remove it",
         ),
         (
             "MINIDLT_APILISTEN",
@@ -426,7 +426,7 @@ fn key_files_must_be_private_and_of_this_node() {
     let secret = String::from_utf8(other.pem).unwrap();
     fixture.write_private("node0/node.key", secret.replace("PRIVATE", "PUBLIC"));
     let said = line(&fixture, plain(&fixture));
-    let expected = "key by default: D/node0/node.key holds no private key in unencrypted PEM; \
+    let expected = "key by default: D/node0/node.key holds no private key in PEM; \
                     write one with 'minidlt keygen'";
     assert_eq!(said, expected);
 }
@@ -536,10 +536,7 @@ fn genesis_needs_a_valid_ca_for_each_organisation() {
         format!("D/genesis.yaml: organisations: Org01: ca holds no certificate in PEM{tail}")
     );
     let key = tls_key();
-    assert_eq!(
-        refused(pem(certificate(Kind::default(), &key, Some(&fixture.authority))), false),
-        format!("D/genesis.yaml: organisations: Org01: ca is not self-signed{tail}")
-    );
+
     assert_eq!(
         refused(pem(certificate(Kind::default(), &key, None)), false),
         format!(

@@ -19,14 +19,16 @@ use std::{
 use openssl::{
     error::ErrorStack,
     pkey::{PKey, PKeyRef, Private},
-    x509::X509Ref,
 };
 use thiserror::Error;
 
 use super::TlsFiles;
 use crate::{
     Lock,
+    authority::Chain,
+    error::Problem,
     files::{is_shared_by_root, sync_parent},
+    pkcs8,
 };
 
 const PRIVATE_FILE: u32 = 0o600;
@@ -39,6 +41,8 @@ pub enum ReplaceError {
     Io { path: PathBuf, error: io::Error },
     #[error("{} is being renewed by another process; wait for it to finish", .0.display())]
     Busy(PathBuf),
+    #[error(transparent)]
+    Passphrase(#[from] Problem),
     #[error("OpenSSL failed: {0}")]
     Openssl(#[from] ErrorStack),
 }
@@ -66,29 +70,39 @@ impl TlsFiles {
     }
 
     /// Replaces the certificate and its key. They are on disk when this returns.
-    pub fn replace(&self, _: &Turn, certificate: &X509Ref, key: &PKeyRef<Private>) -> Result<(), ReplaceError> {
+    pub fn replace(&self, _: &Turn, certificate: impl Into<Chain>, key: &PKeyRef<Private>) -> Result<(), ReplaceError> {
         self.steps(certificate, key)?.iter().try_for_each(Step::take)
     }
 
     /// Replaces another private file in the directory, such as the one for a user's browser.
     pub fn replace_private(&self, _: &Turn, path: &Path, bytes: Vec<u8>) -> Result<(), ReplaceError> {
-        Step { path, bytes, mode: PRIVATE_FILE }.take()
+        replace_key_file(path, bytes)
     }
 
-    pub(super) fn steps(&self, certificate: &X509Ref, key: &PKeyRef<Private>) -> Result<Vec<Step<'_>>, ErrorStack> {
-        let (certificate, key) = (certificate.to_pem()?, key.private_key_to_pem_pkcs8()?);
+    pub(super) fn steps(
+        &self,
+        certificate: impl Into<Chain>,
+        key: &PKeyRef<Private>,
+    ) -> Result<Vec<Step<'_>>, ReplaceError> {
+        let passphrase = self.passphrase()?;
+        let (certificate, key) = (certificate.into().to_pem()?, pkcs8::encode(key, passphrase.as_ref())?);
         let private = |bytes| Step { path: &self.key, bytes, mode: PRIVATE_FILE };
         if self.certificate == self.key {
             return Ok(vec![private([certificate, key].concat())]);
         }
         let old: Option<PKey<Private>> = self.read().ok().map(|old| old.key);
-        let old = old.map(|old| old.private_key_to_pem_pkcs8()).transpose()?.unwrap_or_default();
+        let old = old.map(|old| pkcs8::encode(&old, passphrase.as_ref())).transpose()?.unwrap_or_default();
         Ok(vec![
             private([&old[..], &key].concat()),
             Step { path: &self.certificate, bytes: certificate, mode: PUBLIC_FILE },
             private(key),
         ])
     }
+}
+
+/// Replaces any key file atomically. It keeps its owner.
+pub fn replace_key_file(path: &Path, bytes: Vec<u8>) -> Result<(), ReplaceError> {
+    Step { path, bytes, mode: PRIVATE_FILE }.take()
 }
 
 impl Step<'_> {

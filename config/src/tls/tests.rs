@@ -33,7 +33,7 @@ fn tls_renewal_may_be_interrupted_at_any_step() {
     }
     let key = tls_key();
     let turn = files.turn().unwrap();
-    files.replace(&turn, &certificate(Kind::default(), &key, Some(&fixture.authority)), &key).unwrap();
+    files.replace(&turn, certificate(Kind::default(), &key, Some(&fixture.authority)), &key).unwrap();
     assert_eq!(std::fs::read(&files.key).unwrap(), key.private_key_to_pem_pkcs8().unwrap(), "one key is left");
     let names: Vec<_> = fixture.path("node0").read_dir().unwrap().map(|entry| entry.unwrap().file_name()).collect();
     assert!(names.iter().all(|name| !name.to_string_lossy().ends_with(".new")), "{names:?}");
@@ -56,7 +56,7 @@ fn tls_files_are_consistent_while_they_are_renewed() {
             let turn = files.turn().unwrap();
             for _ in 0..30 {
                 let key = tls_key();
-                files.replace(&turn, &certificate(Kind::default(), &key, Some(&fixture.authority)), &key).unwrap();
+                files.replace(&turn, certificate(Kind::default(), &key, Some(&fixture.authority)), &key).unwrap();
             }
         });
         let mut seen = std::collections::BTreeSet::new();
@@ -78,7 +78,7 @@ fn tls_certificate_and_key_may_share_a_file_behind_a_link() {
     fixture.write_private("node0/real.pem", "");
     for _ in 0..2 {
         let key = tls_key();
-        files.replace(&turn, &certificate(Kind::default(), &key, Some(&fixture.authority)), &key).unwrap();
+        files.replace(&turn, certificate(Kind::default(), &key, Some(&fixture.authority)), &key).unwrap();
         assert_eq!(found(&files), key.public_key_to_der().unwrap());
     }
     assert!(link.is_symlink());

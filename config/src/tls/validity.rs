@@ -3,15 +3,23 @@
 use std::time::SystemTime;
 
 use minidlt_protocol::types::Timestamp;
-use openssl::{asn1::Asn1Time, error::ErrorStack, x509::X509Ref};
+use openssl::{error::ErrorStack, x509::X509Ref};
+
+use crate::authority::chain::{Chain, issued, seconds};
 
 /// The warnings begin this many days before a certificate expires.
 pub const WARNING_DAYS: i64 = 30;
 const DAY_SECONDS: i64 = 24 * 3_600;
+/// The end of the year 9999, and of all certificates.
+const LAST_SECOND: i64 = 253_402_300_799;
 
-/// The time at which a certificate expires, in seconds since 1970.
+/// The life of a certificate. The one that expires first is the least.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Validity(i64);
+pub struct Validity {
+    /// In seconds since 1970.
+    end: i64,
+    pub issued: Timestamp,
+}
 
 /// A message about the end of a certificate's validity.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -24,26 +32,43 @@ pub enum ExpiryNotice {
 
 impl Validity {
     pub fn of(certificate: &X509Ref) -> Result<Self, ErrorStack> {
-        let since = Asn1Time::from_unix(0)?.diff(certificate.not_after())?;
-        Ok(Self(i64::from(since.days) * DAY_SECONDS + i64::from(since.secs)))
+        Ok(Self { end: seconds(certificate.not_after())?, issued: issued(certificate) })
+    }
+
+    /// That of its first certificate to expire.
+    pub fn of_chain(chain: &Chain) -> Result<Self, ErrorStack> {
+        chain.intermediates.iter().try_fold(Self::of(&chain.leaf)?, |first, one| Ok(first.min(Self::of(one)?)))
+    }
+
+    pub fn between(issued: Timestamp, expires: Timestamp) -> Self {
+        Self { end: (expires.millis() / 1_000).cast_signed().min(LAST_SECOND), issued }
+    }
+
+    pub fn life_millis(self) -> u64 {
+        self.timestamp().millis().saturating_sub(self.issued.millis())
+    }
+
+    /// Whether it expires soon, and an automatic renewal would have replaced it by now.
+    pub fn is_urgent(self) -> bool {
+        self.days_left() < WARNING_DAYS && self.end - now() < (self.life_millis() / 5_000).cast_signed()
     }
 
     pub fn seconds(self) -> i64 {
-        self.0
+        self.end
     }
 
     pub fn timestamp(self) -> Timestamp {
-        Timestamp::from_millis(u64::try_from(self.0).unwrap_or(0).saturating_mul(1_000))
+        Timestamp::from_millis(u64::try_from(self.end).unwrap_or(0).saturating_mul(1_000))
     }
 
     /// The whole days left, by this machine's clock. Negative if the certificate has expired.
     pub fn days_left(self) -> i64 {
-        (self.0 - now()).div_euclid(DAY_SECONDS)
+        (self.end - now()).div_euclid(DAY_SECONDS)
     }
 
     /// Whether the certificate has expired. As in TLS, it is still valid in its last second.
     pub fn is_over(self) -> bool {
-        self.0 < now()
+        self.end < now()
     }
 
     /// The message for now, if there is one. `words` builds it from the days left, or from `None` after the end.

@@ -15,7 +15,8 @@ import { promisify } from "node:util";
 import { Ledger } from "minidlt";
 
 import { launch, skip } from "./browser.mjs";
-import { beside, fresh, pagesOf, part, sign } from "./people.mjs";
+import { beside, fresh, look, pagesOf, part, sign } from "./people.mjs";
+import { ask } from "./requests.mjs";
 
 /** The text of a new public key, as people give it to others. */
 function newKey() {
@@ -48,6 +49,24 @@ describe("members", { skip }, () => {
       ...["-keyout", key, "-out", ca],
     ]);
     return fileOf(Buffer.concat([await readFile(key), await readFile(ca)]));
+  }
+
+  /** Issues a certificate to a user of Org01. Returns whether a node accepts it, as a function. */
+  async function certify(name, serial, url) {
+    const [as, ca] = [await mkdtemp(join(folder, "user-")), beside("../organisations/Org01/ca")];
+    await promisify(execFile)("openssl", [
+      ...["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-set_serial", serial],
+      ...[
+        "-subj",
+        `/O=Org01/CN=${name}`,
+        "-addext",
+        "basicConstraints=CA:FALSE",
+        "-addext",
+        "extendedKeyUsage=clientAuth",
+      ],
+      ...["-CA", `${ca}.crt`, "-CAkey", `${ca}.key`, "-keyout", join(as, "tls.key"), "-out", join(as, "tls.crt")],
+    ]);
+    return async () => (await ask(new URL("/v1/me", url).href, { as }).catch(() => ({}))).status === 200;
   }
 
   test("three admins let an organisation join by the inbox alone, and remove it", async () => {
@@ -87,7 +106,7 @@ describe("members", { skip }, () => {
     await page.getByRole("region", { name: "Organisation" }).getByText("revoked").waitFor();
   });
 
-  test("an admin enrols a user, changes it, and revokes it", async () => {
+  test("an admin enrols a user, changes it, and revokes its certificates and then the user", async () => {
     const name = fresh("clerk").padEnd(50, "x");
     const page = await people.show("admin", "users");
     await page.getByRole("button", { name: "Enrol a user" }).click();
@@ -117,16 +136,46 @@ describe("members", { skip }, () => {
     const entry = page.getByRole("region", { name: "User" });
     await entry.getByText("has read-only access").waitFor();
 
+    const [stolen, spare] = [await certify(name, "0x0d01ab", page.url()), await certify(name, "7", page.url())];
+    assert.deepEqual([await stolen(), await spare()], [true, true]);
+    const revoke = form.getByRole("button", { name: "Revoke" });
+    await page.getByRole("button", { name: "Revoke certificates" }).click();
+    await form.getByLabel("serial number").fill("0D:01:AG");
+    await form.getByText("up to 40 hexadecimal digits").waitFor();
+    assert.ok(await revoke.isDisabled());
+    await form.getByLabel("serial number").fill("0D:01:AB");
+    await look(page, "revoke-certificates");
+    await revoke.click();
+    await page.getByRole("dialog").getByText("serial number d01ab").waitFor();
+    await sign(page, "admin");
+    await entry.getByText("serial number d01ab").waitFor();
+    assert.deepEqual([await stolen(), await spare()], [false, true]);
+    await page.getByRole("button", { name: "Revoke certificates" }).click();
+    await revoke.click();
+    await sign(page, "admin");
+    await entry.getByText("all issued before").waitFor();
+    assert.equal(await spare(), false);
+
     await entry.getByRole("button", { name: "Suspend" }).click();
     await page.getByRole("dialog").getByText("cannot read, submit or sign").waitFor();
     await page.getByRole("dialog").getByRole("button", { name: "Cancel" }).click();
     await entry.getByRole("button", { name: "Revoke" }).click();
     await sign(page, "admin");
-    await entry.getByText("revoked").waitFor();
+    await entry.getByText("revoked", { exact: true }).waitFor();
     assert.equal(await entry.getByRole("button").count(), 0);
     const history = page.getByRole("region", { name: "History" });
     await history.getByText(`Revoke user ${name}@Org01`).waitFor();
-    assert.equal(await history.getByRole("row").count(), 4);
+    assert.equal(await history.getByRole("row").count(), 6);
+    assert.equal(await history.getByText(`Revoke certificates of ${name}@Org01`).count(), 2);
+
+    for (const [screen, warning] of [
+      ["users/admin@Org01", "your own certificates"],
+      ["nodes/node0@Org01", "serves the console"],
+    ]) {
+      await people.show("admin", screen);
+      await page.getByRole("button", { name: "Revoke certificates" }).click();
+      await form.getByText(warning).waitFor();
+    }
   });
 
   test("an admin gives a role of the network's own and a name, and asks for four eyes", async () => {

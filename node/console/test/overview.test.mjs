@@ -39,7 +39,7 @@ async function showWith(page, change) {
 const CASES = {
   "an idle network as one that is well": {
     change: (status) => (status.created -= 1000 * HOUR),
-    says: [/^The network is running, and all \d+ nodes are online\.$/],
+    says: [/^The network is running, and all \d+ nodes are online\.$/, /^the certificate of node\d@Org0\d, /],
   },
   "a network that commits without a node": {
     change: ({ peers }) => lost(peers[0]),
@@ -80,11 +80,23 @@ const CASES = {
     says: [/node3@Org04 has signed conflicting votes or blocks 2 times/, /minidlt node suspend node3@Org04/],
   },
   "certificates that end": {
-    change: ({ certificates, peers }) => {
+    change: ({ certificates }) => {
       certificates.own = { expires: 0, days_left: 3 };
-      peers[0].certificate = { expires: 0, days_left: -1 };
+      certificates.next = { of: "the certificate of node1@Org02", expires: 0, days_left: -1, urgent: true };
     },
     says: [/certificate of node0@Org01 expires in 3 days/, /minidlt renew/, /certificate of node1@Org02 has expired/],
+  },
+  "short-lived certificates without a warning": {
+    change: ({ certificates, peers }) => {
+      certificates.own.days_left = certificates.next.days_left = peers[0].certificate.days_left = 0;
+      certificates.renewal = { due: Date.now() + HOUR };
+    },
+    says: [/^automatic, due /],
+    omits: /expires today/,
+  },
+  "a renewal that fails": {
+    change: ({ certificates }) => (certificates.renewal = { due: 0, error: "the CA does not answer" }),
+    says: [/cannot renew its certificate/, /Reason: the CA does not answer/],
   },
   "rules to agree on": {
     change: ({ rules }) => Object.assign(rules, { version: 1, known: 7 }),
@@ -104,13 +116,14 @@ describe("the overview", { skip }, () => {
   });
   after(() => people.leave().finally(() => browser.close()));
 
-  for (const [name, { change, says, later }] of Object.entries(CASES)) {
+  for (const [name, { change, says, omits, later }] of Object.entries(CASES)) {
     test(`reports ${name}`, async () => {
       // A page cannot get its real clock back.
       const page = await (later ? open(browser, beside("admin"), "overview") : people.reset("admin", "overview"));
       await showWith(page, change);
       if (later) await page.clock.setSystemTime(Date.now() + later);
       for (const text of says) await page.locator("main").getByText(text).first().waitFor();
+      if (omits) assert.doesNotMatch(await page.locator("main").innerText(), omits);
       assert.deepEqual(await violations(page), []);
       assert.deepEqual(faultsOf(page), []);
       if (later) await shut(page);

@@ -27,11 +27,27 @@ groups:
           description: Its log names that node. Set both clocks by NTP.
 
       - alert: MinidltCertificateEnds
-        expr: (minidlt_certificate_expires_seconds{certificate!~"peer|sign_in"} - time()) / 86400 < 30
+        expr: >-
+          (minidlt_certificate_expires_seconds{certificate!~"peer|sign_in"} - time()) / 86400 < 30
+          unless (minidlt_certificate_expires_seconds{certificate="own"} and ignoring(certificate) minidlt_renewal_automatic == 1)
         labels: {severity: warning}
         annotations:
           summary: 'The certificate `{{ $labels.certificate }}` of {{ $labels.instance }} has {{ printf "%.0f" $value }} days left'
           description: Nobody can connect after its end. Renew it as node/docs/operate/certificates.md says.
+
+      - alert: MinidltRenewalFails
+        expr: minidlt_renewal_failing == 1
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} cannot renew its certificate'
+          description: Its log says why `tls.renew_command` gave no usable certificate.
+
+      - alert: MinidltNetworkCertificateEnds
+        expr: (minidlt_next_expiry_seconds - time()) / 86400 and minidlt_certificates_expiring > 0
+        labels: {severity: warning}
+        annotations:
+          summary: 'A node or CA that {{ $labels.instance }} knows has {{ printf "%.0f" $value }} days left'
+          description: Run `minidlt status` to see which, and tell its organisation.
 
       # Later than for the others: public certificates are short-lived, and usually renewed within their last 30 days.
       - alert: MinidltSignInCertificateEnds

@@ -134,6 +134,8 @@ fn changed(operation: &Operation) -> Option<EntryKey> {
             Change::SetBook(set) => Some(EntryKey::Book(set.name.clone())),
             Change::Join(_)
             | Change::SetVote(_)
+            | Change::RevokeCertificates(_)
+            | Change::ReplaceAdmin(_)
             | Change::EnrolUser(_)
             | Change::EnrolNode(_)
             | Change::AddOrganisation(_)

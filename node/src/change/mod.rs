@@ -7,3 +7,4 @@ pub mod comparison;
 pub mod impact;
 pub mod lifetime;
 pub mod member;
+pub mod revocation;

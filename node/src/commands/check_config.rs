@@ -3,12 +3,15 @@
 use std::{io::Write, path::PathBuf};
 
 use clap::Args;
+use minidlt_actors::vault::Vault;
 use minidlt_config::{
+    Problem,
     tls::ExpiryNotice,
     user::{self, USER_FILE},
 };
 use thiserror::Error;
 
+use super::production::Production;
 use crate::{failure::Failure, flags::settings::NodeFlags, say};
 
 /// Check the configuration of a node or user
@@ -22,10 +25,12 @@ pub struct CheckConfig {
     path: PathBuf,
     #[command(flatten)]
     flags: NodeFlags,
+    #[command(flatten)]
+    review: Production,
 }
 
 #[derive(Debug, Error)]
-#[error("{} is a user's directory; flags that override config.yaml apply only to nodes", .0.display())]
+#[error("{} is a user's directory; --production and flags that override config.yaml apply only to nodes", .0.display())]
 struct NodesFlags(PathBuf);
 
 #[derive(Debug, Error)]
@@ -35,14 +40,16 @@ struct RunOut(String);
 impl CheckConfig {
     pub fn run(self) -> Result<(), Failure> {
         let (identity, genesis, warnings) = if self.path.join(USER_FILE).exists() {
-            if self.flags != NodeFlags::default() {
+            if self.flags != NodeFlags::default() || self.review.production {
                 return Err(Failure::usage(NodesFlags(self.path)));
             }
             let mut user = user::load(&self.path)?;
-            if matches!(user.key.try_exists(), Ok(false)) {
-                say::note(format_args!("{} does not exist: only a token can sign for this user", user.key.display()));
-            } else {
-                user.warnings.extend(user.signing_key()?.1);
+            match user.signing_key() {
+                Err(error) if matches!(error.problem(), Problem::NoKey(_)) => say::note(format_args!(
+                    "{} does not exist: only a token can sign for this user",
+                    user.key.display()
+                )),
+                found => user.warnings.extend(found?.1),
             }
             user.warnings.extend(user.former_issuer());
             (user.identity, user.genesis, user.warnings)
@@ -51,10 +58,15 @@ impl CheckConfig {
             // A node starts with an expired certificate, but is of no use until it is renewed.
             match node.tls.lapse().map_err(Failure::failed)? {
                 Some(ExpiryNotice::Over(problem)) => return Err(Failure::usage(RunOut(problem))),
-                Some(ExpiryNotice::Soon(warning)) => node.warnings.push(warning),
-                None => {}
+                Some(ExpiryNotice::Soon(warning)) if node.renew_command.is_none() => node.warnings.push(warning),
+                _ => {}
             }
             node.warnings.extend(node.tls.without_hosts());
+            Vault::check_wrapping(&node.data_dir, &node.wrapping).map_err(Failure::usage)?;
+            if self.review.production {
+                node.warnings.drain(..).for_each(say::warn);
+                self.review.run(&node)?;
+            }
             (node.identity, node.genesis, node.warnings)
         };
         for warning in warnings {
@@ -83,7 +95,8 @@ mod tests {
         lay_out(&Network::local(local).unwrap(), &network, &Stop::default()).unwrap();
         let path = network.join("users/trader");
         let key = path.join("user.key");
-        let check = || CheckConfig { path: path.clone(), flags: NodeFlags::default() }.run();
+        let check =
+            || CheckConfig { path: path.clone(), flags: NodeFlags::default(), review: Production::default() }.run();
         check().unwrap();
         let pem = fs::read(&key).unwrap();
         fs::write(&key, &pem[..40]).unwrap();

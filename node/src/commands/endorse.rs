@@ -85,7 +85,7 @@ impl Endorse {
                 self.check(&given, &draft, &user)?;
                 given
             }
-            None => signing_key(&user)?.sign(&draft.statement()),
+            None => signing_key(&user)?.try_sign(&draft.statement()).map_err(Failure::failed)?,
         };
         endorse(&mut draft, &user.identity, signature).map_err(bad)?;
         self.present(&draft, &user).map_err(unseen)?;

@@ -36,7 +36,7 @@ use crate::{
 /// config.yaml, the signing key node.key, tls.crt, tls.key and the vote log; and users/NAME with user.yaml, user.key,
 /// tls.crt, tls.key and, for browsers, tls.p12. The password of tls.p12 is minidlt, so only file permissions protect
 /// it. TLS keys use P-256. All keys are PKCS#8 PEM files with mode 0600. CAs are valid for 10 years, other certificates
-/// for 825 days.
+/// for up to 825 days.
 ///
 /// With --nodes, each node is a validator and endorsing peer in its own organisation: Org01, Org02 and so on. Their
 /// admins are admin, admin-Org02 and so on. Each may administer all nodes, or with --network only their own

@@ -8,8 +8,10 @@ use std::{
 };
 
 use clap::Args;
+use minidlt_config::{generate_key_of, pkcs8, token};
 use minidlt_networks::layout::{PRIVATE_DIRECTORY, write_private};
-use minidlt_protocol::crypto::KeyKind;
+use minidlt_protocol::crypto::{KeyKind, PublicKey};
+use openssl::pkey::PKey;
 use thiserror::Error;
 
 use crate::{failure::Failure, say};
@@ -25,6 +27,15 @@ pub struct Keygen {
     /// Key algorithm: secp256k1, ed25519 or p256; the last two require rules version 2 or later
     #[arg(long, value_name = "KIND", default_value_t)]
     kind: KeyKind,
+    /// Encrypt the key with a passphrase, from the terminal or the file in MINIDLT_PASSPHRASE_FILE
+    #[arg(long)]
+    encrypt: bool,
+    /// Generate the key in a smart card or HSM, and write only this URI to the file
+    ///
+    /// For example: pkcs11:token=LABEL;object=LABEL?module-path=FILE&pin-source=FILE. A relative pin-source starts at the
+    /// directory of the key file.
+    #[arg(long, value_name = "URI", conflicts_with = "encrypt")]
+    token: Option<String>,
 }
 
 /// The key file could not be written.
@@ -38,8 +49,12 @@ enum KeyFileError {
 
 impl Keygen {
     pub fn run(self) -> Result<(), Failure> {
-        let key = minidlt_config::generate_key_of(self.kind).map_err(Failure::failed)?;
-        let written = make_directory_of(&self.out).and_then(|()| write_private(&self.out, &key.pem));
+        // A key in a token would stay there.
+        if self.out.exists() {
+            return Err(Failure::usage(KeyFileError::Exists { path: self.out }));
+        }
+        let (content, public_key) = self.generate()?;
+        let written = make_directory_of(&self.out).and_then(|()| write_private(&self.out, &content));
         let path = self.out;
         // It is a usage error only if another file name would help.
         written.map_err(|error| match error.kind() {
@@ -47,8 +62,20 @@ impl Keygen {
             ErrorKind::NotFound | ErrorKind::PermissionDenied => Failure::usage(KeyFileError::Io { path, error }),
             _ => Failure::failed(KeyFileError::Io { path, error }),
         })?;
-        writeln!(say::out(), "{}", key.public_key)?;
+        writeln!(say::out(), "{}", public_key)?;
         Ok(())
+    }
+
+    fn generate(&self) -> Result<(Vec<u8>, PublicKey), Failure> {
+        if let Some(uri) = &self.token {
+            let key =
+                token::generate(uri, self.out.parent().unwrap_or(Path::new("")), self.kind).map_err(Failure::usage)?;
+            return Ok((format!("{uri}\n").into(), key));
+        }
+        let passphrase = self.encrypt.then(|| pkcs8::new_passphrase(None)).transpose().map_err(Failure::usage)?;
+        let key = generate_key_of(self.kind).map_err(Failure::failed)?;
+        let pem = PKey::private_key_from_pem(&key.pem).and_then(|key| pkcs8::encode(&key, passphrase.as_ref()));
+        Ok((pem.map_err(Failure::failed)?, key.public_key))
     }
 }
 
@@ -71,7 +98,8 @@ mod tests {
     fn keygen_makes_a_missing_directory_for_the_owner_alone() {
         let parent = tempfile::tempdir().unwrap();
         let made = parent.path().join("users/clerk");
-        let keygen = |out: &Path| Keygen { out: out.to_owned(), kind: KeyKind::default() }.run();
+        let keygen =
+            |out: &Path| Keygen { out: out.to_owned(), kind: KeyKind::default(), encrypt: false, token: None }.run();
         keygen(&made.join("user.key")).unwrap_or_else(|failure| panic!("{failure}"));
         assert_eq!(fs::metadata(&made).unwrap().permissions().mode() & 0o777, PRIVATE_DIRECTORY);
         let said = keygen(&made.join("user.key")).unwrap_err().to_string();

@@ -16,6 +16,7 @@ mod default_user;
 mod deliver;
 mod demo;
 mod documents;
+mod encrypt_key;
 mod endorse;
 mod export;
 mod genesis;
@@ -24,10 +25,12 @@ mod join;
 mod keygen;
 mod membership_proof;
 mod mirror;
+mod new_admin;
 mod node;
 mod organisation;
 mod policy;
 mod private;
+mod production;
 mod proposals;
 mod receipt;
 mod record;
@@ -119,6 +122,7 @@ commands! {
         Policy(policy::PolicyCommand),
         Rules(rules::RulesCommand),
         Keygen(keygen::Keygen),
+        EncryptKey(encrypt_key::EncryptKey),
     }
     "Operating nodes" {
         Init(init::Init),

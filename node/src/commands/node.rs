@@ -23,6 +23,7 @@ use crate::{
     change::{
         author::Author,
         member::{ChangeStatus, Member},
+        revocation::Revoke,
     },
     entries::{EntryAction, Kind},
     failure::Failure,
@@ -43,6 +44,7 @@ enum Action {
     Enrol(Enrol),
     Change(ChangeCommand),
     RotateKey(RotateKey),
+    RevokeCertificates(Revoke),
     #[command(flatten)]
     Status(ChangeStatus),
     #[command(flatten)]
@@ -83,7 +85,7 @@ struct Add {
 struct Enrol {
     #[command(flatten)]
     member: Member,
-    /// The public signing key, as hexadecimal or a PEM file; if the file has a private key, only its public part is
+    /// The public signing key, as hexadecimal, a key file or a pkcs11: URI; if the file has a private key, only its public part is
     /// used
     #[arg(long, value_name = "FILE|HEX")]
     key: String,
@@ -117,7 +119,7 @@ struct ChangeCommand {
 struct RotateKey {
     #[command(flatten)]
     member: Member,
-    /// The new public key, as hexadecimal or a PEM file; if the file has a private key, only its public part is used
+    /// The new public key, as hexadecimal, a key file or a pkcs11: URI; if the file has a private key, only its public part is used
     #[arg(long, value_name = "FILE|HEX")]
     key: String,
     /// How long the old key remains valid for peer messages other than votes
@@ -144,6 +146,7 @@ impl NodeCommand {
                 let former_key = former_key(now(), former_key_for, waits);
                 member.change(|change| ChangeNode { public_key, former_key, ..change })
             }
+            Action::RevokeCertificates(revoke) => revoke.run(),
             Action::Status(status) => status.run::<ChangeNode>(),
             Action::Entry(action) => action.run(Kind::Node),
         }

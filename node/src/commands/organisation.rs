@@ -12,6 +12,7 @@ use minidlt_protocol::{
     types::{Identity, Name},
 };
 
+use super::new_admin::{RequestAdmin, SubmitRequest};
 use crate::{
     change::author::Author,
     entries::{EntryAction, Kind},
@@ -36,6 +37,8 @@ enum Action {
     Admit(Admit),
     Add(Add),
     ChangeCa(ChangeCa),
+    RequestAdmin(RequestAdmin),
+    ReplaceAdmin(SubmitRequest),
     /// Stop trusting an organisation's former CA
     DropFormerCa(OfOne),
     /// Remove an organisation permanently, revoke all its members and freeze its balances
@@ -144,6 +147,8 @@ impl OrganisationCommand {
             Action::Admit(admit) => admit.run(),
             Action::GrantVote(of) => of.set_vote(true),
             Action::RevokeVote(of) => of.set_vote(false),
+            Action::RequestAdmin(request) => request.run(),
+            Action::ReplaceAdmin(replace) => replace.run(),
             Action::Add(add) => add.run(),
             Action::ChangeCa(change) => change.run(),
             Action::DropFormerCa(of) => of.change(|organisation, revision| {

@@ -30,7 +30,7 @@ use minidlt_config::{
     user::{self, UserSettings},
 };
 use minidlt_protocol::{
-    genesis::{self, Genesis, GenesisError, Predecessor, RecoveryGenesisError, make_recovery_genesis},
+    genesis::{self, Consent, Genesis, GenesisError, Predecessor, RecoveryGenesisError, make_recovery_genesis},
     limits::{CLOCK_WINDOW_MILLIS, MAX_GENESIS_BYTES},
     state::ExecutionResult,
     types::{Hash, Height, Identity, Timestamp},
@@ -220,7 +220,10 @@ impl Sign {
         if successor.id() != *compared {
             return Err(RecoverError::Replaced(self.file.clone()).into());
         }
-        successor.consent(user.identity.clone(), &signing_key(user)?);
+        if let Some(statement) = successor.consent_statement() {
+            let signature = signing_key(user)?.try_sign(&statement).map_err(Failure::failed)?;
+            successor.add_consent(Consent { user: user.identity.clone(), signature });
+        }
         let taken = genesis::check_unsigned(&successor);
         taken.map_err(|error| RecoverError::Refused { user: user.identity.clone(), error })?;
         write(&self.file, &successor)?;

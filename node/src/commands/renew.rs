@@ -1,8 +1,6 @@
 //! `minidlt renew`: gives a node or user a new certificate with a new key, before or after the old one expires. A
 //! running node changes to it by itself.
 
-mod fitness;
-
 use std::{
     fs,
     io::{self, Write},
@@ -13,11 +11,15 @@ use clap::{ArgGroup, Args, value_parser};
 use minidlt_actors::tls::LOOK_EVERY;
 use minidlt_config::{
     Problem,
-    authority::{Authority, BadCa, Purpose},
+    authority::{Authority, BadCa, Chain, Purpose},
     authority_of,
     certificates::{self, Credential, LEAF_DAYS},
-    read_private,
-    tls::{NODE, ReplaceError, Tls, TlsFault, TlsFiles, Turn, USER, hosts},
+    pkcs8, read_private,
+    tls::{
+        NODE, ReplaceError, Tls, TlsFault, TlsFiles, Turn, USER,
+        fitness::{self, Unfit},
+        hosts,
+    },
     typed,
     user::{self, USER_FILE},
 };
@@ -28,13 +30,11 @@ use minidlt_protocol::{
 };
 use openssl::{
     error::ErrorStack,
-    pkey::PKey,
-    x509::{X509, X509Ref, X509Req},
+    x509::{X509, X509Req},
 };
 use thiserror::Error;
 
-use self::fitness::Unfit;
-use crate::{failure::Failure, flags::settings::NodeFlags, say};
+use crate::{failure::Failure, flags::settings::NodeFlags, local_ledger, say};
 
 /// A user's certificate and key for browsers.
 const P12_FILE: &str = "tls.p12";
@@ -51,9 +51,12 @@ pub struct Renew {
     /// Issue the certificate with the ca.crt and ca.key in this directory, such as network/organisations/Org01
     #[arg(long, value_name = "ORG_DIR")]
     ca: Option<PathBuf>,
-    /// Answer this user's signing request, which is given instead of DIR, and print the certificate
+    /// Answer this member's signing request, which is given instead of DIR (- for standard input), and print the certificate
     #[arg(long = "for", value_name = "NAME@ORGANISATION", requires = "ca")]
     user: Option<Identity>,
+    /// With --for a node: its host names and IP addresses
+    #[arg(long, value_name = "HOST,…", value_delimiter = ',', requires = "user")]
+    hosts: Vec<String>,
     /// Validity period in days
     #[arg(long, value_name = "N", default_value_t = LEAF_DAYS, requires = "ca",
         value_parser = value_parser!(u16).range(1..=i64::from(LEAF_DAYS)))]
@@ -61,7 +64,7 @@ pub struct Renew {
     /// Write a certificate signing request (PKCS#10, PEM) for an external CA to this file, and keep its key
     #[arg(long, value_name = "FILE")]
     csr: Option<PathBuf>,
-    /// Install this PEM certificate, issued for the latest request
+    /// Install this PEM certificate, issued for the latest request, and followed by any intermediate CAs
     #[arg(long, value_name = "FILE")]
     issued: Option<PathBuf>,
 }
@@ -106,10 +109,11 @@ impl From<RenewError> for Failure {
 
 /// The node or user whose certificate it is.
 struct Member {
+    path: PathBuf,
     files: TlsFiles,
     is_node: bool,
     is_first: bool,
-    old: X509,
+    old: Chain,
     /// The CAs in the genesis and in the user's `ca`, if they can be read.
     genesis: Option<Authority>,
 }
@@ -118,7 +122,7 @@ impl Renew {
     pub fn run(self) -> Result<(), Failure> {
         // The name is the operator's, because a request could name anybody.
         if let Some((user, ca)) = self.user.as_ref().zip(self.ca.as_ref()) {
-            return Ok(say::lines().write_all(&answer(&self.path, user, ca, self.days)?)?);
+            return Ok(say::lines().write_all(&answer(&self.path, user, &self.hosts, ca, self.days)?)?);
         }
         let member = Member::of(&self.path)?;
         let certificate = match (self.ca, self.csr, self.issued) {
@@ -137,18 +141,26 @@ impl Renew {
             let seconds = LOOK_EVERY.as_secs();
             writeln!(out, "the node takes it up within {seconds} seconds, if it runs, and at once on SIGHUP")?;
         }
+        if !member.is_first {
+            let (kind, who) = (if member.is_node { "node" } else { "user" }, &member.files.identity);
+            let file = typed(&member.files.certificate);
+            say::note(format_args!(
+                "the old certificate stays valid; to revoke it: minidlt {kind} revoke-certificates {who} --older-than {file}"
+            ));
+        }
         Ok(())
     }
 }
 
-fn answer(path: &Path, user: &Identity, ca: &Path, days: u16) -> Result<Vec<u8>, RenewError> {
+fn answer(path: &Path, user: &Identity, hosts: &[String], ca: &Path, days: u16) -> Result<Vec<u8>, RenewError> {
+    let path = if path == "-" { Path::new("/dev/stdin") } else { path };
     let signed_key = |request: X509Req| request.public_key().ok().filter(|key| request.verify(key).unwrap_or(false));
     let key =
         X509Req::from_pem(&read(path)?).ok().and_then(signed_key).ok_or_else(|| RenewError::BadRequest(path.into()))?;
-    Ok(read_ca(ca, &user.organisation)?.0.answer(user, &key, days)?.to_pem()?)
+    Ok(read_ca(ca, &user.organisation)?.0.answer(user.name.as_str(), hosts, &key, days)?.to_pem()?)
 }
 
-/// The CA in a directory, and the text of its `ca.crt`.
+/// The CA in a directory, and its certificate in PEM. In `ca.crt`, the intermediate CAs above it may follow.
 pub fn read_ca(dir: &Path, organisation: &Name) -> Result<(certificates::Authority, String), RenewError> {
     let [certificate_path, key_path] = ["ca.crt", "ca.key"].map(|name| dir.join(name));
     let pem = read(&certificate_path)?;
@@ -160,17 +172,14 @@ pub fn read_ca(dir: &Path, organisation: &Name) -> Result<(certificates::Authori
         key => key.map_err(RenewError::Key)?,
     };
     let not_a_ca = |path: &Path, what| RenewError::NotACa { path: path.to_owned(), what };
-    let certificate = X509::from_pem(&pem);
-    let certificate = certificate.map_err(|_| not_a_ca(&certificate_path, "holds no certificate in PEM"))?;
-    let key = PKey::private_key_from_pem_callback(&key, |_| Ok(0));
-    let key = key.map_err(|_| not_a_ca(&key_path, "holds no private key in unencrypted PEM"))?;
+    let chain = Chain::from_pem(&pem).ok_or_else(|| not_a_ca(&certificate_path, "holds no certificate in PEM"))?;
+    let (certificate, key) = (chain.leaf, pkcs8::decode(&key, &key_path).map_err(RenewError::Key)?);
+    let key = key.ok_or_else(|| not_a_ca(&key_path, "holds no private key in PEM"))?.key;
     if !certificate.public_key()?.public_eq(&key) {
         return Err(not_a_ca(&key_path, "is not the key of the ca.crt beside it"));
     }
-    Ok((
-        certificates::Authority::of(organisation.clone(), certificate, key),
-        String::from_utf8_lossy(&pem).into_owned(),
-    ))
+    let pem = String::from_utf8_lossy(&certificate.to_pem()?).into_owned();
+    Ok((certificates::Authority::of(organisation.clone(), certificate, key).below(chain.intermediates), pem))
 }
 
 impl Member {
@@ -181,23 +190,24 @@ impl Member {
         // user's own name.
         let is_first = !is_node && !files.certificate.exists();
         let old = match is_first {
-            true => certificates::Authority::new(&files.identity.organisation)
-                .and_then(|stand_in| stand_in.issue(&files.identity, &certificates::Purpose::User))
-                .map_err(RenewError::from)?
-                .certificate()
-                .to_owned(),
-            false => X509::from_pem(&read(&files.certificate)?)
-                .map_err(|_| RenewError::NoCertificate(files.certificate.clone()))?,
+            true => {
+                certificates::Authority::new(&files.identity.organisation)
+                    .and_then(|stand_in| stand_in.issue(&files.identity, &certificates::Purpose::User))
+                    .map_err(RenewError::from)?
+                    .chain
+            }
+            false => Chain::from_pem(&read(&files.certificate)?)
+                .ok_or_else(|| RenewError::NoCertificate(files.certificate.clone()))?,
         };
         let genesis = if is_node { authority_of(path) } else { user::authority_of(path) }.ok();
-        Ok(Self { files, is_node, is_first, old, genesis })
+        Ok(Self { path: path.into(), files, is_node, is_first, old, genesis })
     }
 
     fn renew(&self, ca: &Path, days: u16) -> Result<X509, RenewError> {
         let turn = self.files.turn()?;
         let issued = self.issue(ca, days)?;
-        let in_genesis = |one: &X509Ref| self.genesis.as_ref().is_some_and(|genesis| genesis.issuer(one).is_some());
-        if self.is_node && in_genesis(issued.certificate()) && !in_genesis(&self.old) {
+        let in_genesis = |one: &Chain| self.genesis.as_ref().is_some_and(|genesis| genesis.issuer(one).is_some());
+        if self.is_node && in_genesis(&issued.chain) && !in_genesis(&self.old) {
             say::warn(format_args!(
                 "{} has the CA of the genesis file, and the certificate before came from another one. If the organisation \
                  replaced its CA, renew again with the new one before the node restarts",
@@ -215,9 +225,10 @@ impl Member {
     }
 
     fn install(&self, turn: &Turn, issued: &Credential) -> Result<X509, RenewError> {
-        self.files.replace(turn, issued.certificate(), issued.key())?;
+        self.files.replace(turn, &issued.chain, issued.key())?;
         let p12 = self.files.directory.join(P12_FILE);
-        if self.is_first || p12.exists() {
+        // Its password is public, so it would undo a passphrase.
+        if (self.is_first || p12.exists()) && self.files.passphrase().map_err(RenewError::Key)?.is_none() {
             let name = self.files.identity.to_string();
             self.files.replace_private(turn, &p12, issued.pkcs12(&name, P12_PASSWORD)?)?;
         }
@@ -228,16 +239,17 @@ impl Member {
     fn issue(&self, dir: &Path, days: u16) -> Result<Credential, RenewError> {
         let identity = &self.files.identity;
         let (authority, ca) = read_ca(dir, &identity.organisation)?;
-        let issued = authority.renew(&self.old, self.is_node, days)?;
+        let issued = authority.renew(&self.old.leaf, self.is_node, days)?;
 
         let organisation = Organisation::new(identity.organisation.clone(), ca);
         let authority =
             Authority::new([&organisation]).map_err(|error| RenewError::BadCa { dir: dir.to_owned(), error })?;
         let checked = self.purposes().iter().try_for_each(|purpose| {
-            authority.check(issued.certificate(), *purpose)?;
+            authority.check(&issued.chain, *purpose)?;
             Ok(())
         });
-        let checked = checked.and_then(|()| self.check_issuer(issued.certificate()));
+        let checked = checked.and_then(|()| self.check_issuer(&issued.chain));
+        let checked = checked.and_then(|()| self.check_complete(&issued.chain, &dir.join("ca.crt")));
         checked.map_err(|unfit| RenewError::Useless { dir: dir.to_owned(), unfit })?;
         Ok(issued)
     }
@@ -246,18 +258,22 @@ impl Member {
         if self.is_node { NODE } else { USER }
     }
 
-    fn check_issuer(&self, certificate: &X509Ref) -> Result<(), Unfit> {
+    fn check_issuer(&self, certificate: &Chain) -> Result<(), Unfit> {
         let genesis = self.genesis.as_ref();
         genesis.map_or(Ok(()), |genesis| fitness::check_issuer(certificate, genesis, &self.files.identity))
     }
 
     fn request(&self, to: &Path) -> Result<(), RenewError> {
         let turn = self.files.turn()?;
-        let (request, key) = certificates::request(&self.old)?;
+        let (request, key) = certificates::request(&self.old.leaf)?;
         let write_error = |error| ReplaceError::Io { path: to.to_owned(), error };
         fs::write(to, request.to_pem()?).map_err(write_error)?;
         // This replaces the key of an earlier request, whose certificate is then refused. So it comes last.
-        self.files.replace_private(&turn, &self.next_key(), key.private_key_to_pem_pkcs8()?)?;
+        self.files.replace_private(
+            &turn,
+            &self.next_key(),
+            pkcs8::encode(&key, self.files.passphrase().map_err(RenewError::Key)?.as_ref())?,
+        )?;
         let (user, own) = (&self.files.identity, &self.files.identity.organisation);
         let issuer = match self.genesis.as_ref().map(|known| known.host_of(own)).filter(|host| *host != own) {
             Some(host) => format!("{host}, which runs minidlt renew FILE --for {user} --ca ORG_DIR"),
@@ -284,16 +300,37 @@ impl Member {
             let (path, lost) = (path.display(), lost.join(", "));
             say::warn(format_args!("{path} does not name {lost}, as the old certificate did: clients refuse it there"));
         }
-        let certificate = self.install(&turn, &Credential::elsewhere(new.certificate, new.key))?;
+        let certificate = self.install(&turn, &Credential::elsewhere(new.chain(), new.key))?;
         fs::remove_file(&key).map_err(|error| ReplaceError::Io { path: key, error })?;
         Ok(certificate)
     }
 
     /// Checks a certificate that was issued elsewhere. Returns the hosts that it no longer names.
     fn check(&self, new: &Tls) -> Result<Vec<String>, Unfit> {
-        self.check_issuer(&new.certificate)?;
+        self.check_issuer(&new.chain())?;
+        self.check_complete(&new.chain(), &new.files.certificate)?;
+
         fitness::check_use(new, self.purposes())?;
-        if self.is_node { fitness::lost_hosts(hosts(&self.old), &hosts(&new.certificate)) } else { Ok(Vec::new()) }
+        if self.is_node { fitness::lost_hosts(hosts(&self.old.leaf), &hosts(&new.certificate)) } else { Ok(Vec::new()) }
+    }
+
+    /// The chain must lead to a CA that the member knows. The ledger may have a newer one, so a root in `file` will do, too,
+    /// and so will the issuer of the old chain.
+    fn check_complete(&self, new: &Chain, file: &Path) -> Result<(), Unfit> {
+        let Some(genesis) = &self.genesis else { return Ok(()) };
+        let check = |cas: &Authority| cas.issuer(new).map(|_| cas.check_undated(new, Purpose::Client));
+        let by_ledger = || {
+            let node = minidlt_config::load(&self.path, NodeFlags::default().into()).ok()?;
+            check(&Authority::of_those_that_hold(local_ledger::open(&node)?.registry().organisations.values()).0)
+        };
+        if let Some(checked) = check(genesis).or_else(by_ledger) {
+            // Otherwise, only its uses can be wrong, and those have a message of their own.
+            return if new.intermediates.is_empty() { Ok(()) } else { Ok(checked.map(drop)?) };
+        }
+        let issuer = |chain: &Chain| format!("{:?}", chain.intermediates.last().unwrap_or(&chain.leaf).issuer_name());
+        let in_file = X509::stack_from_pem(&fs::read(file).unwrap_or_default()).unwrap_or_default();
+        let has_root = in_file.iter().any(|root| Chain::from(root).descends_from(root) && new.descends_from(root));
+        if has_root || issuer(new) == issuer(&self.old) { Ok(()) } else { Err(Unfit::Incomplete(issuer(new))) }
     }
 
     /// The key of the last request, until its certificate is installed.

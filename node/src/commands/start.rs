@@ -44,6 +44,7 @@ pub struct Start {
 impl Start {
     pub fn run(self) -> Result<(), Failure> {
         let settings = minidlt_config::load(&self.path, self.flags.into()).map_err(Failure::of_node)?;
+        minidlt_config::secrets::allow_prompts(false);
         let log_format = settings.log_format;
         logging::to_stderr(settings.log_level, log_format);
         panic_hook::install();

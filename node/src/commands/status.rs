@@ -10,8 +10,8 @@ use minidlt_protocol::{
     types::{Height, Identity},
 };
 use minidlt_wire::{
-    Certificates, ConsensusStatus, Fork, IndexState, IndexedField, Peer, PeerRoute, PrivateBook, RecordedEvidence,
-    RulesStatus, Status, Validity,
+    Certificates, ConsensusStatus, Fork, IndexState, IndexedField, NextExpiry, Peer, PeerRoute, PrivateBook,
+    RecordedEvidence, RenewalStatus, RulesStatus, Status, Validity,
 };
 
 use crate::{
@@ -91,11 +91,22 @@ fn report(status: &Status) -> String {
         lines.push(format!("FORK       at height {height}: {hash} here, {} shown by {shown_by}", theirs.hash));
     }
     lines.push(rules_line(rules));
-    let Certificates { own, ca, former_ca } = certificates;
+    let Certificates { own, ca, former_ca, next, renewal } = certificates;
     let organisation = &node.organisation;
     lines.extend(own.map(|own| format!("expires    its certificate {}", when(own))));
     lines.extend(ca.map(|ca| format!("expires    the CA of {organisation} {}", when(ca))));
     lines.extend(former_ca.map(|ca| format!("expires    the former CA of {organisation} {}", when(ca))));
+    if let Some(NextExpiry { of, expires, days_left, urgent }) = next.clone() {
+        lines.push(format!(
+            "{}    next in the network: {of} {}",
+            if urgent { "EXPIRES" } else { "expires" },
+            when(Validity { expires, days_left })
+        ));
+    }
+    lines.extend(renewal.iter().map(|RenewalStatus { due, error }| match error {
+        None => format!("renewal    automatic, at {}", rfc3339(*due)),
+        Some(error) => format!("RENEWAL    {error}; next attempt at {}", rfc3339(*due)),
+    }));
     if indexes.state == IndexState::BeingMade {
         lines.push(index("all", indexes.height, indexes.state));
     }

@@ -18,7 +18,10 @@ use minidlt_protocol::{
 use thiserror::Error;
 
 use crate::{
-    change::member::{ChangeStatus, Member},
+    change::{
+        member::{ChangeStatus, Member},
+        revocation::Revoke,
+    },
     entries::{EntryAction, Kind},
     failure::Failure,
     flags::{connect::ConnectNode, keys::public_key, values::user_role},
@@ -37,6 +40,7 @@ enum Action {
     Enrol(Enrol),
     Change(ChangeCommand),
     RotateKey(RotateKey),
+    RevokeCertificates(Revoke),
     Name(SetName),
     #[command(flatten)]
     Status(ChangeStatus),
@@ -50,7 +54,7 @@ enum Action {
 struct Enrol {
     #[command(flatten)]
     member: Member,
-    /// The public signing key, as hexadecimal or a PEM file; if the file has a private key, only its public part is
+    /// The public signing key, as hexadecimal, a key file or a pkcs11: URI; if the file has a private key, only its public part is
     /// used
     #[arg(long, value_name = "FILE|HEX")]
     key: Option<String>,
@@ -88,7 +92,7 @@ struct ChangeCommand {
 struct RotateKey {
     #[command(flatten)]
     member: Member,
-    /// The new public key, as hexadecimal or a PEM file; if the file has a private key, only its public part is used
+    /// The new public key, as hexadecimal, a key file or a pkcs11: URI; if the file has a private key, only its public part is used
     #[arg(long, value_name = "FILE|HEX")]
     key: String,
 }
@@ -143,7 +147,12 @@ impl UserCommand {
             }
             Action::RotateKey(RotateKey { member, key }) => {
                 let key: PublicKey = public_key(&key)?;
-                member.change(|change| ChangeUser { public_key: Some(key), ..change })
+                let user = member.identity.clone();
+                member.change(|change| ChangeUser { public_key: Some(key), ..change })?;
+                say::note(format_args!(
+                    "its certificates stay valid; if they were stolen, too: minidlt user revoke-certificates {user}"
+                ));
+                Ok(())
             }
             Action::Name(SetName { connect, identity, display_name, .. }) => block_on(async {
                 connect.node().await?.set_display_name(&identity, display_name.as_ref()).await?;
@@ -156,6 +165,7 @@ impl UserCommand {
                 }
                 Ok(())
             }),
+            Action::RevokeCertificates(revoke) => revoke.run(),
             Action::Status(status) => status.run::<ChangeUser>(),
             Action::Entry(action) => action.run(Kind::User),
         }

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_client::{ClientError, files::read};
-use minidlt_config::{ConfigError, public_key_in, typed, user::UserSettings};
+use minidlt_config::{ConfigError, pkcs8, public_key_in, read_key, token, typed, uri_in, user::UserSettings};
 use minidlt_protocol::crypto::{PublicKey, SecretKey, Signature, may_be_secret};
 use openssl::{pkey::PKey, x509::X509};
 use serde_json::Value;
@@ -24,6 +24,11 @@ const OTHERWISE: &str = "if it is a P-256 key, use its PEM file, or replace its 
 pub fn public_key(text: &str) -> Result<PublicKey, ClientError> {
     if text.len() == HEX_DIGITS && text.bytes().all(|byte| byte.is_ascii_hexdigit()) {
         return in_hexadecimal(&text.to_ascii_lowercase());
+    }
+    if text.starts_with(token::SCHEME) {
+        return token::open(text, Path::new(""))
+            .map(|key| key.public_key())
+            .map_err(|error| ClientError::Usage(error.to_string()));
     }
     let path = Path::new(text);
     let given = text.trim().trim_start_matches("0x");
@@ -47,6 +52,9 @@ pub fn public_key(text: &str) -> Result<PublicKey, ClientError> {
     }
     let content = |what: String| ClientError::Content { path: path.into(), what };
     let bytes = read(path, MAX_KEY_FILE_BYTES)?;
+    if pkcs8::is_encrypted(&bytes) || uri_in(&bytes).is_some() {
+        return Ok(read_key(path)?.public_key());
+    }
     let key = public_key_in(&bytes).map_err(|_| content(no_key(&bytes, path)))?;
     key.ok_or_else(|| {
         let what = "holds a key that is not secp256k1, ed25519 or p256; create a supported one with minidlt keygen or in \
@@ -77,7 +85,7 @@ fn no_key(bytes: &[u8], path: &Path) -> String {
     let certificate = match (X509::from_der(bytes), X509::from_pem(bytes)) {
         (Ok(_), _) => "DER",
         (_, Ok(_)) => "PEM",
-        _ => return "holds no unencrypted private or public key in PEM".into(),
+        _ => return "holds no private or public key in PEM".into(),
     };
     format!(
         "is a certificate; write the key in it to a file: openssl x509 -inform {certificate} -in {file} -noout -pubkey \
@@ -204,10 +212,7 @@ mod tests {
             "{said}"
         );
         assert!(
-            public_key(&write("none", b"hello"))
-                .unwrap_err()
-                .to_string()
-                .contains("holds no unencrypted private or public key")
+            public_key(&write("none", b"hello")).unwrap_err().to_string().contains("holds no private or public key")
         );
         assert!(public_key(&"ff".repeat(33)).unwrap_err().to_string().contains("is not a public key"));
         let private = "7f".repeat(32);

@@ -35,7 +35,7 @@ use thiserror::Error;
 pub use self::{
     batch::{Claim, verify_each},
     public_key::PublicKey,
-    secret_key::SecretKey,
+    secret_key::{NotSigned, SecretKey, Token},
     signature::Signature,
 };
 use crate::types::{Hash, RulesVersion};
@@ -55,6 +55,7 @@ pub enum Domain {
     Note,
     Request,
     Join,
+    NewAdmin,
 }
 
 impl Domain {
@@ -72,6 +73,7 @@ impl Domain {
             Self::Note => "minidlt/note/v1",
             Self::Request => "minidlt/request/v1",
             Self::Join => "minidlt/join/v1",
+            Self::NewAdmin => "minidlt/new-admin/v1",
         }
     }
 }

@@ -11,7 +11,7 @@ use crate::{
     contract::{ContractRefused, Stop},
     detail::{ErrorDetail, TERMS, coded, term},
     evidence::EvidenceRejected,
-    governance::{ChangeRefused, JoinRefusal, ca::CaRefused},
+    governance::{ApprovalRefusal, ChangeRefused, JoinRefusal, ca::CaRefused},
     keyed::EditRefusal,
     private::PrivateRefused,
     registry::{DefinitionError, PolicyError, check_message},
@@ -67,8 +67,14 @@ const PHRASES: Templates = &[
     ("no-majority", "{found} of {count} organisations have a {role}, which is no majority"),
     ("too-few-parts", "{least} of {count} are needed, and {cause}"),
 ];
-const CAUSES: [Templates; 5] =
-    [PolicyError::TEMPLATES, DefinitionError::TEMPLATES, CaRefused::TEMPLATES, JoinRefusal::TEMPLATES, PHRASES];
+const CAUSES: [Templates; 6] = [
+    PolicyError::TEMPLATES,
+    DefinitionError::TEMPLATES,
+    CaRefused::TEMPLATES,
+    JoinRefusal::TEMPLATES,
+    ApprovalRefusal::TEMPLATES,
+    PHRASES,
+];
 
 /// Values that are English and so are stored as lists of causes, and what a message says if the list is empty.
 const PROSE: [(&str, &str); 3] = [("reason", "is not valid"), ("missing", "signatures"), ("of", "this operation")];
@@ -273,7 +279,8 @@ mod tests {
             several-certificates unreadable not-self-signed not-a-ca may-not-issue joining-too-early:in_force \
             request-altered request-form request-in-future request-expired:limit request-superseded:organisation \
             lookalike-name:name:organisation unfit-host:organisation not-hosted:organisation hosted:organisation \
-            other-recovery-key:organisation member:organisation:role \
+            other-recovery-key:organisation approval-unreadable approval-by-other-ca:organisation \
+            approval-of-other-request approval-expired approval-own-author member:organisation:role \
             members:count:organisation:role:signed majority:count:least:role:signed role:role more:count \
             contract-or-policy:name:policy contract-and-policy:name:policy contract:name call network \
             unknown-organisation:organisation no-member:organisation:role \

@@ -209,7 +209,7 @@ impl Transaction {
                 self.permit_kept(registry)?;
                 self.effect.edits().map_or(Ok(()), |edits| revise::permit(edits, registry))?;
             }
-            Effect::Change(change) if registry.rules < JoinRequest::SINCE && change.is_of_joining() => {
+            Effect::Change(change) if registry.rules < JoinRequest::SINCE && change.needs_fourth_rules() => {
                 return Err(ChangeRefused::from(JoinRefusal::Rules(registry.rules)).into());
             }
             Effect::Change(change) if registry.rules < Book::SINCE && change.uses_books() => {

@@ -75,6 +75,12 @@ pub struct Readiness {
 impl Readiness {
     /// Checks that the node takes part in the network, and that new connections can trust its certificate.
     pub async fn check(&self) -> Result<(), Unready> {
+        if let Some(reason) = self.members.token_failure() {
+            return Err(Unready::NotVoting { state: VotingState::Following, reason });
+        }
+        if let Some(revoked) = self.tls.own_revocation() {
+            return Err(Unready::Certificate { reason: revoked.to_string(), has_started: true });
+        }
         let takes_part = self.takes_part().await;
         let has_expired = || self.tls.certificates().own.is_some_and(|own| own.is_over());
         match self.tls.now().refusal() {
@@ -137,7 +143,7 @@ impl Readiness {
             let peer = &peers.iter().find(|peer| peer.turned_away)?.identity;
             Some(format!(
                 "{peer} closes each connection with this node: its log says why. A newcomer must wait to be admitted. \
-                 If this node is suspended, ask \
+                 If this node is suspended or its certificate revoked, ask \
                  another node: minidlt node show {me} --node URL"
             ))
         })

@@ -15,10 +15,11 @@ use minidlt_services::{
         network::{self, GetPeers},
         sync::GetSyncStatus,
     },
+    tls::Expiry,
 };
 use minidlt_storage::{fork, index::Progress};
 use minidlt_wire::{
-    Certificates, ConsensusStatus, Fork, IndexState, IndexedField, Indexes, NetworkName, Peer, PeerState,
+    Certificates, ConsensusStatus, Fork, IndexState, IndexedField, Indexes, NetworkName, NextExpiry, Peer, PeerState,
     RecordedEvidence, RulesStatus, Status, Validity,
 };
 
@@ -69,6 +70,13 @@ pub async fn get(state: web::Data<State>, By(caller): By) -> Result<HttpResponse
             own: certificates.own.map(validity),
             ca: certificates.ca.map(validity),
             former_ca: certificates.former_ca.map(validity),
+            next: api.tls.expiries().into_iter().next().map(|Expiry { of, validity }| NextExpiry {
+                of,
+                expires: validity.timestamp(),
+                days_left: validity.days_left(),
+                urgent: validity.is_urgent(),
+            }),
+            renewal: api.tls.renewal(),
         },
         mempool,
         indexes: indexes(&api.index.progress()),

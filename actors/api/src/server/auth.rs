@@ -15,13 +15,17 @@ use actix_web::{
     http::{ConnectionType, Method},
     rt::net::TcpStream,
 };
-use minidlt_config::{Administrators, authority::Purpose, tls::Validity};
+use minidlt_config::{
+    Administrators,
+    authority::{Chain, Purpose, check_revocation},
+    tls::Validity,
+};
 use minidlt_protocol::{registry::Role, types::Identity};
 use minidlt_services::{
     messages::sync::Progress,
     tls::{Authority, TlsRefusal},
 };
-use openssl::{ssl::SslRef, x509::X509};
+use openssl::ssl::SslRef;
 
 use super::{
     connections, help,
@@ -37,7 +41,7 @@ struct Peer(Result<Arc<Client>, CallerRefusal>);
 /// The member at the other end of a connection.
 pub struct Client {
     pub identity: Identity,
-    certificate: X509,
+    certificate: Chain,
     /// The CAs by which the certificate was checked last.
     checked_by: Mutex<Arc<Authority>>,
 }
@@ -45,19 +49,24 @@ pub struct Client {
 impl Client {
     /// The roles that the member has now. A certificate that was stolen is worth nothing when its CA was replaced, so it
     /// is checked again when other CAs are trusted. It may have expired since: a connection outlasts that.
-    fn roles(&self, Api { tls, members, me, .. }: &Api) -> Result<BTreeSet<Role>, CallerRefusal> {
+    fn roles(&self, api @ Api { tls, members, me, .. }: &Api) -> Result<BTreeSet<Role>, CallerRefusal> {
         let trusted = tls.now().authority.clone();
         let mut checked_by = self.checked_by.lock().unwrap_or_else(PoisonError::into_inner);
         if !Arc::ptr_eq(&checked_by, &trusted) {
             trusted.check_undated(&self.certificate, Purpose::Client)?;
             *checked_by = trusted;
         }
+        self.check_revocation(api)?;
         roles(&self.identity, &me.organisation, &members.registry())
+    }
+
+    pub fn check_revocation(&self, api: &Api) -> Result<(), TlsRefusal> {
+        check_revocation(&self.certificate, &self.identity, &api.members.registry())
     }
 
     /// Until when its certificate is good.
     pub fn validity(&self) -> Option<Validity> {
-        Validity::of(&self.certificate).ok()
+        Validity::of_chain(&self.certificate).ok()
     }
 }
 
@@ -87,7 +96,8 @@ fn identify(Api { tls, members, me, .. }: &Api, ssl: &SslRef) -> Result<Client, 
     let authority = tls.now().authority.clone();
     let identity = authority.identify(ssl)?;
     roles(&identity, &me.organisation, &members.registry())?;
-    let certificate = ssl.peer_certificate().ok_or(TlsRefusal::NoCertificate)?;
+    let certificate = Chain::of_peer(ssl).ok_or(TlsRefusal::NoCertificate)?;
+    check_revocation(&certificate, &identity, &members.registry())?;
     Ok(Client { identity, certificate, checked_by: Mutex::new(authority) })
 }
 
@@ -118,7 +128,8 @@ pub fn refusal(state: &State, request: &ServiceRequest, reason: &CallerRefusal) 
         CallerRefusal::Certificate(TlsRefusal::NoCertificate) => closing(&Problem::certificate_required()),
         // The blocks that this node still lacks may say otherwise, and other nodes have them.
         reason
-            if !matches!(reason, CallerRefusal::Revoked(_)) && *state.api.progress.borrow() != Progress::CaughtUp =>
+            if !matches!(reason, CallerRefusal::Revoked(_) | CallerRefusal::Certificate(TlsRefusal::Revoked(_)))
+                && *state.api.progress.borrow() != Progress::CaughtUp =>
         {
             closing(&Problem::not_ready(format!("{reason}, by the blocks that this node has so far; try another node")))
         }

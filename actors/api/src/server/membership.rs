@@ -21,9 +21,14 @@ pub enum CallerRefusal {
 }
 
 impl CallerRefusal {
-    /// Whether the caller would be believed if one of its organisation's CAs had issued its certificate.
+    /// Whether the caller would be trusted with a new certificate from its organisation's CA.
     pub fn is_of_ca(&self) -> bool {
-        matches!(self, Self::Certificate(TlsRefusal::OtherAuthority { .. } | TlsRefusal::UnknownOrganisation(_)))
+        matches!(
+            self,
+            Self::Certificate(
+                TlsRefusal::OtherAuthority { .. } | TlsRefusal::UnknownOrganisation(_) | TlsRefusal::Revoked(_)
+            )
+        )
     }
 }
 

@@ -3,18 +3,26 @@
 //! These are two middlewares and not one for each step, since every middleware costs each request some microseconds.
 //! Between them is [`cors::cross_origin`], so that the pages of named applications can read a refusal by the inner one.
 
-use std::sync::Arc;
+use std::{
+    pin::Pin,
+    sync::Arc,
+    task::{Context, Poll},
+};
 
 use actix_web::{
     Error, HttpMessage as _, ResponseError as _,
-    body::{BoxBody, MessageBody},
+    body::{BodySize, BoxBody, MessageBody},
     dev::{ServiceRequest, ServiceResponse},
-    http::Method,
+    http::{Method, StatusCode},
     middleware::Next,
     web,
 };
 
-use super::{auth, cache, cors, problem, quota};
+use super::{
+    auth,
+    auth::{Client, Proof},
+    cache, cors, problem, quota,
+};
 use crate::State;
 
 /// Refuses pages of other sites. Explains and counts errors, whoever made them.
@@ -54,7 +62,35 @@ pub async fn inner(
         }
     };
     request.extensions_mut().insert(caller.clone());
-    quota::within_share(&state, &caller.identity, request, next).await
+    // Users who revoke their own certificate still get the result. Streams close with a reason.
+    let is_submission = request.method() == Method::POST && request.path() == "/v1/transactions";
+    let response = quota::within_share(&state, &caller.identity, request, next).await?;
+    Ok(match &caller.proof {
+        Proof::Certificate(client) if !is_submission && response.status() != StatusCode::SWITCHING_PROTOCOLS => {
+            response.map_body(|_, body| BoxBody::new(RevocableBody { body, client: client.clone(), state }))
+        }
+        _ => response,
+    })
+}
+
+/// Breaks the connection if the certificate is revoked during a slow request or a download.
+struct RevocableBody {
+    body: BoxBody,
+    client: Arc<Client>,
+    state: web::Data<State>,
+}
+
+impl MessageBody for RevocableBody {
+    type Error = <BoxBody as MessageBody>::Error;
+
+    fn size(&self) -> BodySize {
+        self.body.size()
+    }
+
+    fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Result<web::Bytes, Self::Error>>> {
+        self.client.check_revocation(&self.state.api)?;
+        Pin::new(&mut self.body).poll_next(context)
+    }
 }
 
 /// Handles HEAD like GET. The server then sends the response without its body.

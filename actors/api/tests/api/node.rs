@@ -330,7 +330,9 @@ impl Node {
         std::mem::forget(vault.clone());
         let id = network.genesis.id();
         let store =
-            ProposalStore::open(directory.path(), &id, &members.registry(), Timestamp::default()).unwrap().into();
+            ProposalStore::open(directory.path(), &id, &members.registry(), Timestamp::default(), &Default::default())
+                .unwrap()
+                .into();
         let inbox = Arc::new(Inbox {
             me: identity(ME),
             network: id,

@@ -6,7 +6,7 @@ use actix::Message;
 use bytes::Bytes;
 use minidlt_protocol::{
     block::SharedTransaction,
-    crypto::{PublicKey, Signature},
+    crypto::{NotSigned, PublicKey, Signature},
     display_names::{Naming, SignedNaming},
     evidence::Evidence,
     message::{Content, Recipient, UnsignedMessage},
@@ -50,7 +50,7 @@ pub struct SignProposal {
 /// Signs a transaction of this node with this evidence. The Signer makes the body itself, so its key signs no body that
 /// others have chosen.
 #[derive(Debug, Clone, Message)]
-#[rtype(result = "SignedTransaction")]
+#[rtype(result = "Result<SignedTransaction, NotSigned>")]
 pub struct SignEvidence {
     pub evidence: Evidence,
     pub created: Timestamp,
@@ -59,7 +59,7 @@ pub struct SignEvidence {
 
 /// The same with another operation that nodes may author: the decision of a keeper, or its own promotion.
 #[derive(Debug, Clone, Message)]
-#[rtype(result = "SignedTransaction")]
+#[rtype(result = "Result<SignedTransaction, NotSigned>")]
 pub struct SignOperation {
     pub operation: Operation,
     pub created: Timestamp,
@@ -67,14 +67,14 @@ pub struct SignOperation {
 }
 
 /// Endorses these transactions as this node: signs their ids, in the order given. The type ensures that they were
-/// verified. The sender must check before that this node may endorse them.
+/// verified. The sender must check before that this node may endorse them. The answer is empty if the token fails.
 #[derive(Debug, Clone, Message)]
 #[rtype(result = "Vec<Signature>")]
 pub struct SignEndorsements(pub Vec<SharedTransaction>);
 
 /// Signs a display name, for the network that had this id at block 0.
 #[derive(Debug, Clone, Message)]
-#[rtype(result = "SignedNaming")]
+#[rtype(result = "Result<SignedNaming, NotSigned>")]
 pub struct SignNaming {
     pub origin: Hash,
     pub naming: Naming,
@@ -111,7 +111,7 @@ pub struct SignPrepared {
 /// Signs a message and returns the frame, for the first messages on a new connection. Never use it for votes or
 /// proposals, because it does not sync the log.
 #[derive(Debug, Clone, Message)]
-#[rtype(result = "Bytes")]
+#[rtype(result = "Result<Bytes, NotSigned>")]
 pub struct SignFrame {
     pub recipient: Recipient,
     pub content: Content,

@@ -3,6 +3,7 @@
 
 use actix::Message;
 use bytes::Bytes;
+use minidlt_config::tls::Validity;
 use minidlt_protocol::{
     block::SharedTransaction,
     display_names::NameMessage,
@@ -30,6 +31,7 @@ pub enum CheckedContent {
     Private(PrivateMessage),
     Proposals(ProposalMessage),
     Text(String),
+    Renewed(Validity),
     DisplayNames(NameMessage),
     Logins(LoginMessage),
 }

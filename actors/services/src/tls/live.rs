@@ -12,10 +12,14 @@ use std::sync::{
 };
 
 use minidlt_config::{
-    authority::{BadCa, Refusal, Which},
+    authority::{BadCa, Chain, Refusal, Which, check_revocation},
     tls::{NODE, Validity},
 };
-use minidlt_protocol::{registry::Organisation, types::Identity};
+use minidlt_protocol::{
+    registry::{Organisation, Registry},
+    types::Identity,
+};
+use minidlt_wire::RenewalStatus;
 use openssl::{
     error::ErrorStack,
     ssl::{ClientHelloResponse, SslAcceptorBuilder, SslContext},
@@ -46,10 +50,14 @@ impl Current {
         self.credentials.chain.first().map(|certificate| &**certificate)
     }
 
+    pub fn chain(&self) -> Option<Chain> {
+        Chain::new(self.credentials.chain.iter().map(|one| &**one))
+    }
+
     /// Why that certificate is invalid now, by this node's own ledger and clock.
     pub fn refusal(&self) -> Option<Refusal> {
-        let own = self.certificate()?;
-        NODE.iter().find_map(|purpose| self.authority.check(own, *purpose).err())
+        let own = self.chain()?;
+        NODE.iter().find_map(|purpose| self.authority.check(&own, *purpose).err())
     }
 }
 
@@ -61,6 +69,19 @@ pub struct Certificates {
     /// The CA of this node's organisation, and its former CA if that is still trusted.
     pub ca: Option<Validity>,
     pub former_ca: Option<Validity>,
+}
+
+/// The life of a certificate in the network, and whose it is, in words.
+pub struct Expiry {
+    pub of: String,
+    pub validity: Validity,
+}
+
+/// What the Listener has seen last.
+#[derive(Default)]
+struct Peers {
+    registry: Option<Arc<Registry>>,
+    certificates: Vec<(Identity, Validity)>,
 }
 
 fn say(bad: &BadCa, authority: &Authority) {
@@ -84,6 +105,8 @@ pub struct Live {
     changing: Mutex<()>,
     /// The others end each connection with this node, and it has none.
     turned_away: AtomicBool,
+    peers: Mutex<Peers>,
+    renewal: Mutex<Option<RenewalStatus>>,
 }
 
 impl Live {
@@ -94,7 +117,8 @@ impl Live {
         metrics: Arc<Metrics>,
     ) -> Result<Arc<Self>, TlsError> {
         let current = RwLock::new(Current::new(credentials, authority)?);
-        let live = Self { me, metrics, current, changing: Mutex::default(), turned_away: AtomicBool::default() };
+        let (changing, turned_away, peers, renewal) = Default::default();
+        let live = Self { me, metrics, current, changing, turned_away, peers, renewal };
         live.measure();
         Ok(Arc::new(live))
     }
@@ -165,10 +189,55 @@ impl Live {
             cas.find(|(found, _)| *found == which).and_then(|(_, ca)| valid(ca))
         };
         Certificates {
-            own: current.certificate().and_then(valid),
+            own: current.chain().and_then(|own| Validity::of_chain(&own).ok()),
             ca: ca(Which::Current),
             former_ca: ca(Which::Former),
         }
+    }
+
+    /// Takes the members, and the last certificate that each other node has shown.
+    pub fn observe(&self, registry: Arc<Registry>, certificates: Vec<(Identity, Validity)>) {
+        *self.peers.lock().unwrap_or_else(PoisonError::into_inner) = Peers { registry: Some(registry), certificates };
+        let all = self.expiries();
+        self.metrics.next_expiry_seconds.set(all.iter().map(|one| one.validity.seconds()).min().unwrap_or_default());
+        self.metrics.certificates_expiring.set(all.iter().filter(|one| one.validity.is_urgent()).count() as i64);
+    }
+
+    /// All nodes and CAs by their expiry, but the urgent ones first: a short-lived certificate must not hide them.
+    pub fn expiries(&self) -> Vec<Expiry> {
+        let (current, peers) =
+            (self.now(), self.peers.lock().unwrap_or_else(PoisonError::into_inner).certificates.clone());
+        let nodes = self.certificates().own.map(|own| (self.me.clone(), own)).into_iter().chain(peers);
+        let nodes = nodes.map(|(node, validity)| Expiry { of: format!("the certificate of {node}"), validity });
+        let cas = current.authority.every().filter_map(|(organisation, which, ca)| {
+            let former = if which == Which::Former { "former " } else { "" };
+            Some(Expiry { of: format!("the {former}CA of {organisation}"), validity: Validity::of(ca).ok()? })
+        });
+        let mut all = Vec::from_iter(nodes.chain(cas));
+        all.sort_by_cached_key(|one| (!one.validity.is_urgent(), one.validity));
+        all
+    }
+
+    /// The refusal if the ledger has revoked this certificate of this node.
+    pub fn revocation(&self, own: &Chain) -> Option<Refusal> {
+        check_revocation(own, &self.me, self.peers.lock().unwrap_or_else(PoisonError::into_inner).registry.as_ref()?)
+            .err()
+    }
+
+    /// The same for the one in use.
+    pub fn own_revocation(&self) -> Option<Refusal> {
+        self.revocation(&self.now().chain()?)
+    }
+
+    /// `None` unless this node renews its certificate automatically.
+    pub fn renewal(&self) -> Option<RenewalStatus> {
+        self.renewal.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    pub(super) fn set_renewal(&self, status: RenewalStatus) {
+        self.metrics.renewal_automatic.set(1);
+        self.metrics.renewal_failing.set(status.error.is_some().into());
+        *self.renewal.lock().unwrap_or_else(PoisonError::into_inner) = Some(status);
     }
 
     fn measure(&self) {

@@ -12,11 +12,11 @@ use std::{
 use minidlt_config::{
     Problem,
     authority::Refusal,
-    tls::{ExpiryNotice, NODE, Tls, TlsFault, TlsFiles, Validity},
+    tls::{ExpiryNotice, NODE, TlsFault, TlsFiles, Validity},
 };
 use tokio::{sync::Notify, time::timeout};
 
-use super::{Certificates, Credentials, Live, issuer};
+use super::{Certificates, Credentials, Live, RenewCommand, issuer};
 
 /// Limit: how often the node looks at the files of its certificate, besides on SIGHUP.
 ///
@@ -39,6 +39,7 @@ pub enum RenewalOutcome {
 pub struct Renewal {
     files: TlsFiles,
     live: Arc<Live>,
+    command: Option<RenewCommand>,
     /// Why the pair in the files is not used. Each reason is logged once.
     refused: Option<String>,
     /// The last warning about each certificate: whether it had expired by then, and when this was logged.
@@ -47,7 +48,11 @@ pub struct Renewal {
 
 impl Renewal {
     pub fn new(files: TlsFiles, live: Arc<Live>) -> Self {
-        Self { files, live, refused: None, said: BTreeMap::new() }
+        Self { files, live, command: None, refused: None, said: BTreeMap::new() }
+    }
+
+    pub fn with_command(self, command: Option<RenewCommand>) -> Self {
+        Self { command, ..self }
     }
 
     /// Runs until the node ends. `asked` is notified when the operator wants the files to be checked now.
@@ -62,6 +67,9 @@ impl Renewal {
             // The task does not panic, so it fails only if the runtime stops, at the end of the node.
             let Ok(looked) = looking.await else { return };
             self = looked;
+            if let Some(command) = &mut self.command {
+                command.tick(is_asked).await;
+            }
             is_asked = timeout(LOOK_EVERY, asked.notified()).await.is_ok();
         }
     }
@@ -100,8 +108,11 @@ impl Renewal {
 
     fn take_up(&self) -> Result<RenewalOutcome, String> {
         let (found, current) = (self.files.read().map_err(text)?, self.live.now());
-        if current.certificate().is_some_and(|own| same(own, &found)) {
+        if current.chain() == Some(found.chain()) {
             return Ok(RenewalOutcome::Same);
+        }
+        if let Some(revoked) = self.live.revocation(&found.chain()) {
+            return Err(revoked.to_string());
         }
         match found.check(&current.authority, NODE) {
             // No node connects with this one, because its certificate in use is invalid here or there. The other nodes
@@ -115,8 +126,7 @@ impl Renewal {
             }
             checked => checked.map_err(text)?,
         }
-        let Tls { certificate, key, .. } = found;
-        self.live.renew(Credentials { chain: vec![certificate], key }).map_err(|error| error.to_string())?;
+        self.live.renew(Credentials::from(&found)).map_err(|error| error.to_string())?;
         Ok(RenewalOutcome::Renewed)
     }
 
@@ -144,6 +154,7 @@ impl Renewal {
     /// The warnings that hold now, each with the name of its certificate.
     pub fn lapses(&self) -> Vec<(&'static str, ExpiryNotice)> {
         let Certificates { own, ca, former_ca } = self.live.certificates();
+        let own = own.filter(|own| self.command.is_none() || own.is_urgent());
         let lapse = |which, validity: Option<Validity>, words: &dyn Fn(Option<i64>) -> String| {
             Some((which, validity?.lapse(words)?))
         };
@@ -181,7 +192,10 @@ impl Renewal {
     /// The warning if the CAs on the ledger do not vouch for this node's certificate, whatever its dates.
     fn distrust(&self) -> Option<(&'static str, ExpiryNotice)> {
         let current = self.live.now();
-        let own = current.certificate()?;
+        let own = &current.chain()?;
+        if let Some(revoked) = self.live.revocation(own) {
+            return Some(("revocation", ExpiryNotice::Over(format!("no node connects with this one: {revoked}"))));
+        }
         let refusal = NODE.iter().find_map(|purpose| current.authority.check_undated(own, *purpose).err())?;
         if let Refusal::UnknownOrganisation(organisation) = &refusal {
             // Usually this is the first start of a node that joins the network, and has no ledger yet.
@@ -205,10 +219,6 @@ impl Renewal {
         );
         Some(("issuer", ExpiryNotice::Over(text)))
     }
-}
-
-fn same(own: &openssl::x509::X509Ref, found: &Tls) -> bool {
-    own.to_der().is_ok_and(|own| found.certificate.to_der().is_ok_and(|found| own == found))
 }
 
 fn text(fault: TlsFault) -> String {

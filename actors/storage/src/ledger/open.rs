@@ -168,7 +168,15 @@ fn registry_at(directory: &Path, database: &Database, head: &Head) -> Result<Arc
 /// Opens a backup, or the ledger of any node of this network that is not running, only for reading. No byte of it is
 /// changed.
 pub fn open_copy(directory: &Path, genesis: Arc<Genesis>) -> Result<Reader, OpenError> {
-    let (db, lock) = open_read_only(directory)?;
+    reader_of(directory, open_read_only(directory)?, genesis)
+}
+
+/// The same while its node may be running. Any read can fail then, so this is only for advice.
+pub fn peek(directory: &Path, genesis: Arc<Genesis>) -> Result<Reader, OpenError> {
+    reader_of(directory, (read_up_to_tear(directory)?, None), genesis)
+}
+
+fn reader_of(directory: &Path, (db, lock): (DB, Option<Lock>), genesis: Arc<Genesis>) -> Result<Reader, OpenError> {
     let node = read_meta(directory, &db, meta::NODE)?.ok_or_else(|| missing(directory, meta::NODE))?;
     let lineage = Lineage::shared(genesis);
     let database = Database { db, mark: None, lineage, node, recent: Recent::default(), _lock: lock };
@@ -183,13 +191,16 @@ pub fn open_copy(directory: &Path, genesis: Arc<Genesis>) -> Result<Reader, Open
 /// The id of the network in a backup, or in a ledger that no node is using.
 pub fn network_of(directory: &Path) -> Result<Hash, OpenError> {
     let _lock = lock_to_read(directory)?;
+    // A torn last write says nothing about the network. Whoever copies or verifies the ledger checks its log.
+    read_meta(directory, &read_up_to_tear(directory)?, meta::NETWORK)?.ok_or_else(|| missing(directory, meta::NETWORK))
+}
+
+fn read_up_to_tear(directory: &Path) -> Result<DB, OpenError> {
     check_begins(directory)?;
     check_families(directory)?;
-    // A torn last write says nothing about the network. Whoever copies or verifies the ledger checks its log.
     let mut options = schema::database_options();
     options.set_wal_recovery_mode(DBRecoveryMode::PointInTime);
-    let db = read_only(directory, options)?;
-    read_meta(directory, &db, meta::NETWORK)?.ok_or_else(|| missing(directory, meta::NETWORK))
+    read_only(directory, options)
 }
 
 fn missing(directory: &Path, key: &[u8]) -> OpenError {

@@ -25,6 +25,7 @@ use super::{
     cipher, database,
     keys::{KEY_BYTES, Key, Keys},
     sorted_set::{self, SortedSet},
+    wrapping::Wrapping,
 };
 
 /// The name in the data directory, and the names in there.
@@ -42,6 +43,7 @@ const NAME_BYTES: usize = 20;
 
 pub struct BookStore {
     path: PathBuf,
+    wrapping: Wrapping,
     /// `None` before the first write, so that a node without private books needs no database.
     files: RwLock<Option<Files>>,
     /// Held during a write.
@@ -57,14 +59,25 @@ struct Files {
 }
 
 impl BookStore {
-    pub(super) fn open(data_dir: &Path) -> Self {
+    pub(super) fn open(data_dir: &Path, wrapping: Wrapping) -> Self {
         let path = data_dir.join(DIRECTORY);
-        let opened = path.exists().then(|| Files::open(&path)).transpose();
+        let opened = path.exists().then(|| Files::open(&path, &wrapping)).transpose();
         let is_damaged =
             opened.as_ref().inspect_err(|error| log::warn!(error:%; "{}: {error}", path.display())).is_err();
         let (files, writing, written) =
             (opened.unwrap_or_default().into(), RwLock::default(), watch::Sender::default());
-        Self { path, files, writing, is_damaged: is_damaged.into(), written }
+        Self { path, wrapping, files, writing, is_damaged: is_damaged.into(), written }
+    }
+
+    /// Destroys books that are not open, with their keys.
+    pub(super) fn erase(data_dir: &Path) -> io::Result<()> {
+        let path = data_dir.join(DIRECTORY);
+        if path.exists() {
+            SortedSet::erase(&path).map_err(io::Error::other)?;
+            Keys::erase(&path.join(KEY_FILE))?;
+            fs::remove_dir_all(path)?;
+        }
+        Ok(())
     }
 
     /// Whether a read has failed, so that it must be [cleared](Self::clear).
@@ -95,7 +108,8 @@ impl BookStore {
     pub fn write(&self, update: &BookUpdate) -> io::Result<()> {
         let _writing = self.writing.write();
         if self.files().is_none() {
-            *self.files.write().unwrap_or_else(PoisonError::into_inner) = Some(Files::open(&self.path)?);
+            *self.files.write().unwrap_or_else(PoisonError::into_inner) =
+                Some(Files::open(&self.path, &self.wrapping)?);
         }
         self.files().iter().try_for_each(|files| files.write(update)).inspect_err(|error| {
             self.is_damaged.fetch_or(error.kind() == io::ErrorKind::InvalidData, Ordering::Relaxed);
@@ -144,9 +158,9 @@ impl StateReader for BookStore {
 }
 
 impl Files {
-    fn open(path: &Path) -> io::Result<Self> {
+    fn open(path: &Path, wrapping: &Wrapping) -> io::Result<Self> {
         fs::create_dir_all(path)?;
-        let keys = Keys::open(&path.join(KEY_FILE))?;
+        let keys = Keys::open(&path.join(KEY_FILE), wrapping.clone())?;
         let key = match keys.get(0)? {
             Some(key) => key,
             None if path.join(ROWS).exists() => return Err(damaged("its key is gone")),
@@ -155,7 +169,8 @@ impl Files {
         let mut options = database::options(OPEN_FILES, BOOKS_CACHE_BYTES);
         options.set_compression_type(DBCompressionType::None);
         let db = DB::open(&options, path.join(ROWS)).map_err(io::Error::other)?;
-        let files = Self { db, balances: SortedSet::open(path).map_err(io::Error::other)?, key };
+        let files =
+            Self { db, balances: SortedSet::open_wrapped(path, wrapping.clone()).map_err(io::Error::other)?, key };
         let is_empty = files.db.iterator(rocksdb::IteratorMode::Start).next().is_none();
         match files.get(COUNT)? {
             None if !is_empty => Err(damaged("its key is not that of its rows")),

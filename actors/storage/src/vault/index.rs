@@ -36,6 +36,7 @@ use super::{
     Vault,
     rows::{HELD, LACKING},
     sorted_set::{MAX_ENTRY_BYTES, SetError, SortedSet},
+    wrapping::Wrapping,
 };
 
 pub const KEYS: &[u8] = b"k";
@@ -133,11 +134,11 @@ pub struct Status {
 }
 
 impl PrivateIndex {
-    pub(super) fn open(data_dir: &Path) -> Result<Self, SetError> {
-        let set = match SortedSet::open(data_dir) {
+    pub(super) fn open(data_dir: &Path, wrapping: &Wrapping) -> Result<Self, SetError> {
+        let set = match SortedSet::open_wrapped(data_dir, wrapping.clone()) {
             Err(error) if error.is_damage() => {
                 log::warn!(error:%; "the index of private records is damaged, and is rebuilt: {error}");
-                SortedSet::erase(data_dir).and_then(|()| SortedSet::open(data_dir))
+                SortedSet::erase(data_dir).and_then(|()| SortedSet::open_wrapped(data_dir, wrapping.clone()))
             }
             opened => opened,
         };

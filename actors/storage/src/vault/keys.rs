@@ -2,11 +2,13 @@
 //! After that, nobody can read its content, wherever copies of the encrypted content may be.
 
 use std::{
-    fs::{File, OpenOptions},
+    fs::{self, File, OpenOptions},
     io::{self, BufReader, Read as _},
     os::unix::fs::{FileExt as _, OpenOptionsExt as _},
     path::Path,
 };
+
+use super::wrapping::Wrapping;
 
 pub const KEY_BYTES: usize = 32;
 pub type Key = [u8; KEY_BYTES];
@@ -15,12 +17,14 @@ const MODE: u32 = 0o600;
 const NONE: Key = [0; KEY_BYTES];
 /// Bytes that are read at once when the free places are looked for.
 const READ_BYTES: usize = 64 << 10;
+const COPIED_AT_ONCE: usize = 1 << 16;
 
 /// The number of a key's place.
 pub type Slot = u32;
 
 pub struct Keys {
     file: File,
+    wrapping: Wrapping,
 }
 
 /// The places without a content.
@@ -32,9 +36,24 @@ pub struct Free {
 }
 
 impl Keys {
-    pub fn open(path: &Path) -> io::Result<Self> {
+    pub fn open(path: &Path, wrapping: Wrapping) -> io::Result<Self> {
         let file = OpenOptions::new().read(true).write(true).create(true).truncate(false).mode(MODE).open(path)?;
-        Ok(Self { file })
+        Ok(Self { file, wrapping })
+    }
+
+    /// Destroys all keys of a file, and removes it.
+    pub fn erase(path: &Path) -> io::Result<()> {
+        Self::open(path, Wrapping::default())?.free(&[])?;
+        fs::remove_file(path)
+    }
+
+    pub fn copy_to(&self, other: &Self) -> io::Result<()> {
+        let count = Slot::try_from(self.file.metadata()?.len() / KEY_BYTES as u64).map_err(io::Error::other)?;
+        for first in (0..count).step_by(COPIED_AT_ONCE) {
+            let keys = (first..count).take(COPIED_AT_ONCE).map(|slot| Ok((slot, self.get(slot)?.unwrap_or(NONE))));
+            other.put(&keys.collect::<io::Result<Vec<_>>>()?)?;
+        }
+        other.file.sync_all()
     }
 
     /// Finds the free places, and destroys keys that are left there. `owned` are the others, in order.
@@ -67,7 +86,8 @@ impl Keys {
         let mut keys = keys.to_vec();
         keys.sort_unstable_by_key(|(slot, _)| *slot);
         for adjacent in keys.chunk_by(|a, b| b.0 - a.0 == 1) {
-            let bytes: Vec<u8> = adjacent.iter().flat_map(|(_, key)| *key).collect();
+            let wrapped = adjacent.iter().map(|(slot, key)| self.wrapping.wrap(*slot, *key));
+            let bytes = wrapped.collect::<Result<Vec<_>, _>>()?.concat();
             self.file.write_all_at(&bytes, place(adjacent[0].0))?;
         }
         self.file.sync_data()
@@ -77,7 +97,7 @@ impl Keys {
     pub fn get(&self, slot: Slot) -> io::Result<Option<Key>> {
         let mut key = NONE;
         match self.file.read_exact_at(&mut key, place(slot)) {
-            Ok(()) => Ok(Some(key).filter(|key| *key != NONE)),
+            Ok(()) => Ok(Some(self.wrapping.unwrap(slot, key)?).filter(|key| *key != NONE)),
             Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => Ok(None),
             Err(error) => Err(error),
         }

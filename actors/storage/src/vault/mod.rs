@@ -22,10 +22,13 @@ mod database;
 mod disk_space;
 pub(crate) mod index;
 mod keys;
+mod rewrap;
 mod rows;
+pub(crate) mod sealer;
 pub mod sorted_set;
 #[cfg(test)]
 mod tests;
+mod wrapping;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -35,6 +38,7 @@ use std::{
     sync::{Mutex, MutexGuard},
 };
 
+use minidlt_config::WrappingKeys;
 use minidlt_protocol::{
     private::{ContentId, PrivateContent, PrivateContents, PrivateRefused},
     transaction::Transaction,
@@ -47,6 +51,7 @@ use tokio::sync::watch;
 use self::{
     disk_space::DiskSpace,
     keys::{Keys, Slot},
+    rewrap::KeyFile,
     rows::{ENTRY, Entry, Form, HELD, LACKING, PROPOSED, REACHED, Rows as _, SEALED, WAITING},
 };
 use crate::{
@@ -174,9 +179,32 @@ impl NewContent<'_> {
 impl Vault {
     /// Opens the vault of an organisation in a node's data directory, or creates it. `network` founded the chain.
     pub fn open(data_dir: &Path, own: Name, network: Hash, limits: Limits) -> Result<Self, VaultError> {
+        Self::open_wrapped(data_dir, own, network, limits, &WrappingKeys::default())
+    }
+
+    /// Checks that these keys would open the vault. Returns whether it is wrapped as they say, without a restart.
+    pub fn check_wrapping(data_dir: &Path, keys: &WrappingKeys) -> io::Result<bool> {
+        let is_current = |directory: &Path, name| {
+            let file = KeyFile { directory, name, keys };
+            io::Result::Ok(
+                !directory.exists()
+                    || file.find()?.is_none_or(|(path, _)| path.ends_with(file.wrapping().file_name(name))),
+            )
+        };
+        Ok(is_current(data_dir, KEYS_FILE)? & is_current(&data_dir.join(sealer::DIRECTORY), sealer::KEYS_FILE)?)
+    }
+
+    pub fn open_wrapped(
+        data_dir: &Path,
+        own: Name,
+        network: Hash,
+        limits: Limits,
+        wrapping: &WrappingKeys,
+    ) -> Result<Self, VaultError> {
+        let key_file = KeyFile { directory: data_dir, name: KEYS_FILE, keys: wrapping };
         let (path, attachments) = (data_dir.join(DIRECTORY), data_dir.join(ATTACHMENTS));
         let failed = |reason: String| VaultError { path: path.clone(), reason };
-        let keys = open_keys(data_dir).map_err(|error| failed(format!("its keys: {error}")))?;
+        let keys = open_keys(&key_file).map_err(|error| failed(format!("its keys: {error}")))?;
         let options = database::options(MAX_OPEN_FILES, CACHE_BYTES);
         check_list_of_files(&path).map_err(|trouble| match trouble {
             ManifestError::Io(reason) => failed(reason),
@@ -185,8 +213,9 @@ impl Vault {
         let db = DB::open(&options, &path).map_err(|error| failed(error.to_string()))?;
         let room = Mutex::new(DiskSpace::new(limits));
         let (min_free_bytes, searched) = (MIN_FREE_BYTES, watch::Sender::default());
-        let index = index::PrivateIndex::open(data_dir).map_err(|error| failed(format!("its index: {error}")))?;
-        let (checks, books) = (check::RecentChecks::default(), books::BookStore::open(data_dir));
+        let index = index::PrivateIndex::open(data_dir, &key_file.wrapping())
+            .map_err(|error| failed(format!("its index: {error}")))?;
+        let (checks, books) = (check::RecentChecks::default(), books::BookStore::open(data_dir, key_file.wrapping()));
         let vault = Self {
             own,
             index,
@@ -658,10 +687,17 @@ impl Vault {
 
 /// Opens the keys. Contents and keys are worth nothing without each other. But one of them may only be misplaced, and no
 /// other node may have the records, so neither is removed here.
-fn open_keys(data_dir: &Path) -> io::Result<Keys> {
+fn open_keys(file: &KeyFile<'_>) -> io::Result<Keys> {
+    let data_dir = file.directory;
     fs::create_dir_all(data_dir)?;
     fs::create_dir_all(data_dir.join(ATTACHMENTS))?;
-    let (path, contents) = (data_dir.join(KEYS_FILE), data_dir.join(DIRECTORY));
+    // The keys of these two would encrypt future records, too, and an old copy of the directory reveals them.
+    let erase = || {
+        sorted_set::SortedSet::erase(data_dir)
+            .map_err(io::Error::other)
+            .and_then(|()| books::BookStore::erase(data_dir))
+    };
+    let (path, contents) = (file.rewrap(erase)?, data_dir.join(DIRECTORY));
     // The directory may be there and empty, where a disk is not mounted.
     let lacking = match (path.exists(), contents.join(CURRENT_FILE).exists()) {
         (false, true) => Some((&path, &contents)),
@@ -680,7 +716,7 @@ fn open_keys(data_dir: &Path) -> io::Result<Keys> {
         // The index of an earlier vault has entries that no purge would find.
         sorted_set::SortedSet::erase(data_dir).map_err(io::Error::other)?;
     }
-    let keys = Keys::open(&path)?;
+    let keys = Keys::open(&path, file.wrapping())?;
     File::open(data_dir)?.sync_all()?;
     Ok(keys)
 }

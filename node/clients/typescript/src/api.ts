@@ -1797,6 +1797,13 @@ export interface components {
             ca: string;
             organisation: components["schemas"]["Name"];
         };
+        AdminRequest: {
+            admin: components["schemas"]["Identity"];
+            network: components["schemas"]["Hash"];
+            public_key: components["schemas"]["PublicKey"];
+            /** @description The current revision of the organisation. */
+            revision: number;
+        };
         /** @description What a queried function answered. */
         Answered: {
             /** @description The fuel that it used. */
@@ -1982,8 +1989,12 @@ export interface components {
             ca: components["schemas"]["Validity"] | null;
             /** @description The CA that its organisation had before, while that is still trusted. */
             former_ca: components["schemas"]["Validity"] | null;
+            /** @description The next expiry among all CAs, and all nodes seen since this one started. An urgent one takes precedence. */
+            next?: components["schemas"]["NextExpiry"];
             /** @description The node's own. */
             own: components["schemas"]["Validity"] | null;
+            /** @description Left out unless the node renews its certificate automatically. */
+            renewal?: components["schemas"]["RenewalStatus"];
         };
         /** @description A header with the certificate of its block. */
         CertifiedHeader: {
@@ -2002,6 +2013,8 @@ export interface components {
             enrol_user?: components["schemas"]["EnrolUser"];
             join?: components["schemas"]["Join"];
             remove_organisation?: components["schemas"]["RemoveOrganisation"];
+            replace_admin?: components["schemas"]["ReplaceAdmin"];
+            revoke_certificates?: components["schemas"]["RevokeCertificates"];
             set_book?: components["schemas"]["SetBook"];
             set_policy?: components["schemas"]["SetPolicy"];
             set_record_type?: components["schemas"]["SetRecordType"];
@@ -3065,6 +3078,14 @@ export interface components {
         };
         /** @description As PublicKey. To prepare a change, it may also be in PEM. In hexadecimal, a point with 02 or 03 is taken for one of secp256k1, even if it is one of P-256. */
         NewPublicKey: string;
+        NextExpiry: {
+            days_left: number;
+            expires: components["schemas"]["Time"];
+            /** @description What expires, in words. */
+            of: string;
+            /** @description Whether it is in its last 30 days, and in the last fifth of its life. */
+            urgent: boolean;
+        };
         /** @description A node. */
         Node: {
             /** @description The address for its peers, as `host:port`. Empty if it only dials out. */
@@ -3078,6 +3099,7 @@ export interface components {
             public_key: components["schemas"]["PublicKey"];
             /** @description The number of changes. A change must name the current revision. */
             revision?: number;
+            revoked_certificates?: components["schemas"]["Revocations"];
             roles: components["schemas"]["NodeRole"][];
             standing?: components["schemas"]["Standing"];
         };
@@ -3166,7 +3188,7 @@ export interface components {
         /** @description Another node, as this one sees it. */
         Peer: {
             address: string;
-            /** @description The validity of the certificate that it showed, while it is connected. */
+            /** @description The validity of its newest certificate, while it is connected. */
             certificate: components["schemas"]["Validity"] | null;
             /** @description How far its clock is ahead of this node's; negative if it is behind. Null if too little was heard of it. */
             clock_ahead_ms: number | null;
@@ -3692,6 +3714,18 @@ export interface components {
             organisation: components["schemas"]["Name"];
             revision: number;
         };
+        RenewalStatus: {
+            /** @description The next attempt. */
+            due: components["schemas"]["Time"];
+            /** @description Why the last one failed. */
+            error?: string;
+        };
+        /** @description Makes a user an admin with this key, and suspends its organisation's other admins. From version 4 of the rules on. */
+        ReplaceAdmin: {
+            /** @description The approval by the organisation's CA, in PEM. */
+            certificate: string;
+            request: components["schemas"]["AdminRequest"];
+        };
         /** @description The execution result of a committed transaction. */
         Result: {
             events?: components["schemas"]["Event"][];
@@ -3721,6 +3755,19 @@ export interface components {
             name: string;
             revision: number;
             type: components["schemas"]["Name"];
+        };
+        /** @description The revoked certificates of a member. From version 4 of the rules on. */
+        Revocations: {
+            /** @description All that were issued before this time. */
+            issued_before?: components["schemas"]["Time"];
+            serials?: string[];
+        };
+        /** @description Revokes TLS certificates of a user or node, permanently. From version 4 of the rules on. */
+        RevokeCertificates: {
+            /** @description Revokes all that were issued before this time, which must not be in the future. */
+            issued_before?: components["schemas"]["Time"];
+            member: components["schemas"]["Identity"];
+            serials?: string[];
         };
         /** @description The rows of a sheet. */
         Rows: {
@@ -4162,6 +4209,7 @@ export interface components {
             public_key: components["schemas"]["PublicKey"];
             /** @description The number of changes. A change must name the current revision. */
             revision?: number;
+            revoked_certificates?: components["schemas"]["Revocations"];
             roles: components["schemas"]["UserRole"][];
             standing?: components["schemas"]["Standing"];
         };
@@ -4400,6 +4448,7 @@ export type AccountMovement = components['schemas']['AccountMovement'];
 export type Activity = components['schemas']['Activity'];
 export type ActivitySample = components['schemas']['ActivitySample'];
 export type AddOrganisation = components['schemas']['AddOrganisation'];
+export type AdminRequest = components['schemas']['AdminRequest'];
 export type Answered = components['schemas']['Answered'];
 export type ApproveContract = components['schemas']['ApproveContract'];
 export type Assertion = components['schemas']['Assertion'];
@@ -4525,6 +4574,7 @@ export type NewLink = components['schemas']['NewLink'];
 export type NewLogin = components['schemas']['NewLogin'];
 export type NewPasskey = components['schemas']['NewPasskey'];
 export type NewPublicKey = components['schemas']['NewPublicKey'];
+export type NextExpiry = components['schemas']['NextExpiry'];
 export type Node = components['schemas']['Node'];
 export type NodeAtHeight = components['schemas']['NodeAtHeight'];
 export type NodeRole = components['schemas']['NodeRole'];
@@ -4583,9 +4633,13 @@ export type Refusal = components['schemas']['Refusal'];
 export type RefusedTransaction = components['schemas']['RefusedTransaction'];
 export type Rejected = components['schemas']['Rejected'];
 export type RemoveOrganisation = components['schemas']['RemoveOrganisation'];
+export type RenewalStatus = components['schemas']['RenewalStatus'];
+export type ReplaceAdmin = components['schemas']['ReplaceAdmin'];
 export type Result = components['schemas']['Result'];
 export type ReviseOperation = components['schemas']['ReviseOperation'];
 export type RevisionStatus = components['schemas']['RevisionStatus'];
+export type Revocations = components['schemas']['Revocations'];
+export type RevokeCertificates = components['schemas']['RevokeCertificates'];
 export type Rows = components['schemas']['Rows'];
 export type RulesStatus = components['schemas']['RulesStatus'];
 export type Sent = components['schemas']['Sent'];

@@ -42,6 +42,12 @@ export async function readCertificate(text: string): Promise<Certificate> {
   };
 }
 
+/** Reads a serial number as tools print it, and returns it as the ledger has it. */
+export function serialOf(text: string): string | undefined {
+  // Windows adds an invisible mark to what is copied from its viewer.
+  return /^(?:serial=)?(?:0x)?0*([0-9a-f]{1,40})$/.exec(text.toLowerCase().replace(/[\s\p{Cf}:-]/gu, ""))?.[1];
+}
+
 function textsIn({ tag, content }: Part): string[] {
   if (TEXTS.includes(tag)) return [new TextDecoder().decode(content)];
   // Names are nested: sets of pairs, each of a kind and a text.

@@ -4,9 +4,10 @@ import type { Draft, api } from "minidlt/browser";
 import type { ComponentChildren } from "preact";
 
 import { enumerate, nameOf } from "../formats/words.js";
+import { CertificateView, RevokedCertificates } from "../registry/certificate-view.js";
 import { entriesInWords } from "../registry/key-rules.js";
 import { purposeOf, rulesVersion } from "../registry/policy.js";
-import { type Registry, WithRegistry, memberOf, useRegistry } from "../registry/registry.js";
+import { type Registry, WithRegistry, isActive, memberOf, useRegistry } from "../registry/registry.js";
 import { TransactionLink } from "../ui/values.js";
 import { approvalNote, contractRows } from "./contracts.js";
 import { Edits } from "./edits.js";
@@ -124,6 +125,8 @@ function compareChange(change: api.Change, registry: Registry): Difference {
   if (enrol_node) return { rows: memberRows(enrol_node) };
   if (change_user) return ofEntry(change_user, memberOf(registry.users, change_user.user), memberRows);
   if (change_node) return ofEntry(change_node, memberOf(registry.nodes, change_node.node), memberRows);
+  if (change.revoke_certificates) return revocation(change.revoke_certificates);
+  if (change.replace_admin) return adminReplacement(change.replace_admin, registry);
   if (change.join) return { rows: requestRows(change.join.request) };
   if (change.set_vote) return { rows: [{ what: "Vote", then: change.set_vote.votes ? "yes" : "no" }] };
   if (add_organisation) return { rows: addedRows(add_organisation) };
@@ -160,6 +163,31 @@ function compareChange(change: api.Change, registry: Registry): Difference {
       ),
     }),
     revisions: [revision, entry?.revision],
+  };
+}
+
+function revocation(revoked: api.RevokeCertificates): Difference {
+  return {
+    note: "All nodes refuse these certificates permanently, and close their connections. The signing key stays valid.",
+    rows: [{ what: "Revoked certificates", then: <RevokedCertificates of={revoked} /> }],
+  };
+}
+
+function adminReplacement({ request, certificate }: api.ReplaceAdmin, { users, organisations }: Registry): Difference {
+  const { admin, public_key, revision } = request;
+  const { organisation } = admin;
+  const others = users
+    .filter((user) => user.organisation === organisation && user.name !== admin.name)
+    .filter((user) => isActive(user) && user.roles.includes("admin"));
+  return {
+    note: `This replaces a lost admin key, with the approval of the CA of ${organisation}. Whoever has the new key controls ${organisation}, so signers should confirm it with somebody they know there.`,
+    rows: [
+      { what: "Admin", then: nameOf(admin) },
+      ...memberRows({ public_key }, memberOf(users, admin)),
+      { what: "Other admins", now: enumerate(others.map(nameOf)) || undefined, then: "suspended" },
+      { what: "Approval", then: <CertificateView pem={certificate} /> },
+    ],
+    revisions: [revision, organisations.find(({ name }) => name === organisation)?.revision ?? 0],
   };
 }
 

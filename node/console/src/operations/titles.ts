@@ -123,6 +123,11 @@ function changeTitle(change: api.Change): string {
   if (enrol_node)
     return `Enrol node ${nameOf(enrol_node.node)} ${enrol_node.address ? `at ${enrol_node.address}` : "without an address"}`;
   if (change_node) return memberTitle(`node ${nameOf(change_node.node)}`, change_node);
+  if (change.revoke_certificates) return `Revoke certificates of ${nameOf(change.revoke_certificates.member)}`;
+  if (change.replace_admin) {
+    const { admin } = change.replace_admin.request;
+    return `Replace the admins of ${admin.organisation} with ${nameOf(admin)}`;
+  }
   if (change.join)
     return `Let organisation ${change.join.request.organisation} ${change.join.request.moves ? "move" : "join"}`;
   if (change.set_vote)

@@ -1,3 +1,5 @@
+import type { api } from "minidlt/browser";
+
 import { readCertificate } from "../formats/certificate.js";
 import { useResource } from "../ui/load.js";
 import { ResourceView } from "../ui/notice.js";
@@ -17,5 +19,22 @@ export function CertificateView({ pem }: { readonly pem: string }) {
         </>
       )}
     </ResourceView>
+  );
+}
+
+export function RevokedCertificates({ of: { issued_before, serials = [] } }: { readonly of: api.Revocations }) {
+  return (
+    <>
+      {issued_before != null && (
+        <div>
+          all issued before <Time ms={issued_before} />
+        </div>
+      )}
+      {serials.map((serial) => (
+        <div key={serial}>
+          serial number <span class="mono">{serial}</span>
+        </div>
+      ))}
+    </>
   );
 }

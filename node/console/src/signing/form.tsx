@@ -15,8 +15,8 @@ interface FormProps {
   readonly isReady?: boolean;
   /** Whether all is still as it was. Then there is nothing to sign. */
   readonly isSame?: boolean;
-  /** What the person is asked to sign then. */
-  readonly operation: Operation;
+  /** What the person is asked to sign then. A function is called when the form is submitted. */
+  readonly operation: Operation | (() => Operation);
   readonly close: () => void;
   readonly children: ComponentChildren;
 }
@@ -27,7 +27,7 @@ export function Form({ title, submit, isReady = true, isSame = false, operation,
   // At once: later, it would take the focus from somebody who types already.
   useLayoutEffect(() => form.current?.querySelector<HTMLElement>("input, select, textarea")?.focus(), []);
   const run = async () => {
-    const { state } = await sign({ what: operation });
+    const { state } = await sign({ what: typeof operation === "function" ? operation() : operation });
     if (state !== "declined" && state !== "failed") close();
   };
   return (

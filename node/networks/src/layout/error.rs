@@ -4,7 +4,7 @@ use std::{io, path::PathBuf};
 
 use minidlt_config::{ConfigError, authority::BadCa};
 use minidlt_protocol::{
-    crypto::KeyKind,
+    crypto::{KeyKind, NotSigned},
     genesis::GenesisError,
     limits::CLOCK_WINDOW_MILLIS,
     types::{Identity, InvalidName, Name, RulesVersion},
@@ -15,6 +15,8 @@ use crate::interrupt::Signal;
 
 #[derive(Debug, Error)]
 pub enum LayoutError {
+    #[error(transparent)]
+    NotSigned(#[from] NotSigned),
     #[error("{} already exists and is not empty; choose another directory or remove it", .0.display())]
     Exists(PathBuf),
     #[error(

@@ -94,7 +94,7 @@ pub fn lay_out_applicant(
         moves,
         next_recovery_key,
     };
-    let join = Join { signature: old_key.unwrap_or(key).sign(&request.statement()), request };
+    let join = Join { signature: old_key.unwrap_or(key).try_sign(&request.statement())?, request };
     staging.public(REQUEST_FILE, format!("{:#}\n", serde_json::json!(join)).as_bytes())?;
     staging.public(GENESIS_FILE, &genesis_file(genesis)?)?;
     staging.publish()?;

@@ -5,7 +5,7 @@ use std::{net::SocketAddr, path::Path};
 use minidlt_actors::vote_log;
 use minidlt_config::{
     Administrators,
-    certificates::{Authority, Purpose},
+    certificates::{Authority, LEAF_DAYS, Purpose},
     generate_key_of,
     network::{Network, NetworkNode, NetworkUser},
     user::{USER_FILE, UserFile},
@@ -148,7 +148,14 @@ impl Members<'_> {
             what: "organisation",
             missing: identity.organisation.to_string(),
         };
-        let issued = self.authority(&identity.organisation).ok_or_else(missing)?.issue(identity, purpose)?;
+        // A month apart, so that a forgotten renewal stops one node, and not the network.
+        let place = self
+            .network
+            .nodes
+            .iter()
+            .position(|node| node.name == identity.name && node.organisation == identity.organisation);
+        let days = LEAF_DAYS - 30 * (place.unwrap_or(0) % 12) as u16;
+        let issued = self.authority(&identity.organisation).ok_or_else(missing)?.issue_for(identity, purpose, days)?;
         self.staging.public(&format!("{at}/tls.crt"), &issued.certificate_pem()?)?;
         self.staging.private(&format!("{at}/tls.key"), &issued.key_pem()?)?;
         if let Purpose::User = purpose {

@@ -16,6 +16,7 @@ use openssl::{
     asn1::Asn1Time,
     hash::MessageDigest,
     pkcs12::Pkcs12,
+    pkey::PKey,
     x509::{X509Req, extension::ExtendedKeyUsage},
 };
 use tempfile::TempDir;
@@ -31,7 +32,7 @@ fn network() -> (TempDir, PathBuf) {
 }
 
 fn renew(path: PathBuf, ca: PathBuf) -> Result<(), Failure> {
-    Renew { user: None, path, ca: Some(ca), days: 40, csr: None, issued: None }.run()
+    Renew { user: None, hosts: vec![], path, ca: Some(ca), days: 40, csr: None, issued: None }.run()
 }
 
 fn certificate(dir: &Path) -> X509 {
@@ -95,7 +96,7 @@ fn failed_renewal_keeps_the_old_certificate_and_key() {
     let cases = [
         (dir.join("nowhere"), "ca.crt cannot be read: "),
         (mixed, "is not the key of the ca.crt beside it"),
-        (leaf, "ca is not self-signed"),
+        (leaf, "ca is not marked"),
         (dir.join("organisations/Org02"), "it comes from the CA of Org02, but node0@Org01 needs"),
     ];
     for (ca, expected) in cases {
@@ -171,8 +172,16 @@ fn renewal_with_a_ca_elsewhere_uses_a_request() {
     let (_parent, dir) = network();
     let (node, request, issued) = (dir.join("node0"), dir.join("node0.csr"), dir.join("node0.crt"));
     let run = |csr: Option<&PathBuf>, issued: Option<&PathBuf>| {
-        Renew { user: None, path: node.clone(), ca: None, days: LEAF_DAYS, csr: csr.cloned(), issued: issued.cloned() }
-            .run()
+        Renew {
+            user: None,
+            hosts: vec![],
+            path: node.clone(),
+            ca: None,
+            days: LEAF_DAYS,
+            csr: csr.cloned(),
+            issued: issued.cloned(),
+        }
+        .run()
     };
     let said = run(None, Some(&issued)).unwrap_err().to_string();
     assert!(said.contains("create one with --csr"), "{said}");

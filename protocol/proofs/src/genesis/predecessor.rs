@@ -250,10 +250,16 @@ impl Genesis {
 
     /// Adds a user's signature. Does nothing if this is not a recovery genesis.
     pub fn consent(&mut self, user: Identity, key: &SecretKey) {
-        let statement = self.consent_statement();
-        if let Some((predecessor, statement)) = self.predecessor.as_mut().zip(statement) {
-            predecessor.signatures.retain(|consent| consent.user != user);
-            predecessor.signatures.push(Consent { user, signature: key.sign(&statement) });
+        if let Some(statement) = self.consent_statement() {
+            self.add_consent(Consent { user, signature: key.sign(&statement) });
+        }
+    }
+
+    /// The same with a signature of [`Self::consent_statement`].
+    pub fn add_consent(&mut self, consent: Consent) {
+        if let Some(predecessor) = &mut self.predecessor {
+            predecessor.signatures.retain(|other| other.user != consent.user);
+            predecessor.signatures.push(consent);
             predecessor.signatures.sort_by(|a, b| a.user.cmp(&b.user));
         }
     }

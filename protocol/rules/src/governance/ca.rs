@@ -1,7 +1,8 @@
 //! The rule for the certificate of an organisation's CA.
 //!
 //! The text holds one block in PEM, a `CERTIFICATE` (RFC 7468), and no private key. Text around the block does not
-//! matter. The certificate names itself as its issuer, is marked as a CA, and may issue certificates.
+//! matter. The certificate is marked as a CA, and may issue certificates. Before version 4 of the rules, it names itself
+//! as its issuer.
 //!
 //! All nodes must judge a block alike. So nothing here depends on the machine, its libraries or its clock, and two
 //! things are not checked:
@@ -12,12 +13,10 @@
 //! Nodes check both with OpenSSL when a change arrives.
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
-use der::{
-    Decode, Reader, SliceReader, TagMode, TagNumber,
-    asn1::{AnyRef, BitStringRef, IntRef, OctetStringRef, SequenceRef},
-};
+use minidlt_core::types::RulesVersion;
 use thiserror::Error;
 
+use super::certificate::Certificate;
 use crate::detail::coded;
 
 /// Why an organisation cannot have this CA. In a block, this message is part of the result, which all nodes certify: do
@@ -46,17 +45,15 @@ coded! { CaRefused:
 const BEGIN: &str = "-----BEGIN CERTIFICATE-----";
 const END: &str = "-----END CERTIFICATE-----";
 
-/// The extensions `basicConstraints` (2.5.29.19) and `keyUsage` (2.5.29.15).
-const BASIC_CONSTRAINTS: &[u8] = &[0x55, 0x1d, 19];
-const KEY_USAGE: &[u8] = &[0x55, 0x1d, 15];
-/// The bit of `keyUsage` for issuing certificates (RFC 5280, section 4.2.1.3).
-const KEY_CERT_SIGN: usize = 5;
-
 /// Checks the certificate of a CA. Takes time in proportion to the length of the text.
 pub fn check(pem: &str) -> Result<(), CaRefused> {
+    check_by(pem, RulesVersion::LATEST)
+}
+
+pub fn check_by(pem: &str, rules: RulesVersion) -> Result<(), CaRefused> {
     let der = only_block(pem)?;
     let ca = Certificate::read(&der).map_err(|_| CaRefused::Unreadable)?;
-    if ca.issuer != ca.subject {
+    if ca.issuer != ca.subject && rules < RulesVersion::FOURTH {
         return Err(CaRefused::NotSelfSigned);
     }
     if !ca.is_authority {
@@ -65,7 +62,7 @@ pub fn check(pem: &str) -> Result<(), CaRefused> {
     if ca.may_issue { Ok(()) } else { Err(CaRefused::MayNotIssue) }
 }
 
-fn only_block(pem: &str) -> Result<Vec<u8>, CaRefused> {
+pub(super) fn only_block(pem: &str) -> Result<Vec<u8>, CaRefused> {
     if pem.contains("PRIVATE KEY-----") {
         return Err(CaRefused::PrivateKey);
     }
@@ -82,72 +79,4 @@ fn only_block(pem: &str) -> Result<Vec<u8>, CaRefused> {
         content.push_str(line);
     }
     Err(CaRefused::Unreadable)
-}
-
-/// What the rule needs of a certificate.
-struct Certificate<'a> {
-    issuer: &'a [u8],
-    subject: &'a [u8],
-    is_authority: bool,
-    may_issue: bool,
-}
-
-impl<'a> Certificate<'a> {
-    /// Reads a `Certificate` (RFC 5280, section 4.1) in DER.
-    fn read(der: &'a [u8]) -> der::Result<Self> {
-        let mut reader = SliceReader::new(der)?;
-        let certificate = reader.sequence(|whole| {
-            let certificate = whole.sequence(Self::read_signed)?;
-            let _algorithm: &SequenceRef = whole.decode()?;
-            let _signature: BitStringRef<'_> = whole.decode()?;
-            der::Result::Ok(certificate)
-        })?;
-        reader.finish()?;
-        Ok(certificate)
-    }
-
-    /// Reads the fields of `TBSCertificate`, the part that is signed.
-    fn read_signed(fields: &mut SliceReader<'a>) -> der::Result<Self> {
-        let _version: Option<u8> = fields.context_specific(TagNumber(0), TagMode::Explicit)?;
-        let _serial: IntRef<'_> = fields.decode()?;
-        let _algorithm: &SequenceRef = fields.decode()?;
-        let issuer: &SequenceRef = fields.decode()?;
-        let _validity: &SequenceRef = fields.decode()?;
-        let subject: &SequenceRef = fields.decode()?;
-        let _public_key: &SequenceRef = fields.decode()?;
-        let _issuer_id: Option<BitStringRef<'_>> = fields.context_specific(TagNumber(1), TagMode::Implicit)?;
-        let _subject_id: Option<BitStringRef<'_>> = fields.context_specific(TagNumber(2), TagMode::Implicit)?;
-        let extensions: Option<&SequenceRef> = fields.context_specific(TagNumber(3), TagMode::Explicit)?;
-        let (issuer, subject) = (issuer.as_bytes(), subject.as_bytes());
-        let mut certificate = Self { issuer, subject, is_authority: false, may_issue: true };
-        let mut extensions = SliceReader::new(extensions.map_or(&[], SequenceRef::as_bytes))?;
-        while !extensions.is_finished() {
-            extensions.sequence(|extension| certificate.read_extension(extension))?;
-        }
-        Ok(certificate)
-    }
-
-    fn read_extension(&mut self, fields: &mut SliceReader<'a>) -> der::Result<()> {
-        let name: AnyRef<'_> = fields.decode()?;
-        let _critical: Option<bool> = fields.decode()?;
-        let value: &OctetStringRef = fields.decode()?;
-        match name.value() {
-            BASIC_CONSTRAINTS => self.is_authority |= is_authority(value.as_bytes())?,
-            KEY_USAGE => self.may_issue &= BitStringRef::from_der(value.as_bytes())?.get(KEY_CERT_SIGN) == Some(true),
-            _ => {}
-        }
-        Ok(())
-    }
-}
-
-/// Reads `cA` of `basicConstraints` (RFC 5280, section 4.2.1.9). It is false if it is not there.
-fn is_authority(constraints: &[u8]) -> der::Result<bool> {
-    let mut reader = SliceReader::new(constraints)?;
-    let is_authority = reader.sequence(|fields| {
-        let is_authority: Option<bool> = fields.decode()?;
-        let _path_length: Option<IntRef<'_>> = fields.decode()?;
-        der::Result::Ok(is_authority == Some(true))
-    })?;
-    reader.finish()?;
-    Ok(is_authority)
 }

@@ -5,9 +5,11 @@ use std::collections::BTreeSet;
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
 
-use super::request::Join;
+use super::{new_admin::ReplaceAdmin, request::Join};
 use crate::{
-    registry::{Book, Check, KeyRules, MemberStatus, Node, NodeRole, Policy, Privacy, RecordType, Role, TypeChecks},
+    registry::{
+        Book, Check, KeyRules, MemberStatus, Node, NodeRole, Policy, Privacy, RecordType, Role, Serial, TypeChecks,
+    },
     schema::{Schema, SchemaError},
 };
 use minidlt_core::{
@@ -34,11 +36,13 @@ pub enum Change {
     SetBook(SetBook),
     Join(Box<Join>),
     SetVote(SetVote),
+    RevokeCertificates(RevokeCertificates),
+    ReplaceAdmin(Box<ReplaceAdmin>),
 }
 
 impl Change {
-    pub(crate) fn is_of_joining(&self) -> bool {
-        matches!(self, Self::Join(_) | Self::SetVote(_))
+    pub(crate) fn needs_fourth_rules(&self) -> bool {
+        matches!(self, Self::Join(_) | Self::SetVote(_) | Self::RevokeCertificates(_) | Self::ReplaceAdmin(_))
     }
 
     /// The change by which a [candidate](Node::candidate) makes itself a validator. `None` for any other node.
@@ -76,7 +80,9 @@ impl Change {
             Self::ChangeNode(change) => change.public_key.as_ref(),
             Self::AddOrganisation(add) => Some(&add.admin.public_key),
             Self::Join(join) => Some(&join.request.admin_key),
-            Self::SetVote(_)
+            Self::ReplaceAdmin(replace) => Some(&replace.request.public_key),
+            Self::RevokeCertificates(_)
+            | Self::SetVote(_)
             | Self::ChangeOrganisation(_)
             | Self::RemoveOrganisation(_)
             | Self::SetPolicy(_)
@@ -149,6 +155,18 @@ pub struct ChangeNode {
 #[serde(deny_unknown_fields)]
 pub struct FormerKeyFor {
     pub until: Timestamp,
+}
+
+/// Revokes TLS certificates of a user or node, permanently. From version 4 of the rules on.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RevokeCertificates {
+    pub member: Identity,
+    /// Revokes all that were issued before this time, which must not be in the future.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub issued_before: Option<Timestamp>,
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub serials: BTreeSet<Serial>,
 }
 
 /// A new organisation with its first admin.

@@ -19,7 +19,8 @@ pub fn check_ca(organisation: &Name, ca: &str, registry: &Registry) -> Result<()
     if registry.rules < RulesVersion::SECOND {
         return Ok(());
     }
-    ca::check(ca).map_err(|reason| ChangeRefused::BadCa { organisation: organisation.clone(), reason })
+    ca::check_by(ca, registry.rules)
+        .map_err(|reason| ChangeRefused::BadCa { organisation: organisation.clone(), reason })
 }
 
 /// Checks that a new member has a free identity and key. Nodes and users must not share an identity, because endorsers

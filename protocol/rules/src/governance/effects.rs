@@ -3,7 +3,7 @@
 
 use super::{
     AcceptRecordType, AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeRefused, ChangeUser, EnrolNode,
-    EnrolUser, RemoveOrganisation, SetBook, SetPolicy, SetRecordType, SetVote,
+    EnrolUser, RemoveOrganisation, ReplaceAdmin, RevokeCertificates, SetBook, SetPolicy, SetRecordType, SetVote,
     checks::{
         check_address, check_ca, check_gateways, check_key_is_free, check_new_member, check_not_hosted, check_user,
     },
@@ -13,10 +13,16 @@ use crate::{
     record_type::{RecordType, Schema},
     registry::{
         Book, DefinitionError, Entry, EntryKey, FormerKey, KeyRules, MemberStatus, Node, Organisation, PolicyEntry,
-        Privacy, Registry, Role, User,
+        Privacy, Registry, Revocations, Role, User,
     },
 };
-use minidlt_core::types::{Identity, RulesVersion, Timestamp};
+use minidlt_core::{
+    limits::CLOCK_WINDOW_MILLIS,
+    types::{Identity, RulesVersion, Timestamp},
+};
+
+/// Limit: certificates of one member that are revoked by serial number. Revoke further ones by their time of issue.
+const MAX_REVOKED_SERIALS: usize = 32;
 
 /// Applies a change in a block created at `created`, and returns the keys of the changed entries. On an error, the
 /// registry stays as it was.
@@ -51,6 +57,8 @@ pub fn entries(change: &Change, registry: &Registry, created: Timestamp) -> Resu
         Change::SetBook(set) => vec![set_book(set, registry)?],
         Change::Join(join) => joining::entries(join, registry, created)?,
         Change::SetVote(set) => vec![Entry::Organisation(set_vote(set, registry)?)],
+        Change::RevokeCertificates(revoke) => vec![revoke_certificates(revoke, registry, created)?],
+        Change::ReplaceAdmin(replace) => replace_admin(replace, registry, created)?,
     })
 }
 
@@ -63,7 +71,17 @@ fn enrol_user(enrol: &EnrolUser, registry: &Registry) -> Result<User, ChangeRefu
 fn change_user(change: &ChangeUser, registry: &Registry) -> Result<User, ChangeRefused> {
     let key = || EntryKey::User(change.user.clone());
     let before = registry.users.get(&change.user).ok_or_else(|| ChangeRefused::Missing(key()))?;
-    check_changeable(key, before.standing, (change.revision, before.revision))?;
+    // A thief could outdate each suspension by replacing the user's key again.
+    let suspends = matches!(
+        change,
+        ChangeUser { public_key: None, roles: None, gateways: None, standing: Some(MemberStatus::Suspended), .. }
+    );
+    let named = if suspends && registry.rules >= RulesVersion::FOURTH {
+        change.revision.max(before.revision)
+    } else {
+        change.revision
+    };
+    check_changeable(key, before.standing, (named, before.revision))?;
     let mut user = before.clone();
     if let Some(public_key) = change.public_key {
         check_key_is_free(&public_key, registry)?;
@@ -131,6 +149,62 @@ fn change_node(change: &ChangeNode, registry: &Registry, created: Timestamp) -> 
     }
     node.revision += 1;
     Ok(node)
+}
+
+/// It names no revision, so that nothing can outdate it.
+fn revoke_certificates(
+    revoke: &RevokeCertificates,
+    registry: &Registry,
+    now: Timestamp,
+) -> Result<Entry, ChangeRefused> {
+    let RevokeCertificates { member, issued_before, serials } = revoke;
+    if *issued_before > Some(now.plus_millis(CLOCK_WINDOW_MILLIS)) {
+        return Err(ChangeRefused::FutureRevocation);
+    }
+    let add = |key: EntryKey, standing, before: &Revocations| {
+        check_changeable(|| key.clone(), standing, (0, 0))?;
+        let after =
+            Revocations { issued_before: before.issued_before.max(*issued_before), serials: &before.serials | serials };
+        invariants::at_most(
+            "serial numbers (revoke by time of issue instead)",
+            after.serials.len(),
+            MAX_REVOKED_SERIALS,
+        )?;
+        if after == *before { Err(ChangeRefused::Nothing(key)) } else { Ok(after) }
+    };
+    if let Some(node) = registry.nodes.get(member) {
+        let revoked_certificates = add(EntryKey::Node(member.clone()), node.standing, &node.revoked_certificates)?;
+        return Ok(Entry::Node(Node { revoked_certificates, revision: node.revision + 1, ..node.clone() }));
+    }
+    let key = EntryKey::User(member.clone());
+    let user = registry.users.get(member).ok_or_else(|| ChangeRefused::Missing(key.clone()))?;
+    let revoked_certificates = add(key, user.standing, &user.revoked_certificates)?;
+    Ok(Entry::User(User { revoked_certificates, revision: user.revision + 1, ..user.clone() }))
+}
+
+/// The other admins are suspended, because a thief may have enrolled them.
+fn replace_admin(replace: &ReplaceAdmin, registry: &Registry, now: Timestamp) -> Result<Vec<Entry>, ChangeRefused> {
+    let (request, own) = (&replace.request, &replace.request.admin.organisation);
+    let key = || EntryKey::Organisation(own.clone());
+    let before = registry.organisations.get(own).ok_or_else(|| ChangeRefused::Missing(key()))?;
+    check_changeable(key, before.standing, (request.revision, before.revision))?;
+    check_not_hosted(own, registry)?;
+    replace.check(&before.ca, now)?;
+    if registry.nodes.contains_key(&request.admin) {
+        return Err(ChangeRefused::Exists(EntryKey::Node(request.admin.clone())));
+    }
+    let nodes = registry.nodes.values().filter(|node| node.organisation == *own && node.standing.is_active());
+    let gateways = registry
+        .users
+        .get(&request.admin)
+        .map_or_else(|| nodes.take(1).map(Node::identity).collect(), |user| user.gateways.clone());
+    let admin = joining::admin(request.admin.clone(), request.public_key, gateways, registry)?;
+    let others = replace.former_admins(registry).filter(|user| user.name != request.admin.name);
+    let others =
+        others.map(|user| User { standing: MemberStatus::Suspended, revision: user.revision + 1, ..user.clone() });
+    // So the approval is used once, and shows in the organisation's history.
+    let organisation = Entry::Organisation(Organisation { revision: before.revision + 1, ..before.clone() });
+    Ok([organisation].into_iter().chain(others.chain([admin]).map(Entry::User)).collect())
 }
 
 fn add_organisation(add: &AddOrganisation, registry: &Registry) -> Result<Vec<Entry>, ChangeRefused> {

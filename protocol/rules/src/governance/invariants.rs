@@ -18,8 +18,8 @@ use minidlt_core::{
 /// Limit: organisations, nodes and users without a vote, each. A host may admit them alone, and must leave room for others.
 const MAX_NON_VOTING: usize = MAX_MEMBERS / 4 * 3;
 
-/// The record types whose policies need not be meetable after a change. A move suspends users whom they may need, and
-/// no policy may prevent it. Until those are resumed, such a type must not prevent other changes either.
+/// The record types whose policies need not be meetable after a change. A move changes the nodes that they may need, and
+/// no policy may prevent it. Afterwards, such a type must not prevent other changes either.
 pub fn excused_types(change: &Change, registry: &Registry) -> Vec<Name> {
     let moves = matches!(change, Change::Join(join) if join.request.moves);
     let has_hosted = registry.organisations.values().any(|one| one.hosting.is_some());
@@ -126,7 +126,7 @@ fn non_voting_bounds(registry: &Registry) -> Result<(), ChangeRefused> {
     at_most("nodes", registry.nodes.keys().filter(counts).count(), MAX_NON_VOTING)
 }
 
-fn at_most(what: &'static str, count: usize, limit: usize) -> Result<(), ChangeRefused> {
+pub fn at_most(what: &'static str, count: usize, limit: usize) -> Result<(), ChangeRefused> {
     if count > limit { Err(ChangeRefused::TooMany { what, count, limit }) } else { Ok(()) }
 }
 

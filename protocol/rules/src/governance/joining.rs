@@ -7,7 +7,10 @@ use super::{
     checks::{check_address, check_ca, check_key_is_free},
 };
 use crate::registry::{Entry, EntryKey, Hosting, MemberStatus, Node, NodeRole, Organisation, Registry, Role, User};
-use minidlt_core::types::{Identity, Name, Timestamp};
+use minidlt_core::{
+    crypto::PublicKey,
+    types::{Identity, Name, Timestamp},
+};
 
 /// An admin could give them to itself anyway.
 const ADMIN_ROLES: [Role; 6] =
@@ -105,25 +108,37 @@ fn node(first: &FirstNode, organisation: &Name, registry: &Registry) -> Result<N
     Ok(Node { candidate: first.validator, ..node })
 }
 
-/// The admin, and the other users of a member that moves. The admin may have been revoked with a stolen key, so its name
-/// can be used again.
+/// The admin, and the other users of a member that moves.
 fn users(
     request: &JoinRequest,
     gateways: &BTreeSet<Identity>,
     registry: &Registry,
 ) -> Result<Vec<User>, ChangeRefused> {
-    check_key_is_free(&request.admin_key, registry)?;
-    let mut admin = User::new(request.admin(), request.admin_key, ADMIN_ROLES.into(), gateways.clone());
-    let mut all = Vec::new();
-    for user in registry.users.values().filter(|user| user.organisation == request.organisation) {
-        let (standing, revision) = (MemberStatus::Suspended, user.revision + 1);
-        if user.name == admin.name {
-            admin.roles.extend(&user.roles);
-            admin.revision = revision;
-        } else if user.standing != MemberStatus::Revoked {
-            all.push(User { standing, revision, gateways: gateways.clone(), ..user.clone() });
-        }
+    let admin = admin(request.admin(), request.admin_key, gateways.clone(), registry)?;
+    let others = registry.users.values().filter(|user| {
+        user.organisation == request.organisation
+            && user.name != request.admin
+            && user.standing != MemberStatus::Revoked
+    });
+    let standing = MemberStatus::Suspended;
+    let suspended =
+        |user: &User| User { standing, revision: user.revision + 1, gateways: gateways.clone(), ..user.clone() };
+    Ok(others.map(suspended).chain([admin]).collect())
+}
+
+/// An admin whom no other admin enrols. It may have been revoked with a stolen key, so its name can be used again.
+pub fn admin(
+    identity: Identity,
+    key: PublicKey,
+    gateways: BTreeSet<Identity>,
+    registry: &Registry,
+) -> Result<User, ChangeRefused> {
+    check_key_is_free(&key, registry)?;
+    let before = registry.users.get(&identity);
+    let mut admin = User::new(identity, key, ADMIN_ROLES.into(), gateways);
+    if let Some(before) = before {
+        admin.roles.extend(&before.roles);
+        (admin.revision, admin.revoked_certificates) = (before.revision + 1, before.revoked_certificates.clone());
     }
-    all.push(admin);
-    Ok(all)
+    Ok(admin)
 }

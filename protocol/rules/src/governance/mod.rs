@@ -8,11 +8,13 @@
 //! [`RULES`] lists who may author which operation; `node/docs/reference/permissions.md` is generated from it.
 
 pub mod ca;
+mod certificate;
 mod change;
 mod checks;
 mod effects;
 mod invariants;
 mod joining;
+mod new_admin;
 mod refusal;
 mod request;
 mod rules;
@@ -20,10 +22,11 @@ mod rules;
 pub use self::{
     change::{
         AcceptRecordType, AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeUser, EnrolNode, EnrolUser,
-        FirstAdmin, FormerKeyFor, RemoveOrganisation, SetBook, SetPolicy, SetRecordType, SetVote,
+        FirstAdmin, FormerKeyFor, RemoveOrganisation, RevokeCertificates, SetBook, SetPolicy, SetRecordType, SetVote,
     },
     effects::{apply, entries},
     joining::check_new_name,
+    new_admin::{AdminRequest, ApprovalRefusal, ReplaceAdmin},
     refusal::ChangeRefused,
     request::{FirstNode, Join, JoinRefusal, JoinRequest},
     rules::{RULES, Rule, explain, operations, permit, roles_for},

@@ -2,7 +2,7 @@
 
 use thiserror::Error;
 
-use super::{ca::CaRefused, request::JoinRefusal};
+use super::{ca::CaRefused, new_admin::ApprovalRefusal, request::JoinRefusal};
 use crate::{
     detail::coded,
     record_type::SchemaError,
@@ -80,6 +80,8 @@ pub enum ChangeRefused {
     Schema(#[from] SchemaError),
     BadCheck(CheckError),
     Join(#[from] JoinRefusal),
+    FutureRevocation,
+    Approval(#[from] ApprovalRefusal),
     BadBook {
         name: Name,
         reason: DefinitionError,
@@ -126,6 +128,8 @@ coded! { ChangeRefused:
     Schema(reason) => "bad-schema", "the schema: {reason}";
     BadCheck(reason) => "bad-check", "{reason}";
     Join(reason) => "bad-join", "{reason}";
+    FutureRevocation => "revocation-in-future", "it would revoke certificates that are not issued yet; check the time and your clock";
+    Approval(reason) => "bad-approval", "{reason}";
     BadBook { name, reason } => "bad-book", "book '{name}': {reason}";
     BadIssuer { name, reason } => "bad-issuer", "'issue' of book '{name}': {reason}";
 }
@@ -160,7 +164,9 @@ impl ChangeRefused {
             Self::BadPolicy { .. } | Self::BadIssuer { .. } | Self::BadTypePolicy { .. } => "bad-policy",
             Self::BadBook { .. } => "bad-book",
             Self::BadType { .. } | Self::BadCheck(_) => "bad-record-type",
-            Self::Ca(_) | Self::BadCa { .. } => "bad-ca",
+            Self::FutureRevocation => "far-future-transaction",
+            Self::Approval(ApprovalRefusal::OwnAuthor) => "other-organisation",
+            Self::Approval(_) | Self::Ca(_) | Self::BadCa { .. } => "bad-ca",
             Self::KeyKind { .. } => "key-kind",
             Self::Schema(_) => "bad-schema",
             Self::Join(JoinRefusal::Rules(_)) => "rules-too-old",

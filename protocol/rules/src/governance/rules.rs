@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Change, ChangeNode, ChangeRefused, ChangeUser, EnrolNode, EnrolUser, JoinRequest};
+use super::{ApprovalRefusal, Change, ChangeNode, ChangeRefused, ChangeUser, EnrolNode, EnrolUser, JoinRequest};
 use crate::registry::{
     Explanation, Node, NodeRole, PolicyContext, REMEMBERED, Registry, Role, ValidatorEpoch, policies,
 };
@@ -54,6 +54,10 @@ const BATCH: &str = "as for `private` and `revise`, for each of its records";
 const BOOKS: &str = "policy `policies`; for an existing book, also its `issue`";
 const JOINS: &str = "policy `organisations`, or `hosted-members` if it is set and the member is hosted without a vote; nobody for a \
                      move; also `orderers` for a validator. If it names a host, its author is of the host";
+const MEMBERS: &[Role] = &[Role::UserInvoker, Role::NodeInvoker, Role::Admin];
+const AS_FOR_MEMBER: &str = "nobody; its author needs the role for changing that user or node";
+const NEW_ADMIN: &str = "the organisation's CA, which counts as all its users, and policy `organisations`. Its author is of another \
+                         organisation with a vote; if there is none, any user";
 const NEW_HOLDER: &str = "a peer of the new holder";
 const PURGE: &str = "a peer of each holder; and policy `private.purge`, or an admin of each holder where there is none";
 const OR_MANY_KEYS: &str = "policy `orderers`, where the node becomes or ceases to be an active orderer. From version 2 of the rules on, also where an \
@@ -98,6 +102,8 @@ pub const RULES: &[Rule] = &[
     },
     Rule { operation: "join", roles: ADMIN, same_organisation: false, endorsed_by: JOINS },
     Rule { operation: "set_vote", roles: ADMIN, same_organisation: false, endorsed_by: "policy `organisations`" },
+    Rule { operation: "revoke_certificates", roles: MEMBERS, same_organisation: true, endorsed_by: AS_FOR_MEMBER },
+    Rule { operation: "replace_admin", roles: ADMIN, same_organisation: false, endorsed_by: NEW_ADMIN },
     Rule { operation: "set_policy", roles: POLICIES, same_organisation: false, endorsed_by: "policy `policies`" },
     Rule { operation: "set_record_type", roles: POLICIES, same_organisation: false, endorsed_by: "policy `policies`" },
     Rule { operation: "accept_record_type", roles: ADMIN, same_organisation: true, endorsed_by: "nobody" },
@@ -142,14 +148,19 @@ impl Change {
             Self::SetBook(_) => "set_book",
             Self::Join(_) => "join",
             Self::SetVote(_) => "set_vote",
+            Self::RevokeCertificates(_) => "revoke_certificates",
+            Self::ReplaceAdmin(_) => "replace_admin",
         }
     }
 
     /// The roles of which this author needs at least one. Empty if none is needed.
     pub fn roles(&self, author: &Identity, registry: &Registry) -> &'static [Role] {
-        match self.is_own_key_of(author) && registry.rules >= OWN_KEYS_SINCE {
-            true => &[],
-            false => roles_for(self.name()),
+        match self {
+            Self::RevokeCertificates(revoke) if registry.nodes.contains_key(&revoke.member) => NODES,
+            Self::RevokeCertificates(_) => USERS,
+            Self::ReplaceAdmin(replace) if replace.other_voters(registry).next().is_none() => &[],
+            _ if self.is_own_key_of(author) && registry.rules >= OWN_KEYS_SINCE => &[],
+            _ => roles_for(self.name()),
         }
     }
 
@@ -173,7 +184,9 @@ impl Change {
             Self::ChangeOrganisation(change) => Some(&change.organisation),
             Self::AcceptRecordType(accept) => Some(&accept.organisation),
             Self::Join(join) => join.request.host.as_ref(),
-            Self::SetVote(_)
+            Self::RevokeCertificates(revoke) => Some(&revoke.member.organisation),
+            Self::ReplaceAdmin(_)
+            | Self::SetVote(_)
             | Self::AddOrganisation(_)
             | Self::RemoveOrganisation(_)
             | Self::SetPolicy(_)
@@ -188,6 +201,9 @@ impl Change {
         let power = |roles: &BTreeSet<Role>| roles.iter().any(Role::is_privileged);
         match self {
             Self::EnrolUser(enrol) => power(&enrol.roles),
+            Self::RevokeCertificates(revoke) => {
+                registry.users.get(&revoke.member).is_some_and(|user| power(&user.roles))
+            }
             Self::ChangeUser(change) => {
                 let has = registry.users.get(&change.user).is_some_and(|user| power(&user.roles));
                 has || change.roles.as_ref().is_some_and(power)
@@ -199,7 +215,9 @@ impl Change {
     /// The policies that the change must meet.
     pub fn policies(&self, registry: &Registry) -> Vec<&'static str> {
         match self {
-            Self::EnrolUser(_) | Self::ChangeUser(_) | Self::AcceptRecordType(_) => vec![],
+            Self::EnrolUser(_) | Self::ChangeUser(_) | Self::RevokeCertificates(_) | Self::AcceptRecordType(_) => {
+                vec![]
+            }
             Self::EnrolNode(enrol) if enrol.roles.contains(&NodeRole::Orderer) => vec![policies::ORDERERS],
             Self::EnrolNode(_) => vec![],
             Self::ChangeNode(change) if registry.nodes.get(&change.node).is_some_and(|node| self.promotes(node)) => {
@@ -228,7 +246,9 @@ impl Change {
                     .chain(first_node.iter().filter(|node| node.validator).map(|_| policies::ORDERERS))
                     .collect()
             }
-            Self::SetVote(_) | Self::AddOrganisation(_) | Self::ChangeOrganisation(_) => vec![policies::ORGANISATIONS],
+            Self::SetVote(_) | Self::AddOrganisation(_) | Self::ReplaceAdmin(_) | Self::ChangeOrganisation(_) => {
+                vec![policies::ORGANISATIONS]
+            }
             Self::RemoveOrganisation(remove) => {
                 let votes = |node: &Node| node.organisation == remove.organisation && node.votes();
                 let orderers = registry.nodes.values().any(votes).then_some(policies::ORDERERS);
@@ -270,6 +290,13 @@ pub fn permit(change: &Change, signers: &[Identity], registry: &Registry) -> Res
     if let Some(organisation) = change.organisation().filter(|name| **name != author.organisation) {
         return Err(ChangeRefused::OtherOrganisation { author: author.identity(), organisation: organisation.clone() });
     }
+    // The policy may need only this organisation's admins, and the CA's key must not be enough.
+    if let Change::ReplaceAdmin(replace) = change
+        && !roles.is_empty()
+        && !replace.other_voters(registry).any(|voter| *voter == author.organisation)
+    {
+        return Err(ApprovalRefusal::OwnAuthor.into());
+    }
     for (name, explanation) in explain(change, signers, registry) {
         if !explanation.met {
             return Err(ChangeRefused::Policy { name, missing: explanation.missing() });
@@ -280,6 +307,9 @@ pub fn permit(change: &Change, signers: &[Identity], registry: &Registry) -> Res
 
 /// Explains, for each policy that the change must meet, which parts these signers meet.
 pub fn explain(change: &Change, signers: &[Identity], registry: &Registry) -> Vec<(&'static str, Explanation)> {
+    let stand_in =
+        if let Change::ReplaceAdmin(replace) = change { Some(replace.stand_in(signers, registry)) } else { None };
+    let (signers, registry) = stand_in.as_ref().map_or((signers, registry), |(signers, registry)| (signers, registry));
     let case = PolicyContext { registry, signers, contents: &[] };
     let needed = change.policies(registry).into_iter();
     // A change that names no revision is refused if the book exists, so its issuer is not asked.

@@ -162,14 +162,14 @@ impl Entry {
         }
     }
 
-    /// The roles in which the member may sign.
-    fn held(&self) -> Vec<(Name, SignerRole)> {
+    /// The roles of a member.
+    fn held(&self) -> Vec<(Name, SignerRole, MemberStatus)> {
         match self {
-            Self::Node(node) if node.standing.is_active() => {
-                node.roles.iter().map(|role| (node.organisation.clone(), (*role).into())).collect()
+            Self::Node(node) => {
+                node.roles.iter().map(|role| (node.organisation.clone(), (*role).into(), node.standing)).collect()
             }
-            Self::User(user) if user.standing.is_active() => {
-                user.roles.iter().map(|role| (user.organisation.clone(), (*role).into())).collect()
+            Self::User(user) => {
+                user.roles.iter().map(|role| (user.organisation.clone(), (*role).into(), user.standing)).collect()
             }
             _ => vec![],
         }

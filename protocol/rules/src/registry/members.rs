@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, fmt};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{NodeRole, Role};
+use super::{NodeRole, Revocations, Role};
 use minidlt_core::{
     crypto::PublicKey,
     private::is_false,
@@ -125,6 +125,8 @@ pub struct Node {
     /// Whether the members have approved it as a validator. It makes itself one when it has caught up.
     #[serde(default, skip_serializing_if = "is_false")]
     pub candidate: bool,
+    #[serde(default, skip_serializing_if = "Revocations::is_empty")]
+    pub revoked_certificates: Revocations,
 }
 
 /// A replaced key, and how long it may still sign messages. It may not sign votes.
@@ -148,6 +150,7 @@ impl Node {
             standing: MemberStatus::Active,
             revision: 0,
             candidate: false,
+            revoked_certificates: Revocations::default(),
         }
     }
 
@@ -182,12 +185,15 @@ pub struct User {
     /// The number of changes. A change must name the current revision.
     #[serde(default, skip_serializing_if = "is_first")]
     pub revision: u64,
+    #[serde(default, skip_serializing_if = "Revocations::is_empty")]
+    pub revoked_certificates: Revocations,
 }
 
 impl User {
     pub fn new(identity: Identity, public_key: PublicKey, roles: BTreeSet<Role>, gateways: BTreeSet<Identity>) -> Self {
         let Identity { name, organisation } = identity;
-        Self { name, organisation, public_key, roles, gateways, standing: MemberStatus::Active, revision: 0 }
+        let (standing, revision, revoked_certificates) = Default::default();
+        Self { name, organisation, public_key, roles, gateways, standing, revision, revoked_certificates }
     }
 
     pub fn identity(&self) -> Identity {

@@ -16,6 +16,7 @@ mod moves;
 mod policy;
 mod privacy;
 mod record_type;
+mod revocation;
 mod role;
 mod rules;
 mod tenants;
@@ -39,6 +40,7 @@ pub use self::{
     policy::{Policy, PolicyContext, PolicyError},
     privacy::Privacy,
     record_type::{MAX_BLOCK_CHECK_COST, RecordType, Records, SCHEMA_CHECK_COST},
+    revocation::{Revocations, Serial},
     role::{NodeRole, OWN_ROLES_SINCE, OwnRole, Role, SignerRole, UnknownRole},
     rules::{Agreement, UnfitRules},
     tenants::Tenants,
@@ -111,8 +113,8 @@ pub struct Registry {
     pub rules: RulesVersion,
     /// What a recovery has changed, as entries of the state. The next block writes them.
     pub unwritten: Writes,
-    /// The number of active members of an organisation with a role. Only entries above 0.
-    holders: BTreeMap<(Name, SignerRole), usize>,
+    /// The number of members of an organisation with a role and status. Only entries above 0.
+    holders: BTreeMap<(Name, SignerRole, MemberStatus), usize>,
     /// The owner of each public key.
     keys: BTreeMap<PublicKey, Identity>,
     addresses: BTreeMap<String, Identity>,
@@ -158,7 +160,25 @@ impl Registry {
 
     /// The number of active members who sign for an organisation in this role.
     pub fn holders(&self, organisation: &Name, role: SignerRole) -> usize {
-        self.holders.get(&(self.signs_for(organisation, role).clone(), role)).copied().unwrap_or_default()
+        self.count_holders(organisation, role, MemberStatus::Active)
+    }
+
+    /// The number that decides whether a policy can be met. From version 4 of the rules on, it includes suspended members:
+    /// they can be resumed, and no policy may keep a stolen key in use.
+    fn possible_holders(&self, organisation: &Name, role: SignerRole) -> usize {
+        let suspended = (self.rules >= RulesVersion::FOURTH)
+            .then(|| self.count_holders(organisation, role, MemberStatus::Suspended));
+        self.holders(organisation, role) + suspended.unwrap_or_default()
+    }
+
+    fn count_holders(&self, organisation: &Name, role: SignerRole, status: MemberStatus) -> usize {
+        self.holders.get(&(self.signs_for(organisation, role).clone(), role, status)).copied().unwrap_or_default()
+    }
+
+    /// The revoked certificates of a user or node.
+    pub fn revocations(&self, member: &Identity) -> Option<&Revocations> {
+        let of_user = self.users.get(member).map(|user| &user.revoked_certificates);
+        of_user.or_else(|| Some(&self.nodes.get(member)?.revoked_certificates))
     }
 
     /// Whether this member is active and has this role.

@@ -310,7 +310,7 @@ impl Policy {
                 Err(format!("{organisation} is no organisation of this network"))
             }
             Self::Leaf { organisation, role } | Self::Several { organisation, role, .. } => {
-                match (registry.holders(organisation, *role), self.count()) {
+                match (registry.possible_holders(organisation, *role), self.count()) {
                     (0, _) => Err(format!("nobody of {organisation} is {role}")),
                     (has, count) if has < count => {
                         Err(format!("{count} people of {organisation} must sign as {role}, and it has only {has}"))
@@ -321,7 +321,7 @@ impl Policy {
             Self::Majority { majority } => {
                 let all = registry.voters_as(*majority).count();
                 let able = registry.voters_as(*majority).filter(|name| may_sign(name));
-                let able = able.filter(|name| registry.holders(name, *majority) > 0).count();
+                let able = able.filter(|name| registry.possible_holders(name, *majority) > 0).count();
                 let least = all / 2 + 1;
                 match able >= least {
                     // In the first version of the rules, a network can grow until nobody can change anything.

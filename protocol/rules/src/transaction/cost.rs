@@ -57,7 +57,7 @@ impl Weight {
 
 impl Transaction {
     pub fn weight(&self, registry: &Registry) -> Weight {
-        let has_ca = matches!(&self.effect, Effect::Change(change) if matches!(**change, Change::AddOrganisation(_) | Change::Join(_) | Change::ChangeOrganisation(_)));
+        let has_ca = matches!(&self.effect, Effect::Change(change) if matches!(**change, Change::AddOrganisation(_) | Change::Join(_) | Change::ReplaceAdmin(_) | Change::ChangeOrganisation(_)));
         if has_ca || self.module_bytes() > 0 || self.new_schema(registry).is_some() || self.with_type_checks().is_some()
         {
             return Weight::Heavy;

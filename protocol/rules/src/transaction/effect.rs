@@ -74,10 +74,13 @@ impl Effect {
             }
             Operation::Withdraw(withdrawal) => Ok(Self::Withdraw(withdrawal)),
             Operation::Change(change) => {
-                if let Change::Join(join) = &*change
-                    && join.request.network != *network
-                {
-                    return Err(Refusal::WrongNetwork { theirs: join.request.network, ours: *network });
+                let theirs = match &*change {
+                    Change::Join(join) => join.request.network,
+                    Change::ReplaceAdmin(replace) => replace.request.network,
+                    _ => *network,
+                };
+                if theirs != *network {
+                    return Err(Refusal::WrongNetwork { theirs, ours: *network });
                 }
                 if let Change::SetRecordType(set) = &*change {
                     let malformed = |error| Refusal::Malformed(format!("its schema: {error}"));
@@ -130,7 +133,11 @@ impl Effect {
         let Self::Change(change) = self else { return false };
         matches!(
             **change,
-            Change::ChangeOrganisation(_) | Change::EnrolNode(_) | Change::ChangeNode(_) | Change::ChangeUser(_)
+            Change::ChangeOrganisation(_)
+                | Change::EnrolNode(_)
+                | Change::ChangeNode(_)
+                | Change::ChangeUser(_)
+                | Change::RevokeCertificates(_)
         )
     }
 

@@ -15,7 +15,7 @@ use crate::{
 };
 use minidlt_core::{
     calendar::rfc3339,
-    crypto::CryptoError,
+    crypto::{CryptoError, NotSigned},
     types::{Hash, Identity, Name, RulesVersion, Timestamp},
 };
 
@@ -96,6 +96,8 @@ pub enum Refusal {
     CollectingFull,
     #[error("{0} has its whole share of the endorsements that this node collects under way; try again later")]
     CollectingShareFull(Identity),
+    #[error("it cannot be signed: {0}")]
+    NotSigned(#[from] NotSigned),
 }
 
 impl Refusal {
@@ -132,6 +134,7 @@ impl Refusal {
             Self::UserShareFull(_) | Self::CpuShareUsed(_) => "user-share-full",
             Self::CollectingFull => "collecting-full",
             Self::CollectingShareFull(_) => "collecting-share-full",
+            Self::NotSigned(_) => "not-ready",
         }
     }
 
@@ -177,6 +180,7 @@ impl Refusal {
                 | Self::CollectingFull
                 | Self::CollectingShareFull(_)
                 | Self::FarFuture { .. }
+                | Self::NotSigned(_)
         )
     }
 }

@@ -19,7 +19,7 @@ use crate::{
 use minidlt_core::{
     codec::{self, CodecError},
     content::Content,
-    crypto::{Domain, SecretKey, Signature, Statement, digest},
+    crypto::{Domain, NotSigned, SecretKey, Signature, Statement, digest},
     limits::{MAX_BULK_TRANSACTION_BYTES, MAX_ENDORSEMENTS},
     private::Attachment,
     types::{Hash, Identity, Name, Timestamp},
@@ -156,6 +156,13 @@ impl SignedTransaction {
         let bytes = codec::encode(body);
         let signature = key.sign(&statement_of(&body.network, &bytes));
         Self::new(bytes, signature)
+    }
+
+    /// The same with a key that may be in a token.
+    pub fn try_sign(body: &Body, key: &SecretKey) -> Result<Self, NotSigned> {
+        let bytes = codec::encode(body);
+        let signature = key.try_sign(&statement_of(&body.network, &bytes))?;
+        Ok(Self::new(bytes, signature))
     }
 }
 

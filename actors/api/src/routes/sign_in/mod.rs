@@ -228,6 +228,8 @@ pub async fn make_link(
     let session =
         Session { holder: Holder::Link { user: user.clone(), keys }, expires, account: None, sign_out_url: None };
     let (token, expires) = sign_in.sessions.link(session, user, sealed_key)?;
+    // A revocation may have come while the body was read.
+    caller.why_dismissed(&state).map_or(Ok(()), |why| Err(Problem::forbidden(why)))?;
     audit::note(&caller.identity, format_args!("has made a link to sign in"));
     Ok(HttpResponse::Ok().json(Link { url: format!("{}/#/link/{token}", sign_in.settings.url), expires }))
 }

@@ -19,7 +19,7 @@ use openssl::sha::sha256;
 use thiserror::Error;
 
 use self::{segment::Entries, store::Store};
-use super::keys::Keys;
+use super::{keys::Keys, wrapping::Wrapping};
 
 pub use self::store::MAX_OPEN_FILES;
 
@@ -50,6 +50,7 @@ impl SetError {
 
 pub struct SortedSet {
     path: PathBuf,
+    wrapping: Wrapping,
     /// `None` before the first entry.
     store: RwLock<Option<Store>>,
 }
@@ -57,18 +58,25 @@ pub struct SortedSet {
 impl SortedSet {
     /// Opens the set in a node's data directory. If it is lost as a whole, it is empty, and its marker says so.
     pub fn open(data_dir: &Path) -> Result<Self, SetError> {
+        Self::open_wrapped(data_dir, Wrapping::default())
+    }
+
+    pub(super) fn open_wrapped(data_dir: &Path, wrapping: Wrapping) -> Result<Self, SetError> {
         let path = data_dir.join(DIRECTORY);
-        let store =
-            if path.join(SEGMENTS).exists() { open_store(&path).map(Some) } else { destroy_keys(&path).map(|()| None) };
+        let store = if path.join(SEGMENTS).exists() {
+            open_store(&path, &wrapping).map(Some)
+        } else {
+            destroy_keys(&path).map(|()| None)
+        };
         match store {
-            Ok(store) => Ok(Self { path, store: RwLock::new(store) }),
+            Ok(store) => Ok(Self { path, wrapping, store: RwLock::new(store) }),
             Err(cause) => Err(SetError { path, cause }),
         }
     }
 
     /// Destroys a set that is not open.
     pub fn erase(data_dir: &Path) -> Result<(), SetError> {
-        Self { path: data_dir.join(DIRECTORY), store: RwLock::default() }.clear()
+        Self { path: data_dir.join(DIRECTORY), wrapping: Wrapping::default(), store: RwLock::default() }.clear()
     }
 
     /// Destroys all entries and the marker, even if the set is damaged.
@@ -110,7 +118,7 @@ impl SortedSet {
                 None if entries.is_empty() => {
                     fs::write(self.path.join(MARKER_FILE), [sha256(marker).as_slice(), marker].concat())
                 }
-                none => none.insert(open_store(&self.path)?).insert(entries, marker),
+                none => none.insert(open_store(&self.path, &self.wrapping)?).insert(entries, marker),
             }
         };
         insert().map_err(|cause| self.failed(cause))
@@ -155,14 +163,14 @@ impl SortedSet {
     }
 }
 
-fn open_store(path: &Path) -> io::Result<Store> {
-    let keys = Keys::open(&path.join(KEYS_FILE))?;
+fn open_store(path: &Path, wrapping: &Wrapping) -> io::Result<Store> {
+    let keys = Keys::open(&path.join(KEYS_FILE), wrapping.clone())?;
     fs::File::open(path)?.sync_all()?;
     Store::open(&path.join(SEGMENTS), keys)
 }
 
 fn destroy_keys(path: &Path) -> io::Result<()> {
-    or_absent(Keys::open(&path.join(KEYS_FILE)).and_then(|keys| keys.free(&[])).map(drop))
+    or_absent(Keys::open(&path.join(KEYS_FILE), Wrapping::default()).and_then(|keys| keys.free(&[])).map(drop))
 }
 
 fn or_absent<T: Default>(result: io::Result<T>) -> io::Result<T> {

@@ -664,15 +664,6 @@ class BookDifference(TypedDict):
     """Whose accounts."""
 
 
-class Certificates(TypedDict):
-    ca: Validity | None
-    """Its organisation's CA."""
-    former_ca: Validity | None
-    """The CA that its organisation had before, while that is still trusted."""
-    own: Validity | None
-    """The node's own."""
-
-
 class ChangeOrganisation(TypedDict):
     """A new CA of an organisation. The former one stays trusted until another change removes it."""
 
@@ -988,36 +979,13 @@ class NewLogin(TypedDict):
     """The signing key, encrypted under a secret that only the passkey gives."""
 
 
-class Node(TypedDict):
-    """A node."""
-
-    address: str
-    """The address for its peers, as `host:port`. Empty if it only dials out."""
-    candidate: NotRequired[bool]
-    """Whether the members have approved it as a validator. It makes itself one when it has caught up."""
-    former_key: NotRequired[FormerKey]
-    """The former public key, which may still sign messages for some time: a node that is behind does not know the new one yet."""
-    name: Name
-    organisation: Name
-    public_key: PublicKey
-    revision: NotRequired[int]
-    """The number of changes. A change must name the current revision."""
-    roles: list[NodeRole]
-    standing: NotRequired[Standing]
-
-
-class NodeAtHeight(TypedDict):
-    """An entry of the state, as the last header certifies it."""
-
-    height: int
-    """The block after which it was so: the one before the last."""
-    key: str
-    """Its key in the state, such as `user/trader@Org01`."""
-    value: Node
-
-
-class Nodes(TypedDict):
-    nodes: list[Node]
+class NextExpiry(TypedDict):
+    days_left: int
+    expires: Time
+    of: str
+    """What expires, in words."""
+    urgent: bool
+    """Whether it is in its last 30 days, and in the last fifth of its life."""
 
 
 class Note(TypedDict):
@@ -1082,7 +1050,7 @@ class Peer(TypedDict):
 
     address: str
     certificate: Validity | None
-    """The validity of the certificate that it showed, while it is connected."""
+    """The validity of its newest certificate, while it is connected."""
     clock_ahead_ms: int | None
     """How far its clock is ahead of this node's; negative if it is behind. Null if too little was heard of it."""
     height: int | None
@@ -1382,6 +1350,13 @@ class Recovery(TypedDict):
     """The validators that were gone, and were suspended."""
 
 
+class RenewalStatus(TypedDict):
+    due: Time
+    """The next attempt."""
+    error: NotRequired[str]
+    """Why the last one failed."""
+
+
 class Result(TypedDict):
     """The execution result of a committed transaction."""
 
@@ -1393,6 +1368,23 @@ class Result(TypedDict):
     """Usually JSON. Empty if the contract set none."""
     status: Literal["ok", "returned", "failed"]
     """`ok`: It took effect. `returned`: A function of a contract ran successfully. `failed`: It is on the ledger, but had no effect. In proofs and certified blocks of rules 4, `reason` is JSON: a code and values. Everywhere else it is English."""
+
+
+class Revocations(TypedDict):
+    """The revoked certificates of a member. From version 4 of the rules on."""
+
+    issued_before: NotRequired[Time]
+    """All that were issued before this time."""
+    serials: NotRequired[list[str]]
+
+
+class RevokeCertificates(TypedDict):
+    """Revokes TLS certificates of a user or node, permanently. From version 4 of the rules on."""
+
+    issued_before: NotRequired[Time]
+    """Revokes all that were issued before this time, which must not be in the future."""
+    member: Identity
+    serials: NotRequired[list[str]]
 
 
 class Rows(TypedDict):
@@ -1609,6 +1601,7 @@ class User(TypedDict):
     public_key: PublicKey
     revision: NotRequired[int]
     """The number of changes. A change must name the current revision."""
+    revoked_certificates: NotRequired[Revocations]
     roles: list[UserRole]
     standing: NotRequired[Standing]
 
@@ -1694,6 +1687,14 @@ class Activity(TypedDict):
     samples: list[ActivitySample]
 
 
+class AdminRequest(TypedDict):
+    admin: Identity
+    network: Hash
+    public_key: PublicKey
+    revision: int
+    """The current revision of the organisation."""
+
+
 class BlockIds(TypedDict):
     """A frame with `view=ids`."""
 
@@ -1764,6 +1765,19 @@ class Caller(TypedDict):
     """Empty for a node."""
     user: User | None
     """Its entry on the ledger; null for a node."""
+
+
+class Certificates(TypedDict):
+    ca: Validity | None
+    """Its organisation's CA."""
+    former_ca: Validity | None
+    """The CA that its organisation had before, while that is still trusted."""
+    next: NotRequired[NextExpiry]
+    """The next expiry among all CAs, and all nodes seen since this one started. An urgent one takes precedence."""
+    own: Validity | None
+    """The node's own."""
+    renewal: NotRequired[RenewalStatus]
+    """Left out unless the node renews its certificate automatically."""
 
 
 class ChangeNode(TypedDict):
@@ -2235,6 +2249,39 @@ class NeededPolicy(TypedDict):
     """In words."""
 
 
+class Node(TypedDict):
+    """A node."""
+
+    address: str
+    """The address for its peers, as `host:port`. Empty if it only dials out."""
+    candidate: NotRequired[bool]
+    """Whether the members have approved it as a validator. It makes itself one when it has caught up."""
+    former_key: NotRequired[FormerKey]
+    """The former public key, which may still sign messages for some time: a node that is behind does not know the new one yet."""
+    name: Name
+    organisation: Name
+    public_key: PublicKey
+    revision: NotRequired[int]
+    """The number of changes. A change must name the current revision."""
+    revoked_certificates: NotRequired[Revocations]
+    roles: list[NodeRole]
+    standing: NotRequired[Standing]
+
+
+class NodeAtHeight(TypedDict):
+    """An entry of the state, as the last header certifies it."""
+
+    height: int
+    """The block after which it was so: the one before the last."""
+    key: str
+    """Its key in the state, such as `user/trader@Org01`."""
+    value: Node
+
+
+class Nodes(TypedDict):
+    nodes: list[Node]
+
+
 class OpenedLink(TypedDict):
     sealed_key: str | None
     session: Session
@@ -2268,6 +2315,14 @@ class RecordHistory(TypedDict):
     next: int | None
     """The `after` of the next page; null on the last one."""
     revisions: list[HistoricRecord]
+
+
+class ReplaceAdmin(TypedDict):
+    """Makes a user an admin with this key, and suspends its organisation's other admins. From version 4 of the rules on."""
+
+    certificate: str
+    """The approval by the organisation's CA, in PEM."""
+    request: AdminRequest
 
 
 class ReviseOperation(TypedDict):
@@ -2575,6 +2630,8 @@ class Change(TypedDict):
     enrol_user: NotRequired[EnrolUser]
     join: NotRequired[Join]
     remove_organisation: NotRequired[RemoveOrganisation]
+    replace_admin: NotRequired[ReplaceAdmin]
+    revoke_certificates: NotRequired[RevokeCertificates]
     set_book: NotRequired[SetBook]
     set_policy: NotRequired[SetPolicy]
     set_record_type: NotRequired[SetRecordType]

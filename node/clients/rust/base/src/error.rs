@@ -5,6 +5,7 @@ use std::{fmt, io, path::PathBuf, time::Duration};
 use minidlt_config::ConfigError;
 use minidlt_import::{Place, RecordError};
 use minidlt_protocol::{
+    crypto::NotSigned,
     detail::ErrorDetail,
     draft::DraftError,
     governance::ChangeRefused,
@@ -226,6 +227,12 @@ pub enum HidingError {
 pub fn is_for_another_node(problem: &Problem) -> bool {
     problem.is(ProblemKind::GatewayNotPermitted) || problem.is(ProblemKind::GatewayNoHolder)
 }
+impl From<NotSigned> for ClientError {
+    fn from(error: NotSigned) -> Self {
+        Self::Usage(format!("nothing was signed: {error}"))
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -211,7 +211,7 @@ impl Signer {
             operation,
         };
         let signed = match &self.key {
-            Some(key) => SignedTransaction::sign(&body, key),
+            Some(key) => SignedTransaction::try_sign(&body, key)?,
             None => SignedTransaction::new(codec::encode(&body), UNSIGNED),
         };
         let bytes = TransactionBytes::from(&signed);

@@ -5,6 +5,7 @@ import { counted, nameOf } from "../../formats/words.js";
 import { useSession } from "../../ledger/session.js";
 import { useNodeStatus } from "../../ledger/status.js";
 import { History } from "../../operations/history.js";
+import { RevokedCertificates } from "../../registry/certificate-view.js";
 import { KeyView, StatusMark } from "../../registry/members.js";
 import { isActive, memberOf, useRegistry } from "../../registry/registry.js";
 import { NODE_ROLES } from "../../registry/roles.js";
@@ -14,6 +15,7 @@ import { Fact } from "../../ui/fact.js";
 import { Notice } from "../../ui/notice.js";
 import { Time } from "../../ui/time.js";
 import { AddressField } from "./address.js";
+import { RevokeCertificates } from "./certificates.js";
 import { NODE_ROLE_OPTIONS } from "./choices.js";
 import { differences } from "./differences.js";
 import { mayChangeNode } from "./rights.js";
@@ -55,6 +57,11 @@ export function NodeEntry({ name }: { readonly name: string }) {
             <CertificateEnd of={node} />
           </Fact>
           <Fact name="Gateway for">{counted(users.length, "user")}</Fact>
+          {node.revoked_certificates && (
+            <Fact name="Revoked certificates">
+              <RevokedCertificates of={node.revoked_certificates} />
+            </Fact>
+          )}
         </dl>
         {mayChangeNode(session, node) && !edited && (
           <StatusButtons
@@ -67,6 +74,7 @@ export function NodeEntry({ name }: { readonly name: string }) {
         )}
       </section>
       {edited && <ChangeNode node={edited} close={close} />}
+      {mayChangeNode(session, node) && <RevokeCertificates of={node} />}
       <History kind="nodes" name={name} revision={revision} />
     </>
   );

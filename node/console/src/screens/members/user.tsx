@@ -5,6 +5,7 @@ import { nameOf } from "../../formats/words.js";
 import { useSession } from "../../ledger/session.js";
 import { History } from "../../operations/history.js";
 import { gatewaysText } from "../../operations/members.js";
+import { RevokedCertificates } from "../../registry/certificate-view.js";
 import { KeyView, StatusMark } from "../../registry/members.js";
 import { useRegistry } from "../../registry/registry.js";
 import { roleAllows, roleName } from "../../registry/roles.js";
@@ -12,6 +13,7 @@ import { Form } from "../../signing/form.js";
 import { useEditor } from "../../ui/editor.js";
 import { Fact } from "../../ui/fact.js";
 import { Notice } from "../../ui/notice.js";
+import { RevokeCertificates } from "./certificates.js";
 import { GatewayChoice, RoleChoice } from "./choices.js";
 import { differences } from "./differences.js";
 import { DisplayName } from "./display-name.js";
@@ -43,6 +45,11 @@ export function UserEntry({ name }: { readonly name: string }) {
           <Fact name="Public key">
             <KeyView of={user.public_key} />
           </Fact>
+          {user.revoked_certificates && (
+            <Fact name="Revoked certificates">
+              <RevokedCertificates of={user.revoked_certificates} />
+            </Fact>
+          )}
         </dl>
         {mayChangeUser(session, user) && !edited && (
           <StatusButtons
@@ -57,6 +64,7 @@ export function UserEntry({ name }: { readonly name: string }) {
         )}
       </section>
       {edited && <ChangeUser user={edited} close={close} />}
+      {mayChangeUser(session, user) && <RevokeCertificates of={user} />}
       {mayChangeUser(session, user) && user.standing !== "revoked" && <LostDevice user={user} />}
       <DisplayName key={name} of={user} />
       <History kind="users" name={name} revision={user.revision} />

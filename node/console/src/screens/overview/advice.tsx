@@ -132,12 +132,19 @@ function keepers({ books = [] }: api.Status): Item[] {
 }
 
 function certificates(
-  { node, certificates: { own, ca, former_ca }, peers }: api.Status,
+  { node, certificates: { own, ca, former_ca, next, renewal } }: api.Status,
   yours: api.Validity | null,
 ): Item[] {
   const { organisation } = node;
-  const item = (whose: string, validity: api.Validity | null, todo: string, command?: string): Item[] => {
-    if (validity === null || validity.days_left > SOON_DAYS) return [];
+  const named = new Set<string>();
+  const item = (
+    whose: string,
+    validity: (api.Validity & { urgent?: boolean }) | null | undefined,
+    todo: string,
+    command?: string,
+  ): Item[] => {
+    if (!validity || !(validity.urgent ?? validity.days_left <= SOON_DAYS) || named.has(whose)) return [];
+    named.add(whose);
     const { days_left: days } = validity;
     const when = days < 0 ? "has expired" : days === 0 ? "expires today" : `expires in ${counted(days, "day")}`;
     return [{ tone: days < 7 ? "bad" : "warn", what: `${whose} ${when}.`, todo, ...(command && { command }) }];
@@ -150,7 +157,7 @@ function certificates(
     ),
     ...item(
       `The certificate of ${nameOf(node)}`,
-      own,
+      renewal && !renewal.error ? null : own,
       "Once it expires, nobody can connect to this node. You can renew it while the node is running:",
       `minidlt renew network/${node.name} --ca network/organisations/${organisation}`,
     ),
@@ -166,18 +173,21 @@ function certificates(
       "Renew the certificates that it issued. Then drop it:",
       `minidlt organisation drop-former-ca ${organisation}`,
     ),
-    ...peers.flatMap((peer) =>
-      item(
-        `The certificate of ${nameOf(peer)}`,
-        peer.certificate,
-        `Once it expires, the two nodes cannot reconnect. Ask an administrator of ${peer.organisation} whether it was renewed: this node sees a new certificate only when they reconnect.`,
-      ),
+    // Others may have short-lived certificates on purpose, so the node judges what is urgent.
+    ...item(
+      next?.of.replace(/^the/, "The") ?? "",
+      next,
+      "Once it expires, the nodes that depend on it cannot connect. Ask an administrator of its organisation to renew it.",
     ),
   ];
 }
 
-function node({ voting, fork, indexes, private_lacking }: api.Status): Item[] {
+function node({ voting, fork, indexes, private_lacking, certificates: { renewal } }: api.Status): Item[] {
   const items: Item[] = [];
+  if (renewal?.error) {
+    const todo = `It keeps the current one and tries again. Reason: ${renewal.error}`;
+    items.push({ tone: "bad", what: "This node cannot renew its certificate.", todo });
+  }
   if (voting.reason && fork === null)
     items.push({ tone: "warn", what: "This node is not voting.", todo: `Reason: ${voting.reason}` });
   if (indexes.failed !== null) {

@@ -47,6 +47,7 @@ export function Overview() {
 
 function Ledger({ status, nodeState }: { readonly status: api.Status; readonly nodeState: NodeState }) {
   const { height, created, mempool } = status;
+  const { next, renewal } = status.certificates;
   return (
     <section class="card">
       <h2>Ledger</h2>
@@ -61,6 +62,16 @@ function Ledger({ status, nodeState }: { readonly status: api.Status; readonly n
             ? "nothing"
             : `${counted(mempool.transactions, "transaction")}, ${sizeInWords(mempool.bytes)}`}
         </Fact>
+        {next && (
+          <Fact name="Next to expire">
+            {next.of}, <Time ms={next.expires} short />
+          </Fact>
+        )}
+        {renewal && (
+          <Fact name="Certificate renewal">
+            automatic, due <Time ms={renewal.due} short />
+          </Fact>
+        )}
       </dl>
       <p class="quiet small">Blocks are written only when there is something to commit.</p>
     </section>

@@ -4,7 +4,7 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_protocol::{
     governance::{
         Change, ChangeOrganisation, ChangeRefused,
-        ca::{CaRefused, check},
+        ca::{CaRefused, check_by},
     },
     types::RulesVersion,
 };
@@ -21,6 +21,10 @@ const GOOD: &str = "A CA with a P-256 key";
 pub fn certificate(title: &str) -> &'static str {
     let mut all = CERTIFICATES.split("\n\n").filter_map(|one| one.split_once('\n'));
     all.find(|(name, _)| *name == title).expect("there is one with this title").1
+}
+
+fn check(pem: &str) -> Result<(), CaRefused> {
+    check_by(pem, RulesVersion::THIRD)
 }
 
 fn der(title: &str) -> Vec<u8> {

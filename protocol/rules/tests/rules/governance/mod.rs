@@ -5,6 +5,7 @@ pub mod blocks;
 mod cas;
 mod causes;
 mod joining;
+mod revocation;
 mod rules_version;
 mod validators;
 

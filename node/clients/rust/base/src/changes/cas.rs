@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use minidlt_config::authority::{check_change, sole_certificate};
+use minidlt_config::authority::{check_change, check_root, sole_certificate};
 use minidlt_protocol::{
     governance::{Change, ChangeRefused},
     registry::Organisation,
@@ -29,7 +29,8 @@ pub async fn check_ca(operation: &Operation, node: &NodeClient) -> Result<(), Cl
     let entries = node.raw_list("organisations").await?.into_iter();
     // Entries that only a later version can read are left out. The node itself checks the CA against them.
     let organisations: Vec<Organisation> = entries.filter_map(|entry| serde_json::from_value(entry).ok()).collect();
-    check_beside(operation, &organisations).map_err(ClientError::Change)
+    check_beside(operation, &organisations).map_err(ClientError::Change)?;
+    check_root(change, node.status().await?.rules.version).map_err(ClientError::Change)
 }
 
 /// Checks the CA in an operation against these organisations' CAs. If there are none, it checks only the CA itself.

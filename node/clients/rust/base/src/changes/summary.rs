@@ -38,6 +38,14 @@ pub fn advice(operation: &Operation) -> Option<String> {
         },
         Operation::Change(change) => match &**change {
             Change::Join(join) => Some(terms(&join.request)),
+            Change::ReplaceAdmin(replace) => {
+                let (admin, key) = (&replace.request.admin, replace.request.public_key);
+                Some(format!(
+                    "this gives {admin} control of its organisation, and suspends its other admins; sign only if {} has confirmed \
+                     the key {key}, for example by phone",
+                    admin.organisation
+                ))
+            }
             Change::ChangeOrganisation(ChangeOrganisation { organisation, ca: None, .. }) => Some(format!(
                 "this drops the former CA of {organisation}: its nodes and users that still have a certificate of that one \
                  are cut off"
@@ -149,6 +157,8 @@ impl From<&Change> for Summary {
                 format!("organisation {}", join.request.organisation),
                 if join.request.moves { "moved" } else { "added" },
             ),
+            Change::RevokeCertificates(revoke) => (format!("certificates of {}", revoke.member), "revoked"),
+            Change::ReplaceAdmin(replace) => (format!("user {}", replace.request.admin), "made the only admin"),
             Change::SetVote(set) => (
                 format!("organisation {}", set.organisation),
                 if set.votes { "given a vote" } else { "left without a vote" },

@@ -56,7 +56,7 @@ impl Review {
             return Err(ClientError::Usage(what));
         }
         let mut draft = Draft { content: None, batch: vec![], ..self.draft.clone() };
-        let signature = key.sign(&draft.statement());
+        let signature = key.try_sign(&draft.statement())?;
         endorse(&mut draft, user, signature).map_err(|error| ClientError::Usage(error.to_string()))?;
         node.propose(&draft).await
     }
@@ -71,7 +71,7 @@ pub async fn add_note(
 ) -> Result<Proposal, ClientError> {
     let note = Note { created: now(), by: user.identity.clone(), kind, text: text.into(), replacement };
     note.check_form(id).map_err(|refusal| ClientError::Usage(format!("the note is not signed: {refusal}")))?;
-    let signature = key.sign(&note.statement(&user.network, id));
+    let signature = key.try_sign(&note.statement(&user.network, id))?;
     node.add_note(id, note, &signature).await
 }
 

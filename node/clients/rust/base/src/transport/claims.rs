@@ -6,10 +6,7 @@ use std::collections::BTreeSet;
 
 use minidlt_config::user::UserSettings;
 use minidlt_protocol::{registry::Organisation, types::Name};
-use openssl::{
-    error::ErrorStack,
-    x509::{X509, X509Ref},
-};
+use openssl::x509::{X509, X509Ref};
 
 /// That the CA with this key is that of this organisation.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -24,19 +21,11 @@ impl Claim {
     }
 }
 
-/// Whether this very CA signed a certificate.
-pub fn is_signed(certificate: &X509Ref, ca: &X509Ref) -> bool {
-    let is_signed = ca.public_key().and_then(|key| certificate.verify(&key)).unwrap_or(false);
-    // If errors stayed in OpenSSL's queue, the next connection on this thread would appear to have failed.
-    drop(ErrorStack::get());
-    is_signed
-}
-
 /// The claims that need no proof. `given` has the CAs of `--ca`.
 pub fn evident(user: &UserSettings, given: &[X509]) -> BTreeSet<Claim> {
     let own = user.home();
     let cas = user.authority.of(own).map(|(_, ca)| ca).chain(given.iter().map(|ca| &**ca));
-    let issuers = cas.filter(|ca| is_signed(&user.tls.certificate, ca)).filter_map(|ca| Claim::new(own, ca));
+    let issuers = cas.filter(|ca| user.tls.chain().descends_from(ca)).filter_map(|ca| Claim::new(own, ca));
     user.genesis.organisations.iter().flat_map(claims_of).chain(issuers).collect()
 }
 

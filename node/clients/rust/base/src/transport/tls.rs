@@ -14,7 +14,7 @@ use std::{collections::BTreeSet, net::Ipv6Addr, path::Path, sync::Arc};
 
 use awc::http::Uri;
 use minidlt_config::{
-    authority::{Authority, Purpose, Refusal},
+    authority::{Authority, Chain, Purpose, Refusal},
     user::UserSettings,
 };
 use minidlt_protocol::{registry::Registry, types::Name};
@@ -23,8 +23,9 @@ use openssl::{
     pkey::{PKey, Private},
     ssl::{SslConnector, SslMethod, SslVerifyMode, SslVersion},
     x509::{
-        X509, X509Ref, X509StoreContextRef, X509VerifyResult,
+        X509, X509StoreContextRef, X509VerifyResult,
         store::{X509Store, X509StoreBuilder},
+        verify::X509VerifyFlags,
     },
 };
 
@@ -50,7 +51,7 @@ const ADDRESS_MISMATCH: i32 = 64;
 
 /// TLS with the certificate of one user.
 pub struct Tls {
-    certificate: X509,
+    certificate: Chain,
     key: PKey<Private>,
     trust: Trust,
     /// The CAs of the genesis and of the user's settings, whose organisations are known.
@@ -93,7 +94,7 @@ impl Tls {
             Trust::File(given) => claims::evident(user, given),
         };
         Ok(Self {
-            certificate: user.tls.certificate.clone(),
+            certificate: user.tls.chain(),
             key: user.tls.key.clone(),
             trust,
             known: user.authority.clone(),
@@ -106,7 +107,8 @@ impl Tls {
     pub fn connector(&self, url: &NodeUrl, verdict: Verdict) -> Result<SslConnector, ErrorStack> {
         let mut builder = SslConnector::builder(SslMethod::tls_client())?;
         builder.set_min_proto_version(Some(SslVersion::TLS1_3))?;
-        builder.set_certificate(&self.certificate)?;
+        builder.set_certificate(&self.certificate.leaf)?;
+        self.certificate.intermediates.iter().try_for_each(|one| builder.add_extra_chain_cert(one.clone()))?;
         builder.set_private_key(&self.key)?;
         // Replaces the system's CAs, which a new builder trusts.
         builder.set_cert_store(self.trust.store()?);
@@ -141,6 +143,7 @@ impl Trust {
             Self::File(authorities) => {
                 let mut store = X509StoreBuilder::new()?;
                 authorities.iter().try_for_each(|authority| store.add_cert(authority.clone()))?;
+                store.set_flags(X509VerifyFlags::PARTIAL_CHAIN)?;
                 Ok(store.build())
             }
         }
@@ -155,7 +158,7 @@ impl Trust {
 }
 
 impl Members {
-    fn check(&self, certificate: &X509Ref) -> Result<(), Refusal> {
+    fn check(&self, certificate: Chain) -> Result<(), Refusal> {
         let identity = self.authority.check(certificate, Purpose::Server)?;
         let is_added = identity.organisation == self.home && !self.registry.users.contains_key(&identity);
         if is_added || self.later.contains(&identity.organisation) || self.registry.active_node(&identity).is_some() {
@@ -178,7 +181,8 @@ fn objection(verified: bool, context: &mut X509StoreContextRef, members: Option<
         return Some((context.error().error_string().to_owned(), remedy));
     }
     let members = members.filter(|_| context.error_depth() == 0)?;
-    let checked = context.current_cert().ok_or(Refusal::NoCertificate).and_then(|leaf| members.check(leaf));
+    let checked =
+        context.chain().and_then(Chain::new).ok_or(Refusal::NoCertificate).and_then(|chain| members.check(chain));
     checked.err().map(|refusal| match refusal {
         Refusal::NotANode(node) => (format!("{node} is not a node in your genesis file"), Remedy::LaterNode),
         // TLS has found that the CA of some organisation stands behind it.

@@ -5,11 +5,11 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use minidlt_config::authority::{self, Authority};
+use minidlt_config::authority::{self, Authority, Chain};
 use minidlt_protocol::types::{Identity, Name};
-use openssl::x509::{X509Ref, X509StoreContextRef};
+use openssl::x509::X509StoreContextRef;
 
-use super::claims::{self, Claim};
+use super::claims::Claim;
 use crate::error::Remedy;
 
 /// A refused certificate: whom it names, why it was refused, and what to do.
@@ -90,8 +90,8 @@ impl Verdict {
     /// Notes whose an accepted certificate is. Returns the reason if this node may not answer.
     pub fn meet(&self, context: &X509StoreContextRef, known: &Authority) -> Option<(String, Remedy)> {
         let leaf = context.current_cert().filter(|_| context.error_depth() == 0)?;
-        let (named, issuer) = (authority::subject(leaf).ok(), issuer_of(leaf, context, known));
-        let claim = named.as_ref().and_then(|named| claim_of(leaf, &named.organisation, context, known));
+        let (named, issuer) = (authority::subject(leaf).ok(), issuer_of(context, known));
+        let claim = named.as_ref().and_then(|named| claim_of(&named.organisation, context, known));
         let mut judged = self.lock();
         if judged.only.as_ref().is_some_and(|only| !judged.is_among(claim.as_ref(), only)) {
             return Some(("it is not from a proven CA of a holder of the private records".into(), Remedy::OtherNode));
@@ -107,17 +107,17 @@ impl Verdict {
     }
 }
 
-/// What a trusted certificate claims by naming an organisation, if a trusted CA itself issued it.
-fn claim_of(leaf: &X509Ref, named: &Name, context: &X509StoreContextRef, known: &Authority) -> Option<Claim> {
+/// What a trusted certificate claims by naming an organisation, if a trusted CA issued it.
+fn claim_of(named: &Name, context: &X509StoreContextRef, known: &Authority) -> Option<Claim> {
     // Of two CAs with one subject, the chain may have the wrong one.
-    let top = context.chain().filter(|chain| chain.len() == 2).and_then(|chain| chain.get(1));
+    let (chain, top) = (Chain::new(context.chain()?)?, context.chain()?.iter().skip(1).last());
     let mut cas = known.of(named).map(|(_, ca)| ca).chain(top);
-    Claim::new(named, cas.find(|ca| claims::is_signed(leaf, ca))?)
+    Claim::new(named, cas.find(|ca| chain.descends_from(ca))?)
 }
 
-/// The organisation whose CA itself issued a trusted certificate. A CA that only `--ca` names is that of the organisation
+/// The organisation whose CA issued a trusted certificate. A CA that only `--ca` names is that of the organisation
 /// in its subject.
-fn issuer_of(leaf: &X509Ref, context: &X509StoreContextRef, known: &Authority) -> Option<Name> {
-    let given = || authority::organisation_of(context.chain().filter(|chain| chain.len() == 2)?.get(1)?);
-    known.issuer(leaf).cloned().or_else(given)
+fn issuer_of(context: &X509StoreContextRef, known: &Authority) -> Option<Name> {
+    let given = || authority::organisation_of(context.chain()?.iter().skip(1).last()?);
+    known.issuer(Chain::new(context.chain()?)?).cloned().or_else(given)
 }

@@ -3,13 +3,12 @@
 
 use std::net::IpAddr;
 
-use minidlt_config::{
-    authority::{Authority, Purpose, Refusal, unfit_for},
-    tls::Tls,
-};
 use minidlt_protocol::types::{Identity, Name};
-use openssl::x509::X509Ref;
+
 use thiserror::Error;
+
+use super::Tls;
+use crate::authority::{Authority, Chain, Purpose, Refusal, unfit_for};
 
 /// Why a new certificate is of no use.
 #[derive(Debug, Error)]
@@ -27,11 +26,16 @@ pub enum Unfit {
          with OpenSSL by -copy_extensions copy"
     )]
     Hosts(String),
+    #[error(
+        "its chain is incomplete: its issuer {0} is not a known CA of the organisation. Append all intermediate CAs to \
+         it; if the CA is new, append its root, too"
+    )]
+    Incomplete(String),
 }
 
 /// Refuses a certificate from the CA of another organisation in the genesis. An unknown CA is no error, because the
 /// ledger may have a newer one.
-pub fn check_issuer(certificate: &X509Ref, genesis: &Authority, member: &Identity) -> Result<(), Unfit> {
+pub fn check_issuer(certificate: &Chain, genesis: &Authority, member: &Identity) -> Result<(), Unfit> {
     match genesis.issuer(certificate) {
         Some(owner) if owner != genesis.host_of(&member.organisation) => Err(Unfit::OtherOrganisation {
             owner: owner.clone(),
@@ -45,7 +49,7 @@ pub fn check_issuer(certificate: &X509Ref, genesis: &Authority, member: &Identit
 /// Checks the dates and uses of a certificate that was issued elsewhere.
 pub fn check_use(new: &Tls, purposes: &[Purpose]) -> Result<(), Unfit> {
     if new.validity().is_ok_and(|validity| validity.is_over()) {
-        return Err(Unfit::Expired(new.certificate.not_after().to_string()));
+        return Err(Unfit::Expired(new.end()));
     }
     let uses = if purposes.contains(&Purpose::Server) { "serverAuth, clientAuth" } else { "clientAuth" };
     let mut objections = purposes.iter().map(|purpose| (*purpose, unfit_for(&new.certificate, *purpose)));

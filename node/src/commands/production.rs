@@ -1,0 +1,239 @@
+//! `minidlt check-config --production`: what a security review would find on a node.
+
+use std::{
+    collections::BTreeMap,
+    fs,
+    io::Write as _,
+    path::{Path, PathBuf},
+};
+
+use minidlt_actors::{store::reader::Reader, vault::Vault};
+use minidlt_client::{ClientError, Session, archive::Archive, block_on, time::now};
+use minidlt_config::{
+    Administrators, Settings,
+    authority::{Authority, Chain, Purpose},
+    pkcs8::is_encrypted,
+    tls::Validity,
+    typed, user,
+};
+use minidlt_protocol::{
+    registry::{Registry, Role},
+    types::{Identity, Name, RulesVersion, Timestamp},
+};
+
+use crate::{failure::Failure, local_ledger, say};
+
+const DAY_MILLIS: u64 = 86_400_000;
+/// Certificates that expire within this time expire together.
+const TOGETHER_DAYS: u64 = 7;
+const MAX_ENTRIES: usize = 1_000;
+
+#[derive(Debug, Default, clap::Args)]
+pub struct Production {
+    /// Also list what a security review would find on this node, each with its remedy; exits with 1 if there is any
+    #[arg(long)]
+    pub production: bool,
+    /// Check that this archive is less than a day behind
+    #[arg(long, value_name = "DIR", requires = "production")]
+    archive: Option<PathBuf>,
+    /// Ask a running node, as this user, when the other nodes' certificates expire
+    #[arg(long = "as", value_name = "USER_DIR", requires = "production")]
+    user: Option<PathBuf>,
+}
+
+/// What is wrong, and its remedy.
+type Finding = (String, String);
+
+fn finding(is_found: bool, what: impl Into<String>, remedy: impl Into<String>) -> Option<Finding> {
+    is_found.then(|| (what.into(), remedy.into()))
+}
+
+impl Production {
+    pub fn run(&self, node: &Settings) -> Result<(), Failure> {
+        let ledger = local_ledger::open(node);
+        let registry = ledger.as_ref().map_or_else(|| node.genesis.registry().into(), |ledger| ledger.registry());
+        let (nearby, mut found) = (nearby(node), Vec::new());
+        found.extend(members(node, &registry));
+        found.extend(nearby.iter().filter_map(|directory| foreign_key(directory, &registry)));
+        found.extend(expiring_together(&self.expiries(node, &registry, &nearby)?, &registry));
+        found.extend(self.archive_fault(node, ledger.as_ref()).map(|fault| {
+            (
+                format!("no recent archive: {fault}"),
+                "run minidlt archive DIR --follow on another machine, and check it with --archive DIR".into(),
+            )
+        }));
+        found.extend(settings(node));
+        let printed = found.iter().try_for_each(|(what, remedy)| {
+            writeln!(say::out(), "finding: {what}").and_then(|()| writeln!(say::out(), "  remedy: {remedy}"))
+        });
+        match found.len() {
+            0 => Ok(printed?),
+            count => Err(Failure::failed(ClientError::Usage(format!(
+                "{} is not ready for production; findings: {count}",
+                node.identity
+            )))),
+        }
+    }
+
+    fn expiries(
+        &self,
+        node: &Settings,
+        registry: &Registry,
+        nearby: &[PathBuf],
+    ) -> Result<BTreeMap<Identity, Timestamp>, ClientError> {
+        let (cas, _) = Authority::of_those_that_hold(registry.organisations.values());
+        let chains = nearby.iter().filter_map(|directory| Chain::from_pem(&fs::read(directory.join("tls.crt")).ok()?));
+        let expiry = |chain| {
+            Some((cas.check_undated(&chain, Purpose::Server).ok()?, Validity::of_chain(&chain).ok()?.timestamp()))
+        };
+        let mut all = BTreeMap::from_iter(chains.chain([node.tls.chain()]).filter_map(expiry));
+        if let Some(user) = &self.user {
+            let (_, status) =
+                block_on(async { Session::open(user, None, &[], say::notices())?.first_answering().await })?;
+            let known = status
+                .peers
+                .into_iter()
+                .map(|peer| (peer.identity, peer.certificate))
+                .chain([(status.node, status.certificates.own)]);
+            all.extend(known.filter_map(|(node, validity)| Some((node, validity?.expires))));
+        }
+        let validators = registry.orderers();
+        all.retain(|node, _| validators.get(node).is_some());
+        if all.len() < validators.as_slice().len() {
+            say::note("not checked: the certificates of some validators; add --as USER_DIR while they run");
+        }
+        // It says nothing about a certificate that is replaced long before.
+        Ok(if node.renew_command.is_some() { BTreeMap::new() } else { all })
+    }
+
+    fn archive_fault(&self, node: &Settings, ledger: Option<&Reader>) -> Option<String> {
+        let Some(directory) = &self.archive else { return Some("none was named".into()) };
+        let next = match Archive::open(directory)
+            .and_then(|archive| archive.check_network(&node.genesis).map(|()| archive.height()))
+        {
+            Ok(height) => height.next(),
+            Err(error) => return Some(error.to_string()),
+        };
+        let created = match ledger?.certified_header(next) {
+            Ok(missing) => missing?.header.created,
+            Err(error) => return Some(error.to_string()),
+        };
+        (created.plus_millis(DAY_MILLIS) < now())
+            .then(|| format!("{} lacks block {next}, which is older than a day", directory.display()))
+    }
+}
+
+fn members(node: &Settings, registry: &Registry) -> impl Iterator<Item = Finding> {
+    let (own, validators) = (&node.identity.organisation, registry.orderers());
+    let (count, spare) = (validators.as_slice().len(), validators.as_slice().len() - validators.quorum());
+    let runs = |name: &&Name| validators.as_slice().iter().filter(|one| one.identity.organisation == **name).count();
+    let largest = registry.active_organisations().max_by_key(runs).unwrap_or(own);
+    [
+        finding(
+            registry.holders(own, Role::Admin.into()) == 1,
+            format!("{own} has only one admin"),
+            format!("minidlt user enrol NAME@{own} --new DIR --roles admin --gateways {}", node.identity),
+        ),
+        finding(
+            spare == 0,
+            format!("too few validators: the network needs all {count}, so one failure stops it"),
+            "run four or more with consensus bft: minidlt node change NODE --roles peer,orderer",
+        ),
+        finding(
+            spare > 0 && runs(&largest) > spare,
+            format!("{largest} runs {} of {count} validators, and can stop the network alone", runs(&largest)),
+            "add validators of other organisations",
+        ),
+        finding(
+            registry.rules < RulesVersion::FOURTH,
+            format!("under rules version {}, certificates cannot be revoked", registry.rules),
+            "minidlt rules adopt 4",
+        ),
+    ]
+    .into_iter()
+    .flatten()
+}
+
+fn settings(node: &Settings) -> impl Iterator<Item = Finding> {
+    let files =
+        [node.key_files.current().into(), node.key_files.next(), node.key_files.former(), node.tls.files.key.clone()];
+    let is_plain = |pem: Vec<u8>| String::from_utf8_lossy(&pem).contains("-----BEGIN") && !is_encrypted(&pem);
+    let plain = Vec::from_iter(
+        files.iter().filter(|file| fs::read(file).is_ok_and(is_plain)).map(|file| typed(file).to_string()),
+    )
+    .join(" ");
+    let is_applied = Vault::check_wrapping(&node.data_dir, &node.wrapping).unwrap_or(false);
+    [
+        finding(!plain.is_empty(), "key files are not encrypted", format!("minidlt encrypt-key {plain}")),
+        finding(
+            node.wrapping.current.is_none(),
+            "the keys of private records lie beside the data",
+            "set private.wrapping_key",
+        ),
+        finding(!is_applied, "the new private.wrapping_key is not in use yet", "restart the node"),
+        finding(
+            is_applied && node.wrapping.former.is_some(),
+            "the former wrapping key is no longer needed",
+            "remove private.former_wrapping_key",
+        ),
+        finding(
+            node.administrators == Administrators::All,
+            "other organisations' admins can stop this node",
+            "set administrators: own",
+        ),
+        finding(node.core_dumps, "a core dump would hold keys and private records", "set core_dumps: false"),
+    ]
+    .into_iter()
+    .flatten()
+}
+
+/// The directories where `init` and `join` leave keys, and those in and beside the node's.
+fn nearby(node: &Settings) -> Vec<PathBuf> {
+    let network = node.genesis_path.with_file_name(".");
+    let parents = [network.join("organisations"), network.join("users"), node.directory.join("."), network];
+    let children =
+        parents.iter().filter_map(|parent| fs::read_dir(parent).ok()).flat_map(|all| all.take(MAX_ENTRIES).flatten());
+    let mut all = Vec::from_iter(
+        children.map(|entry| entry.path()).chain(parents.clone()).filter_map(|path| path.canonicalize().ok()),
+    );
+    all.sort();
+    all.dedup();
+    all
+}
+
+/// A key that gives whoever takes over the machine more than the node.
+fn foreign_key(directory: &Path, registry: &Registry) -> Option<Finding> {
+    let [ca, signing] = ["ca.key", "user.key"].map(|name| directory.join(name));
+    let is_admin =
+        || user::tls_files(directory).is_ok_and(|user| registry.has_role(&user.identity, Role::Admin.into()));
+    finding(
+        ca.exists(),
+        format!("a CA key is on the node: {}", ca.display()),
+        "move it to another machine, and set tls.renew_command",
+    )
+    .or_else(|| {
+        finding(
+            signing.exists() && is_admin(),
+            format!("an admin's key is on the node: {}", signing.display()),
+            "move that directory to the admin's machine",
+        )
+    })
+}
+
+fn expiring_together(expiries: &BTreeMap<Identity, Timestamp>, registry: &Registry) -> Option<Finding> {
+    let validators = registry.orderers();
+    let from = |first: &Timestamp| {
+        let within =
+            expiries.iter().filter(|(_, end)| (*first..first.plus_millis(TOGETHER_DAYS * DAY_MILLIS)).contains(end));
+        Vec::from_iter(within.map(|(node, _)| node.to_string()))
+    };
+    let most = expiries.values().map(from).max_by_key(Vec::len)?;
+    finding(
+        most.len() > (validators.as_slice().len() - validators.quorum()).max(1),
+        format!(
+            "the certificates of {} expire together, within {TOGETHER_DAYS} days, which would stop the network",
+            most.join(", ")
+        ),
+        "set tls.renew_command, or spread them with minidlt renew --days N",
+    )
+}

@@ -1,0 +1,145 @@
+//! Reads X.509 certificates and verifies their signatures without OpenSSL, whose results depend on the machine.
+
+use der::{
+    Decode, Reader, SliceReader, TagMode, TagNumber,
+    asn1::{AnyRef, BitStringRef, GeneralizedTime, IntRef, OctetStringRef, SequenceRef, UtcTime},
+};
+use minidlt_core::types::Timestamp;
+use p256::ecdsa::signature::hazmat::PrehashVerifier as _;
+use rsa::{Pkcs1v15Sign, RsaPublicKey, pkcs1::DecodeRsaPublicKey as _};
+use sha2::{Digest as _, Sha256, Sha384, Sha512};
+
+/// The extensions `basicConstraints` (2.5.29.19) and `keyUsage` (2.5.29.15).
+const BASIC_CONSTRAINTS: &[u8] = &[0x55, 0x1d, 19];
+const KEY_USAGE: &[u8] = &[0x55, 0x1d, 15];
+/// The attribute `commonName` (2.5.4.3).
+const COMMON_NAME: &[u8] = &[0x55, 4, 3];
+/// The bit of `keyUsage` for issuing certificates (RFC 5280, section 4.2.1.3).
+const KEY_CERT_SIGN: usize = 5;
+
+/// What the rules need of a certificate.
+pub struct Certificate<'a> {
+    pub issuer: &'a [u8],
+    pub subject: &'a [u8],
+    pub is_authority: bool,
+    pub may_issue: bool,
+    validity: &'a [u8],
+    public_key: &'a [u8],
+}
+
+impl<'a> Certificate<'a> {
+    /// Reads a `Certificate` (RFC 5280, section 4.1) in DER.
+    pub fn read(der: &'a [u8]) -> der::Result<Self> {
+        let mut reader = SliceReader::new(der)?;
+        let certificate = reader.sequence(|whole| {
+            let certificate = whole.sequence(Self::read_signed)?;
+            let _algorithm: &SequenceRef = whole.decode()?;
+            let _signature: BitStringRef<'_> = whole.decode()?;
+            der::Result::Ok(certificate)
+        })?;
+        reader.finish()?;
+        Ok(certificate)
+    }
+
+    pub fn common_names(&self) -> der::Result<Vec<&'a [u8]>> {
+        let (mut sets, mut names) = (SliceReader::new(self.subject)?, Vec::new());
+        while !sets.is_finished() {
+            let mut attribute =
+                SliceReader::new(<&SequenceRef>::from_der(sets.decode::<AnyRef<'a>>()?.value())?.as_bytes())?;
+            let (kind, value): (AnyRef<'a>, AnyRef<'a>) = (attribute.decode()?, attribute.decode()?);
+            names.extend((kind.value() == COMMON_NAME).then(|| value.value()));
+        }
+        Ok(names)
+    }
+
+    pub fn expires(&self) -> der::Result<Timestamp> {
+        let mut dates = SliceReader::new(self.validity)?;
+        let (_, end): (AnyRef<'_>, AnyRef<'_>) = (dates.decode()?, dates.decode()?);
+        let short = end.decode_as::<UtcTime>().map(|end| end.to_unix_duration());
+        let end = short.or_else(|_| end.decode_as::<GeneralizedTime>().map(|end| end.to_unix_duration()))?;
+        Ok(Timestamp::from_millis(end.as_secs().saturating_mul(1_000)))
+    }
+
+    /// Whether its key has signed that certificate: with P-256, P-384 or RSA up to 4,096 bits (PKCS #1 v1.5), and SHA-2.
+    pub fn has_signed(&self, other: &[u8]) -> der::Result<bool> {
+        let mut fields = SliceReader::new(self.public_key)?;
+        let (_, key): (&SequenceRef, BitStringRef<'_>) = (fields.decode()?, fields.decode()?);
+        let mut fields = SliceReader::new(<&SequenceRef>::from_der(other)?.as_bytes())?;
+        let (signed, algorithm, signature): (_, &SequenceRef, BitStringRef<'_>) =
+            (fields.tlv_bytes()?, fields.decode()?, fields.decode()?);
+        let algorithm: AnyRef<'_> = SliceReader::new(algorithm.as_bytes())?.decode()?;
+        Ok(verify(key.raw_bytes(), algorithm.value(), signed, signature.raw_bytes()).is_some())
+    }
+
+    /// Reads the fields of `TBSCertificate`, the part that is signed.
+    fn read_signed(fields: &mut SliceReader<'a>) -> der::Result<Self> {
+        let _version: Option<u8> = fields.context_specific(TagNumber(0), TagMode::Explicit)?;
+        let _serial: IntRef<'_> = fields.decode()?;
+        let _algorithm: &SequenceRef = fields.decode()?;
+        let issuer: &SequenceRef = fields.decode()?;
+        let validity: &SequenceRef = fields.decode()?;
+        let subject: &SequenceRef = fields.decode()?;
+        let public_key: &SequenceRef = fields.decode()?;
+        let _issuer_id: Option<BitStringRef<'_>> = fields.context_specific(TagNumber(1), TagMode::Implicit)?;
+        let _subject_id: Option<BitStringRef<'_>> = fields.context_specific(TagNumber(2), TagMode::Implicit)?;
+        let extensions: Option<&SequenceRef> = fields.context_specific(TagNumber(3), TagMode::Explicit)?;
+        let [issuer, subject, validity, public_key] =
+            [issuer, subject, validity, public_key].map(SequenceRef::as_bytes);
+        let mut certificate = Self { issuer, subject, is_authority: false, may_issue: true, validity, public_key };
+        let mut extensions = SliceReader::new(extensions.map_or(&[], SequenceRef::as_bytes))?;
+        while !extensions.is_finished() {
+            extensions.sequence(|extension| certificate.read_extension(extension))?;
+        }
+        Ok(certificate)
+    }
+
+    fn read_extension(&mut self, fields: &mut SliceReader<'a>) -> der::Result<()> {
+        let name: AnyRef<'_> = fields.decode()?;
+        let _critical: Option<bool> = fields.decode()?;
+        let value: &OctetStringRef = fields.decode()?;
+        match name.value() {
+            BASIC_CONSTRAINTS => self.is_authority |= is_authority(value.as_bytes())?,
+            KEY_USAGE => self.may_issue &= BitStringRef::from_der(value.as_bytes())?.get(KEY_CERT_SIGN) == Some(true),
+            _ => {}
+        }
+        Ok(())
+    }
+}
+
+/// Reads `cA` of `basicConstraints` (RFC 5280, section 4.2.1.9). It is false if it is not there.
+fn is_authority(constraints: &[u8]) -> der::Result<bool> {
+    let mut reader = SliceReader::new(constraints)?;
+    let is_authority = reader.sequence(|fields| {
+        let is_authority: Option<bool> = fields.decode()?;
+        let _path_length: Option<IntRef<'_>> = fields.decode()?;
+        der::Result::Ok(is_authority == Some(true))
+    })?;
+    reader.finish()?;
+    Ok(is_authority)
+}
+
+fn verify(key: &[u8], algorithm: &[u8], signed: &[u8], signature: &[u8]) -> Option<()> {
+    // The identifiers are those of RFC 5758, section 3.2, and RFC 4055, section 5. `hash` is the last arc of the hash's own.
+    let (is_rsa, hash) = match algorithm {
+        [0x2a, 0x86, 0x48, 0xce, 0x3d, 4, 3, last @ 2..=4] => (false, last - 1),
+        [0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 1, 1, last @ 11..=13] => (true, last - 10),
+        _ => return None,
+    };
+    let digest = match hash {
+        1 => Sha256::digest(signed).to_vec(),
+        2 => Sha384::digest(signed).to_vec(),
+        _ => Sha512::digest(signed).to_vec(),
+    };
+    if is_rsa {
+        // `DigestInfo` (RFC 8017, section 9.2).
+        let length = u8::try_from(digest.len()).ok()?;
+        let prefix = [0x30, length + 17, 0x30, 13, 6, 9, 0x60, 0x86, 0x48, 1, 0x65, 3, 4, 2, hash, 5, 0, 4, length];
+        let scheme = Pkcs1v15Sign { hash_len: Some(digest.len()), prefix: prefix.into() };
+        return RsaPublicKey::from_pkcs1_der(key).ok()?.verify(scheme, &digest, signature).ok();
+    }
+    if let Ok(key) = p256::ecdsa::VerifyingKey::from_sec1_bytes(key) {
+        return key.verify_prehash(&digest, &p256::ecdsa::Signature::from_der(signature).ok()?).ok();
+    }
+    let key = p384::ecdsa::VerifyingKey::from_sec1_bytes(key).ok()?;
+    key.verify_prehash(&digest, &p384::ecdsa::Signature::from_der(signature).ok()?).ok()
+}

@@ -76,7 +76,7 @@ test_tools() {
     # For network namespaces with links between them, and for clocks that jump.
     command -v ip >/dev/null || tools+=(iproute2)
     command -v faketime >/dev/null || tools+=(faketime)
-    # For the manual's page on tokens.
+    # For keys in tokens.
     command -v softhsm2-util >/dev/null || tools+=(softhsm2)
     command -v pkcs11-tool >/dev/null || tools+=(opensc)
     command -v jq >/dev/null || tools+=(jq)
@@ -392,6 +392,8 @@ long_schemas() {
         say "NOT RUN: set TEST_SCHEMA_SUITE and TEST_EPCIS, as integration/README.md says"
     fi
 }
+
+long_security() { TEST_LONG=1 tests --test everyday security:: -- --nocapture; }
 
 # As many seeds as two cores can do in half an hour. integration/faults.sh takes more.
 long_simulation() { TEST_SIMULATED_SEEDS="${TEST_SIMULATED_SEEDS:-6000}" integration/faults.sh simulation; }

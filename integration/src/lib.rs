@@ -13,6 +13,7 @@
 //! | `author` | [`Author`]: signs transactions as a user, without the program under test |
 //! | [`peer`] | TLS and signed messages of the peer protocol, for a test that acts as a node |
 //! | `line` | [`Line`]: a session with a node, in the name of another node |
+//! | `token` | keys of nodes in SoftHSM, which can be slow or away |
 //! | `postgres` | [`Postgres`]: a database server of its own |
 //! | `process` | starts the program and other processes, and waits for them |
 //! | `foreground` | [`Foreground`]: runs a command as a terminal does, until Ctrl-C |
@@ -55,6 +56,7 @@ mod random;
 mod reference;
 pub mod released;
 mod samples;
+mod token;
 
 pub use api::heights_of;
 pub use author::{Author, now, secret_key};

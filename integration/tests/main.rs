@@ -67,6 +67,7 @@ mod revival;
 mod rotation;
 mod rules;
 mod rust_client;
+mod security;
 mod service;
 mod start_up;
 mod statements;

@@ -22,7 +22,7 @@ use crate::{
 /// Marks the block in which `curl` and `openssl` submit a record.
 const CURL: &str = "<!-- run by integration/tests/manual.rs -->";
 /// Marks blocks that need nothing but a network and the blocks before them.
-const USUAL: &str = "<!-- run by integration/tests/manual.rs: usual -->";
+pub const USUAL: &str = "<!-- run by integration/tests/manual.rs: usual -->";
 /// Marks a program in Python.
 const PYTHON: &str = "<!-- run by integration/tests/manual.rs: python -->";
 /// Marks the program that uses the client for TypeScript.
@@ -121,6 +121,9 @@ fn manual_gives_a_node_an_address_for_signing_in() {
     for expected in [r#""identity":{"name":"admin""#, "needs a certificate", "was used before", "__Host-minidlt"] {
         assert!(said.contains(expected), "{expected}: {said}");
     }
+    // The session came from a certificate.
+    done(&cluster, "admin", &["user", "revoke-certificates", "admin@Org01"]);
+    until("it has ended", || type_in(&cluster, &format!("{curl} -i {url}/v1/me")).starts_with("HTTP/1.1 401"));
 }
 
 #[test]
@@ -575,11 +578,7 @@ fn manual_token_signs_records_and_proposals() {
     let mut cluster = Cluster::init_with(4, Mode::Bft, &["--keys", "p256"]);
     cluster.start_all();
     let printed = type_in(&cluster, &marked("node/docs/use/tokens.md", TOKEN, &[("3401", cluster.base_port)]));
-    let expected = [
-        "signed by payer@Org01; the file has 0 endorsements",
-        "the record kept in block ",
-        r#""endorsers":[{"name":"payer","organisation":"Org01"}]"#,
-    ];
+    let expected = ["1 committed", "signed by payer@Org01; the file has 0 endorsements", "the record kept in block "];
     let mut rest = printed.as_str();
     for part in expected {
         rest = rest.split_once(part).unwrap_or_else(|| panic!("{part} comes next: {printed}")).1;

@@ -53,7 +53,8 @@ fn ca_in(directory: &Path, organisation: &str) -> String {
 
 #[test]
 fn ca_certificate_that_is_invalid_is_refused_before_signing() {
-    let cluster = Cluster::start(4, Mode::Bft);
+    let mut cluster = Cluster::init_with(4, Mode::Bft, &["--rules", "3"]);
+    cluster.start_all();
     let directory = cluster.directory.path();
     let issuing = issuing_ca(directory);
     let own = cluster.network().join("organisations/Org04");

@@ -158,7 +158,8 @@ fn handle(content: Content) {
         | Content::Sync(_)
         | Content::DisplayNames(_)
         | Content::Logins(_)
-        | Content::Text(_) => {}
+        | Content::Text(_)
+        | Content::Renewed { .. } => {}
     }
 }
 

@@ -13,7 +13,7 @@
 
 mod archive;
 mod disk;
-mod private_archive;
+pub mod private_archive;
 mod pruning;
 mod restore;
 mod succession;

@@ -107,3 +107,39 @@ fn fault_while_restoring_private_records_loses_none() {
         assert_eq!(cluster.stop_node(0), 0);
     }
 }
+
+/// `restore` opens the vault as a node does, and ends by itself. Its archive lacks the record.
+#[test]
+fn fault_while_changing_the_wrapping_key_loses_no_record() {
+    let mut cluster = start_holder();
+    let (here, data) = (cluster.directory.path().to_owned(), cluster.node(0).join("data"));
+    let disk = match Disk::under(&data) {
+        Ok(disk) => disk,
+        Err(why) => return not_run("faults while changing the wrapping key", &why),
+    };
+    submit(&cluster, "D-1", " --type deal");
+    cluster.wait_agreed();
+    expect(&cluster, Some("trader"), SAVE, 0, "has all blocks");
+    let attached = submit_with_attachment(&cluster, "attached");
+    assert_eq!(cluster.stop_node(0), 0);
+    crate::manual::type_in(&cluster, "umask 077; openssl rand -hex 32 >wrapping.key");
+    copy(&data, &here.join("before"));
+    let wrap = |mut command: Command| {
+        copy(&here.join("before"), &data);
+        command.arg("restore").arg(data.parent().unwrap()).args(["--from", "backup", "--private-key", "archive.key"]);
+        command.env("MINIDLT_PRIVATE__WRAPPING_KEY", "wrapping.key").current_dir(&here).output().unwrap()
+    };
+    let (output, changes) = (wrap(disk.program(None)), disk.changes());
+    let last =
+        changes.iter().rposition(|change| change.path.contains(".replaced")).unwrap_or_else(|| panic!("{output:?}"));
+    for (round, point) in points(&changes[..=last], POINTS).into_iter().enumerate() {
+        println!("{point:?}: {:?}", wrap(disk.program(Some(point))));
+        // The operator goes on, or goes back.
+        let setting =
+            format!("MINIDLT_PRIVATE__{}WRAPPING_KEY={}/wrapping.key", ["", "FORMER_"][round % 2], here.display());
+        cluster.start_node_by(0, &["env", &setting]);
+        cluster.wait_ready(0);
+        wait_shown(&cluster, &attached);
+        assert_eq!(cluster.stop_node(0), 0);
+    }
+}

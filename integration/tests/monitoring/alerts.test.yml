@@ -23,6 +23,14 @@ tests:
       - {series: 'minidlt_certificate_expires_seconds{instance="good", certificate="peer"}', values: 0x10}
       - {series: 'minidlt_certificate_expires_seconds{instance="bad", certificate="sign_in"}', values: 605399x10}
       - {series: 'minidlt_certificate_expires_seconds{instance="good", certificate="sign_in"}', values: 605401x10}
+      - {series: 'minidlt_certificate_expires_seconds{instance="renewing", certificate="own"}', values: 700x10}
+      - {series: 'minidlt_renewal_automatic{instance="renewing"}', values: 1x10}
+      - {series: 'minidlt_renewal_failing{instance="renewing"}', values: 0x10}
+      - {series: 'minidlt_renewal_failing{instance="bad"}', values: 1x10}
+      - {series: 'minidlt_next_expiry_seconds{instance="bad"}', values: 700x10}
+      - {series: 'minidlt_next_expiry_seconds{instance="good"}', values: 700x10}
+      - {series: 'minidlt_certificates_expiring{instance="bad"}', values: 1x10}
+      - {series: 'minidlt_certificates_expiring{instance="good"}', values: 0x10}
 
       - {series: 'minidlt_panics_total{instance="bad"}', values: 0 1x9}
       - {series: 'minidlt_panics_total{instance="good"}', values: 0x10}
@@ -79,6 +87,8 @@ tests:
           - {labels: '{alertname="MinidltPeerMissing", instance="bad"}', value: 1}
           - {labels: '{alertname="MinidltClocksDiffer", instance="bad"}', value: 1}
           - {labels: '{alertname="MinidltCertificateEnds", instance="bad"}', value: 1}
+          - {labels: '{alertname="MinidltRenewalFails", instance="bad"}', value: 1}
+          - {labels: '{alertname="MinidltNetworkCertificateEnds", instance="bad"}', value: 1}
           - {labels: '{alertname="MinidltSignInCertificateEnds", instance="bad"}', value: 1}
           - {labels: '{alertname="MinidltPanic", instance="bad"}', value: 1}
           - {labels: '{alertname="MinidltNoBlocks", instance="bad"}', value: 1}

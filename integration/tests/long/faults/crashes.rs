@@ -10,18 +10,25 @@ const AWAY_MILLIS: usize = 1_500;
 
 #[test]
 fn crashes_at_any_moment_lose_nothing_in_bft() {
-    killed_at_random(Mode::Bft);
+    killed_at_random(Cluster::init(ALL.len(), Mode::Bft));
 }
 
 #[test]
 fn crashes_at_any_moment_lose_nothing_in_full_consent() {
-    killed_at_random(Mode::FullConsent);
+    killed_at_random(Cluster::init(ALL.len(), Mode::FullConsent));
 }
 
-fn killed_at_random(mode: Mode) {
+#[test]
+fn crashes_at_any_moment_lose_nothing_with_keys_in_tokens() {
+    let cluster = Cluster::init(ALL.len(), Mode::Bft);
+    cluster.use_tokens(&["p256", "secp256k1", "ed25519"], 5);
+    killed_at_random(cluster);
+}
+
+fn killed_at_random(mut cluster: Cluster) {
     let kills = figures::knob("TEST_SIGKILLS", 10);
     let mut random = Random::seeded();
-    let mut cluster = Cluster::start(ALL.len(), mode);
+    cluster.start_all();
     let load = Load::start(&cluster, Plan::default());
     until("the load is being committed", || load.known() > 0);
     let mut killed = 0;

@@ -15,6 +15,7 @@ mod mirror;
 mod moves;
 mod private;
 mod questions;
+mod tokens;
 
 /// Measures a time again if it misses its target, and fails after the third miss. Other processes can make the machine half
 /// as fast for a minute, but never faster. This is not true for the quotient of two measurements: do not repeat these.

@@ -1,0 +1,46 @@
+use minidlt_integration::{Cluster, Mode};
+
+use super::sh;
+use crate::manual::{USUAL, marked, type_in};
+
+#[test]
+fn review_finds_what_is_wrong_until_each_remedy_is_applied() {
+    sh(&Cluster::init(3, Mode::Bft), "minidlt check-config --production node0", 1, "too few validators");
+    let mut cluster = Cluster::start(4, Mode::Bft);
+    let review = "minidlt check-config --production node0";
+    assert!(!sh(&cluster, review, 1, "").contains("expire together"), "init spreads them");
+    let said = sh(
+        &cluster,
+        &format!("minidlt renew node1 --ca organisations/Org02; {review}"),
+        1,
+        "node0@Org01, node1@Org02 expire together",
+    );
+    for part in [
+        "only one admin",
+        "a CA key is on",
+        "an admin's key is on",
+        "no recent archive",
+        "not encrypted",
+        "beside the data",
+        "can stop this node",
+    ] {
+        assert!(said.contains(part), "{part}: {said}");
+    }
+    sh(
+        &cluster,
+        "minidlt renew node1 --ca organisations/Org02 --days 400; minidlt archive ../archive $A
+        minidlt user enrol second@Org01 --new users/second --roles admin $A
+        rm organisations/*/ca.key users/*/user.key; echo 'administrators: own' >>node0/config.yaml",
+        0,
+        "",
+    );
+    type_in(&cluster, &marked("node/docs/operate/production.md", USUAL, &[]));
+    let passphrase = format!("MINIDLT_PASSPHRASE_FILE={}/secrets/passphrase", cluster.directory.path().display());
+    let review = format!("env {passphrase} {review} --archive ../archive");
+    sh(&cluster, &review, 1, "is not in use yet");
+    cluster.stop_node(0);
+    cluster.start_node_by(0, &["env", &passphrase]);
+    cluster.wait_ready(0);
+    sh(&cluster, &format!("{review} $A"), 0, "ok: ");
+    sh(&cluster, &format!("faketime -f +2d {review}"), 1, "older than a day");
+}

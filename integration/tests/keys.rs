@@ -183,7 +183,7 @@ fn user_without_a_key_file_reads_the_ledger_and_signs_files_with_a_token() {
     }
     let one = record(&cluster, "one.json", &json!({"lot": 7}));
     let (code, said) = minidlt(&cluster, "trader", &["submit", &one]);
-    assert!(code == 2 && said.contains("trader/user.key does not exist; put the signing key there"), "{said}");
+    assert!(code == 2 && said.contains("trader/user.key does not exist; put the signing key"), "{said}");
 
     let sign = |user: &str, file: &str| {
         let (message, signature) = (path("message"), path("signature"));

@@ -76,8 +76,9 @@ fn says_the_same(cluster: &Cluster) {
     let status = || done(cluster, "admin", &["status"]);
     until("node 0 is connected with all", || status().matches(": connected").count() == NODES - 1);
     let (now, then) = (status(), expected(cluster, "status"));
-    // Later releases tell of rules that the members may agree on, and of the disk.
-    let is_new = |line: &str| ["rules ", "disk ", "DISK "].iter().any(|word| line.starts_with(word));
+    // Later releases tell of rules that the members may agree on, of the disk, and of the next expiry.
+    let is_new =
+        |line: &str| ["rules ", "disk ", "DISK ", "expires    next "].iter().any(|word| line.starts_with(word));
     let lines = |text: &str| -> Vec<String> {
         text.lines().filter(|line| !is_new(line)).map(|line| lasting(line).to_owned()).collect()
     };

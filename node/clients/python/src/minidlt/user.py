@@ -180,7 +180,11 @@ class User:
                 return issuers.get(organisation)
         return None
 
-    def doubted_ca(self, chain: Sequence[bytes], owner: str, own: Sequence[x509.Certificate]) -> str | None:
+    def doubted_ca(self, certificate: bytes, owner: str, own: x509.Certificate) -> str | None:
+        """Return :meth:`doubted_ca_of_chain` for certificates without intermediate CAs."""
+        return self.doubted_ca_of_chain([certificate], owner, [own])
+
+    def doubted_ca_of_chain(self, chain: Sequence[bytes], owner: str, own: Sequence[x509.Certificate]) -> str | None:
         """Return the CA of a node's chain, if only a file says that it is that of the node's owner.
 
         The CA in which the user's `own` chain ends is that of the user's organisation.

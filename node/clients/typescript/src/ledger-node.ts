@@ -3,7 +3,6 @@ import { inspect } from "node:util";
 import { Ledger as AnyLedger } from "./ledger.js";
 import type { LedgerOptions } from "./options.js";
 import { type User, readUser } from "./user/directory.js";
-import type { KeyOptions } from "./user/pem.js";
 
 /**
  * A ledger, used as one of its users, with the user's certificate.
@@ -19,8 +18,9 @@ export class Ledger extends AnyLedger {
   }
 
   /** Uses the ledger as the user of this directory, such as `network/users/trader`. */
-  static async open(directory: string, { passphrase, ...options }: LedgerOptions & KeyOptions = {}): Promise<Ledger> {
-    return new Ledger(await readUser(directory, { passphrase }), options);
+  static async open(directory: string, options?: LedgerOptions): Promise<Ledger> {
+    const { passphrase, ...others } = options ?? {};
+    return new Ledger(await readUser(directory, { passphrase }), others);
   }
 
   /** What `console.log` shows: not the whole genesis. */

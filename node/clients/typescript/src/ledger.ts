@@ -123,7 +123,10 @@ export class Ledger {
     readonly user: User,
     options: LedgerOptions = {},
   ) {
-    const { patienceMs = 60_000, lifetimeMs = 3_600_000 } = known(options, LEDGER_OPTIONS);
+    const { patienceMs = 60_000, lifetimeMs = 3_600_000 } = known<Omit<LedgerOptions, "passphrase">>(
+      options,
+      LEDGER_OPTIONS,
+    );
     this.#connection = new Connection(user, patienceMs);
     this.#contents = new Contents(this.#connection, user);
     this.#privacy = new Privacy(this.#connection, user);

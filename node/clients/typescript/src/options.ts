@@ -8,13 +8,15 @@ import type { KeepOptions } from "./submissions/submission.js";
 import type { Names } from "./support/option-names.js";
 
 export interface LedgerOptions {
+  /** Only for `Ledger.open`: opens encrypted keys, as for `readUser`. */
+  readonly passphrase?: string | undefined;
   /** How long to try if no node answers. Default: a minute. */
   readonly patienceMs?: number;
   /** A transaction that is not committed within this time never will be. Default: an hour. */
   readonly lifetimeMs?: number;
 }
 
-export const LEDGER_OPTIONS: Names<LedgerOptions> = { patienceMs: true, lifetimeMs: true };
+export const LEDGER_OPTIONS: Names<Omit<LedgerOptions, "passphrase">> = { patienceMs: true, lifetimeMs: true };
 
 export interface SubmitOptions extends EndorseOptions {
   /** The name of the record's type. */

@@ -19,7 +19,7 @@ impl Sync {
         if !self.links.keys.borrow().contains(&voter.key) {
             let reason = format!(
                 "the ledger has another signing key for this node, {}: put the file with its private key beside the one in \
-                 use, as node.key.next, mode 0600",
+                 use, as node.key.next, mode 0600; if it is there, the log says why it is unusable",
                 voter.key
             );
             return voting(VotingState::Following, None, Some(reason));

@@ -23,7 +23,7 @@ pub enum Unfit {
     Uses { purpose: Purpose, reason: String, uses: &'static str },
     #[error(
         "it does not name {0}, as the request does, so clients would refuse the node there; the CA must copy the names, \
-         with OpenSSL by -copy_extensions copy"
+         with minidlt renew by --hosts, with OpenSSL by -copy_extensions copy"
     )]
     Hosts(String),
     #[error(

@@ -10,6 +10,7 @@ use minidlt_config::{
     pkcs8::{self, PrivateKey},
     read_private,
     tls::replace_key_file,
+    uri_in,
 };
 
 use crate::{failure::Failure, say};
@@ -50,6 +51,12 @@ impl EncryptKey {
 
 fn read(path: &Path) -> Result<PrivateKey, Problem> {
     let pem = read_private(path)?;
+    if uri_in(&pem).is_some() {
+        return Err(Problem::Wrong(format!(
+            "the list has {}, whose key is in a token and needs no passphrase",
+            path.display()
+        )));
+    }
     if String::from_utf8_lossy(&pem)
         .lines()
         .filter(|line| line.contains("-----BEGIN") && !line.contains("PARAMETERS"))

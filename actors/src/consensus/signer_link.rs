@@ -109,7 +109,13 @@ impl SignerClient {
         if self.log.height != height {
             (self.log, self.gathered_bytes) = (Entries { height, entries: Vec::new() }, 0);
         }
-        let entry = codec::encode(record);
+        let entry = match record {
+            LogRecord::Core(_) => codec::encode(record),
+            LogRecord::Block(block) => {
+                let bytes: usize = block.transactions.iter().map(|one| one.as_slice().len()).sum();
+                codec::encode_sized(record, bytes + bytes / 32)
+            }
+        };
         self.gathered_bytes += entry.len();
         self.log.entries.push(entry);
         if self.gathered_bytes > GATHERED_BYTES {

@@ -3,7 +3,7 @@
 //! The allowance counts each step in a loop once for each unit of the records' size. That covers loops over the parts of
 //! an item, too. It is an estimate: a rule that reads one long text again for each item can run out.
 
-use minidlt_core::codec::{Cursor, Json};
+use minidlt_core::codec::Json;
 
 use crate::failure::FailureKind;
 
@@ -14,7 +14,7 @@ pub const MEMBER_LOOKS: u64 = 8;
 
 /// Its number of values, and one for each 16 bytes.
 pub fn size(content: Json) -> u64 {
-    (Cursor::new(content).values() + content.as_bytes().len() / BYTES_PER_LOOK) as u64
+    (content.cursor().values() + content.as_bytes().len() / BYTES_PER_LOOK) as u64
 }
 
 pub struct Fuel(pub u64);

@@ -2,10 +2,7 @@
 
 use std::{ops::RangeInclusive, rc::Rc};
 
-use minidlt_core::{
-    codec::{Cursor, Json},
-    types::Timestamp,
-};
+use minidlt_core::{codec::Json, types::Timestamp};
 
 use crate::{
     cost::Fuel,
@@ -156,7 +153,7 @@ impl<'a> Evaluator<'a> {
 
     /// A record may be one long text, which is read each time.
     fn root(&mut self, record: Record<'a>) -> Value<'a> {
-        let (cursor, place) = (Cursor::new(record.content), Place::root(record.shape));
+        let (cursor, place) = (record.content.cursor(), Place::root(record.shape));
         if cursor.is_map() {
             return Value::StoredMap(cursor, place);
         }

@@ -88,7 +88,7 @@ fn index(at: usize) -> Value<'static> {
 }
 
 pub fn explain(source: &str, input: &Input, cause: &Cause) -> Failure {
-    let path = |node: &Node| Path::of(node, &cause.bindings, Cursor::new(input.record.content));
+    let path = |node: &Node| Path::of(node, &cause.bindings, input.record.content.cursor());
     let operand = |at: usize| {
         let (node, value) = cause.operands.get(at)?;
         let name = path(node).map(|path| path.0).filter(|name| !name.is_empty());

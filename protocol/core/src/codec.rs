@@ -68,7 +68,12 @@ const ROOM_BYTES: usize = 256;
 /// Encodes a value of one of the protocol's own types. This cannot fail: their maps have valid keys, and there is no
 /// I/O.
 pub fn encode<T: Serialize>(value: &T) -> Vec<u8> {
-    let mut bytes = Vec::with_capacity(ROOM_BYTES);
+    encode_sized(value, ROOM_BYTES)
+}
+
+/// The same for a value that takes about this many bytes.
+pub fn encode_sized<T: Serialize>(value: &T, size: usize) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(size);
     serde_cbor::to_writer(&mut bytes, value).expect("types of the protocol always encode");
     bytes
 }
@@ -109,14 +114,12 @@ pub fn clip(reason: &str) -> String {
 /// encoding.
 pub fn decode_canonical<T: DeserializeOwned + Serialize>(bytes: &[u8], limit: usize) -> Result<T, CodecError> {
     let value = decode(bytes, limit)?;
-    if encode(&value) == bytes { Ok(value) } else { Err(CodecError::NotCanonical) }
+    if encode_sized(&value, bytes.len()) == bytes { Ok(value) } else { Err(CodecError::NotCanonical) }
 }
 
 /// Converts CBOR of [`Profile::Json`] to JSON.
 pub fn to_json(bytes: &[u8], limit: usize) -> Result<serde_json::Value, CodecError> {
-    check_size(bytes, limit)?;
-    scan(bytes, Profile::Json)?;
-    reader::read(bytes).map_err(shape)
+    Json::of(bytes, limit)?.decode()
 }
 
 /// Converts CBOR of [`Profile::Protocol`] to JSON for people, without knowing its type. Byte strings become hexadecimal

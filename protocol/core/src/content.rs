@@ -1,5 +1,10 @@
 //! JSON values inside other structures: records, schemas, and the arguments of calls.
 
+use std::{
+    fmt,
+    sync::atomic::{AtomicBool, Ordering::Relaxed},
+};
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, ser::Error as _};
 use serde_bytes::ByteBuf;
@@ -11,31 +16,68 @@ use crate::{
 
 /// One record: any JSON value, encoded as CBOR inside a byte string. So nodes can agree on a record without decoding
 /// it. In JSON, it is shown as the value itself.
-#[derive(Debug, Clone, PartialEq, Eq, JsonSchema)]
+#[derive(JsonSchema)]
 #[schemars(inline, with = "serde_json::Value", description = "Any JSON.")]
-pub struct Content(ByteBuf);
+pub struct Content {
+    bytes: ByteBuf,
+    /// Whether the bytes are known to be JSON, so that they are scanned only once.
+    is_scanned: AtomicBool,
+}
 
 impl Content {
+    fn new(bytes: impl Into<ByteBuf>) -> Self {
+        Self { bytes: bytes.into(), is_scanned: false.into() }
+    }
+
     pub fn from_json(value: &serde_json::Value) -> Self {
-        Self(ByteBuf::from(codec::encode(value)))
+        Self::new(codec::encode(value))
     }
 
     /// A part of another content, encoded as [`Self::from_json`] does it.
     pub fn of(part: &Json<'_>) -> Self {
-        Self(ByteBuf::from(codec::encode(part)))
+        Self::new(codec::encode(part))
     }
 
     pub fn to_json(&self) -> Result<serde_json::Value, CodecError> {
-        codec::to_json(&self.0, MAX_BULK_TRANSACTION_BYTES)
+        self.in_place()?.decode()
     }
 
     /// The same without decoding it, which may take 100 times its size and more.
     pub fn in_place(&self) -> Result<Json<'_>, CodecError> {
-        Json::of(&self.0, MAX_BULK_TRANSACTION_BYTES)
+        if self.is_scanned.load(Relaxed) {
+            return Ok(Json::scanned(&self.bytes));
+        }
+        Json::of(&self.bytes, MAX_BULK_TRANSACTION_BYTES).inspect(|_| self.is_scanned.store(true, Relaxed))
+    }
+
+    /// Only for another copy of bytes that have passed the scan for JSON.
+    #[doc(hidden)]
+    pub fn assume_scanned(&mut self) {
+        self.is_scanned = true.into();
     }
 
     pub fn as_bytes(&self) -> &[u8] {
-        &self.0
+        &self.bytes
+    }
+}
+
+impl Clone for Content {
+    fn clone(&self) -> Self {
+        Self { bytes: self.bytes.clone(), is_scanned: self.is_scanned.load(Relaxed).into() }
+    }
+}
+
+impl PartialEq for Content {
+    fn eq(&self, other: &Self) -> bool {
+        self.bytes == other.bytes
+    }
+}
+
+impl Eq for Content {}
+
+impl fmt::Debug for Content {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Content").field(&self.bytes).finish()
     }
 }
 
@@ -44,7 +86,7 @@ impl Serialize for Content {
         if serializer.is_human_readable() {
             self.in_place().map_err(S::Error::custom)?.serialize(serializer)
         } else {
-            serializer.serialize_bytes(&self.0)
+            serializer.serialize_bytes(&self.bytes)
         }
     }
 }
@@ -54,7 +96,7 @@ impl<'de> Deserialize<'de> for Content {
         if deserializer.is_human_readable() {
             serde_json::Value::deserialize(deserializer).map(|value| Self::from_json(&value))
         } else {
-            ByteBuf::deserialize(deserializer).map(Self)
+            ByteBuf::deserialize(deserializer).map(Self::new)
         }
     }
 }

@@ -291,10 +291,11 @@ impl<'de> Deserialize<'de> for Decimal {
 
 impl fmt::Display for Decimal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut digits = format!("{:01$}", self.units.unsigned_abs(), self.places as usize + 1);
-        if self.places > 0 {
-            digits.insert(digits.len() - self.places as usize, '.');
+        if self.places == 0 {
+            return fmt::Display::fmt(&self.units, f);
         }
+        let mut digits = format!("{:01$}", self.units.unsigned_abs(), self.places as usize + 1);
+        digits.insert(digits.len() - self.places as usize, '.');
         f.pad_integral(self.units >= 0, "", &digits)
     }
 }

@@ -14,13 +14,16 @@ use crate::{
     record_type::MAX_BLOCK_CHECK_COST,
     registry::{Registry, UnfitRules},
     transaction::{BlockWithdrawals, Refusal, Transaction, TransactionBytes, check_decisions},
+    withdrawal,
 };
-use minidlt_core::limits::contracts::{MAX_FUEL_PER_BLOCK, MAX_MODULE_BYTES_PER_BLOCK, MAX_WORK_PER_BLOCK};
 use minidlt_core::{
     calendar::rfc3339,
     codec::{self, CodecError},
     crypto::{Domain, digest},
-    limits::{BLOCK_OVERHEAD_BYTES, CLOCK_WINDOW_MILLIS, MAX_BLOCK_BYTES, MAX_BLOCK_TRANSACTIONS},
+    limits::{
+        BLOCK_OVERHEAD_BYTES, CLOCK_WINDOW_MILLIS, MAX_BLOCK_BYTES, MAX_BLOCK_TRANSACTIONS,
+        contracts::{MAX_FUEL_PER_BLOCK, MAX_MODULE_BYTES_PER_BLOCK, MAX_WORK_PER_BLOCK},
+    },
     merkle,
     types::{Hash, Height, Identity, Round, RulesVersion, Timestamp},
     verified::Verified,
@@ -273,6 +276,7 @@ pub fn check_against_state(
     reader: &(impl StateReader + ?Sized),
     registry: &Registry,
 ) -> Result<Result<(), BlockError>, StateError> {
+    let reader = &withdrawal::prefetch(reader, transactions.len())?;
     for (position, transaction) in transactions.iter().enumerate() {
         if let Some(reason) = transaction.withdrawn(reader, registry)?.or(transaction.stale(reader)?) {
             return Ok(Err(BlockError::Transaction { position, reason }));

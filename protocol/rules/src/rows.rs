@@ -201,7 +201,7 @@ pub struct ComparedRows {
     pub secret_missing: bool,
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ComparedRow {
     pub status: RowStatus,
     /// The name of its record; null if it has no proper key. Two rows with one name are a fault of the sheet.

@@ -17,7 +17,7 @@ use minidlt_core::{
     private::is_false,
     types::{Hash, Identity, RulesVersion},
 };
-use minidlt_state::{StateError, StateReader, StateRow, value};
+use minidlt_state::{Prefetch, StateError, StateReader, StateRow, value};
 
 /// The first version of the rules with withdrawals.
 pub const SINCE: RulesVersion = RulesVersion::FOURTH;
@@ -137,8 +137,13 @@ pub fn mark_of(
     }
 }
 
+/// Prepares for this many calls of [`mark_of`]. Most ledgers have few withdrawals.
+pub(crate) fn prefetch<R: StateReader + ?Sized>(reader: &R, calls: usize) -> Result<Prefetch<'_, R>, StateError> {
+    Prefetch::new(reader, b"withdrawal/".to_vec()..b"withdrawal/\xff".to_vec(), calls)
+}
+
 fn organisation_key(id: &Hash, user: &Identity) -> Vec<u8> {
-    format!("withdrawal/{id}/{}", user.organisation).into_bytes()
+    ["withdrawal", &id.to_string(), user.organisation.as_str()].join("/").into_bytes()
 }
 
 fn user_key(id: &Hash, user: &Identity) -> Vec<u8> {

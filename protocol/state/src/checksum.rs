@@ -3,7 +3,7 @@
 
 use super::StateError;
 
-const SEAL_BYTES: usize = 4;
+pub const SEAL_BYTES: usize = 4;
 
 fn seal(key: &[u8], value: &[u8]) -> [u8; SEAL_BYTES] {
     let mut seal = crc32fast::Hasher::new();

@@ -10,6 +10,7 @@
 mod checksum;
 mod current;
 mod memory;
+mod prefetch;
 mod row;
 mod tree;
 
@@ -22,6 +23,7 @@ pub use self::{
     checksum::{verify_checksum, with_checksum},
     current::{StateRow, for_each_with_prefix, range, value},
     memory::Memory,
+    prefetch::Prefetch,
     row::{encode as encode_row, version_of},
     tree::{
         NOTHING, RECORDS, RECORDS_ROOT, REVISIONS, RecordPath, Stale, StateUpdate, is_of_records, leaf_version,

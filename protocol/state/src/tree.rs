@@ -36,8 +36,8 @@ pub fn update(reader: &impl StateReader, version: u64, writes: &Writes) -> Resul
     if writes.iter().any(|(key, value)| key.is_empty() || value.as_ref().is_some_and(Vec::is_empty)) {
         return Err(StateError(format!("version {version}: an empty key or value is written")));
     }
-    let mut growing = VersionBuilder { reader, version, entries: Vec::new() };
-    let (mut changes, mut records) = (Vec::new(), Vec::new());
+    let mut growing = VersionBuilder { reader, version, entries: Vec::with_capacity(2 * writes.len()) };
+    let (mut changes, mut records, mut paths) = (Vec::new(), Vec::new(), records::Paths::default());
     // The root of the records is computed, never taken.
     for (key, value) in writes.iter().filter(|(key, _)| *key != RECORDS_ROOT.as_bytes()) {
         if !is_of_records(key) {
@@ -46,7 +46,7 @@ pub fn update(reader: &impl StateReader, version: u64, writes: &Writes) -> Resul
         }
         growing.entries.push((Table::Current, key.clone(), row::encode(key, version, value.as_deref())));
         if key.starts_with(RECORDS.as_bytes()) {
-            let key = records::path(key);
+            let key = paths.of(key);
             let leaf = value.as_ref().map(|value| Child { hash: page::hash(value), version, key: Some(key) });
             records.push(Change { key, leaf });
         }

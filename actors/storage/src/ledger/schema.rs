@@ -161,6 +161,8 @@ const MAX_LOG_BYTES: u64 = 64 << 20;
 /// Limit: its open files.
 pub const MAX_OPEN_FILES: usize = 256;
 const BACKGROUND_JOBS: i32 = 2;
+/// A table goes to the disk in such parts, so that the syncs of votes and blocks do not wait for all of it.
+const WRITE_BACK_BYTES: u64 = 1 << 20;
 /// Each block of a table is compressed alone. Larger ones than the usual 4 KiB take less disk, and longer to read.
 const RARELY_READ_BLOCK_BYTES: usize = 32 << 10;
 const BLOOM_BITS_PER_KEY: f64 = 10.0;
@@ -177,6 +179,7 @@ pub fn database_options() -> Options {
     options.set_max_background_jobs(BACKGROUND_JOBS);
     options.set_db_write_buffer_size(ALL_WRITE_BUFFERS_BYTES);
     options.set_max_total_wal_size(MAX_LOG_BYTES);
+    options.set_bytes_per_sync(WRITE_BACK_BYTES);
     // The default would silently drop all writes after a damaged one. But each write here was synced and confirmed.
     // Only a torn last write, which was not confirmed, may be dropped.
     options.set_wal_recovery_mode(DBRecoveryMode::TolerateCorruptedTailRecords);

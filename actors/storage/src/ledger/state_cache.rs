@@ -1,5 +1,4 @@
-//! A cache for rows of the state that were read or written lately. Most rows that a block reads were used shortly
-//! before.
+//! A cache for rows of the state that were read lately, such as balances and the upper pages of the trees.
 
 use std::sync::Arc;
 
@@ -63,10 +62,10 @@ impl<R> StateCache<R> {
         Self { store, rows: Cache::with_weighter(ROWS, BYTES, Bytes) }
     }
 
-    /// Caches rows that were just written to the store.
+    /// Updates the cached ones among rows that were just written to the store. Most new rows are never read by a block.
     pub fn written(&self, entries: &[(Table, Vec<u8>, Vec<u8>)]) {
         for (table, key, value) in entries {
-            if let Some((version, place)) = split(*table, key) {
+            if let Some((version, place)) = split(*table, key).filter(|(_, place)| self.rows.contains_key(place)) {
                 self.keep(version, place, value);
             }
         }

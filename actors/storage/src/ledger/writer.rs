@@ -9,7 +9,7 @@ use minidlt_protocol::{
     genesis::{RecoveryGenesisError, carry_on},
     merkle,
     registry::Registry,
-    state::{self, Execution, StateError, StateUpdate},
+    state::{self, Execution, StateError, StateUpdate, Table},
     types::{Hash, Height},
 };
 use nix::time::{ClockId, clock_gettime};
@@ -96,7 +96,7 @@ impl Writer {
         let execution = state::execute(&self.state, &before, &head, &block.header, transactions, &self.engine)?;
         stopwatch.lap("execute");
         let failed = execution.outcomes.iter().filter(|outcome| !outcome.is_ok()).count();
-        let mut batch = self.database.batch(self.written);
+        let mut batch = self.database.batch(self.written + self.written / 4);
         let certified_version = head.state_version;
         let (state_version, StateUpdate { root: state_root, entries }) =
             self.put_execution(&mut batch, &head, &execution)?;
@@ -254,8 +254,12 @@ pub fn thread_time() -> Duration {
 }
 
 pub(super) fn put_state(db: &DB, batch: &mut WriteBatch, update: &StateUpdate) {
-    for (table, key, value) in &update.entries {
-        batch.put_cf(handle(db, Family::State(*table)), key, value);
+    for table in [Table::Current, Table::Leaves, Table::Pages] {
+        let (family, mut rows) =
+            (handle(db, Family::State(table)), Vec::from_iter(update.entries.iter().filter(|row| row.0 == table)));
+        // In order, they are added to the sorted table in memory in less time.
+        rows.sort_by_key(|(_, key, _)| key);
+        rows.into_iter().for_each(|(_, key, value)| batch.put_cf(family, key, value));
     }
 }
 

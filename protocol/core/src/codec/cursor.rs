@@ -1,14 +1,14 @@
-//! A position in scanned JSON. Unlike [`Json`], it reads the start of a value without finding its end, and it does not
-//! decode what it skips.
+//! A position in scanned JSON. Unlike [`Json`](super::Json), it reads the start of a value without finding its end,
+//! and it does not decode what it skips.
 
-use super::{Item, Json, major, reader::Reader};
+use super::{Item, major, reader::Reader};
 
 #[derive(Clone, Copy)]
 pub struct Cursor<'a>(&'a [u8]);
 
 impl<'a> Cursor<'a> {
-    pub fn new(json: Json<'a>) -> Self {
-        Self(json.as_bytes())
+    pub(super) fn new(scanned: &'a [u8]) -> Self {
+        Self(scanned)
     }
 
     /// The bytes from here to the end of the whole JSON.

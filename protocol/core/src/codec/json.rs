@@ -8,6 +8,7 @@ use serde::{
 
 use super::{
     CodecError, Profile, check_size,
+    cursor::Cursor,
     reader::{Item, ReadError, Reader},
     scan, shape,
 };
@@ -22,6 +23,18 @@ impl<'a> Json<'a> {
         check_size(bytes, limit)?;
         scan(bytes, Profile::Json)?;
         Ok(Self(bytes))
+    }
+
+    pub(crate) fn scanned(bytes: &'a [u8]) -> Self {
+        Self(bytes)
+    }
+
+    pub(crate) fn decode(self) -> Result<serde_json::Value, CodecError> {
+        super::reader::read(self.0).map_err(shape)
+    }
+
+    pub fn cursor(self) -> Cursor<'a> {
+        Cursor::new(self.0)
     }
 
     pub fn as_bytes(self) -> &'a [u8] {
@@ -39,9 +52,11 @@ impl<'a> Json<'a> {
 
     /// The member of an object that has this name.
     pub fn member(self, name: &str) -> Option<Self> {
-        let mut reader = Reader::new(self.0);
-        let Ok(Item::Map(length)) = reader.item() else { return None };
-        (0..length).map_while(|_| member(&mut reader).ok()).find(|(found, _)| *found == name).map(|(_, value)| value)
+        let mut cursor = Some(self.cursor()).filter(|cursor| cursor.is_map())?;
+        (0..cursor.step().0 / 2).find_map(|_| {
+            let (found, value) = (cursor.step().1, cursor.skip());
+            (found == name.as_bytes()).then_some(Self(value))
+        })
     }
 
     /// The values of a field. That is the member with this name; if there is none, a name with dots is a path through
@@ -74,7 +89,8 @@ impl<'a> Json<'a> {
     pub fn scalar(self) -> Option<serde_json::Value> {
         match Reader::new(self.0).item() {
             Ok(Item::Array(_) | Item::Map(_)) | Err(_) => None,
-            Ok(_) => super::reader::read(self.0).ok(),
+            Ok(Item::Text(text)) => Some(text.into()),
+            Ok(_) => self.decode().ok(),
         }
     }
 }

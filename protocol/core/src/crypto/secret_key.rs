@@ -80,10 +80,6 @@ impl SecretKey {
         Self { secret: Secret::Token(token), public }
     }
 
-    pub fn is_in_token(&self) -> bool {
-        matches!(self.secret, Secret::Token(_))
-    }
-
     /// Signs. Only a token can fail.
     pub fn try_sign(&self, statement: &Statement<'_>) -> Result<Signature, NotSigned> {
         Ok(self.try_sign_all(std::slice::from_ref(statement))?[0])

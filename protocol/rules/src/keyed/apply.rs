@@ -17,7 +17,7 @@ use super::{
     revision::{Document, Moment, Revision},
     signing::Signing,
     table::RecordTable,
-    targets::Targets,
+    targets::{Targets, stored_size},
 };
 use crate::registry::{KeyRules, Registry};
 use minidlt_core::{
@@ -27,7 +27,7 @@ use minidlt_core::{
     private::Attachment,
     types::{Hash, Identity, RulesVersion, Timestamp},
 };
-use minidlt_state::{StateError, StateReader, StateRow, Writes};
+use minidlt_state::{Prefetch, StateError, StateReader, StateRow, Writes};
 
 /// One encoding of a value in CBOR is at most so many times as long as another.
 const ENCODINGS_APART: u64 = 9;
@@ -72,8 +72,14 @@ pub fn apply(
     reader: &(impl StateReader + ?Sized),
     (writes, books): (&mut Writes, &mut books::Journal),
 ) -> Result<Result<(), EditRefused>, StateError> {
-    let mut journal = Journal { origin, reader, writes, undo: Vec::new() };
-    match journal.apply(edits, fuel, books) {
+    let id_of = |(at, edit): (usize, &Edit)| {
+        let (_, rules) = keyed_type(&edit.record_type, origin.registry)?;
+        edit.id(rules, &origin.author.organisation).map_err(|error| error.of(at, &edit.record_type))
+    };
+    let ids = Vec::from_iter(edits.iter().enumerate().map(id_of));
+    let reader = &Prefetch::of(reader, &Vec::from_iter(ids.iter().flatten().map(RecordId::state_key)))?;
+    let mut journal = Journal { origin, reader, writes, undo: Vec::with_capacity(edits.len()) };
+    match journal.apply((edits, ids), fuel, books) {
         Ok(()) => Ok(Ok(())),
         Err(Failure::State(error)) => Err(error),
         Err(Failure::Edit(refused)) => {
@@ -93,13 +99,16 @@ struct Journal<'a, R: ?Sized> {
 }
 
 impl<R: StateReader + ?Sized> Journal<'_, R> {
-    fn apply(&mut self, edits: &[Edit], mut fuel: u64, books: &mut books::Journal) -> Result<(), Failure> {
+    fn apply(
+        &mut self,
+        (edits, ids): (&[Edit], Vec<Result<RecordId, EditRefused>>),
+        mut fuel: u64,
+        books: &mut books::Journal,
+    ) -> Result<(), Failure> {
         let (mut moving, mut moved) = (BTreeMap::new(), Vec::new());
         let (mut referring, mut unchecked, registry) = (Vec::new(), Vec::new(), self.origin.registry);
-        for (at, edit) in edits.iter().enumerate() {
-            let name = &edit.record_type;
-            let (record_type, rules) = keyed_type(name, registry)?;
-            let id = edit.id(rules, &self.origin.author.organisation).map_err(|error| error.of(at, name))?;
+        for (at, (edit, id)) in edits.iter().zip(ids).enumerate() {
+            let ((record_type, rules), id) = (keyed_type(&edit.record_type, registry)?, id?);
             let entry = self.table().entry(&id)?;
             check_standing(edit, entry.as_ref()).map_err(|error| error.of(at, &id))?;
             let current = entry.map(|entry| self.retire(&id, entry)).transpose()?;
@@ -244,7 +253,7 @@ impl<R: StateReader + ?Sized> Journal<'_, R> {
     }
 
     fn put_current(&mut self, id: &RecordId, revision: &Revision) {
-        let encoded = codec::encode(revision);
+        let encoded = codec::encode_sized(revision, stored_size(revision));
         match entry_of(revision, &encoded) {
             Cow::Borrowed(_) => self.put(id.state_key(), encoded),
             Cow::Owned(stub) => {

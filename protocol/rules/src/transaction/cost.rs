@@ -62,7 +62,7 @@ impl Transaction {
         {
             return Weight::Heavy;
         }
-        let edits = self.effect.edits().map_or(0, |edits| edits.count() as u64);
+        let edits = self.edit_count() as u64;
         let values = self.typed_records().map(|(_, records)| records.values).sum::<usize>();
         let values = values + VALUES_PER_PRIVATE_RECORD * self.private_records().len();
         Weight::of(self.usual_cost(registry).saturating_sub(BULK_COST_PER_EDIT * edits), values, self.size())
@@ -165,6 +165,11 @@ impl Transaction {
             | Effect::Withdraw(_)
             | Effect::Change(_) => 0,
         }
+    }
+
+    /// The number of its public edits.
+    pub fn edit_count(&self) -> usize {
+        self.effect.edits().map_or(0, |edits| edits.count())
     }
 
     /// The number of records.

@@ -2,7 +2,10 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use super::{Content, Operation, Refusal, Transaction};
+use super::{
+    Content, Operation, Refusal, Transaction,
+    signed::{Body, body_in},
+};
 use crate::{
     keyed::{
         self, Candidate, Consent, Edit, EditRefusal, EditRefused, Edits, Moment, Origin, Targets, books::Journal,
@@ -21,11 +24,17 @@ impl Transaction {
         if self.effect.edits().is_none() {
             return Ok(vec![]);
         }
-        match self.body()?.operation {
-            Operation::Revise(edits) => Ok(edits),
-            Operation::Batch(batch) => Ok(batch.edits),
-            _ => Ok(vec![]),
-        }
+        let mut edits = match Body::decode(body_in(self.bytes.as_slice())).map(|body| body.operation) {
+            Ok(Operation::Revise(edits)) => edits,
+            Ok(Operation::Batch(batch)) => batch.edits,
+            _ => return Err(Refusal::Malformed("its edits cannot be read again".into())),
+        };
+        // `Edits::of` scanned them when these bytes were parsed.
+        edits
+            .iter_mut()
+            .flat_map(|edit| edit.before.iter_mut().chain(&mut edit.content))
+            .for_each(Content::assume_scanned);
+        Ok(edits)
     }
 
     /// Checks the edits against their types, and returns what they need. [`Self::verify`] keeps the result, so this is

@@ -26,8 +26,10 @@ pub const NOTHING: Hash = Hash::from_bytes(*b"SPARSE_MERKLE_PLACEHOLDER_HASH__")
 
 const HASH_BYTES: usize = 32;
 const VERSION_BYTES: usize = 8;
-/// An encoded page whose children are all leaves, and the checksum that follows it.
-const MOST_BYTES: usize = 4 + CHILDREN * (2 * HASH_BYTES + VERSION_BYTES) + 4 * HASH_BYTES + 4;
+/// The most that a child adds to an encoded page: its two hashes, its version, and the hash of its quarter.
+const CHILD_BYTES: usize = 3 * HASH_BYTES + VERSION_BYTES;
+/// The bit masks before the children, and the checksum after the page.
+const FRAME_BYTES: usize = 8;
 
 pub fn hash(bytes: &[u8]) -> Hash {
     sha256(&[bytes])
@@ -135,7 +137,7 @@ impl Page {
     /// The first child has the lowest bit. Each child has its hash, its version (8 bytes, big-endian) and, if it is a
     /// leaf, the hash of its key. The hashes of the quarters that have one follow.
     pub fn encode(&mut self) -> Vec<u8> {
-        let mut bytes = Vec::with_capacity(MOST_BYTES);
+        let mut bytes = Vec::with_capacity(FRAME_BYTES + CHILD_BYTES * self.children.iter().flatten().count());
         let bits = |is: fn(&Child) -> bool| {
             let bit = |(child, at): (&Option<Child>, u16)| u16::from(child.as_ref().is_some_and(is)) << at;
             self.children.iter().zip(0..).map(bit).sum::<u16>().to_be_bytes()
@@ -145,7 +147,9 @@ impl Page {
         for Child { hash, version, key } in self.children.iter().flatten() {
             bytes.extend(hash.as_bytes());
             bytes.extend(version.to_be_bytes());
-            bytes.extend(key.iter().flat_map(Hash::as_bytes));
+            if let Some(key) = key {
+                bytes.extend(key.as_bytes());
+            }
         }
         for quarter in 0..self.quarters.len() {
             let start = quarter * QUARTER;

@@ -11,7 +11,7 @@ use super::{
     page::{self, Child, NOTHING, Page, Tree, inner_hash, leaf_hash},
 };
 use crate::{StateError, StateReader};
-use minidlt_core::types::Hash;
+use minidlt_core::{sha256::sha256, types::Hash};
 
 /// The key in the main tree whose value is the root. It is absent until there is a record.
 pub const RECORDS_ROOT: &str = "records";
@@ -32,12 +32,24 @@ pub fn is_of_records(key: &[u8]) -> bool {
 }
 
 /// The bits that lead to a key: its hash, with the first bytes taken from the hash of the key without its counter.
-pub(super) fn path(key: &[u8]) -> Hash {
-    let end = key.iter().position(|byte| *byte == 0).unwrap_or(key.len());
-    let stem = page::hash(&[&key[..end.saturating_sub(COUNTER_BYTES)], &key[end..]].concat());
-    let mut path = *page::hash(key).as_bytes();
-    path[..SHARED_BYTES].copy_from_slice(&stem.as_bytes()[..SHARED_BYTES]);
-    Hash::from_bytes(path)
+fn path(key: &[u8]) -> Hash {
+    Paths::default().of(key)
+}
+
+/// Computes the [`path`] of keys in their order, and hashes once what neighbours share.
+#[derive(Default)]
+pub(super) struct Paths<'a>(Option<([&'a [u8]; 2], Hash)>);
+
+impl<'a> Paths<'a> {
+    pub fn of(&mut self, key: &'a [u8]) -> Hash {
+        let end = key.iter().position(|byte| *byte == 0).unwrap_or(key.len());
+        let parts = [&key[..end.saturating_sub(COUNTER_BYTES)], &key[end..]];
+        self.0.take_if(|(known, _)| *known != parts);
+        let (_, stem) = self.0.get_or_insert_with(|| (parts, sha256(&parts)));
+        let mut path = *page::hash(key).as_bytes();
+        path[..SHARED_BYTES].copy_from_slice(&stem.as_bytes()[..SHARED_BYTES]);
+        Hash::from_bytes(path)
+    }
 }
 
 /// The top page in a version of the state.

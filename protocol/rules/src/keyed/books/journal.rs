@@ -25,6 +25,8 @@ use minidlt_state::{StateError, StateReader, Writes};
 
 /// A block makes several postings for a busier account, so that each is quick to read and to prove.
 pub const MAX_POSTING_MOVEMENTS: usize = 256;
+/// About what an encoded movement takes.
+const MOVEMENT_BYTES: usize = 200;
 
 /// What one edit moved.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -86,7 +88,10 @@ impl OpenBalance {
     /// The encoded movements of each new posting, and the balance after them.
     fn postings(&self) -> impl Iterator<Item = (Vec<u8>, Balance)> {
         self.movements.chunks(MAX_POSTING_MOVEMENTS).map(|chunk| {
-            let encoded = codec::encode(&Vec::from_iter(chunk.iter().map(|(movement, _)| movement)));
+            let encoded = codec::encode_sized(
+                &Vec::from_iter(chunk.iter().map(|(movement, _)| movement)),
+                MOVEMENT_BYTES * chunk.len(),
+            );
             (encoded, chunk.last().map(|(_, after)| *after).unwrap_or_default())
         })
     }

@@ -6,7 +6,7 @@
 
 use std::{
     collections::BTreeMap,
-    fmt,
+    fmt, iter,
     ops::RangeInclusive,
     sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError},
     thread::available_parallelism,
@@ -34,8 +34,8 @@ use crate::fair_queue::FairQueue;
 /// In large jobs, signatures of Ed25519 take less time. In small ones, all threads share the work, and no job delays
 /// the next one for long.
 const JOB_TRANSACTIONS: RangeInclusive<usize> = 32..=256;
-/// Jobs that had to wait become one only up to this size.
-const JOINED_BYTES: usize = 1 << 20;
+/// Limit: bytes in a job of several transactions, so that large ones are spread over all cores, too.
+const JOB_BYTES: usize = 160 << 10;
 /// At most this many transactions, with at most this many bytes, are checked on the caller's own thread. This happens
 /// only if the caller has nothing else being checked.
 const NEAR_TRANSACTIONS: usize = 4;
@@ -87,7 +87,14 @@ impl Amount {
 
 /// Divides transactions into jobs for the Verifiers.
 pub fn jobs(transactions: &[TransactionBytes]) -> impl Iterator<Item = &[TransactionBytes]> {
-    transactions.chunks(job_size(transactions.len()))
+    let (most, mut rest) = (job_size(transactions.len()), transactions);
+    iter::from_fn(move || {
+        let fitting = rest
+            .iter()
+            .take(most)
+            .scan(JOB_BYTES, |room, one| room.checked_sub(one.as_slice().len()).map(|left| *room = left));
+        rest.split_off(..fitting.count().max(1))
+    })
 }
 
 /// The size of a job, so that all threads share the work.
@@ -269,7 +276,7 @@ impl Dispatcher {
             joined.transactions += amount.transactions;
             joined.bytes += amount.bytes;
             joined.transactions <= most
-                && joined.bytes <= JOINED_BYTES
+                && joined.bytes <= JOB_BYTES
                 && *gateway.get_or_insert_with(|| request.gateway.clone()) == request.gateway
         });
         self.count -= jobs.iter().map(|job| job.request.transactions.len()).sum::<usize>();

@@ -40,6 +40,19 @@ impl Default for Bounds {
     }
 }
 
+/// How much a proposer puts into a block, so that it does not take long. No rule of blocks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct BlockBudget {
+    /// Only the first call may exceed it.
+    pub fuel: u64,
+    /// Public edits. Only the first transaction of each author may exceed it.
+    pub edits: usize,
+}
+
+impl BlockBudget {
+    pub const UNLIMITED: Self = Self { fuel: u64::MAX, edits: usize::MAX };
+}
+
 /// The waiting transactions of one author.
 #[derive(Default)]
 struct Own {
@@ -277,9 +290,12 @@ impl Mempool {
     /// of the one that has waited longest since a block had something of theirs. An author whose next transaction does
     /// not fit is passed over, and the others go on. This cannot keep a large transaction waiting for ever: its author
     /// has then waited longer than those who went on, and comes before them in the next blocks.
-    ///
-    /// `fuel` is a budget that only the first call may exceed.
-    pub fn pick(&self, fuel: u64, created: Timestamp, registry: &Registry) -> Vec<SharedTransaction> {
+    pub fn pick(
+        &self,
+        BlockBudget { fuel, mut edits }: BlockBudget,
+        created: Timestamp,
+        registry: &Registry,
+    ) -> Vec<SharedTransaction> {
         let mut lines: Vec<_> = self.by_author.values().map(|own| own.line(created).peekable()).collect();
         let heads = lines.iter_mut().enumerate().filter_map(|(at, line)| line.peek().map(|(since, _)| (0, *since, at)));
         let mut turns: BinaryHeap<_> = heads.map(Reverse).collect();
@@ -302,10 +318,11 @@ impl Mempool {
             let usage = |one: &SharedTransaction| BlockUsage::of(one, registry);
             let own = decided.iter().fold(usage(transaction), |own, one| own.plus(usage(one)));
             let is_over_budget = own.fuel > 0 && load.fuel > 0 && load.plus(own).fuel > fuel;
-            if is_over_budget || !load.plus(own).fits() {
+            if is_over_budget || (so_far > 0 && transaction.edit_count() > edits) || !load.plus(own).fits() {
                 continue;
             }
             load = load.plus(own);
+            edits = edits.saturating_sub(transaction.edit_count());
             if decided.is_empty() {
                 picked.push(transaction.clone());
             } else {

@@ -20,6 +20,7 @@ use minidlt_storage::fatal;
 
 use super::{
     Consensus, FetchedReply, SEAL_AFTER,
+    block_times::BlockTime,
     bodies::{Bodies, Body},
     own_evidence,
 };
@@ -42,10 +43,15 @@ impl Consensus {
         self.end_watch(ctx);
         self.cancel_timers(ctx);
         self.cancel_seal(ctx);
+        let (agreement, began) = (self.end_turn(), Instant::now());
+        let edits = block.transactions.iter().map(|transaction| transaction.edit_count()).sum();
         let committed =
-            self.links.store.send(Commit(Arc::new(block))).into_actor(self).map(|answer, actor, ctx| match answer {
-                Ok(committed) => actor.on_committed(committed, ctx),
-                Err(error) => fatal::stop(format!("the store is gone: {error}")),
+            self.links.store.send(Commit(Arc::new(block))).into_actor(self).map(move |answer, actor, ctx| {
+                let committed = answer.unwrap_or_else(|error| fatal::stop(format!("the store is gone: {error}")));
+                if let Some(agreement) = agreement {
+                    actor.block_times.add(BlockTime { agreement, commit: began.elapsed(), edits });
+                }
+                actor.on_committed(committed, ctx);
             });
         ctx.spawn(committed);
     }

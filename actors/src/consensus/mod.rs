@@ -21,14 +21,17 @@
 //! | `NeedBody` | The Mempool assembles the block. It is checked and logged. `Body` follows. | `validation` |
 //! | `Decided` | The Store commits the block. The next height follows. | `commit` |
 
+mod block_times;
 mod bodies;
 mod commit;
+mod delays;
 mod next_height;
 pub mod own_evidence;
 mod pause;
 mod proposer;
 mod rules;
 mod signer_link;
+mod turns;
 mod validation;
 mod watch;
 
@@ -71,12 +74,15 @@ use tokio::sync::{oneshot, watch::Receiver};
 
 pub use self::signer_link::SignerLinks;
 use self::{
+    block_times::BlockTimes,
     bodies::{Bodies, Body},
+    delays::Delays,
     next_height::EarlyMessages,
     pause::Pause,
     proposer::EmptyBlock,
     rules::Attempts,
     signer_link::{Log, LogRecord, SignerClient},
+    turns::Turn,
     watch::{SLOW_ROUND, Watch},
 };
 
@@ -133,6 +139,11 @@ pub struct Consensus {
     has_new_work: bool,
     pause: Pause,
     attendance: Attendance,
+    turn: Option<Turn>,
+    block_times: BlockTimes,
+    delays: Delays,
+    /// When a slow validator was last logged.
+    slow_warning: Option<Instant>,
     attempts: Attempts,
     timers: BTreeMap<Timer, SpawnHandle>,
     /// The record of the validators for which the height waits, and the timer for its next check.
@@ -187,6 +198,10 @@ impl Consensus {
             has_new_work: false,
             pause: Pause::new(timeouts.propose),
             attendance: Attendance::default(),
+            turn: None,
+            block_times: BlockTimes::default(),
+            delays: Delays::default(),
+            slow_warning: None,
             attempts: Attempts::default(),
             timers: BTreeMap::new(),
             watch: None,
@@ -249,6 +264,7 @@ impl Consensus {
             Ok((core, outputs)) => {
                 self.watch = Some(Watch::start(core.round(), clock::now()));
                 self.look_later(ctx);
+                self.turn = Some(Turn::begin(&core));
                 self.core = Some(core);
                 self.carry_out(outputs, ctx);
             }
@@ -258,10 +274,6 @@ impl Consensus {
             self.take_in(sender, checked, ctx);
         }
         self.tell_absent(ctx);
-    }
-
-    fn tell_absent(&mut self, ctx: &mut Context<Self>) {
-        self.step(Input::Absent(self.attendance.absent(self.height())), ctx);
     }
 
     fn follow_absences(&mut self, ctx: &mut Context<Self>) {
@@ -354,6 +366,9 @@ impl Consensus {
             self.metrics.round.set(i64::from(core.round().get()));
         }
         self.watch_round(ctx);
+        if let (Some(turn), Some(core)) = (&mut self.turn, &self.core) {
+            turn.follow(core);
+        }
     }
 
     /// Checks a round for the last time when it has ended without a decision.
@@ -365,6 +380,9 @@ impl Consensus {
                 watch.look(core.missing(watch.round()), now);
             }
             watch.enter(round, now);
+            let next = Turn::begin(core);
+            self.end_turn();
+            self.turn = Some(next);
             self.look_later(ctx);
             // Blocks that were proposed for this round before it began.
             self.bodies.offered_in(round).into_iter().for_each(|hash| self.find_body(hash, ctx));

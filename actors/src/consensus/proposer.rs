@@ -35,30 +35,30 @@ impl Consensus {
         }
         let created = self.links.members.ledger_clock().now.max(self.head.created);
         self.has_new_work = false;
-        let picked =
-            self.links.pick.send(SelectTransactions { created }).into_actor(self).map(move |picked, actor, ctx| {
-                let transactions = picked.unwrap_or_else(|error| fatal::stop(format!("the mempool is gone: {error}")));
-                if actor.height() != height || actor.core.is_none() {
-                    return;
-                }
-                if transactions.is_empty() && actor.has_new_work && Instant::now() < due {
-                    return actor.build(round, due, ctx);
-                }
-                let rules = actor.choose_rules(round);
-                // The first block of a version is empty.
-                let transactions = if rules == actor.registry.rules { transactions } else { vec![] };
-                let block = block::build(&actor.head, rules, round, actor.me.clone(), created, &transactions);
-                if block.leaves.is_empty() && actor.head.transactions == 0 {
-                    // There are no transactions, and the last block needs no seal. So only a message of another node
-                    // began this height. The delay limits how fast such messages can make an idle network write.
-                    let left = due.saturating_duration_since(Instant::now());
-                    let timer =
-                        ctx.run_later(left, move |actor, ctx| actor.propose(height, round, block, transactions, ctx));
-                    actor.empty_block = (rules == actor.registry.rules).then_some(EmptyBlock { round, due, timer });
-                } else {
-                    actor.propose(height, round, block, transactions, ctx);
-                }
-            });
+        let select = SelectTransactions { created, edits: self.block_times.edit_budget() };
+        let picked = self.links.pick.send(select).into_actor(self).map(move |picked, actor, ctx| {
+            let transactions = picked.unwrap_or_else(|error| fatal::stop(format!("the mempool is gone: {error}")));
+            if actor.height() != height || actor.core.is_none() {
+                return;
+            }
+            if transactions.is_empty() && actor.has_new_work && Instant::now() < due {
+                return actor.build(round, due, ctx);
+            }
+            let rules = actor.choose_rules(round);
+            // The first block of a version is empty.
+            let transactions = if rules == actor.registry.rules { transactions } else { vec![] };
+            let block = block::build(&actor.head, rules, round, actor.me.clone(), created, &transactions);
+            if block.leaves.is_empty() && actor.head.transactions == 0 {
+                // There are no transactions, and the last block needs no seal. So only a message of another node
+                // began this height. The delay limits how fast such messages can make an idle network write.
+                let left = due.saturating_duration_since(Instant::now());
+                let timer =
+                    ctx.run_later(left, move |actor, ctx| actor.propose(height, round, block, transactions, ctx));
+                actor.empty_block = (rules == actor.registry.rules).then_some(EmptyBlock { round, due, timer });
+            } else {
+                actor.propose(height, round, block, transactions, ctx);
+            }
+        });
         ctx.spawn(picked);
     }
 

@@ -5,7 +5,7 @@
 //! size of a block, and asks again for the rest.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::{BTreeMap, BTreeSet, HashSet},
     time::Duration,
 };
 
@@ -44,6 +44,9 @@ use crate::{
 
 /// Limit: how long a proposed block waits for gossip to bring its transactions, before they are asked for.
 const GRACE: Duration = Duration::from_millis(15);
+/// Limit: how much longer it waits for those that gossip has brought, and that are being checked. Then they are asked for,
+/// too, because a flood may be ahead of them.
+const CHECKING_GRACE: Duration = Duration::from_millis(50);
 /// Limit: the time until they are asked for again, then from all nodes. It doubles each time, up to
 /// [`ASK_AGAIN_AT_LATEST`], because they may be on a slow way.
 const ASK_AGAIN: Duration = Duration::from_millis(500);
@@ -61,6 +64,9 @@ pub(super) struct PartialBlock {
     missing: BTreeMap<Hash, usize>,
     /// The missing transactions that other nodes have sent. They are checked, or being checked.
     got: BTreeSet<Hash>,
+    /// The missing transactions that are left to gossip, so that they are not checked twice. `None` after the
+    /// [`CHECKING_GRACE`].
+    deferred: Option<BTreeSet<Hash>>,
     /// The load of what is here. Beyond the limits of a block, nothing more is checked or compiled, and the block never
     /// becomes complete.
     load: BlockUsage,
@@ -71,6 +77,18 @@ pub(super) struct PartialBlock {
 }
 
 impl PartialBlock {
+    pub(super) fn has_got(&self, leaf: &Hash) -> bool {
+        self.got.contains(leaf) && self.load.fits()
+    }
+
+    /// Whether a transaction must be fetched: it is missing, and is not being checked.
+    fn lacks(&mut self, leaf: &Hash, arriving: &HashSet<Hash>) -> bool {
+        if !self.missing.contains_key(leaf) || self.got.contains(leaf) {
+            return false;
+        }
+        self.deferred.as_mut().filter(|_| arriving.contains(leaf)).map(|deferred| deferred.insert(*leaf)).is_none()
+    }
+
     /// Whether to compile this module: the block lacks it, and stays within its limits.
     pub(super) fn wants(&mut self, module: &SharedTransaction, registry: &Registry) -> bool {
         let is_missing = self.missing.contains_key(&module.leaf);
@@ -111,20 +129,39 @@ impl Mempool {
 
     fn ask_for_missing(&mut self, wait: Duration, ctx: &mut Context<Self>) {
         let Some(assembling) = self.assembling.as_mut().filter(|assembling| assembling.load.fits()) else { return };
-        // What has arrived is being checked, and would not be taken again.
-        let is_lacking = |leaf: &&Hash| !assembling.got.contains(*leaf);
-        let leaves: Vec<Hash> = assembling.missing.keys().filter(is_lacking).copied().collect();
-        let lacks_any = !leaves.is_empty();
-        let request = PoolContent::Get { block: assembling.hash, leaves };
         // The proposer may be gone. Nodes that accepted the block have its transactions, too.
         let whom = if assembling.asked { To::All } else { To::One(assembling.from.clone()) };
         assembling.asked = true;
-        let sign_message = SignMessage { recipient: whom, class: Class::Proposal, content: Content::Pool(request) };
-        if lacks_any && self.links.signer.try_send(sign_message).is_err() {
+        assembling.timer = Some(match assembling.deferred {
+            Some(_) => ctx.run_later(CHECKING_GRACE, Self::ask_for_deferred),
+            None => Self::ask_later(wait, ctx),
+        });
+        let leaves = assembling.missing.keys().copied().collect();
+        self.ask(whom, leaves);
+    }
+
+    fn ask_for_deferred(&mut self, ctx: &mut Context<Self>) {
+        let Some(assembling) = &mut self.assembling else { return };
+        assembling.timer = Some(Self::ask_later(ASK_AGAIN - CHECKING_GRACE, ctx));
+        let (whom, deferred) = (To::One(assembling.from.clone()), assembling.deferred.take());
+        self.ask(whom, deferred.into_iter().flatten().collect());
+    }
+
+    fn ask_later(wait: Duration, ctx: &mut Context<Self>) -> SpawnHandle {
+        let next = (2 * wait).clamp(2 * ASK_AGAIN, ASK_AGAIN_AT_LATEST);
+        ctx.run_later(wait, move |actor, ctx| actor.ask_for_missing(next, ctx))
+    }
+
+    fn ask(&mut self, recipient: To, mut leaves: Vec<Hash>) {
+        let Some(assembling) = self.assembling.as_mut().filter(|assembling| assembling.load.fits()) else { return };
+        leaves.retain(|leaf| assembling.lacks(leaf, &self.arriving));
+        if leaves.is_empty() {
+            return;
+        }
+        let content = Content::Pool(PoolContent::Get { block: assembling.hash, leaves });
+        if self.links.signer.try_send(SignMessage { recipient, class: Class::Proposal, content }).is_err() {
             count(&self.metrics.frames_dropped, SIGNER_FULL);
         }
-        let next = (2 * wait).min(ASK_AGAIN_AT_LATEST);
-        assembling.timer = Some(ctx.run_later(wait, move |actor, ctx| actor.ask_for_missing(next, ctx)));
     }
 
     /// Takes transactions that a proposed block lacks. They are checked out of turn, because consensus waits for them.
@@ -135,13 +172,12 @@ impl Mempool {
         transactions: Vec<TransactionBytes>,
         ctx: &mut Context<Self>,
     ) -> ResponseActFuture<Self, ()> {
-        if let Some(PartialBlock { missing, got, load, created, .. }) =
-            self.assembling.as_mut().filter(|assembling| assembling.hash == *block)
-        {
+        if let Some(assembling) = self.assembling.as_mut().filter(|assembling| assembling.hash == *block) {
             let (mut wanted, network) = (transactions, self.links.reader.lineage().network());
             wanted.retain(|bytes| {
                 let leaf = merkle::leaf_hash(bytes.as_slice());
-                let is_wanted = missing.contains_key(&leaf) && got.insert(leaf);
+                let is_wanted = assembling.lacks(&leaf, &self.arriving) && assembling.got.insert(leaf);
+                let load = &mut assembling.load;
                 load.bytes += if is_wanted { bytes.as_slice().len() as u64 } else { 0 };
                 if is_wanted && load.fits() {
                     let parsed = refuse_on_panic(|| Transaction::parse(bytes.clone(), &network));
@@ -149,7 +185,7 @@ impl Mempool {
                 }
                 is_wanted && load.fits()
             });
-            let rules = Rules::InBlock(*created);
+            let rules = Rules::InBlock(assembling.created);
             let jobs = jobs(&wanted).map(|job| {
                 self.links.verifiers.send(VerifyTransactions {
                     transactions: job.to_vec(),
@@ -247,6 +283,7 @@ impl Handler<ReassembleBlock> for Mempool {
             found,
             missing,
             got: BTreeSet::new(),
+            deferred: Some(BTreeSet::new()),
             load: BlockUsage { bytes, ..BlockUsage::default() },
             compiling: Vec::new(),
             replies,

@@ -5,7 +5,7 @@ use minidlt_protocol::{
     merkle,
     message::{Content, PoolContent, Recipient as To},
     transaction::TransactionBytes,
-    types::Identity,
+    types::{Hash, Identity},
 };
 use minidlt_services::{
     messages::{network::Class, signer::SignMessage},
@@ -71,10 +71,15 @@ impl Mempool {
         transactions: Vec<TransactionBytes>,
         ctx: &mut Context<Self>,
     ) -> ResponseActFuture<Self, ()> {
-        let mut new = transactions;
-        new.retain(|bytes| self.pool.by_leaf(&merkle::leaf_hash(bytes.as_slice())).is_none());
-        let checked = self.check(Owner::Peer(peer.clone()), &new);
-        let checked = checked.map(|checked, actor, ctx| actor.take_checked(checked, ModuleOrigin::Submitted, ctx));
+        let hashed = transactions.into_iter().map(|bytes| (merkle::leaf_hash(bytes.as_slice()), bytes));
+        let is_fetched = |leaf: &Hash| self.assembling.as_ref().is_some_and(|block| block.has_got(leaf));
+        let (leaves, new): (Vec<_>, Vec<_>) =
+            hashed.filter(|(leaf, _)| self.pool.by_leaf(leaf).is_none() && !is_fetched(leaf)).unzip();
+        self.arriving.extend(&leaves);
+        let checked = self.check(Owner::Peer(peer.clone()), &new).map(move |checked, actor, ctx| {
+            leaves.iter().for_each(|leaf| _ = actor.arriving.remove(leaf));
+            actor.take_checked(checked, ModuleOrigin::Submitted, ctx);
+        });
         if self.checking.must_wait(&peer) {
             return Box::pin(checked);
         }

@@ -24,7 +24,7 @@ mod repeater;
 mod withdrawals;
 
 use std::{
-    collections::{BTreeMap, BTreeSet, HashMap},
+    collections::{BTreeMap, BTreeSet, HashMap, HashSet},
     sync::Arc,
 };
 
@@ -35,7 +35,7 @@ use actix::{
 use minidlt_protocol::{
     block::SharedTransaction,
     limits::MAX_BLOCK_TRANSACTIONS,
-    mempool::Mempool as Pool,
+    mempool::{BlockBudget, Mempool as Pool},
     message::PoolContent,
     registry::Registry,
     transaction::{Refusal, TransactionBytes, id_of, open},
@@ -96,6 +96,8 @@ pub struct Mempool {
     consensus: Option<Recipient<Work>>,
     metrics: Arc<Metrics>,
     checking: CheckQueue,
+    /// The leaf hashes of gossiped transactions that are being checked.
+    arriving: HashSet<Hash>,
     /// The transactions of each organisation's users that are being checked.
     organisations: Arc<Quotas<Name>>,
     compiling: ModuleCheck,
@@ -137,6 +139,7 @@ impl Mempool {
             metrics,
             waking: false,
             held: HashMap::new(),
+            arriving: HashSet::new(),
             outbox: FairQueue::default(),
             outbox_bytes: 0,
             stamping: false,
@@ -412,10 +415,14 @@ impl Handler<PinTransactions> for Mempool {
 impl Handler<SelectTransactions> for Mempool {
     type Result = MessageResult<SelectTransactions>;
 
-    fn handle(&mut self, SelectTransactions { created }: SelectTransactions, _: &mut Self::Context) -> Self::Result {
+    fn handle(
+        &mut self,
+        SelectTransactions { created, edits }: SelectTransactions,
+        _: &mut Self::Context,
+    ) -> Self::Result {
         let fuel = self.links.members.cpu_shares().fuel_budget.get();
         loop {
-            let picked = self.pool.pick(fuel, created, &self.registry);
+            let picked = self.pool.pick(BlockBudget { fuel, edits }, created, &self.registry);
             // A transaction may have been committed while its module was being compiled. It then entered the pool too
             // late, and leaves it here. A decision that names it must not stay in the block, so all is picked again.
             let late = picked.iter().zip(self.are_committed(&picked)).filter(|(_, is_committed)| *is_committed);

@@ -55,6 +55,7 @@ const PATIENCE: Duration = Duration::from_secs(30);
 #[derive(Debug, PartialEq, Eq)]
 enum Output {
     Gossip(Vec<Hash>),
+    Get(Vec<Hash>),
     /// An answer that was prepared for signing, for this node.
     Prepared(Recipient, Vec<Hash>),
 }
@@ -69,9 +70,11 @@ impl Actor for Signer {
 impl Handler<SignMessage> for Signer {
     type Result = ();
     fn handle(&mut self, SignMessage { content, .. }: SignMessage, _: &mut Self::Context) {
-        if let Content::Pool(PoolContent::Gossip(transactions)) = content {
-            let _unread = self.0.send(Output::Gossip(leaves(&transactions)));
-        }
+        let _unread = self.0.send(match content {
+            Content::Pool(PoolContent::Gossip(transactions)) => Output::Gossip(leaves(&transactions)),
+            Content::Pool(PoolContent::Get { leaves, .. }) => Output::Get(leaves),
+            _ => return,
+        });
     }
 }
 
@@ -172,7 +175,7 @@ impl World {
 
     /// The transactions that a block would contain now.
     async fn proposed(&self) -> Vec<Hash> {
-        let picked = self.mempool.send(SelectTransactions { created: clock::now() }).await.unwrap();
+        let picked = self.mempool.send(SelectTransactions { created: clock::now(), edits: usize::MAX }).await.unwrap();
         picked.iter().map(|transaction| transaction.id).collect()
     }
 
@@ -243,7 +246,7 @@ async fn withdrawn_signature_gets_into_no_block_and_a_needless_one_stops_nothing
     assert!(matches!(world.waiting(ended.id).await, PoolStatus::Rejected(Refusal::Withdrawal(_))));
     assert_eq!(world.submit(&ended).await.unwrap_err().kind(), "signature-withdrawn");
     world.submit(&later).await.unwrap();
-    let picked = world.mempool.send(SelectTransactions { created: clock::now() }).await.unwrap();
+    let picked = world.mempool.send(SelectTransactions { created: clock::now(), edits: usize::MAX }).await.unwrap();
     let picked: Vec<_> = picked.iter().map(|one| (one.id, one.endorsements.len())).collect();
     assert_eq!(picked, [(waiting.id, 0), (later.id, 0)]);
 
@@ -566,4 +569,21 @@ async fn resubmitted_payment_is_pending_or_committed_despite_a_shortfall() {
     let block = Arc::new(world.network.decide(&now, vec![payment.clone()]));
     world.writer.lock().unwrap().commit(&block).unwrap();
     assert_eq!(world.submit(&payment).await, Err(Refusal::AlreadyCommitted));
+}
+
+#[actix_rt::test]
+async fn gossiped_transaction_is_fetched_only_if_its_check_takes_long() {
+    let mut world = World::start(None);
+    let now = world.now();
+    let [gossiped, missing] = ["x", "y"].map(|text| world.network.record(&now, &json!(text.repeat(20_000))));
+    let (_checking, stuck) = std::sync::mpsc::channel::<()>();
+    *world.meanwhile.lock().unwrap() = Some(Box::new(move || _ = stuck.recv()));
+    let content = PoolContent::Gossip(vec![gossiped.bytes.clone()]);
+    world.mempool.send(FromPeer { peer: identity(2), content }).await.unwrap();
+    let (leaves, next) = (vec![missing.leaf, gossiped.leaf], world.network.next(&now, 0));
+    let block = CompactBlock { header: next.header, leaves: leaves.clone() };
+    let _assembling = world.mempool.send(ReassembleBlock { hash: next.hash, block, from: identity(1) });
+    for leaf in leaves {
+        assert_eq!(world.sent().await, Output::Get(vec![leaf]));
+    }
 }

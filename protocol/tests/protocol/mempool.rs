@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, sync::LazyLock};
 use minidlt_protocol::{
     block::SharedTransaction,
     limits::{MAX_BLOCK_BYTES, MAX_BLOCK_TRANSACTIONS, MEMPOOL_USER_SHARE},
-    mempool::{Bounds, Mempool},
+    mempool::{BlockBudget, Bounds, Mempool},
     registry::{Registry, Role, User},
     transaction::{Refusal, SignedTransaction},
     types::{Hash, Identity, Timestamp},
@@ -204,7 +204,7 @@ proptest! {
                 }
                 Step::Pick(after) => {
                     let created = NOW.plus_millis(after);
-                    prop_assert_eq!(ids(&pool.pick(u64::MAX, created, &REGISTRY)), model.pick(created));
+                    prop_assert_eq!(ids(&pool.pick(BlockBudget::UNLIMITED, created, &REGISTRY)), model.pick(created));
                 }
             }
             prop_assert_eq!(pool.len(), model.waiting.len());
@@ -232,7 +232,7 @@ proptest! {
         for transaction in &waiting {
             pool.insert((*transaction).clone(), NOW).expect("there is room");
         }
-        let picked = pool.pick(u64::MAX, NOW, &REGISTRY);
+        let picked = pool.pick(BlockBudget::UNLIMITED, NOW, &REGISTRY);
         let picked: Vec<&SharedTransaction> = picked.iter().collect();
         let left: Vec<&&SharedTransaction> = waiting.iter().filter(|t| picked.iter().all(|p| p.id != t.id)).collect();
         let next = |author: &Identity| left.iter().find(|t| t.author == *author);
@@ -267,7 +267,7 @@ fn user_with_one_transaction_is_in_the_next_block() {
     }
     let late = network.transaction(BROKER, 1);
     pool.insert(late.clone(), NOW).expect("there is room");
-    let picked = pool.pick(u64::MAX, NOW, &REGISTRY);
+    let picked = pool.pick(BlockBudget::UNLIMITED, NOW, &REGISTRY);
     assert_eq!(picked.len(), MAX_BLOCK_TRANSACTIONS);
     assert_eq!(picked[1].id, late.id);
 }
@@ -278,7 +278,7 @@ fn picked_transactions_fit_a_block_in_their_order() {
     for transaction in LARGE.iter() {
         pool.insert(transaction.clone(), NOW).expect("there is room");
     }
-    let picked = pool.pick(u64::MAX, NOW, &REGISTRY);
+    let picked = pool.pick(BlockBudget::UNLIMITED, NOW, &REGISTRY);
     assert_eq!(ids(&picked), ids(&LARGE[..5]), "five of 700,000 bytes fit 4 MiB, six do not");
     let large: usize = picked.iter().map(|t| t.size()).sum();
     assert!(large <= MAX_BLOCK_BYTES && large + LARGE[5].size() > MAX_BLOCK_BYTES);
@@ -312,7 +312,11 @@ fn transaction_that_does_not_fit_holds_up_only_its_author() {
     all.extend([of(4, 2, 10), of(5, 1, 10)]);
     all.iter().for_each(|transaction| pool.insert(transaction.clone(), NOW).expect("there is room"));
     let expected = [&all[..4], &all[6..]].concat();
-    assert_eq!(ids(&pool.pick(u64::MAX, NOW, &REGISTRY)), ids(&expected), "a user's own transactions stay in order");
+    assert_eq!(
+        ids(&pool.pick(BlockBudget::UNLIMITED, NOW, &REGISTRY)),
+        ids(&expected),
+        "a user's own transactions stay in order"
+    );
 }
 
 /// Ten transactions of the others fill a block. They have more waiting, and all of it is older.
@@ -329,7 +333,7 @@ fn large_transaction_without_room_comes_first_in_the_next_block() {
     pool.insert(large.clone(), NOW).expect("there is room");
     let mut blocks = Vec::new();
     while !pool.is_empty() {
-        let picked = pool.pick(u64::MAX, NOW, &REGISTRY);
+        let picked = pool.pick(BlockBudget::UNLIMITED, NOW, &REGISTRY);
         picked.iter().for_each(|transaction| pool.commit(transaction));
         blocks.push(picked);
     }

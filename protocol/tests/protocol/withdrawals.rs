@@ -3,7 +3,7 @@
 use minidlt_protocol::{
     block::{DecidedBlock, SharedTransaction, check_against_state},
     genesis::Genesis,
-    mempool::Mempool,
+    mempool::{BlockBudget, Mempool},
     proposals::{Outcome, Proposal},
     state::ExecutionResult,
     transaction::{Body, SignedTransaction},
@@ -81,7 +81,10 @@ fn withdrawal_voids_the_same_signatures_in_its_own_block_and_in_later_ones() {
         let both = [market.withdrawal(by, of), market.order(endorsers)];
         let mut pool = Mempool::default();
         both.iter().for_each(|one| pool.insert(one.clone(), NOW).unwrap());
-        assert_eq!(pool.pick(u64::MAX, NOW, &market.ledger.registry), both[..if void.is_some() { 1 } else { 2 }]);
+        assert_eq!(
+            pool.pick(BlockBudget::UNLIMITED, NOW, &market.ledger.registry),
+            both[..if void.is_some() { 1 } else { 2 }]
+        );
         let together = market.check(&both);
         assert_eq!(market.commit(&both[..1]), [ExecutionResult::Ok]);
         for verdict in [together, market.check(&both[1..])] {

@@ -61,6 +61,8 @@ pub struct SubmitEndorsed(pub Vec<SharedTransaction>);
 #[derive(Debug, Clone, Copy, Message)]
 #[rtype(result = "Vec<SharedTransaction>")]
 pub struct SelectTransactions {
+    /// The budget for public edits. Each author's first transaction may exceed it.
+    pub edits: usize,
     pub created: Timestamp,
 }
 

@@ -111,7 +111,7 @@ impl Core {
             height: self.effects.height,
             round,
             step,
-            proposer: self.validator_set.proposer(self.effects.height, convert::round_in(round)).clone(),
+            proposer: self.proposer().clone(),
             locked: locked.and_then(|locked| Some((convert::round_out(locked.round)?, locked.value.0))),
             prevotes: self.votes(round, Phase::Prevote),
             precommits: self.votes(round, Phase::Precommit),
@@ -181,6 +181,16 @@ impl Core {
         }
         // Own proposals do not pass admission, so they are recorded here.
         std::mem::take(&mut self.effects.made).iter().for_each(|proposal| self.note_proposal(proposal));
+    }
+
+    /// Whether a proposal for the current round is here.
+    pub fn has_proposal(&self) -> bool {
+        self.proposals.get(&self.round()).is_some_and(|all| !all.is_empty())
+    }
+
+    /// The proposer of the current round.
+    pub fn proposer(&self) -> &Identity {
+        self.validator_set.proposer(self.effects.height, convert::round_in(self.round()))
     }
 
     /// The current round.

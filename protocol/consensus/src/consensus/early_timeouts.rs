@@ -12,7 +12,6 @@
 
 use super::{
     api::{Output, Signer},
-    convert,
     core::Core,
     timers::{Timer, TimerKind},
 };
@@ -33,9 +32,8 @@ impl Core {
 
     /// The proposer of this round, while this node waits for its proposal.
     pub(super) fn awaited_proposer(&self) -> Option<&Identity> {
-        let round = self.round();
-        let proposer = self.validator_set.proposer(self.effects.height, convert::round_in(round));
-        let waits = self.state.driver.step_is_propose() && self.proposals.get(&round).is_none_or(Vec::is_empty);
+        let proposer = self.proposer();
+        let waits = self.state.driver.step_is_propose() && !self.has_proposal();
         (waits && *proposer != self.effects.me).then_some(proposer)
     }
 

@@ -10,7 +10,7 @@ use minidlt_protocol::{
         Mode, QueryError, SharedReader, Stop, accept, ask,
     },
     genesis::{self, make_restart_genesis},
-    mempool::{Bounds, Mempool},
+    mempool::{BlockBudget, Bounds, Mempool},
     state::{self, ExecutionResult},
     transaction::{Content, Operation, Refusal, SignedTransaction, Transaction},
     types::Timestamp,
@@ -178,10 +178,11 @@ fn fuel_of_a_block_is_limited() {
     let mut pool = Mempool::new(Bounds::default());
     all.iter().for_each(|one| pool.insert(one.clone(), world.ledger.head.created).expect("there is room"));
     assert_eq!(
-        pool.pick(u64::MAX, world.ledger.head.created, &world.ledger.registry).len() as u64,
+        pool.pick(BlockBudget::UNLIMITED, world.ledger.head.created, &world.ledger.registry).len() as u64,
         MAX_FUEL_PER_BLOCK / MAX_FUEL
     );
-    let within = |fuel| pool.pick(fuel, world.ledger.head.created, &world.ledger.registry).len();
+    let within =
+        |fuel| pool.pick(BlockBudget { fuel, edits: 0 }, world.ledger.head.created, &world.ledger.registry).len();
     assert_eq!([1, 2 * MAX_FUEL].map(within), [1, 2], "no budget keeps a call out for ever");
     let header = world.network.certified(&world.ledger.head, &all, &[0, 1, 2, 3]).block.header;
     let checked = header.check_transactions(all.iter().map(|one| &***one), &world.ledger.registry);
@@ -206,7 +207,7 @@ fn module_bytes_of_a_block_are_limited() {
     let all: Vec<_> = all.iter().map(|one| world.admit(one).expect("it is good")).collect();
     let mut pool = Mempool::new(Bounds::default());
     all.iter().for_each(|one| pool.insert(one.clone(), world.ledger.head.created).expect("there is room"));
-    assert_eq!(pool.pick(u64::MAX, world.ledger.head.created, &world.ledger.registry).len(), 2);
+    assert_eq!(pool.pick(BlockBudget::UNLIMITED, world.ledger.head.created, &world.ledger.registry).len(), 2);
     let header = world.network.certified(&world.ledger.head, &all, &[0, 1, 2, 3]).block.header;
     let checked = header.check_transactions(all.iter().map(|one| &***one), &world.ledger.registry);
     assert!(matches!(checked, Err(BlockError::TooManyModules { .. })));
@@ -236,7 +237,7 @@ fn compile_work_of_a_block_is_limited_and_includes_approvals() {
     let all: Vec<_> = all.iter().map(|one| world.admit(one).expect("it is good")).collect();
     let mut pool = Mempool::new(Bounds::default());
     all.iter().for_each(|one| pool.insert(one.clone(), world.ledger.head.created).expect("there is room"));
-    let picked = pool.pick(u64::MAX, world.ledger.head.created, &world.ledger.registry);
+    let picked = pool.pick(BlockBudget::UNLIMITED, world.ledger.head.created, &world.ledger.registry);
     assert_eq!(picked.len() as u64, MAX_WORK_PER_BLOCK / work);
     let checked = |some: &[SharedTransaction]| {
         let header = world.network.certified(&world.ledger.head, some, &[0, 1, 2, 3]).block.header;

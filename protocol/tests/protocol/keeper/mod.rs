@@ -12,7 +12,7 @@ use minidlt_protocol::{
     codec,
     decision::Decision,
     genesis,
-    mempool::Mempool,
+    mempool::{BlockBudget, Mempool},
     private::{ContentId, CustodyChange, PrivateContent, PrivateRecord, Purge},
     receipt::CertifiedHeader,
     state::{StateError, StateReader},
@@ -135,7 +135,10 @@ fn pool_gives_a_decision_only_with_its_transactions() {
     let (signed, plain) = (depot.signed(PEERS[KEEPER], &decision), depot.food.network.transaction(ADMINS[0], 77));
     let (mut pool, now, registry) = (Mempool::default(), depot.food.ledger.head.created, &depot.food.ledger.registry);
     let picked = |pool: &Mempool| {
-        (pool.has_work(now, registry), Vec::from_iter(pool.pick(0, now, registry).iter().map(|it| it.id)))
+        (
+            pool.has_work(now, registry),
+            Vec::from_iter(pool.pick(BlockBudget::UNLIMITED, now, registry).iter().map(|it| it.id)),
+        )
     };
     pool.set_follows(org(KEEPER), decision.follows);
     [&b, &signed].into_iter().for_each(|one| pool.insert(one.clone(), now).unwrap());

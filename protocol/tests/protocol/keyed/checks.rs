@@ -5,7 +5,7 @@ use minidlt_protocol::{
     genesis::{self, Genesis},
     governance::{Change, SetRecordType},
     keyed::Edit,
-    mempool::Mempool,
+    mempool::{BlockBudget, Mempool},
     private::PrivateRecord,
     record_type::MAX_BLOCK_CHECK_COST,
     registry::{Role, Step},
@@ -328,7 +328,7 @@ fn records_without_a_key_are_in_no_block_after_their_deadline() {
     for (millis, is_valid) in [(10_000, true), (10_001, false)] {
         block.header.created = NOW.plus_millis(millis);
         assert_eq!(block.header.check_transactions(unverified.iter(), &before).is_ok(), is_valid);
-        assert_eq!(pool.pick(0, block.header.created, &before).len(), usize::from(is_valid));
+        assert_eq!(pool.pick(BlockBudget::UNLIMITED, block.header.created, &before).len(), usize::from(is_valid));
     }
     change_type(&mut food, "order", |set| set["checks"] = checks(&["now + duration('5s') <= self.due"]));
     assert_eq!(pool.refused_by(&before, &food.ledger.registry).len(), 1, "or it might be proposed too late");

@@ -2,6 +2,7 @@
 
 use minidlt_protocol::{
     keyed::{Edit, Lookup, Moment, RecordTable},
+    mempool::{BlockBudget, Mempool},
     state::{self, Empty, Memory},
     transaction::Operation,
     types::RulesVersion,
@@ -181,4 +182,26 @@ fn failure_is_stored_as_data_from_rules_4_on_and_reads_the_same() {
     }]);
     assert_eq!([json!(old.details()), json!(new.details())], [expected.clone(), expected]);
     assert_eq!(new.readable(), old);
+}
+
+#[test]
+fn many_edits_find_the_one_key_that_is_taken() {
+    let mut food = stocked();
+    let lots = |numbers: std::ops::Range<u32>| (FARM, Vec::from_iter(numbers.map(|at| lot(&format!("M-{at}"), 1))));
+    assert_eq!(food.block(vec![lots(150..151)]), ["ok"]);
+    let outcomes = food.block(vec![lots(100..151), lots(150..200), lots(200..250), lots(249..299)]);
+    assert_eq!(Vec::from_iter(outcomes.iter().map(|it| it.contains("the key is taken"))), [true, true, false, true]);
+}
+
+#[test]
+fn edit_budget_holds_back_a_sheet_but_no_other_author() {
+    let (food, mut pool) = (stocked(), Mempool::default());
+    let now = food.ledger.head.created;
+    for (at, by) in [FARM, FARM, FARM, SHOP].into_iter().enumerate() {
+        let edits = (0..10).map(|row| lot(&format!("M-{at}-{row}"), 1)).collect();
+        pool.insert(food.network.shared(&food.sign(by, Operation::Revise(edits))), now).unwrap();
+    }
+    let picked =
+        [0, 29, 30, 40].map(|edits| pool.pick(BlockBudget { fuel: 0, edits }, now, &food.ledger.registry).len());
+    assert_eq!(picked, [2, 2, 3, 4]);
 }

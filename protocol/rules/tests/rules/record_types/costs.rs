@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use minidlt_protocol::{
     block::{BlockError, SharedTransaction},
     governance::SetRecordType,
-    mempool::Mempool,
+    mempool::{BlockBudget, Mempool},
     record_type::{MAX_CHECKS, SCHEMA_CHECK_COST},
     registry::{Policy, Role},
     transaction::{Body, SignedTransaction, Transaction},
@@ -84,7 +84,7 @@ fn block_that_costs_too_much_to_check_is_refused() {
     }
     let mut blocks = Vec::new();
     while !pool.is_empty() {
-        let picked = pool.pick(u64::MAX, created, &run.ledger.registry);
+        let picked = pool.pick(BlockBudget::UNLIMITED, created, &run.ledger.registry);
         let plain: Vec<_> = picked.iter().map(|one| Transaction::clone(one)).collect();
         assert_eq!(check_block(&run, &plain), Ok(()));
         picked.iter().for_each(|one| drop(pool.remove(&one.id)));
@@ -106,7 +106,7 @@ fn cost_of_records_counts_towards_a_users_share_of_a_block() {
         let body = Body { created, ..run.network.body_of(BROKER.0, nonce, &[text.clone(), text.clone()]) };
         pool.insert(admit(&run, &SignedTransaction::sign(&body, &key(BROKER.1))).unwrap(), created).expect("room");
     }
-    let picked = pool.pick(u64::MAX, created, &run.ledger.registry);
+    let picked = pool.pick(BlockBudget::UNLIMITED, created, &run.ledger.registry);
     let is_brokers = |one: &SharedTransaction| one.author == identity(BROKER.0);
     let last = picked.iter().rposition(is_brokers).expect("some are the broker's");
     let of_broker = picked.iter().filter(|one| is_brokers(one)).count();

@@ -118,6 +118,7 @@ pub fn statuses(state: &State, caller: &Name, peers: &[Peer]) -> Result<Vec<Priv
             let behind = behind(books, &keeper, decisions)?;
             Ok((behind, books.view_for(own, &name)? == BookView::Whole, books.audit(&name)?))
         });
+        // The status must answer while damaged books are rebuilt. They then count as wholly behind.
         let (behind, whole, BookAudit { checked, from_extracts, difference, .. }) =
             found.unwrap_or((decisions, false, BookAudit::default()));
         let keeper_connected = keeper_is_connected(&keeper, &state.api.me, peers, &registry);

@@ -116,7 +116,7 @@ impl<'a, H: Host> Load<'a, H> {
     ) -> Result<(), H::Error> {
         let sets = mem::take(&mut self.plan.borrow_mut().without_secret);
         let agree = async |holders: Vec<Name>| {
-            self.verdicts.take();
+            self.forget_verdicts();
             let agreed = agree_on_secret(self.host, (&self.sheet.record_type, &holders), &commit).await;
             agreed.or_else(|error| self.set_aside(&holders, error))
         };
@@ -204,7 +204,10 @@ impl<'a, H: Host> Load<'a, H> {
 
     /// The changes of a page. Rows that no longer need one are skipped.
     pub async fn changes(&self, rows: Vec<InputRow>) -> Result<Vec<Change>, H::Error> {
-        let kept = rows.iter().map(|row| self.verdicts.borrow().get(row.number).cloned()).collect();
+        let kept = |row: &InputRow| {
+            self.verdicts.borrow().get(row.number).cloned().or_else(|| self.plan.borrow().remembered(row))
+        };
+        let kept = rows.iter().map(kept).collect();
         let verdicts = if let Some(kept) = kept { kept } else { self.sheet.compare(self.host, &rows).await? };
         let mut changes = Vec::new();
         for (row, verdict) in rows.into_iter().zip(verdicts) {
@@ -223,6 +226,11 @@ impl<'a, H: Host> Load<'a, H> {
             }
         }
         Ok(changes)
+    }
+
+    fn forget_verdicts(&self) {
+        self.verdicts.take();
+        self.plan.borrow_mut().new_rows = Vec::new();
     }
 
     /// The user has seen only the recipients that the survey found.
@@ -296,7 +304,10 @@ impl<'a, H: Host> Load<'a, H> {
         // Without the rows that failed, a key in a later row could mean another organisation's record.
         let continues =
             || !must_restart.get() && failure.borrow().as_ref().is_none_or(|error| error.is_conflict() && !in_order);
-        let fail = |error| failure.replace(failure.take().into_iter().chain([error]).min_by_key(Error::is_conflict));
+        let fail = |error| {
+            self.forget_verdicts();
+            failure.replace(failure.take().into_iter().chain([error]).min_by_key(Error::is_conflict))
+        };
         let settle = |part: &[Change], outcome| match outcome {
             Ok(committed) => {
                 for Change { row, edit, matching, .. } in part {
@@ -337,7 +348,7 @@ impl<'a, H: Host> Load<'a, H> {
             let unsent = self.unsent.borrow().len();
             let pages = stream::iter(self.pages(most).take_while(|_| continues()));
             pages.for_each_concurrent(if in_order { 1 } else { PAGES_UNDER_WAY }, &send).await;
-            self.verdicts.take();
+            self.forget_verdicts();
             let restarts = must_restart.take();
             idle = if self.left() == before && self.unsent.borrow().len() == unsent { idle + 1 } else { 0 };
             match failure.take() {

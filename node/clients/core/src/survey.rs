@@ -105,13 +105,43 @@ pub struct Plan {
     /// For each row that is new or changed, the revision of its record: 0 if there is none.
     pub(crate) open: Vec<Option<u64>>,
     pub(crate) sizes: Vec<usize>,
+    /// The first rows of which the node said only that they are new, in order. They need no second comparison.
+    pub(crate) new_rows: Vec<NewRow>,
     /// The rows that each row refers to, or follows for its funds. Empty if there are none.
     pub(crate) links: Vec<Vec<usize>>,
     /// The wave of each row, if rows of different holders fund each other. `links` then only tie rows together.
     pub(crate) waves: Vec<usize>,
 }
 
+/// Limit: most new rows whose verdict a load remembers, in some 70 bytes each. It compares further ones a second time.
+const REMEMBERED_ROWS: usize = 2_000_000;
+
+#[derive(Debug)]
+pub(crate) struct NewRow {
+    number: usize,
+    /// The file may change before it is read again.
+    content: u128,
+    name: String,
+}
+
+fn new_verdict(name: &str) -> ComparedRow {
+    ComparedRow { status: RowStatus::New, name: Some(name.into()), ..ComparedRow::default() }
+}
+
 impl Plan {
+    fn remember(&mut self, row: &InputRow, verdict: &ComparedRow) {
+        if let Some(name) = verdict.name.clone().filter(|_| self.new_rows.len() < REMEMBERED_ROWS)
+            && *verdict == (ComparedRow { plain_name: verdict.plain_name.clone(), ..new_verdict(&name) })
+        {
+            self.new_rows.push(NewRow { number: row.number, content: digest(row.given.content.as_bytes()), name });
+        }
+    }
+
+    pub(crate) fn remembered(&self, row: &InputRow) -> Option<ComparedRow> {
+        let known = &self.new_rows[self.new_rows.binary_search_by_key(&row.number, |known| known.number).ok()?];
+        (known.content == digest(row.given.content.as_bytes())).then(|| new_verdict(&known.name))
+    }
+
     pub(crate) fn offered(&self) -> BTreeSet<usize> {
         self.offers.iter().flat_map(|offer| &offer.rows).copied().collect()
     }
@@ -206,6 +236,7 @@ pub async fn survey<H: Host>(
         for (verdict, row) in page {
             plan.open.push(replaced(&verdict));
             plan.sizes.push(row.bytes());
+            plan.remember(&row, &verdict);
             for (targets, is_needed) in [(&verdict.awaits, true), (&verdict.follows, false)] {
                 references.extend(targets.iter().map(|to| (row.number, verdict.name.clone(), to.clone(), is_needed)));
             }
@@ -283,7 +314,7 @@ fn fund(funding: &mut Funding, row: usize, verdict: &ComparedRow) {
     funding.add(row, &verdict.name, &verdict.funds, verdict.private.as_ref().map_or(&[], |it| &it.holders));
 }
 
-/// Stands for a name, to save memory.
-fn digest(name: &str) -> u128 {
-    u128::from_le_bytes(Sha256::digest(name).first_chunk().copied().unwrap_or_default())
+/// Stands for a name or a content, to save memory.
+fn digest(bytes: impl AsRef<[u8]>) -> u128 {
+    u128::from_le_bytes(Sha256::digest(bytes).first_chunk().copied().unwrap_or_default())
 }

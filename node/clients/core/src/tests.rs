@@ -1,6 +1,7 @@
 //! The vectors and the failures of a load, against a small model of a node.
 
 mod books;
+mod verdicts;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 

@@ -1,7 +1,7 @@
 //! Finds new keys that are probably old ones in another form. This is advice, and no rule of blocks: the ledger compares
 //! keys byte for byte, and records that exist are not looked at.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use minidlt_protocol::{keyed::RecordId, registry::KeyRules};
 use unicode_normalization::{UnicodeNormalization as _, is_nfc};
@@ -39,11 +39,18 @@ impl NewKeys {
     ) -> Result<Option<String>, E> {
         let parts: Vec<&str> = id.key.splitn(self.fields, '/').collect();
         let plain_parts: Vec<String> = parts.iter().copied().map(plain).collect();
-        let mut others = BTreeSet::from([plain_parts.join("/"), id.key.nfd().collect()]);
+        let mut others = vec![plain_parts.join("/")];
+        others.extend((!id.key.is_ascii()).then(|| id.key.nfd().collect()));
         for (at, (part, plain)) in parts.iter().zip(&plain_parts).enumerate() {
-            others.extend(forms(part, plain).map(|form| [&parts[..at], &[&form], &parts[at + 1..]].concat().join("/")));
+            let whole = |form: String| match parts.len() {
+                1 => form,
+                _ => [&parts[..at], &[&form], &parts[at + 1..]].concat().join("/"),
+            };
+            others.extend(forms(part, plain).map(whole));
         }
-        others.remove(&id.key);
+        others.retain(|other| *other != id.key);
+        others.sort_unstable();
+        others.dedup();
         let like = |other: &str, whose: &str| {
             let [own, other] = [&id.key, other].map(str::escape_default);
             format!("its key \"{own}\" looks like \"{other}\", which {whose} has; write them alike")
@@ -88,6 +95,13 @@ fn damage(part: &str) -> Option<&'static str> {
 
 /// The form that a field of a key shares with those that look like it.
 fn plain(part: &str) -> String {
+    let text = if part.bytes().all(|byte| byte.is_ascii_graphic()) { part.into() } else { normalised(part) };
+    // A spreadsheet marks text with an apostrophe, and a data frame turns 17 into 17.0.
+    let number = text.strip_suffix(".0").unwrap_or(&text).trim_start_matches('\'');
+    if is_digits(number) { format!("{:0>1}", number.trim_start_matches('0')) } else { text }
+}
+
+fn normalised(part: &str) -> String {
     let [odd, usual] = HOMOGLYPHS;
     let latin = |letter: char| match letter.is_ascii() {
         true => letter,
@@ -97,21 +111,20 @@ fn plain(part: &str) -> String {
     let shown = part.chars().filter(|letter| {
         !is_invisible(*letter) && !matches!(letter, '\u{200c}' | '\u{200d}' | '\u{fe00}'..='\u{fe0f}')
     });
-    let text = shown.nfkc().map(latin).collect::<String>().split_whitespace().collect::<Vec<_>>().join(" ");
-    // A spreadsheet marks text with an apostrophe, and a data frame turns 17 into 17.0.
-    let number = text.strip_suffix(".0").unwrap_or(&text).trim_start_matches('\'');
-    if is_digits(number) { format!("{:0>1}", number.trim_start_matches('0')) } else { text }
+    shown.nfkc().map(latin).collect::<String>().split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 /// The forms in which a field may have been stored.
 fn forms(part: &str, plain: &str) -> impl Iterator<Item = String> {
     let widths = (plain.len() + 1..=MAX_PADDED_DIGITS).filter(|_| is_digits(plain));
-    let typeset = [(' ', "\u{a0}"), (' ', "  "), ('-', "–"), ('\'', "’")].map(|(usual, odd)| part.replace(usual, odd));
-    let pasted = [format!("{part}\u{a0}"), format!("{part}\u{200b}"), format!("\u{feff}{part}")];
+    let typeset = [(' ', "\u{a0}"), (' ', "  "), ('-', "–"), ('\'', "’")]
+        .map(|(usual, odd)| part.contains(usual).then(|| part.replace(usual, odd)));
+    let pasted = [[part, "\u{a0}"], [part, "\u{200b}"], ["\u{feff}", part]].map(|pieces| pieces.concat());
     widths
         .map(move |width| format!("{plain:0>width$}"))
-        .chain([plain.into(), part.nfkc().collect()])
-        .chain(typeset)
+        .chain([plain.into()])
+        .chain((!part.is_ascii()).then(|| part.nfkc().collect()))
+        .chain(typeset.into_iter().flatten())
         .chain(pasted)
 }
 

@@ -57,6 +57,25 @@ impl Postgres {
         psql
     }
 
+    /// `pgbench` as the owner, in the database `ledger`.
+    pub fn pgbench(&self) -> Command {
+        let mut pgbench = Command::new(place("pgbench"));
+        pgbench.envs(self.variables()).env("PGDATABASE", "ledger");
+        pgbench
+    }
+
+    /// The processor time of all its processes, also of those that have ended.
+    pub fn cpu_seconds(&self) -> f64 {
+        const TICKS_PER_SECOND: f64 = 100.0;
+        let main = self.server.as_ref().expect("it runs").id().to_string();
+        let children = fs::read_to_string(format!("/proc/{main}/task/{main}/children")).unwrap_or_default();
+        let ticks = |id: &str| -> f64 {
+            let stat = fs::read_to_string(format!("/proc/{id}/stat")).unwrap_or_default();
+            stat.split(' ').skip(13).take(4).filter_map(|ticks| ticks.parse::<f64>().ok()).sum()
+        };
+        children.split_whitespace().chain([&*main]).map(ticks).sum::<f64>() / TICKS_PER_SECOND
+    }
+
     pub fn query(&self, sql: &str) -> String {
         run(self.psql().args(["--command", sql])).trim_end().into()
     }

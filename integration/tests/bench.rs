@@ -44,6 +44,16 @@ fn bench_funds_accounts_and_moves_amounts() {
     });
 }
 
+#[test]
+fn bench_moves_a_private_book_and_probes_beside_the_load() {
+    alone(|| {
+        let flags = "--nodes 2 --duration 2s --moves --accounts 9 --private --records-per-transaction 3 --probe";
+        let figures = bench(&Vec::from_iter(flags.split(' ')));
+        assert!(figures["signatures_per_transaction"] == 3.0 && figures["read_count"].as_u64() > Some(0), "{figures}");
+        assert_eq!(figures["probe_count"], 40, "{figures}");
+    });
+}
+
 fn settles() {
     let modules = built().to_str().expect("a path of text");
     let figures = bench(&["--duration", "3s", "--down", "1", "--contract", "settlement", "--modules", modules]);

@@ -75,6 +75,12 @@ pub struct Bench {
     /// Give the record type five ordinary checks
     #[arg(long, requires = "series", help_heading = "Workload")]
     checks: bool,
+    /// With --keyed or --moves: make the records private to two organisations
+    #[arg(long, requires = "series", help_heading = "Workload")]
+    private: bool,
+    /// Also measure the latency of single records that another user submits during the load
+    #[arg(long, help_heading = "Workload")]
+    probe: bool,
     /// Call this contract instead of submitting records; requires NAME.wasm and NAME.bench.json
     #[arg(long, value_name = "NAME", conflicts_with = "records_per_transaction", help_heading = "Workload")]
     contract: Option<Name>,
@@ -159,12 +165,14 @@ impl Bench {
             rate_per_s: self.rate,
             records_per_transaction: self.records_per_transaction,
             network: self.network,
+            probe: self.probe,
             contract,
             keyed: (self.keyed || self.moves).then_some(Keyed {
                 fill: self.fill as usize,
                 random_keys: self.random_keys,
                 tally: self.tally,
                 checks: self.checks,
+                private: self.private,
                 accounts: self.moves.then_some(self.accounts as usize),
                 busy_account: self.busy_account,
             }),

@@ -1,9 +1,9 @@
-//! A network is about as fast without the validators that it can do without, however they left. Each figure is compared with
-//! that of the whole network just before.
+//! A network is about as fast without the validators that it can do without, whether they are gone or slow. Each figure is
+//! compared with that of the whole network just before.
 
-use std::{fs, time::Duration};
+use std::{fs, process::Command, thread, time::Duration};
 
-use minidlt_integration::{Cluster, Link, Mode, binary, not_run, run};
+use minidlt_integration::{Cluster, Link, Mode, binary, not_run, root, run};
 use serde_json::Value;
 
 use crate::bench::figure;
@@ -16,7 +16,15 @@ enum Absence {
     CutOff,
     /// It has lost its ledger, and fetches it through a slow link.
     CatchingUp,
+    /// It runs and is paused in turn, for [`DELAY`] each.
+    Pauses,
+    SlowDisk,
+    /// All that it sends takes [`DELAY`].
+    Late,
 }
+
+/// Too short for any timeout.
+const DELAY: Duration = Duration::from_millis(200);
 
 /// Loads the nodes that stay. Signing and warming up take about three seconds.
 fn bench(cluster: &Cluster, extra: &[&str]) -> Value {
@@ -44,6 +52,16 @@ fn leave(cluster: &mut Cluster, node: usize, how: Absence) {
         Absence::Killed => cluster.kill_node(node),
         Absence::Paused => cluster.pause_node(node),
         Absence::CutOff => cluster.links().between(&[node], &all, Link::CUT),
+        Absence::Pauses => {}
+        Absence::Late => cluster.links().set(&[node], &all, Link { delay: DELAY, ..Link::OPEN }),
+        Absence::SlowDisk => {
+            let (source, library) =
+                (root().join("integration/tests/long/speed/slow_disk.c"), cluster.node(node).join("slow.so"));
+            run(Command::new("cc").args(["-shared", "-fPIC", "-o"]).args([&library, &source]));
+            assert_eq!(cluster.stop_node(node), 0);
+            cluster.start_node_by(node, &["env", &format!("LD_PRELOAD={}", library.display())]);
+            cluster.wait_ready(node);
+        }
         Absence::CatchingUp => {
             cluster.kill_node(node);
             fs::remove_dir_all(cluster.node(node).join("data/ledger")).expect("removed");
@@ -53,9 +71,9 @@ fn leave(cluster: &mut Cluster, node: usize, how: Absence) {
     }
 }
 
-fn compare(nodes: usize, down: usize, how: Absence) -> Result<bool, String> {
+fn compare(nodes: usize, down: usize, how: Absence) -> Result<[f64; 3], String> {
     let mut cluster = match how {
-        Absence::CutOff | Absence::CatchingUp => Cluster::init_apart(nodes, Mode::Bft)?,
+        Absence::CutOff | Absence::CatchingUp | Absence::Late => Cluster::init_apart(nodes, Mode::Bft)?,
         _ => Cluster::init_with(nodes, Mode::Bft, &["--keys", "ed25519"]),
     };
     let file = cluster.user("trader").join("user.yaml");
@@ -66,21 +84,42 @@ fn compare(nodes: usize, down: usize, how: Absence) -> Result<bool, String> {
     let whole = measure(&cluster);
     (nodes - down..nodes).for_each(|node| leave(&mut cluster, node, how));
     // With the bench's warm-up, the three seconds that the others have to notice it.
-    std::thread::sleep(Duration::from_secs(1));
-    let without = measure(&cluster);
+    thread::sleep(Duration::from_secs(1));
+    let without = thread::scope(|scope| {
+        let measuring = scope.spawn(|| measure(&cluster));
+        while how == Absence::Pauses && !measuring.is_finished() {
+            for signal in [Cluster::pause_node, Cluster::resume_node] {
+                (nodes - down..nodes).for_each(|node| signal(&cluster, node));
+                thread::sleep(DELAY);
+            }
+        }
+        measuring.join().expect("it ends")
+    });
     let [median, tail, rate] = [0, 1, 2].map(|at| without[at] / whole[at]);
     println!("{down} of {nodes} {how:?}: {without:?} beside {whole:?}: {median:.2}, {tail:.2}, {rate:.2}");
-    let slack = if std::env::var_os("TEST_SPEED_TARGETS").is_some() { 1.0 } else { 2.0 };
-    Ok(median <= 2.0 * slack && tail <= 5.0 * slack && rate >= 0.8 / slack)
+    Ok([median, tail, rate])
 }
 
 #[test]
 fn absent_validators_do_not_slow_the_network() {
+    check(&[Absence::Stopped, Absence::Killed, Absence::Paused, Absence::CutOff, Absence::CatchingUp], 5.0, 0.8);
+}
+
+/// They still get some turns, which the slowest transactions wait for.
+#[test]
+fn slow_validators_at_most_double_the_median_latency() {
+    check(&[Absence::Pauses, Absence::SlowDisk, Absence::Late], f64::INFINITY, 0.5);
+}
+
+fn check(absences: &[Absence], most_tail: f64, least_rate: f64) {
+    let slack = if std::env::var_os("TEST_SPEED_TARGETS").is_some() { 1.0 } else { 2.0 };
     let mut missed = Vec::new();
     for (nodes, down) in [(4, 1), (7, 2)] {
-        for how in [Absence::Stopped, Absence::Killed, Absence::Paused, Absence::CutOff, Absence::CatchingUp] {
+        for &how in absences {
             match compare(nodes, down, how) {
-                Ok(is_met) => missed.extend((!is_met).then_some((nodes, how))),
+                Ok([median, tail, rate])
+                    if median <= 2.0 * slack && tail <= most_tail * slack && rate >= least_rate / slack => {}
+                Ok(_) => missed.push((nodes, how)),
                 Err(why) => not_run(&format!("{how:?}"), &why),
             }
         }

@@ -13,6 +13,7 @@ mod large_state;
 mod loading;
 mod mirror;
 mod moves;
+mod postgres;
 mod private;
 mod questions;
 mod tokens;

@@ -1,9 +1,12 @@
-//! Performance targets of books. Without `TEST_SPEED_TARGETS`, half of each ratio is enough.
+//! Performance targets of keyed records and books. Without `TEST_SPEED_TARGETS`, half of each ratio is enough.
 
 use minidlt_integration::contracts::built;
 use serde_json::Value;
 
-use crate::bench::{bench, figure};
+use crate::{
+    bench::{bench, figure},
+    one_of_three,
+};
 
 fn is_strict() -> bool {
     std::env::var_os("TEST_SPEED_TARGETS").is_some()
@@ -43,4 +46,13 @@ fn batched_moves_are_twice_as_fast_as_the_settlement_contract() {
 fn million_accounts_fit_in_500_mib() {
     let figures = measure(&["--moves", "--nodes", "1", "--accounts", if is_strict() { "1000000" } else { "50000" }]);
     assert!(figure(&figures, "node0_peak_memory_mib") < 500.0, "{figures}");
+}
+
+#[test]
+fn single_transaction_does_not_wait_for_a_keyed_load() {
+    one_of_three("a single transaction", || {
+        let figures = measure(&["--keyed", "--records-per-transaction", "100", "--probe"]);
+        assert!(figures["probe_count"] == 200 && figure(&figures, "node0_peak_memory_mib") <= 300.0, "{figures}");
+        figure(&figures, "probe_p99_ms") <= if is_strict() { 300.0 } else { 600.0 }
+    });
 }

@@ -3,6 +3,7 @@
 //! Each record is new. Its key is made from its number and from a series that no earlier run on the network has used.
 
 use std::{
+    cell::RefCell,
     fs,
     path::Path,
     pin::pin,
@@ -14,7 +15,8 @@ use minidlt_client_base::{NodeClient, Notices, time::now};
 use minidlt_protocol::{
     governance::{Change, SetBook, SetRecordType},
     keyed::{Edit, EditConsent, RecordConsent},
-    registry::{Check, EntryKey, KeyRules, Move, Policy, Role},
+    limits::MAX_BATCH_RECORDS,
+    registry::{Check, EntryKey, KeyRules, Move, Policy, Privacy, Role},
     transaction::{Content, Operation},
     types::{Height, Name},
 };
@@ -25,6 +27,7 @@ use super::{
     commit::{all_reach, commit, succeed},
     error::BenchError,
     plan::{Keyed, TRADER},
+    private,
     sample::{Outcome, Sample},
     trade::{CHECKS, trade},
     users::Users,
@@ -33,7 +36,7 @@ use super::{
 const TYPE: &str = "bench-trade";
 const KEY_FIELD: &str = "reference";
 /// Records in one transaction that fills the ledger, and such transactions under way.
-const FILL_RECORDS: usize = 2_000;
+const FILL_RECORDS: usize = MAX_BATCH_RECORDS;
 const FILL_UNDER_WAY: usize = 8;
 const PROGRESS_EVERY: Duration = Duration::from_secs(5);
 /// Records that are read after the load.
@@ -60,6 +63,10 @@ pub struct Reads {
 pub struct Series {
     record_type: Name,
     basket_type: Name,
+    issue_type: Name,
+    book: Name,
+    /// Empty if the records are public.
+    holders: Vec<Name>,
     /// The trader's. It has all accounts, so a move needs one signature, as other records do.
     organisation: Name,
     id: usize,
@@ -75,16 +82,29 @@ impl Series {
         notices: &Notices,
     ) -> Result<Self, BenchError> {
         // Separate types, so that different runs can share a network.
-        let suffix = [if keyed.checks { "-checked" } else { "" }, keyed.accounts.map_or("", |_| "-moves")].concat();
+        let privacy = if keyed.private { "-private" } else { "" };
+        let suffix =
+            [if keyed.checks { "-checked" } else { "" }, keyed.accounts.map_or("", |_| "-moves"), privacy].concat();
+        let [issue_type, book] = [ISSUE_TYPE, BOOK].map(|stem| name(&format!("{stem}{privacy}")));
         let [record_type, basket_type] = [TYPE, BASKET_TYPE].map(|stem| name(&format!("{stem}{suffix}")));
         let mut users = Users::of(directory.to_owned(), notices.clone());
         let organisation = users.settings(TRADER)?.identity.organisation.clone();
-        let mut series = Self { record_type, basket_type, organisation, id: 1, keyed };
+        let holders = if keyed.private { private::holders(&mut users)? } else { vec![] };
+        let mut series = Self { record_type, basket_type, issue_type, book, holders, organisation, id: 1, keyed };
         for (key, change) in series.definitions() {
             if node.revision(&key).await?.is_none() {
                 let change = Operation::Change(change.into());
                 commit(&mut users, &admins(directory)?, change, &format!("setting {key}")).await?;
             }
+        }
+        for record_type in keyed
+            .accounts
+            .map(|_| &series.issue_type)
+            .into_iter()
+            .chain([&series.record_type])
+            .filter(|_| keyed.private)
+        {
+            private::agree_on_secret(&mut users, record_type, node).await?;
         }
         while series.find(node, &series.key(0)).await?.is_some() {
             series.id += 1;
@@ -103,48 +123,64 @@ impl Series {
         let (mut trades, mut all) = (KeyRules { key: vec![KEY_FIELD.into()], ..KeyRules::default() }, Vec::new());
         let baskets =
             KeyRules { references: [(BASKET_FIELD.into(), self.record_type.clone())].into(), ..trades.clone() };
+        let holders = self.holders.iter().map(Name::to_string).collect();
+        trades.private = self.keyed.private.then(|| Privacy { holders, ..Privacy::default() });
         if self.keyed.accounts.is_some() {
             let (spend, asset, to) = (Role::Submitter, Some(BOOK.into()), Some("/buyer".into()));
             let issue = Some(Policy::Leaf { organisation: self.organisation.clone(), role: spend.into() });
-            let book =
-                SetBook { keeper: None, name: name(BOOK), revision: None, decimals: 0, issue, spend, assets: None };
-            all.push((EntryKey::Book(name(BOOK)), Change::SetBook(book)));
-            trades.moves = vec![Move { book: name(BOOK), asset, from: None, to, amount: "/volume".into(), each: None }];
-            all.push(record_type(&name(ISSUE_TYPE), trades.clone(), vec![]));
+            let book = SetBook {
+                keeper: self.holders.last().cloned(),
+                name: self.book.clone(),
+                revision: None,
+                decimals: 0,
+                issue,
+                spend,
+                assets: None,
+            };
+            all.push((EntryKey::Book(self.book.clone()), Change::SetBook(book)));
+            trades.moves =
+                vec![Move { book: self.book.clone(), asset, from: None, to, amount: "/volume".into(), each: None }];
+            all.push(record_type(&self.issue_type, trades.clone(), vec![]));
             trades.moves[0].from = Some("/seller".into());
         }
-        all.extend([record_type(&self.record_type, trades, checks), record_type(&self.basket_type, baskets, vec![])]);
+        all.push(record_type(&self.record_type, trades, checks));
+        // A public record cannot name a private one.
+        all.extend((!self.keyed.private).then(|| record_type(&self.basket_type, baskets, vec![])));
         all
     }
 
     /// Funds the accounts, and commits the records that the ledger is to have before the load.
     pub async fn fill(&self, directory: &Path, nodes: &[NodeClient], notices: &Notices) -> Result<(), BenchError> {
         // An interrupted run may have funded accounts and left its series free, so these keys have the time.
-        let (issue_type, time) = (name(ISSUE_TYPE), now().millis());
+        let time = now().millis();
         let issue = |number: usize| {
             let content =
                 json!({KEY_FIELD: format!("{time}-{number:07}"), "buyer": self.account(number), "volume": FUNDS});
-            self.create(&issue_type, &content)
+            self.create(&self.issue_type, &content)
         };
-        Self::commit_all(self.keyed.accounts.unwrap_or(0), issue, (directory, nodes, notices)).await?;
-        Self::commit_all(self.keyed.fill, |number| self.trade(number), (directory, nodes, notices)).await
+        self.commit_all(self.keyed.accounts.unwrap_or(0), issue, (directory, nodes, notices)).await?;
+        self.commit_all(self.keyed.fill, |number| self.trade(number), (directory, nodes, notices)).await
     }
 
     async fn commit_all(
+        &self,
         total: usize,
         edit: impl Fn(usize) -> Edit,
         (directory, nodes, notices): (&Path, &[NodeClient], &Notices),
     ) -> Result<(), BenchError> {
-        let mut users = Users::of(directory.to_owned(), notices.clone());
-        let send = |first: usize| {
-            let numbers = first..(first + FILL_RECORDS).min(total);
-            let signed = users.sign(&[TRADER.into()], Operation::Revise(numbers.clone().map(&edit).collect()), now());
-            async move {
-                let (id, bytes) = signed?;
-                Ok::<_, BenchError>((numbers.len(), succeed(nodes, &id, &bytes, "filling the ledger").await?))
-            }
+        let users = RefCell::new(Users::of(directory.to_owned(), notices.clone()));
+        let send = async |first: usize| {
+            let edits = Vec::from_iter((first..(first + FILL_RECORDS).min(total)).map(&edit));
+            let count = edits.len();
+            let (id, bytes) = match nodes.first().filter(|_| self.keyed.private) {
+                Some(node) => {
+                    private::changes(edits, node).await.and_then(|all| users.borrow_mut().sign_changes(TRADER, &all))?
+                }
+                None => users.borrow_mut().sign(&[TRADER.into()], Operation::Revise(edits), now())?,
+            };
+            Ok::<_, BenchError>((count, succeed(nodes, &id, &bytes, "filling the ledger").await?))
         };
-        let mut commits = pin!(stream::iter((0..total).step_by(FILL_RECORDS)).map(send).buffered(FILL_UNDER_WAY));
+        let mut commits = pin!(stream::iter((0..total).step_by(FILL_RECORDS)).map(&send).buffered(FILL_UNDER_WAY));
         let (began, mut told, mut done, mut head) = (Instant::now(), Instant::now(), 0, Height::GENESIS);
         while let Some((count, height)) = commits.next().await.transpose()? {
             (done, head) = (done + count, head.max(height));
@@ -161,10 +197,15 @@ impl Series {
         Ok(())
     }
 
-    /// The operation of the load's transaction with this number.
-    pub fn operation(&self, number: usize, records: usize) -> Operation {
+    /// The edits of the load's transaction with this number.
+    pub fn edits(&self, number: usize, records: usize) -> Vec<Edit> {
         let first = self.keyed.fill + number * records;
-        Operation::Revise((first..first + records).map(|number| self.trade(number)).collect())
+        (first..first + records).map(|number| self.trade(number)).collect()
+    }
+
+    /// How many nodes endorse a transaction: one of each holder.
+    pub fn endorsers(&self) -> usize {
+        self.holders.len()
     }
 
     /// Reads records from all over the series, one after another and from each node in turn, and checks their contents.
@@ -210,7 +251,7 @@ impl Series {
         let trades: Vec<String> = numbers.iter().map(|number| self.key(*number)).collect();
         let baskets: Vec<_> =
             trades.chunks(BASKET_TRADES).enumerate().map(|(number, of)| (self.key(number), of)).collect();
-        if baskets.is_empty() {
+        if baskets.is_empty() || self.keyed.private {
             return Ok(vec![]);
         }
         let content = |(key, trades): &(String, _)| Content::from_json(&json!({KEY_FIELD: key, BASKET_FIELD: trades}));

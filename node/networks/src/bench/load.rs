@@ -70,6 +70,46 @@ pub struct Measurement {
     pub complaint: Option<String>,
     /// All signed transactions were sent before the end, though more were due.
     pub ran_out: bool,
+    /// The latencies of another user's single records.
+    pub probes: Option<Vec<Duration>>,
+}
+
+impl Measurement {
+    pub fn includes(&self, at: Duration) -> bool {
+        (self.from..self.to).contains(&at)
+    }
+
+    /// The number of commits in the measured time.
+    pub fn commits(&self) -> usize {
+        self.sent.iter().filter(|sent| matches!(sent.outcome, Outcome::Committed(at) if self.includes(at))).count()
+    }
+
+    /// Of the committed transactions that were due in the measured time.
+    pub fn latencies(&self) -> Vec<Duration> {
+        let latency = |sent: &Sample| match sent.outcome {
+            Outcome::Committed(at) if self.includes(sent.from) => Some(at.saturating_sub(sent.from)),
+            _ => None,
+        };
+        self.sent.iter().filter_map(latency).collect()
+    }
+
+    /// Why nothing was committed in the measured time, and what to do. `None` if something was.
+    pub fn why_idle(&self) -> Option<String> {
+        let is_late = |sent: &Sample| matches!(sent.outcome, Outcome::Committed(at) if at >= self.to);
+        let waiting = self.sent.iter().filter(|sent| sent.outcome == Outcome::UnderWay).count();
+        Some(match &self.complaint {
+            _ if self.commits() > 0 => return None,
+            _ if self.sent.iter().any(is_late) => {
+                "the next block came only after it; use a longer --duration, or fewer --records-per-transaction".into()
+            }
+            Some(complaint) => format!("the nodes did not accept the transactions: {complaint}"),
+            None if waiting > 0 => format!(
+                "no block came for the {waiting} that were sent; check with minidlt status that enough validators run"
+            ),
+            None if self.ran_out => "all signed transactions were committed during the warm-up; set a --rate".into(),
+            None => "no transaction was due; use a higher --rate, or a longer --duration".into(),
+        })
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -244,7 +284,7 @@ impl LoadState {
             }
         }
         let mut measured = self.measured.borrow_mut();
-        if measured.from <= now && now < measured.to {
+        if measured.includes(now) {
             measured.blocks.push(seen);
         }
     }

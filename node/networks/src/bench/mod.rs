@@ -12,6 +12,7 @@
 //! | `workload`, `trade`, `users` | transactions signed beforehand, so that signing is not measured |
 //! | `calls` | calls of a contract as the load |
 //! | `keyed` | records with a key as the load, perhaps with moves, and reading them |
+//! | `private` | makes those records private |
 //! | `commit` | commits what the load needs to be there |
 //! | `pace` | when each transaction is due |
 //! | `load` | sends what is due, and notes when it was committed |
@@ -33,6 +34,7 @@ mod keyed;
 mod load;
 mod pace;
 mod plan;
+mod private;
 mod process;
 mod progress;
 mod report;
@@ -43,9 +45,9 @@ mod users;
 mod verify;
 mod workload;
 
-use std::thread;
+use std::{path::Path, thread};
 
-use futures_util::future::join_all;
+use futures_util::future::{OptionFuture, join, join_all};
 use minidlt_client_base::{ClientError, NodeClient, Notices, Session};
 use minidlt_config::user;
 
@@ -59,8 +61,9 @@ use self::{
     cluster::Cluster,
     keyed::Series,
     pace::Pace,
-    plan::{TRADER, WARM_UP},
+    plan::{PROBER, TRADER, WARM_UP},
     progress::{Stage, Tracker},
+    sample::Outcome,
     users::Users,
     workload::{Work, Workload},
 };
@@ -72,6 +75,7 @@ const MAX_UNDER_WAY: usize = 4_000;
 const MAX_KEYED_UNDER_WAY: usize = 6_000;
 /// Transactions that are signed beforehand if no rate is given, as a multiple of what the bound allows.
 const RESERVE: f64 = 1.1;
+const PROBES_PER_S: f64 = 20.0;
 
 /// Runs the bench. Ctrl-C, SIGTERM and SIGHUP end it and the cluster.
 pub async fn run(plan: Plan, notices: &Notices) -> Result<Report, BenchError> {
@@ -106,11 +110,12 @@ async fn measure(mut plan: Plan, tracker: Tracker, notices: &Notices) -> Result<
         notices.note(format_args!("waiting for {} nodes to be ready", plan.nodes));
         cluster.ready().await?;
     }
-    let session = Session::open(&users.join(TRADER), None, &[], notices.clone())?;
-    let (node, _) = session.first_alive().await?;
+    let mut session = Session::open(&users.join(TRADER), None, &[], notices.clone())?;
     let nodes = session.nodes.len();
     let running = answering(&session.nodes).await;
     let running = &running[..running.len().saturating_sub(plan.down)];
+    let is_private = plan.keyed.is_some_and(|keyed| keyed.private);
+    let node = if is_private { session.own_node().await? } else { session.first_alive().await?.0 };
     let work = match (plan.contract.clone(), plan.keyed) {
         (None, None) => Work::Records(plan.records_per_transaction),
         (None, Some(keyed)) => {
@@ -131,29 +136,52 @@ async fn measure(mut plan: Plan, tracker: Tracker, notices: &Notices) -> Result<
     let under_way = if plan.keyed.is_some() { of_keyed } else { MAX_UNDER_WAY };
     let pace = plan.rate_per_s.map_or(Pace::Closed { under_way }, |per_s| Pace::Open { per_s });
     let seconds = (WARM_UP + plan.duration).as_secs_f64();
-    let wanted = plan.rate_per_s.unwrap_or(bound_per_s * RESERVE) * seconds;
+    let by_records = cores as f64 / (running.len() as f64 * work.least_time().as_secs_f64());
+    let wanted = (plan.rate_per_s.unwrap_or(by_records.min(bound_per_s * RESERVE)) * seconds).ceil() as usize;
     tracker.enter(Stage::Signing);
-    notices.note(format_args!("signing up to {wanted:.0} transactions beforehand"));
-    let presigned = Workload::sign(&users, wanted.ceil() as usize, work.clone(), cores).await?;
+    notices.note(format_args!("signing up to {wanted} transactions beforehand"));
+    let mut signers = Users::of(users.clone(), notices.clone());
+    let presigned = match &work {
+        Work::Keyed(records, series) if is_private => {
+            Workload::sign_private(&mut signers, wanted, (*records, series), &node).await?
+        }
+        _ => Workload::sign(&users, wanted, work.clone(), cores).await?,
+    };
+    let probe = if plan.probe { Some(probe(&users, &plan, notices).await?) } else { None };
 
     tracker.enter(Stage::Loading);
     notices.note(format_args!("loading {} nodes for {seconds} s", running.len()));
     // Nodes close idle connections, and the first ones were idle while transactions were signed.
-    let session = Session::open(&users.join(TRADER), None, running, notices.clone())?;
+    let mut session = Session::open(&users.join(TRADER), None, running, notices.clone())?;
+    if is_private {
+        session.own_node().await?;
+    }
+    // With many nodes, setting up their connections would outlast the warm-up.
+    answering(&session.nodes).await;
     if let Some(cluster) = &mut cluster {
         cluster.keep_first(plan.nodes - plan.down);
     }
     let (_, status) = session.first_alive().await?;
     let processes = cluster.as_ref().map(Cluster::processes).unwrap_or_default();
     let load = load::Load { presigned, pace, duration: plan.duration, tracker, processes };
-    let mut measured = load::run(session.nodes.clone(), status.height, load).await?;
+    let probing = OptionFuture::from(probe.map(|(node, load)| load::run(vec![node], status.height, load)));
+    let (measured, probed) = join(load::run(session.nodes.clone(), status.height, load), probing).await;
+    let (mut measured, probed) = (measured?, probed.transpose()?);
+    measured.probes = probed.as_ref().map(load::Measurement::latencies);
+    if let Some(probed) = probed
+        && let lost @ 1.. = probed.sent.iter().filter(|sent| !matches!(sent.outcome, Outcome::Committed(_))).count()
+    {
+        let why = probed.complaint.unwrap_or("no block came for them".into());
+        notices.warn(format_args!("--probe: {lost} records were not committed, and its figures lack them: {why}"));
+    }
     if let Some(cluster) = &mut cluster {
         cluster.check_alive()?;
     }
-    if let Work::Keyed(records, series) = &work {
-        notices.note("reading records by their keys, and their links");
-        let mut users = Users::of(users, notices.clone());
-        measured.reads = series.read(&mut users, &session.nodes, &measured.sent, *records).await?;
+    if let Some(why) = measured.why_idle() {
+        notices.warn(format_args!("nothing was committed in the measured time: {why}"));
+    } else if let Work::Keyed(records, series) = &work {
+        notices.note("reading records back");
+        measured.reads = series.read(&mut signers, &session.nodes, &measured.sent, *records).await?;
     }
     if let Some(complaint) = &measured.complaint {
         notices.note(format_args!("not all were accepted: {complaint}"));
@@ -166,6 +194,14 @@ async fn measure(mut plan: Plan, tracker: Tracker, notices: &Notices) -> Result<
     let down = nodes - running.len();
     let facts = report::Facts { consensus, nodes, down, cores, verify_time, bound_per_s, plan: &plan, signatures };
     Ok(Report::new(&facts, &measured))
+}
+
+/// Another user's single records, and the node for them.
+async fn probe(users: &Path, plan: &Plan, notices: &Notices) -> Result<(NodeClient, load::Load), BenchError> {
+    let count = (PROBES_PER_S * (WARM_UP + plan.duration).as_secs_f64()).ceil() as usize;
+    let (presigned, pace) = (Workload::sign(users, count, Work::Probe, 1).await?, Pace::Open { per_s: PROBES_PER_S });
+    let (node, _) = Session::open(&users.join(PROBER), None, &[], notices.clone())?.first_alive().await?;
+    Ok((node, load::Load { presigned, pace, duration: plan.duration, tracker: Tracker::default(), processes: vec![] }))
 }
 
 /// The addresses of the nodes that answer.

@@ -11,6 +11,8 @@ pub const WARM_UP: Duration = Duration::from_secs(2);
 
 /// The user who submits records.
 pub const TRADER: &str = "trader";
+/// The user who submits the single records of [`Plan::probe`].
+pub const PROBER: &str = "admin";
 
 /// What to measure.
 #[derive(Debug, Clone)]
@@ -34,6 +36,8 @@ pub struct Plan {
     pub contract: Option<Contract>,
     /// Gives each record a key.
     pub keyed: Option<Keyed>,
+    /// Also measures single records of another user during the load.
+    pub probe: bool,
 }
 
 /// A load of records with a key.
@@ -45,6 +49,8 @@ pub struct Keyed {
     pub random_keys: bool,
     pub tally: bool,
     pub checks: bool,
+    /// Only two organisations hold the records, and the second keeps their book.
+    pub private: bool,
     /// With this, each record moves an amount between two of so many accounts. At least 2.
     pub accounts: Option<usize>,
     /// Whether the first account is in every move.

@@ -52,6 +52,7 @@ impl Report {
         report.add("record_keys", json!(keyed.map(|keyed| if keyed.random_keys { "random" } else { "counted" })));
         report.add("filled_records", json!(keyed.map_or(0, |keyed| keyed.fill)));
         report.add("checks", json!(keyed.is_some_and(|keyed| keyed.checks)));
+        report.add("private", json!(keyed.is_some_and(|keyed| keyed.private)));
         report.add("accounts", json!(keyed.and_then(|keyed| keyed.accounts)));
         report.add("busy_account", json!(keyed.is_some_and(|keyed| keyed.busy_account)));
         report.add("keys", json!(facts.plan.keys.to_string()));
@@ -59,8 +60,8 @@ impl Report {
         report.add("verify_us", rounded(facts.verify_time.as_secs_f64() * 1e6));
         report.add("bound_per_s", rounded(facts.bound_per_s));
         report.add_counts(facts, measured);
-        report.add_latency(measured);
-        report.add_reads(measured);
+        report.add_times("latency", measured.latencies());
+        report.add_requests(measured);
         report.add_blocks(measured);
         report.add_commits(measured);
         report.add_usage(measured);
@@ -73,37 +74,28 @@ impl Report {
 
     /// Counts are of the transactions scheduled in the measured time; rates are of the commits seen in it.
     fn add_counts(&mut self, facts: &Facts<'_>, measured: &Measurement) {
-        let within = |at: Duration| measured.from <= at && at < measured.to;
-        let scheduled = || measured.sent.iter().filter(|sent| within(sent.from));
+        let scheduled = || measured.sent.iter().filter(|sent| measured.includes(sent.from));
         let count_of = |outcome: fn(Outcome) -> bool| scheduled().filter(|sent| outcome(sent.outcome)).count();
         self.add("submitted", json!(scheduled().count()));
         self.add("committed", json!(count_of(|outcome| matches!(outcome, Outcome::Committed(_)))));
         self.add("refused", json!(count_of(|outcome| outcome == Outcome::Refused)));
         self.add("unanswered", json!(count_of(|outcome| outcome == Outcome::Unanswered)));
         self.add("pending_at_end", json!(count_of(|outcome| outcome == Outcome::UnderWay)));
-        let seen =
-            measured.sent.iter().filter(|sent| matches!(sent.outcome, Outcome::Committed(at) if within(at))).count();
-        let committed_per_s = seen as f64 / (measured.to - measured.from).as_secs_f64();
+        let committed_per_s = measured.commits() as f64 / (measured.to - measured.from).as_secs_f64();
         self.add("committed_per_s", rounded(committed_per_s));
         let records = if facts.plan.contract.is_some() { 0 } else { facts.plan.records_per_transaction };
         self.add("records_per_s", rounded(committed_per_s * records as f64));
         self.add("ratio", rounded(ratio(committed_per_s, facts.bound_per_s)));
         self.add("ran_out_of_transactions", json!(measured.ran_out));
+        measured.why_idle().iter().for_each(|why| self.add("nothing_committed", json!(why)));
     }
 
-    fn add_latency(&mut self, measured: &Measurement) {
-        let scheduled = measured.sent.iter().filter(|sent| measured.from <= sent.from && sent.from < measured.to);
-        let latency = scheduled.filter_map(|sent| match sent.outcome {
-            Outcome::Committed(at) => Some(at.saturating_sub(sent.from)),
-            _ => None,
-        });
-        self.add_times("latency", latency.collect());
-    }
-
-    /// Only records with a key are read.
-    fn add_reads(&mut self, measured: &Measurement) {
-        for (what, times) in [("read", &measured.reads.by_key), ("links", &measured.reads.links)] {
-            if !times.is_empty() {
+    /// Only some loads have these.
+    fn add_requests(&mut self, measured: &Measurement) {
+        let [by_key, links] =
+            [&measured.reads.by_key, &measured.reads.links].map(|times| Some(times).filter(|times| !times.is_empty()));
+        for (what, times) in [("probe", measured.probes.as_ref()), ("read", by_key), ("links", links)] {
+            if let Some(times) = times {
                 self.add(format!("{what}_count"), json!(times.len()));
                 self.add_times(what, times.clone());
             }
@@ -172,6 +164,20 @@ mod tests {
     use crate::bench::{load::BlockSeen, process::Usage, sample::Sample};
 
     #[test]
+    fn run_without_commits_names_its_cause() {
+        let at = Duration::from_secs;
+        let why = |outcome, complaint: Option<&str>| {
+            let (sent, complaint) = (vec![Sample { from: at(0), outcome }], complaint.map(Into::into));
+            Measurement { from: at(2), to: at(4), sent, complaint, ..Measurement::default() }.why_idle()
+        };
+        assert_eq!(why(Outcome::Committed(at(3)), Some("full")), None);
+        assert!(why(Outcome::Committed(at(4)), None).unwrap().contains("only after"));
+        assert!(why(Outcome::Committed(at(1)), None).unwrap().contains("higher --rate"));
+        assert!(why(Outcome::UnderWay, None).unwrap().contains("validators"));
+        assert!(why(Outcome::Refused, Some("suspended")).unwrap().ends_with("suspended"));
+    }
+
+    #[test]
     fn report_counts_only_the_measured_time() {
         let at = Duration::from_millis;
         let sent = |from, outcome| Sample { from: at(from), outcome };
@@ -208,6 +214,7 @@ mod tests {
             network: None,
             contract: None,
             keyed: None,
+            probe: false,
         };
         let facts = Facts {
             consensus: ConsensusMode::Bft,

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, path::PathBuf};
 
-use minidlt_client_base::{ClientError, Notices, Session, signer::Signer};
+use minidlt_client_base::{ClientError, Notices, Session, keyed::Change, signer::Signer};
 use minidlt_config::user::{self, UserSettings};
 use minidlt_protocol::{
     crypto::SecretKey,
@@ -52,6 +52,11 @@ impl Users {
     pub fn session(&self, by: &[String]) -> Result<Session, BenchError> {
         let author = by.first().ok_or(BenchError::Unsigned)?;
         Ok(Session::open(&self.directory.join(author), None, &[], self.notices.clone())?)
+    }
+
+    pub fn sign_changes(&mut self, author: &str, changes: &[Change]) -> Result<(Hash, TransactionBytes), BenchError> {
+        let signed = self.known(author)?.signer.sign_changes(changes)?;
+        Ok((signed.id, signed.bytes))
     }
 
     /// Signs a transaction as the first of these users. The others endorse it.

@@ -9,21 +9,32 @@ use std::{
         atomic::{AtomicBool, Ordering},
     },
     thread,
+    time::Duration,
 };
 
 use actix_rt::task::spawn_blocking;
-use minidlt_client_base::{Notices, time};
+use minidlt_client_base::{NodeClient, Notices, time};
 use minidlt_protocol::{
+    rows::COMPARED_ROWS,
     transaction::{Content, Operation, TransactionBytes},
     types::{Hash, Timestamp},
 };
 
-use super::{calls::Calls, error::BenchError, keyed::Series, plan::TRADER, trade::trade, users::Users};
+use super::{
+    calls::Calls,
+    error::BenchError,
+    keyed::Series,
+    plan::{PROBER, TRADER},
+    private,
+    trade::trade,
+    users::Users,
+};
 
 /// Most memory that signed transactions may take. If more are wanted, fewer are made, and the load ends when they run
 /// out.
 const MAX_BYTES: usize = 1 << 30;
 
+#[derive(Default)]
 pub struct Workload {
     pub transactions: Vec<TransactionBytes>,
     /// The index of each transaction in `transactions`, by its id.
@@ -38,14 +49,26 @@ pub enum Work {
     /// The same, and each record has a new key.
     Keyed(usize, Series),
     Calls(Calls),
+    /// Each submits one record, as another user.
+    Probe,
 }
 
 impl Work {
     /// Signatures of a transaction, on average.
     pub fn signatures(&self) -> f64 {
         match self {
-            Self::Records(_) | Self::Keyed(..) => 1.0,
+            Self::Records(_) | Self::Probe => 1.0,
+            Self::Keyed(_, series) => 1.0 + series.endorsers() as f64,
             Self::Calls(calls) => calls.signatures(),
+        }
+    }
+
+    /// Less than a fast node needs for the records of a transaction. Signing for a higher rate would waste time.
+    pub fn least_time(&self) -> Duration {
+        match self {
+            Self::Keyed(count, series) if series.endorsers() > 0 => Duration::from_micros(20) * *count as u32,
+            Self::Keyed(count, _) => Duration::from_micros(3) * *count as u32,
+            Self::Records(_) | Self::Probe | Self::Calls(_) => Duration::ZERO,
         }
     }
 
@@ -55,7 +78,12 @@ impl Work {
                 let records = (0..*count).map(|record| Content::from_json(&trade(number * count + record)));
                 users.sign(&[TRADER.into()], Operation::records(records.collect()), now)
             }
-            Self::Keyed(count, series) => users.sign(&[TRADER.into()], series.operation(number, *count), now),
+            Self::Keyed(count, series) => {
+                users.sign(&[TRADER.into()], Operation::Revise(series.edits(number, *count)), now)
+            }
+            Self::Probe => {
+                users.sign(&[PROBER.into()], Operation::records(vec![Content::from_json(&trade(number))]), now)
+            }
             Self::Calls(calls) => {
                 let (by, call) = calls.call(number);
                 users.sign(by, call, now)
@@ -103,12 +131,34 @@ impl Workload {
             let workers: Vec<_> = ranges.map(sign).collect();
             workers.into_iter().map(|worker| worker.join().expect("signing does not panic")).collect::<Result<_, _>>()
         })?;
-        let (mut transactions, mut places) = (Vec::new(), HashMap::new());
-        for (id, bytes) in signed.into_iter().flatten() {
-            places.insert(id, transactions.len());
-            transactions.push(bytes);
+        let mut all = Self::default();
+        signed.into_iter().flatten().for_each(|one| all.push(one));
+        Ok(all)
+    }
+
+    /// Signs up to `count` transactions with so many private `records` each.
+    pub async fn sign_private(
+        users: &mut Users,
+        count: usize,
+        (records, series): (usize, &Series),
+        node: &NodeClient,
+    ) -> Result<Self, BenchError> {
+        let (mut all, at_once) = (Self::default(), (COMPARED_ROWS / records).max(1));
+        for first in (0..count).step_by(at_once) {
+            if all.transactions.first().is_some_and(|one| first * one.as_slice().len() > MAX_BYTES) {
+                break;
+            }
+            let edits = (first..count.min(first + at_once)).flat_map(|number| series.edits(number, records));
+            for changes in private::changes(edits.collect(), node).await?.chunks(records) {
+                all.push(users.sign_changes(TRADER, changes)?);
+            }
         }
-        Ok(Self { transactions, places })
+        Ok(all)
+    }
+
+    fn push(&mut self, (id, bytes): (Hash, TransactionBytes)) {
+        self.places.insert(id, self.transactions.len());
+        self.transactions.push(bytes);
     }
 }
 

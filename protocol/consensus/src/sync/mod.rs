@@ -67,8 +67,10 @@ use std::{
 };
 
 use self::fetcher::Fetcher;
-pub use self::fetcher::{ANSWER_BLOCKS, MOST_BYTES};
-pub use self::participation::Participation;
+pub use self::{
+    fetcher::{ANSWER_BLOCKS, MOST_BYTES},
+    participation::Participation,
+};
 pub use minidlt_core::vote::Synchronise;
 use minidlt_core::{
     types::{Hash, Height, Identity},
@@ -77,6 +79,8 @@ use minidlt_core::{
 
 /// Interval of `Alive` messages.
 pub const ALIVE_EVERY: Duration = Duration::from_millis(500);
+/// Every node verifies every `Alive`. So an unchanged head is repeated once in this time for each peer, if that is less often.
+const REPEAT_PER_PEER: Duration = Duration::from_millis(60);
 /// Interval in which the driver sends [`Input::Tick`].
 pub const TICK_EVERY: Duration = Duration::from_millis(250);
 /// Interval in which each peer is asked where it stands, if there is no other reason to ask.
@@ -265,7 +269,7 @@ pub struct Synchroniser {
     head: BlockId,
     /// The head at the last tick, and at the [`BEHIND_TICKS`] before it. The oldest comes first.
     heads_at_ticks: VecDeque<Height>,
-    alive_said: Option<Duration>,
+    alive_said: Option<(Duration, Height)>,
     fetching: Fetcher,
     /// The lowest height in which this node may vote. `None` while it is not known.
     vote_from: Option<Height>,
@@ -376,8 +380,10 @@ impl Synchroniser {
     }
 
     fn on_tick(&mut self, now: Duration) {
-        if self.alive_said.is_none_or(|said| now >= said + ALIVE_EVERY) {
-            self.alive_said = Some(now);
+        let repeat = ALIVE_EVERY.max(REPEAT_PER_PEER * u32::try_from(self.peers.len()).unwrap_or(u32::MAX));
+        let interval = |height| if height == self.head.height { repeat } else { ALIVE_EVERY };
+        if self.alive_said.is_none_or(|(said, height)| now >= said + interval(height)) {
+            self.alive_said = Some((now, self.head.height));
             self.outputs.push(Output::BroadcastAlive);
         }
         self.rebroadcast(now);

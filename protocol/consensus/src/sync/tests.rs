@@ -477,6 +477,16 @@ fn genesis_is_no_match_for_a_node_with_blocks() {
 }
 
 #[test]
+fn large_network_hears_a_new_head_as_soon_and_an_old_one_less_often() {
+    let mut world = World::new(32, ConsensusMode::Bft, Synchronise::Quorum, VoteRecord::Kept(Height::new(1)), 0);
+    (1..32).for_each(|n| drop(world.input(Input::Connected(node(n)))));
+    let sends = |world: &mut World| world.after(TICK_EVERY, Input::Tick).contains(&Output::BroadcastAlive);
+    assert_eq!((0..33).filter(|_| sends(&mut world)).count(), 5);
+    world.input(Input::Committed(at(1)));
+    assert_eq!([sends(&mut world), sends(&mut world)], [false, true]);
+}
+
+#[test]
 fn alive_is_sent_and_peers_are_asked_regularly() {
     let mut world = World::four(0);
     let (mut alive, mut asked) = (0, 0);

@@ -53,7 +53,7 @@ pub struct Bench {
     /// Give each record a unique key, such as T1-00000123, and also measure lookups of records and links
     #[arg(long, group = "series", conflicts_with = "contract", help_heading = "Workload")]
     keyed: bool,
-    /// Like --keyed, and each record moves an amount between two random accounts
+    /// Like --keyed, and each record transfers an amount between the balances of two random accounts
     #[arg(long, group = "series", conflicts_with = "contract", help_heading = "Workload")]
     moves: bool,
     /// Number of accounts to fund before the measurement, from 2 to 1000000

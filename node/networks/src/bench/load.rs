@@ -100,7 +100,7 @@ impl Measurement {
         Some(match &self.complaint {
             _ if self.commits() > 0 => return None,
             _ if self.sent.iter().any(is_late) => {
-                "the next block came only after it; use a longer --duration, or fewer --records-per-transaction".into()
+                "blocks took longer than that; use a longer --duration, or limit the load with --rate".into()
             }
             Some(complaint) => format!("the nodes did not accept the transactions: {complaint}"),
             None if waiting > 0 => format!(

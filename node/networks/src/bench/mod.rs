@@ -73,6 +73,8 @@ use crate::interrupt::Interrupts;
 const MAX_UNDER_WAY: usize = 4_000;
 /// Keyed records that are kept under way. Gateways execute each on arrival, so more would only delay the first block.
 const MAX_KEYED_UNDER_WAY: usize = 6_000;
+/// Private transactions that are kept under way. More would not be endorsed in time.
+const MAX_PRIVATE_UNDER_WAY: usize = 500;
 /// Transactions that are signed beforehand if no rate is given, as a multiple of what the bound allows.
 const RESERVE: f64 = 1.1;
 const PROBES_PER_S: f64 = 20.0;
@@ -132,8 +134,9 @@ async fn measure(mut plan: Plan, tracker: Tracker, notices: &Notices) -> Result<
     let signatures = work.signatures();
     let bound_per_s = cores as f64 / (running.len() as f64 * signatures * verify_time.as_secs_f64());
 
-    let of_keyed = MAX_KEYED_UNDER_WAY.div_ceil(plan.records_per_transaction).min(MAX_UNDER_WAY);
-    let under_way = if plan.keyed.is_some() { of_keyed } else { MAX_UNDER_WAY };
+    let most = if is_private { MAX_PRIVATE_UNDER_WAY } else { MAX_UNDER_WAY };
+    let of_keyed = MAX_KEYED_UNDER_WAY.div_ceil(plan.records_per_transaction).min(most);
+    let under_way = if plan.keyed.is_some() { of_keyed } else { most };
     let pace = plan.rate_per_s.map_or(Pace::Closed { under_way }, |per_s| Pace::Open { per_s });
     let seconds = (WARM_UP + plan.duration).as_secs_f64();
     let by_records = cores as f64 / (running.len() as f64 * work.least_time().as_secs_f64());
@@ -184,7 +187,7 @@ async fn measure(mut plan: Plan, tracker: Tracker, notices: &Notices) -> Result<
         measured.reads = series.read(&mut signers, &session.nodes, &measured.sent, *records).await?;
     }
     if let Some(complaint) = &measured.complaint {
-        notices.note(format_args!("not all were accepted: {complaint}"));
+        notices.note(format_args!("not all were accepted, in the warm-up or later: {complaint}"));
     }
     if measured.ran_out {
         let sent = measured.sent.len();

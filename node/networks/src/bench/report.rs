@@ -171,7 +171,7 @@ mod tests {
             Measurement { from: at(2), to: at(4), sent, complaint, ..Measurement::default() }.why_idle()
         };
         assert_eq!(why(Outcome::Committed(at(3)), Some("full")), None);
-        assert!(why(Outcome::Committed(at(4)), None).unwrap().contains("only after"));
+        assert!(why(Outcome::Committed(at(4)), None).unwrap().contains("took longer"));
         assert!(why(Outcome::Committed(at(1)), None).unwrap().contains("higher --rate"));
         assert!(why(Outcome::UnderWay, None).unwrap().contains("validators"));
         assert!(why(Outcome::Refused, Some("suspended")).unwrap().ends_with("suspended"));

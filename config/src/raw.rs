@@ -58,6 +58,9 @@ pub struct NodeFile {
     /// Whether the system may dump the node's memory, with its keys and private records, and debuggers of its user may
     /// read it. With `true`, `ulimit -c` or `LimitCORE=` decides.
     pub core_dumps: RawFlag,
+    /// Whether to skip most turns of a validator that keeps proposing late. With `false` on all nodes, blocks keep to its
+    /// pace, so it does not fall behind.
+    pub skip_slow_validators: RawFlag,
     /// What a node with the role `peer` endorses: `everything` that a policy asks its organisation for, `nothing`, or
     /// up to [`crate::endorse::MAX_LISTED`] entries such as `[record-type/trade, contract/settlement]`. With a list, it
     /// also endorses calls that explicitly request its endorsement. It never endorses changes of contracts, and always
@@ -255,6 +258,7 @@ pub struct Defaults {
     log_level: &'static str,
     log_format: &'static str,
     core_dumps: bool,
+    skip_slow_validators: bool,
     endorse: &'static str,
     indexes: [&'static str; 0],
     prune_after_seconds: u64,
@@ -277,6 +281,7 @@ impl Default for Defaults {
             log_level: "info",
             log_format: "text",
             core_dumps: false,
+            skip_slow_validators: true,
             endorse: "everything",
             indexes: [],
             prune_after_seconds: 10,

@@ -76,6 +76,7 @@ pub struct Settings {
     pub log_format: LogFormat,
     /// Whether the system may write the node's memory, with its keys and private records, to a file.
     pub core_dumps: bool,
+    pub skip_slow_validators: bool,
     /// What the node endorses automatically if it is a peer.
     pub endorse: Endorse,
     /// The fields of records for which the node keeps an index.
@@ -159,6 +160,8 @@ impl Check {
             _ => return Err(self.wrong("log_format", Problem::LogFormat(raw.log_format))),
         };
         let core_dumps = raw.core_dumps.check().map_err(|problem| self.wrong("core_dumps", problem))?;
+        let skip_slow_validators =
+            raw.skip_slow_validators.check().map_err(|problem| self.wrong("skip_slow_validators", problem))?;
         let endorse = raw.endorse.check().map_err(|problem| self.wrong("endorse", problem))?;
         let indexes = raw.indexes.check().map_err(|problem| self.wrong("indexes", problem))?;
         let prune_after =
@@ -220,6 +223,7 @@ impl Check {
             log_level,
             log_format,
             core_dumps,
+            skip_slow_validators,
             endorse,
             indexes,
             prune_after,

@@ -142,6 +142,7 @@ pub struct Consensus {
     turn: Option<Turn>,
     block_times: BlockTimes,
     delays: Delays,
+    skips_slow: bool,
     /// When a slow validator was last logged.
     slow_warning: Option<Instant>,
     attempts: Attempts,
@@ -201,6 +202,7 @@ impl Consensus {
             turn: None,
             block_times: BlockTimes::default(),
             delays: Delays::default(),
+            skips_slow: true,
             slow_warning: None,
             attempts: Attempts::default(),
             timers: BTreeMap::new(),

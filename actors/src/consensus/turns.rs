@@ -31,10 +31,17 @@ impl Turn {
 }
 
 impl Consensus {
+    #[must_use]
+    pub fn skip_slow_validators(self, skips_slow: bool) -> Self {
+        Self { skips_slow, ..self }
+    }
+
     /// Returns how long it took. `None` if this node took no part in it.
     pub(super) fn end_turn(&mut self) -> Option<Duration> {
         let (Turn { proposer, began, proposed }, now) = (self.turn.take()?, Instant::now());
-        if let Some(usual) = self.block_times.usual() {
+        if self.skips_slow
+            && let Some(usual) = self.block_times.usual()
+        {
             self.delays.add(&proposer, proposed.unwrap_or(now) - began, usual, now);
         }
         Some(now - began)

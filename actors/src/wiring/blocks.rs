@@ -34,6 +34,7 @@ pub struct Settings {
     pub endorse: Endorse,
     /// The limits of the mempool.
     pub pool: Bounds,
+    pub skip_slow_validators: bool,
 }
 
 pub struct Blocks {
@@ -52,7 +53,7 @@ pub async fn start(
     network: &Network,
     settings: Settings,
 ) -> Result<Blocks, StartError> {
-    let Settings { store, endorse, pool } = settings;
+    let Settings { store, endorse, pool, skip_slow_validators } = settings;
     let (mempool, arrivals) = start_mempool(node, arbiters, network, pool);
     let custody_links = custody::Links {
         reader: node.reader.clone(),
@@ -75,7 +76,9 @@ pub async fn start(
     let reporter = Reporter::new(node.me.clone(), reporter_links);
     let reporter = Reporter::start_in_arbiter(&arbiters.mempool.handle(), |_| reporter);
     let (absences, told_absences) = watch::channel(Absences::new());
-    let consensus = start_consensus(node, arbiters, network, (&mempool, store, reporter), told_absences).await?;
+    let consensus =
+        start_consensus(node, arbiters, network, (&mempool, store, reporter), told_absences, skip_slow_validators)
+            .await?;
     mempool.send(Wake(consensus.clone().recipient())).await?;
     let sync = start_sync(node, arbiters, network, (&consensus, progress, absences));
     consensus.send(Follow(sync.clone().recipient())).await?;
@@ -178,6 +181,7 @@ async fn start_consensus(
     network: &Network,
     (mempool, store, reporter): (&Addr<Mempool>, Addr<Store>, Addr<Reporter>),
     absences: watch::Receiver<Absences>,
+    skip_slow_validators: bool,
 ) -> Result<Addr<Consensus>, StartError> {
     let signer = &network.signer;
     let log = signer.send(ReadLog).await?;
@@ -202,6 +206,7 @@ async fn start_consensus(
     // The core is not `Send`, so this actor must be made on the thread where it runs.
     Ok(Consensus::start_in_arbiter(&arbiters.consensus.handle(), move |_| {
         Consensus::new((me, held), timeouts, links, signer_links, log, metrics)
+            .skip_slow_validators(skip_slow_validators)
     }))
 }
 

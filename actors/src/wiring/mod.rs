@@ -214,7 +214,12 @@ pub async fn start(
         vote_from,
     };
     let network = network::start(&node, &arbiters, network_settings)?;
-    let blocks_settings = blocks::Settings { store: store.clone(), endorse: settings.endorse, pool: limits.mempool };
+    let blocks_settings = blocks::Settings {
+        store: store.clone(),
+        endorse: settings.endorse,
+        pool: limits.mempool,
+        skip_slow_validators: settings.skip_slow_validators,
+    };
     let blocks = blocks::start(&node, &arbiters, &network, blocks_settings).await?;
     let (name_store, names) = display_names::start(&node, &arbiters, &network, &blocks);
     let (login_store, logins) = start_logins(&node, &arbiters, &network)?;

@@ -28,6 +28,8 @@ const PLAN: Plan = Plan { clients: 4, per_second: 30, most: 100_000, through: &H
 /// Starts the three honest nodes and a load.
 fn honest_three() -> (Cluster, Load) {
     let mut cluster = Cluster::init(HONEST.len() + 1, Mode::Bft);
+    // The test is a slow proposer, and its blocks must be looked at.
+    HONEST.into_iter().for_each(|i| cluster.configure(i, "skip_slow_validators: false\n"));
     HONEST.into_iter().for_each(|i| cluster.start_node(i));
     HONEST.into_iter().for_each(|i| cluster.wait_ready(i));
     let load = Load::start(&cluster, PLAN);

@@ -337,10 +337,13 @@ class Keyed(unittest.TestCase):
             ours.set("P-0", {"status": "settled"})
         self.assertEqual([one["code"] for one in caught.exception.errors], ["refused-by-keeper"])
         self.assertEqual(ours.step("settled", ("id", "eq", "P-1"))["stepped"], 1)
-        self.assertEqual(gold.balance("Org01", "XAU")["balance"], 3)
+        # As after a failure of its own node, it prefers those of others.
+        roaming = Ledger(replace(ledger.user, nodes=ledger.user.nodes[::-1]))
+        self.addCleanup(roaming.close)
+        self.assertEqual(roaming.book(book).balance("Org01", "XAU")["balance"], 3)
         self.assertEqual([one["key"] for one in gold.movements("Org01", "XAU")["movements"]], ["P-1"])
         self.assertRaises(refusals.Forbidden, gold.balance, "Org03", "XAU")
-        proven = ledger.balance_proof(book, "gold.statement", account="Org01", asset="XAU").details
+        proven = roaming.balance_proof(book, "gold.statement", account="Org01", asset="XAU").details
         self.assertEqual((proven["keeper"], proven["closing"]["balance"]), ("Org02", "3"))
 
         for height in issued.height, caught.exception.height:

@@ -465,7 +465,7 @@ export class Ledger {
 
   /** Returns a book, to set it and to read its balances. */
   book(name: string): Book {
-    return new Book({ connection: this.#connection, send: this.send.bind(this) }, name);
+    return new Book({ user: this.user, connection: this.#connection, send: this.send.bind(this) }, name);
   }
 
   #table(type: string, { privateTo }: RecordsOptions): Table {

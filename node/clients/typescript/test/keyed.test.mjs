@@ -144,7 +144,7 @@ describe("records with a key", () => {
     );
   });
 
-  test("move private balances: they are matched, and the keeper decides them", async () => {
+  test("move private balances: they are matched, and the keeper decides them", async (t) => {
     const [book, ISSUE, PAY] = ["gold", "mint", "sale"].map((name) => `${name}-${Date.now()}`);
     const [gold, ours, theirs] = [ledger.book(book), ledger.records(PAY), third.records(PAY)];
     const [how, policy] = [{ endorsers: [second.user, third.user] }, { organisation: "Org01", role: "submitter" }];
@@ -190,10 +190,13 @@ describe("records with a key", () => {
       ["refused-by-keeper"],
     );
     assert.equal((await ours.step("settled", { where: [["id", "eq", "P-1"]] })).stepped, 1);
-    assert.equal((await gold.balance("Org01", "XAU")).balance, "3");
+    // As after a failure of its own node, it prefers those of others.
+    const roaming = new Ledger({ ...ledger.user, nodes: [...ledger.user.nodes].reverse() });
+    t.after(() => roaming.close());
+    assert.equal((await roaming.book(book).balance("Org01", "XAU")).balance, "3");
     assert.equal((await all((await gold.movements("Org01", "XAU")).movements))[0].key, "P-1");
     await assert.rejects(gold.balance("Org03", "XAU"), refusals.Forbidden);
-    const { summary } = await ledger.balanceProof(book, { account: "Org01", asset: "XAU" });
+    const { summary } = await roaming.balanceProof(book, { account: "Org01", asset: "XAU" });
     assert.deepEqual([summary.keeper, summary.closing.balance], ["Org02", "3"]);
 
     for (const { height } of [issued, refused]) {

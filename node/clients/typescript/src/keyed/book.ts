@@ -3,6 +3,7 @@
 import type * as api from "../api.js";
 import type { EndorseOptions } from "../options.js";
 import { timeOf } from "../queries/search.js";
+import { nodesForBook } from "../queries/statements.js";
 import type { Committed } from "../submissions/submission.js";
 import { known } from "../support/option-names.js";
 import { type Query, route } from "../transport/connection.js";
@@ -28,11 +29,11 @@ export interface BalancesOptions {
 
 /** One book. Amounts are exact decimal text. */
 export class Book {
-  readonly #session: Pick<Session, "connection" | "send">;
+  readonly #session: Pick<Session, "user" | "connection" | "send">;
   readonly name: string;
 
   /** @internal */
-  constructor(session: Pick<Session, "connection" | "send">, name: string) {
+  constructor(session: Pick<Session, "user" | "connection" | "send">, name: string) {
     this.#session = session;
     this.name = name;
   }
@@ -90,7 +91,8 @@ export class Book {
 
   #reader<Page>(part: string, query: Query): (from: Query) => Promise<Page> {
     const path = route`/v1/books/${this.name}/${part}`;
-    return (from) => this.#session.connection.json(path, { query: { ...query, ...from } });
+    const only = nodesForBook(this.#session, this.name);
+    return async (from) => this.#session.connection.json(path, { query: { ...query, ...from }, only: await only });
   }
 }
 

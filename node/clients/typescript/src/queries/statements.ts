@@ -1,5 +1,6 @@
 /** Fetches statements. One is handed out only if it verifies, and answers what was asked. */
 
+import type { Books } from "../api.js";
 import { platform } from "#platform";
 
 import { BadProof, LedgerError, lost } from "../errors.js";
@@ -99,6 +100,13 @@ export async function fetchHistory(
   return fetchStatement(asker, { type, path, request, isAnswered }, known(options, STATEMENT));
 }
 
+/** Whose nodes to ask about a book. Only the user's organisation shows a private one. */
+export async function nodesForBook({ user, connection }: Asker, book: string): Promise<Request["only"]> {
+  if (connection.nodes.length === 1) return undefined;
+  const { books } = await connection.json<Books>("/v1/books");
+  return books.some(({ name, keeper }) => name === book && keeper) ? [user.identity.organisation] : undefined;
+}
+
 export async function fetchBalance(asker: Asker, book: string, options: BalanceProofOptions) {
   const { account = "", asset } = known(options, BALANCE);
   const [since, at] = [boundOf(options.since, "since", "00:00:00"), boundOf(options.at, "at", "23:59:59.999")];
@@ -108,7 +116,8 @@ export async function fetchBalance(asker: Asker, book: string, options: BalanceP
     summary.asset === asset &&
     summary.since?.getTime() === since &&
     summary.at?.getTime() === at;
-  const [path, request] = [route`/v1/books/${book}/proof`, { query: { account, asset, since, at } }];
+  const path = route`/v1/books/${book}/proof`;
+  const request = { query: { account, asset, since, at }, only: await nodesForBook(asker, book) };
   return fetchStatement<BalanceProof<Blob | string>>(asker, { type: book, path, request, isAnswered }, options);
 }
 

@@ -84,4 +84,5 @@ class AsyncBook:
             for name, value in query.items()
             if value is not None
         }
-        return with_decimals(await self._ledger.connection.json(route("books", self.name, part), params=params))
+        path, only = route("books", self.name, part), await self._ledger._privacy.nodes_for_book(self.name)
+        return with_decimals(await self._ledger.connection.json(path, params=params, only=only))

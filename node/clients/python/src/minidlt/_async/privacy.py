@@ -65,6 +65,14 @@ class AsyncPrivacy:
         await self.types(types)
         return any(map(self._is_private.get, types))
 
+    async def nodes_for_book(self, name: str) -> list[str] | None:
+        """Whose nodes to ask about a book. Only the user's organisation shows a private one."""
+        if len(self._connection.nodes) == 1:
+            return None
+        listed: Any = await self._connection.json(route("books"))
+        is_private = any(one["name"] == name and one.get("keeper") for one in listed["books"])
+        return [self._user.identity.organisation] if is_private else None
+
     async def need_comparing(self, types: Collection[str]) -> bool:
         """Whether edits of these types need a node's comparison: for their holders, or for the consent to moves."""
         return await self.has_any(types) or not self._with_moves.isdisjoint(types)

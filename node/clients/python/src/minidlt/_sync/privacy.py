@@ -66,6 +66,14 @@ class Privacy:
         self.types(types)
         return any(map(self._is_private.get, types))
 
+    def nodes_for_book(self, name: str) -> list[str] | None:
+        """Whose nodes to ask about a book. Only the user's organisation shows a private one."""
+        if len(self._connection.nodes) == 1:
+            return None
+        listed: Any = self._connection.json(route("books"))
+        is_private = any(one["name"] == name and one.get("keeper") for one in listed["books"])
+        return [self._user.identity.organisation] if is_private else None
+
     def need_comparing(self, types: Collection[str]) -> bool:
         """Whether edits of these types need a node's comparison: for their holders, or for the consent to moves."""
         return self.has_any(types) or not self._with_moves.isdisjoint(types)

@@ -83,7 +83,8 @@ def fetch_balance(
     def is_answer(said: Mapping[str, Any]) -> bool:
         return said["subject"] == "balance" and all(said[name] == value for name, value in query.items())
 
-    return _fetch(book, route("books", book.record_type, "proof"), Scope(query), path, is_answer)
+    scope = Scope(query, book.ledger._privacy.nodes_for_book(book.record_type))
+    return _fetch(book, route("books", book.record_type, "proof"), scope, path, is_answer)
 
 
 def _bound(given: date | str | None, time_of_day: time) -> int | None:

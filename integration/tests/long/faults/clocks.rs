@@ -29,6 +29,8 @@ fn wrong_clock_stops_only_its_node_until_corrected() {
     // A transaction has a time, too. The node with the wrong clock would refuse those of the load.
     let mut run = Run::start(cluster, Plan { through: OTHERS, ..Plan::default() });
     for jump in ["+3600", "-3600"] {
+        // Without a session, its handshakes would be refused, not its messages.
+        until("it is connected", || run.cluster.metric(VICTIM, "minidlt_peers_connected") == OTHERS.len() as f64);
         let before = refused_for_time(&run.cluster);
         clocks[0].set(jump);
         until("the others refuse its messages", || refused_for_time(&run.cluster) > before);

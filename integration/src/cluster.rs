@@ -3,13 +3,14 @@
 use std::{
     fs::{self, File},
     io::{BufReader, Write},
-    net::{TcpListener, TcpStream},
+    net::{Ipv4Addr, SocketAddr, TcpStream},
     path::{Path, PathBuf},
     process::{Child, Command, Output, Stdio},
     sync::atomic::{AtomicU32, Ordering},
 };
 
 use minidlt_protocol::genesis::Genesis;
+use socket2::{Domain, Socket, Type};
 use tempfile::TempDir;
 
 use crate::{
@@ -51,17 +52,25 @@ pub fn free_base_port(nodes: usize) -> u16 {
     static NEXT: AtomicU32 = AtomicU32::new(0);
     let width = PORTS_PER_NODE * u16::try_from(nodes).expect("few nodes");
     let span = u32::from(LAST_PORT - FIRST_PORT);
-    let free = |port: u16| TcpListener::bind(("127.0.0.1", port)).is_ok();
+
     for _ in 0..span / u32::from(PORTS_PER_NODE) {
         // Parallel processes start at different ports.
         let at = (std::process::id() % span * 10 + NEXT.fetch_add(u32::from(width), Ordering::Relaxed)) % span;
         let base = FIRST_PORT + u16::try_from(at).expect("within the span");
         let mut used = (base..base + width).filter(|port| (port - base) % PORTS_PER_NODE < PORTS_USED);
-        if base + width <= LAST_PORT && used.all(free) {
+        if base + width <= LAST_PORT && used.all(is_free) {
             return base;
         }
     }
     panic!("no free ports from {FIRST_PORT} to {LAST_PORT}")
+}
+
+/// Binds without listening. A process that another test is starting holds a copy of each socket for a moment, and the copy
+/// of a listener would keep the port.
+fn is_free(port: u16) -> bool {
+    let socket = Socket::new(Domain::IPV4, Type::STREAM, None).expect("a socket");
+    socket.set_reuse_address(true).expect("an option of every socket");
+    socket.bind(&SocketAddr::from((Ipv4Addr::LOCALHOST, port)).into()).is_ok()
 }
 
 /// A network's directory and its running nodes. Dropping it kills all nodes.

@@ -424,7 +424,7 @@ export class Ledger {
 
   /** Asks a holder whose signatures a private record needs and by when, if that depends on the content. */
   async #privateFields(type: string, holders: string[], content: object): Promise<api.ComparedRow["private"]> {
-    const listed = await this.#connection.json<api.RecordTypes>("/v1/record-types");
+    const listed = await this.#privacy.types();
     const found = listed.record_types.find(({ name, keyed }) => name === type && !keyed);
     if (!found?.checks && !JSON.stringify(found?.policy ?? null).includes('"organisation_in"')) return undefined;
     const request = { type: "application/json", body: writeJson({ holders, rows: [{ content }] }), only: holders };

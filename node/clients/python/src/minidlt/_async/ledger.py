@@ -512,7 +512,7 @@ class AsyncLedger:
 
     async def _private_fields(self, record_type: str, holders: list[str], record: Json) -> dict[str, Any]:
         """Ask a holder whose signatures a private record needs and by when, if that depends on the content."""
-        listed: api.RecordTypes = await self.connection.json(route("record-types"))
+        listed: api.RecordTypes = await self._privacy.types()
         found = [one for one in listed["record_types"] if one["name"] == record_type and not one.get("keyed")]
         if not any('"organisation_in"' in json.dumps(one.get("policy")) or one.get("checks") for one in found):
             return {}

@@ -9,7 +9,7 @@ use minidlt_protocol::{
     genesis::{RecoveryGenesisError, carry_on},
     merkle,
     registry::Registry,
-    state::{self, Execution, StateError, StateUpdate, Table},
+    state::{self, Execution, StateError, StateUpdate},
     types::{Hash, Height},
 };
 use nix::time::{ClockId, clock_gettime};
@@ -254,12 +254,12 @@ pub fn thread_time() -> Duration {
 }
 
 pub(super) fn put_state(db: &DB, batch: &mut WriteBatch, update: &StateUpdate) {
-    for table in [Table::Current, Table::Leaves, Table::Pages] {
-        let (family, mut rows) =
-            (handle(db, Family::State(table)), Vec::from_iter(update.entries.iter().filter(|row| row.0 == table)));
-        // In order, they are added to the sorted table in memory in less time.
-        rows.sort_by_key(|(_, key, _)| key);
-        rows.into_iter().for_each(|(_, key, value)| batch.put_cf(family, key, value));
+    // In order, they are added to the sorted table in memory in less time.
+    let mut rows = Vec::from_iter(&update.entries);
+    rows.sort_by_key(|(table, key, _)| (table, key));
+    for rows in rows.chunk_by(|one, next| one.0 == next.0) {
+        let family = handle(db, Family::State(rows[0].0));
+        rows.iter().for_each(|(_, key, value)| batch.put_cf(family, key, value));
     }
 }
 

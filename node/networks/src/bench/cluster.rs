@@ -9,11 +9,13 @@ use std::{
     os::unix::fs::DirBuilderExt as _,
     path::{Path, PathBuf},
     process::Command,
+    thread,
     time::Duration,
 };
 
 use minidlt_client_base::{ClientError, Notices};
 use minidlt_config::network::{Local, Network, NetworkNode, PORT_STRIDE};
+use minidlt_protocol::genesis::Timeouts;
 
 use super::{delay::relay, error::BenchError, plan::Plan};
 use crate::{
@@ -27,6 +29,7 @@ const FIRST_PORT: u16 = 21_000;
 /// Below the range that systems use for outgoing connections.
 const LAST_PORT: u16 = 32_000;
 const LOG_LINES: usize = 10;
+const MAX_TIMEOUT_FACTOR: usize = 16;
 
 /// What is needed to measure a node.
 #[derive(Debug, Clone, Copy)]
@@ -57,6 +60,15 @@ impl Cluster {
             Some(program) => init_by(program, plan, base_port, &cluster.directory)?,
             None => drop(lay_out(&network, &cluster.directory, &Stop::default())?),
         }
+        let genesis = cluster.directory.join("genesis.yaml");
+        fs::read_to_string(&genesis)
+            .and_then(|text| {
+                fs::write(
+                    &genesis,
+                    scale_timeouts(&text, count, thread::available_parallelism().map_or(1, usize::from)),
+                )
+            })
+            .map_err(|reason| BenchError::File { path: genesis, action: "be changed", reason })?;
         for node in &network.nodes {
             let taken = |_| BenchError::NoPorts { wanted: count * usize::from(PORT_STRIDE), from: base_port };
             let behind = plan.delay.map(|delay| relay_for(node, delay)).transpose().map_err(taken)?;
@@ -123,6 +135,16 @@ impl Drop for Cluster {
     }
 }
 
+/// With more than two nodes for each core, rounds would time out while nodes wait for the processor. The genesis is
+/// changed as text, because it may be that of an earlier program.
+fn scale_timeouts(genesis: &str, nodes: usize, cores: usize) -> String {
+    let factor = (nodes / (2 * cores)).clamp(1, MAX_TIMEOUT_FACTOR) as u64;
+    let Timeouts { propose_ms, vote_ms, .. } = Timeouts::default();
+    [("propose_ms", propose_ms), ("vote_ms", vote_ms)].into_iter().fold(genesis.to_owned(), |text, (key, ms)| {
+        text.replace(&format!("{key}: {ms}\n"), &format!("{key}: {}\n", ms * factor))
+    })
+}
+
 /// Puts a relay at a node's address for peers. `delay` is that there and back. Returns where the node must listen.
 fn relay_for(node: &NetworkNode, delay: Duration) -> io::Result<SocketAddr> {
     let behind = loopback(node.port + PORTS_USED - 1);
@@ -181,5 +203,14 @@ mod tests {
         let _taken = TcpListener::bind((Ipv4Addr::LOCALHOST, base + PORT_STRIDE + PORTS_USED - 1)).unwrap();
         assert_ne!(free_ports(2).unwrap(), base);
         assert!(free_ports(usize::MAX).is_err() && free_ports(5000).is_err());
+    }
+
+    #[test]
+    fn timeouts_grow_when_many_nodes_share_a_core() {
+        let genesis = yaml_serde::to_string(&Timeouts::default()).unwrap();
+        for (nodes, cores, factor) in [(1, 8, 1), (7, 2, 1), (32, 2, 8), (100, 1, 16)] {
+            let scaled: Timeouts = yaml_serde::from_str(&scale_timeouts(&genesis, nodes, cores)).unwrap();
+            assert_eq!((scaled.propose_ms, scaled.vote_ms), (1_000 * factor, 500 * factor));
+        }
     }
 }

@@ -294,7 +294,12 @@ fn connections_of_a_member(site: &mut Site) {
     let mut crowd: Vec<Wire> = (0..256).map(|number| served(number).expect("it is within the share")).collect();
     for number in 256..2_560 {
         // On a slow machine the first ones have been idle for too long by now.
-        crowd.extend(served(number).inspect(|_| assert!(crowd.iter().filter(|one| one.is_held()).count() < 256)));
+        if let Some(wire) = served(number) {
+            let held = held(site.api());
+            crowd.retain(|one| one.is_among(&held));
+            assert!(crowd.len() < 256);
+            crowd.push(wire);
+        }
     }
 }
 

@@ -73,8 +73,12 @@ impl Wire {
 
     /// Whether the node still holds its end. This reads nothing from it.
     pub fn is_held(&self) -> bool {
-        let (Ok(SocketAddr::V4(own)), Ok(node)) = (self.tcp.local_addr(), self.tcp.peer_addr()) else { return false };
-        held(node.port()).contains(&format!("{:08X}:{:04X}", u32::from_ne_bytes(own.ip().octets()), own.port()))
+        self.tcp.peer_addr().is_ok_and(|node| self.is_among(&held(node.port())))
+    }
+
+    pub fn is_among(&self, held: &[String]) -> bool {
+        let Ok(SocketAddr::V4(own)) = self.tcp.local_addr() else { return false };
+        held.contains(&format!("{:08X}:{:04X}", u32::from_ne_bytes(own.ip().octets()), own.port()))
     }
 }
 

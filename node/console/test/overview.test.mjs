@@ -255,6 +255,8 @@ describe("the overview", { skip }, () => {
   test("names another node of the organisation when its own one is gone", async () => {
     const page = await people.reset("admin", "overview");
     await showWith(page, ({ peers }) => Object.assign(peers[2], { name: "node4", organisation: "Org01" }));
+    // The page may have cancelled that request, as it does when the screen changes.
+    await page.getByRole("row", { name: "node4@Org01" }).waitFor();
     await page.route("**/v1/status", (route) => route.abort());
     await page.getByText("Open the address of another node of your organisation: node4@Org01.").waitFor();
   });

@@ -213,14 +213,16 @@ impl Handshaker {
         let certificate = Chain::of_peer(stream.ssl()).ok_or(TlsRefusal::NoCertificate)?;
         check_revocation(&certificate, &peer, &self.members.peers())?;
         let (from, to) = tokio::io::split(stream);
-        let mut reader = FrameReader::new(from, MAX_HANDSHAKE_FRAME_BYTES, self.limit).measured_by(progress.clone());
+        // Well beyond the handshake's own limit, so that silence is reported as its timeout on a busy node, too.
+        let silence = 2 * self.limit;
+        let mut reader = FrameReader::new(from, MAX_HANDSHAKE_FRAME_BYTES, silence).measured_by(progress.clone());
         let mut writer = FrameWriter::new(to, self.stall).measured_by(progress);
         writer.write(&self.alive(&peer, binding, knows).await?).await?;
         writer.flush().await?;
         let frame = reader.next().await?;
         let alive = match self.check(&frame, &peer, binding).await {
             Err(refused @ DisconnectReason::Message(MessageError::Signature { .. })) if self.is_behind(&frame) => {
-                reader.set_limits(MAX_MEMBERSHIP_PROOF_BYTES, self.limit);
+                reader.set_limits(MAX_MEMBERSHIP_PROOF_BYTES, silence);
                 let Self { network, asking, members, routes, .. } = self;
                 let introducing = ProofRequest { network: *network, asking, members, routes, peer: &peer };
                 // If the peer does not answer, it is refused for its signature, as if it had not been asked.

@@ -6,7 +6,6 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
-    path::Path,
     process::Command,
     sync::Arc,
     time::{Duration, Instant},
@@ -19,7 +18,7 @@ use minidlt_contract::{
 };
 use minidlt_integration::{
     contracts::{build, built},
-    run,
+    root, run,
 };
 use minidlt_protocol::{
     codec,
@@ -308,7 +307,7 @@ fn contract_modules_are_accepted_and_export_their_functions() {
 
 #[test]
 fn contract_build_is_reproducible_in_any_directory() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let root = root();
     let elsewhere = tempfile::tempdir().expect("a directory");
     let parts = ["protocol/sdk", "integration/contracts", "node/setup.sh"];
     run(Command::new("cp").args(["-r", "--parents"]).args(parts).arg(elsewhere.path()).current_dir(root));

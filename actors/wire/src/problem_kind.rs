@@ -382,7 +382,7 @@ mod tests {
             ProblemKind::SuspiciousKey.name(),
         ];
         let mut names = BTreeSet::from(of_nodes.map(str::to_owned));
-        names_in(Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../../protocol/rules/src")), &mut names);
+        names_in(Path::new("../../protocol/rules/src"), &mut names);
         // A failing token says nothing about the transaction.
         names.remove(ProblemKind::NotReady.name());
         let kinds = ProblemKind::all().filter(|kind| kind.is_refusal()).map(|kind| kind.name().to_owned());

@@ -38,6 +38,7 @@ use minidlt_protocol::{
     mempool::{BlockBudget, Mempool as Pool},
     message::PoolContent,
     registry::Registry,
+    state::StateReader,
     transaction::{Refusal, TransactionBytes, id_of, open},
     types::{self, Hash, Identity, Name, Timestamp},
 };
@@ -213,14 +214,20 @@ impl Mempool {
     }
 
     /// Puts a checked transaction into the pool, and into the block that is being assembled, if that lacks it.
-    fn admit(&mut self, transaction: SharedTransaction, is_relayed: bool, now: Timestamp) -> Result<Hash, Refusal> {
+    fn admit(
+        &mut self,
+        transaction: SharedTransaction,
+        is_relayed: bool,
+        now: Timestamp,
+        state: &dyn StateReader,
+    ) -> Result<Hash, Refusal> {
         self.offer_to_assembly(&transaction);
         let id = transaction.id;
         // A waiting transaction may come again without its endorsements. They are not collected a second time.
         if self.pool.get(&id).is_some() {
             return Err(Refusal::AlreadyPending);
         }
-        self.check_not_withdrawn(&transaction)?;
+        self.check_not_withdrawn(&transaction, state)?;
         // The registry may have changed since the transaction was checked.
         transaction.check_rules(&self.registry)?;
         let insert = || self.pool.insert(transaction.clone(), now);
@@ -329,9 +336,11 @@ impl Mempool {
     /// Admits what users submitted to this node, and gossips it to all other nodes.
     fn admit_submitted(&mut self, checked: CheckResults, ctx: &mut Context<Self>) -> Vec<Result<Admission, Refusal>> {
         let now = self.links.members.ledger_clock().now;
+        let state = self.links.reader.state();
+        let state = withdrawals::prefetch(&*state, checked.len());
         let admit = |checked: Result<SharedTransaction, Refusal>| {
             let transaction = self.without_withdrawn(checked?);
-            match self.admit(transaction.clone(), false, now) {
+            match self.admit(transaction.clone(), false, now, &state) {
                 Ok(id) => {
                     self.gossip(&transaction.author, transaction.bytes.clone());
                     self.repeating.add(id);
@@ -394,8 +403,10 @@ impl Mempool {
     /// sender: it would connect again at once, and its vote may be needed.
     fn admit_all(checked: CheckResults, actor: &mut Self, ctx: &mut Context<Self>) {
         let now = actor.links.members.ledger_clock().now;
+        let state = actor.links.reader.state();
+        let state = withdrawals::prefetch(&*state, checked.len());
         for checked in checked {
-            if let Err(refusal) = checked.and_then(|transaction| actor.admit(transaction, true, now)) {
+            if let Err(refusal) = checked.and_then(|transaction| actor.admit(transaction, true, now, &state)) {
                 count(&actor.metrics.submissions_refused, &format!("gossip-{}", refusal.kind()));
             }
         }

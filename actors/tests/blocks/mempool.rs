@@ -245,6 +245,10 @@ async fn withdrawn_signature_gets_into_no_block_and_a_needless_one_stops_nothing
     world.mempool.send(height).await.unwrap();
     assert!(matches!(world.waiting(ended.id).await, PoolStatus::Rejected(Refusal::Withdrawal(_))));
     assert_eq!(world.submit(&ended).await.unwrap_err().kind(), "signature-withdrawn");
+    // A batch reads all withdrawals at once.
+    let batch = Submit { caller: identity(0), transactions: vec![ended.bytes.clone(); 40] };
+    let results = world.mempool.send(batch).await.unwrap();
+    assert_eq!(results.iter().filter(|one| matches!(one, Err(Refusal::Withdrawal(_)))).count(), 40);
     world.submit(&later).await.unwrap();
     let picked = world.mempool.send(SelectTransactions { created: clock::now(), edits: usize::MAX }).await.unwrap();
     let picked: Vec<_> = picked.iter().map(|one| (one.id, one.endorsements.len())).collect();

@@ -138,7 +138,7 @@ pub fn mark_of(
 }
 
 /// Prepares for this many calls of [`mark_of`]. Most ledgers have few withdrawals.
-pub(crate) fn prefetch<R: StateReader + ?Sized>(reader: &R, calls: usize) -> Result<Prefetch<'_, R>, StateError> {
+pub fn prefetch<R: StateReader + ?Sized>(reader: &R, calls: usize) -> Result<Prefetch<'_, R>, StateError> {
     Prefetch::new(reader, b"withdrawal/".to_vec()..b"withdrawal/\xff".to_vec(), calls)
 }
 

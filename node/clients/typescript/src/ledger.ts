@@ -268,6 +268,8 @@ export class Ledger {
   }
 
   /** Returns what the user's organisation pays and receives by a draft, now or upon a later step. Show this to signers. */
+  payments(draft: Draft): Promise<Payment[]>;
+  // `signed` is internal, so the published signature must not name it.
   async payments({ network, signed, operation }: Draft): Promise<Payment[]> {
     const asked = { network, transaction: toBase64(signed.item) };
     // A private revision does not repeat the one that it replaces, so a node must be asked.

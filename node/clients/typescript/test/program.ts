@@ -1,4 +1,4 @@
-// What versions.sh compiles against the client's types.
+// Compiled against the published types, as a program of a user is.
 
 import { Ledger, refusals } from "minidlt";
 import { verify } from "minidlt/browser";

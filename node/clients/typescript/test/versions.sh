@@ -14,10 +14,11 @@ add() { npm install --silent --no-audit --no-fund "$@"; }
 # try oldest|newest
 try() (
     local copy="$work/$1/node/clients/typescript" node tools
-    mkdir -p "$copy" "$work/$1/protocol/tests" "$work/$1/config/proxy" "$work/$1/runtime"
+    mkdir -p "$copy" "$copy/../core" "$work/$1/protocol/tests" "$work/$1/config/proxy" "$work/$1/runtime"
     cp -r "$client"/{dist,scripts,test,package.json} "$copy"
-    cp "$client/../../../protocol/tests"/{vectors,statements}.json "$work/$1/protocol/tests"
+    cp "$client/../../../protocol/tests"/*.json "$work/$1/protocol/tests"
     cp "$client/../../../config/proxy/proxy-cases.json" "$work/$1/config/proxy"
+    cp "$client/../core/vectors.json" "$copy/../core"
     cd "$copy"
     npm pkg delete devDependencies scripts.prepare
     if [ "$1" = oldest ]; then
@@ -38,7 +39,6 @@ try() (
     echo "$1: Node.js $(node --version)"
     npm ls --depth 0
     node scripts/commonjs.mjs
-    node_modules/.bin/tsc --noEmit --strict --module nodenext --target es2022 --types node test/program.ts
     TEST_JEST="$copy/node_modules/jest/bin/jest.js" npm --silent test
 )
 

@@ -88,7 +88,8 @@ impl CpuShares {
         registry: &Registry,
         check: impl FnOnce(Transaction) -> Result<T, E>,
     ) -> Result<T, E> {
-        let bytes = if transaction.records() > 0 { transaction.size() as u64 } else { 0 };
+        let is_ordinary = transaction.records() > 0 && !has_costly_references(&transaction, registry);
+        let bytes = if is_ordinary { transaction.size() as u64 } else { 0 };
         let free = FREE + Duration::from_nanos(bytes * FREE_NANOS_PER_BYTE);
         self.spend_beyond(free, payer, transaction.weight(registry), || {
             transaction.check_cost(registry)?;
@@ -221,6 +222,16 @@ impl CpuShares {
         let new = || Account { settled: Instant::now(), turn: Arc::default(), queue: Arc::default() };
         with(lock(&self.accounts).entry((payer.organisation.clone(), payer.is_repeat)).or_insert_with(new))
     }
+}
+
+/// Whether references must be looked for among very many small values. Every node does that again to execute and to index
+/// the records, and only the check is timed.
+fn has_costly_references(transaction: &Transaction, registry: &Registry) -> bool {
+    transaction.effect.edits().into_iter().flat_map(|edits| &edits.0).any(|(name, records)| {
+        let rules = registry.record_types.get(name).and_then(|found| found.keyed.as_ref());
+        rules.is_some_and(|rules| !rules.references.is_empty())
+            && Weight::of(0, records.values, records.bytes) == Weight::Heavy
+    })
 }
 
 fn fuel_price(transaction: &Transaction) -> Option<Duration> {

@@ -112,8 +112,8 @@ fn latency(cluster: &Cluster, may_end: impl Fn() -> bool) -> Duration {
     times[times.len() / 2]
 }
 
-/// Returns the latency meanwhile. It goes on until the node has worked on the input at least once.
-fn flood(cluster: &Cluster, (name, user, path, expected, operation): Input) -> Duration {
+/// Returns the latency meanwhile. It goes on until the node has answered with the status `awaited` at least once.
+fn flood(cluster: &Cluster, (name, user, path, expected, operation): Input, awaited: u16) -> Duration {
     let (is_over, began) = (AtomicBool::new(false), Instant::now());
     let answers = BTreeMap::from([expected, 429].map(|status| (status, AtomicU64::new(0))));
     let send = || {
@@ -133,8 +133,8 @@ fn flood(cluster: &Cluster, (name, user, path, expected, operation): Input) -> D
     };
     thread::scope(|scope| {
         let senders = [(); CONNECTIONS].map(|()| scope.spawn(send));
-        let has_worked = || answers[&expected].load(Relaxed) > 0;
-        let median = latency(cluster, || has_worked() || senders.iter().any(|sender| sender.is_finished()));
+        let is_answered = || answers[&awaited].load(Relaxed) > 0;
+        let median = latency(cluster, || is_answered() || senders.iter().any(|sender| sender.is_finished()));
         is_over.store(true, Relaxed);
         let peaks: Vec<u64> = (0..NODES).map(|node| cluster.peak_memory(node)).collect();
         println!("{name}: {median:.1?}; answers {answers:?}; peaks {peaks:?} MiB");
@@ -149,8 +149,8 @@ fn costly_inputs_of_one_member_neither_slow_the_others_nor_fill_their_memory() {
     let before: Vec<u64> = (0..NODES).map(|node| cluster.peak_memory(node)).collect();
     println!("idle: {idle:.1?}; peaks {before:?} MiB");
     // All nodes work off the member's burst at once, on the cores of one machine. It is reported, and counts for memory.
-    count("burst_latency_us", flood(&cluster, INPUTS[0]).as_micros());
-    let [charged @ .., calls] = INPUTS.map(|input| flood(&cluster, input));
+    count("burst_latency_us", flood(&cluster, INPUTS[0], 429).as_micros());
+    let [charged @ .., calls] = INPUTS.map(|input @ (.., expected, _)| flood(&cluster, input, expected));
     let worst = charged.into_iter().max().expect("there are inputs");
     let growth =
         (0..NODES).map(|node| cluster.peak_memory(node).saturating_sub(before[node])).max().expect("there are nodes");

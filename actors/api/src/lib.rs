@@ -56,7 +56,7 @@ use minidlt_services::{
     metrics::Metrics,
     private_records::PrivateRecords,
     proposals::Inbox,
-    quota::{Quotas, quota_of},
+    quota::quota_of,
     tls::Live,
 };
 use minidlt_storage::{display_names::NameStore, index::Index, ledger::reader::ReadError, panics, vault::Vault};
@@ -66,10 +66,11 @@ use tokio::sync::{Notify, Semaphore, watch};
 
 use self::{
     console::Console,
-    limits::{PAGES, PREPARATIONS, PREPARATIONS_PER_CALLER, QUERIES, QUESTIONS, REPLAYS, SHOWN, TRANSFERS},
+    limits::{PAGES, QUERIES, QUESTIONS, REPLAYS, SHOWN, TRANSFERS},
     routes::{
         activity::{self, Samples},
         events::Frames,
+        prepare::Preparations,
     },
     server::{
         auth, connections::Connections, cors, middleware, problem::Problem, quota::Limit, sign_in::SignIn, turns::Turns,
@@ -194,8 +195,7 @@ struct State {
     /// disconnects.
     verifying: Arc<Semaphore>,
     backing_up: Arc<Semaphore>,
-    preparing: Arc<Semaphore>,
-    preparing_callers: Arc<Quotas<Identity>>,
+    preparations: Preparations,
     console: Console,
     frames: Frames,
     activity: Samples,
@@ -249,8 +249,7 @@ impl State {
             transfers: Turns::new(TRANSFERS),
             verifying: Arc::new(Semaphore::new(1)),
             backing_up: Arc::new(Semaphore::new(1)),
-            preparing: Arc::new(Semaphore::new(PREPARATIONS)),
-            preparing_callers: Quotas::new(PREPARATIONS_PER_CALLER),
+            preparations: Preparations::start(),
             console: Console::new(api.console),
             frames: Frames::default(),
             activity: Samples::read(&api.activity),

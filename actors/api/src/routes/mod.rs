@@ -15,7 +15,7 @@ pub mod events;
 mod explain;
 mod history;
 mod me;
-mod prepare;
+pub mod prepare;
 mod private;
 mod private_books;
 mod proposals;

@@ -1,7 +1,10 @@
 //! Builds the body of a transaction, so that the caller can sign it with any tool. The id is the digest to sign. What
 //! would be refused when it is submitted is already refused here.
 
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::{
+    sync::Arc,
+    time::{SystemTime, UNIX_EPOCH},
+};
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use base64::{Engine as _, engine::general_purpose::STANDARD};
@@ -19,17 +22,17 @@ use minidlt_protocol::{
     },
     types::{Identity, Timestamp},
 };
-use minidlt_services::{cpu_shares::Payer, quota::QuotaUsage, tls::check_ca};
+use minidlt_services::{blocking::ThreadPool, cpu_shares::Payer, quota::Quotas, tls::check_ca};
 use minidlt_storage::ledger::reader::ReadError;
 use minidlt_wire::{
     Call, PreparedTransaction,
-    limits::{DEFAULT_LIFETIME_S, PREPARATION_BYTES, PREPARATION_WAIT, PREPARATIONS},
+    limits::{DEFAULT_LIFETIME_S, PREPARATION_BYTES, PREPARATION_WAIT, PREPARATIONS, PREPARATIONS_PER_CALLER},
 };
 use serde_json::{Map, Value};
-use tokio::sync::OwnedSemaphorePermit;
+use tokio::sync::Semaphore;
 
 use crate::{
-    State, blocking,
+    State,
     server::{
         auth::By,
         body,
@@ -46,33 +49,44 @@ pub async fn post(
     payload: web::Payload,
 ) -> Result<HttpResponse, Problem> {
     let body = body::read(&state, &caller.identity, &request, payload, PREPARATION_BYTES).await?;
-    let turn = Turn::wait(&state, &caller.identity).await?;
     let (node, author, bytes) = (state.clone(), caller.clone(), body.bytes.clone());
-    let text = blocking(move || {
-        // Held by the work, not by the request: the work continues if the caller disconnects.
-        let _turn = turn;
-        prepare(&node, &author.identity, &bytes)
-    })
-    .await?;
-    Ok(json_text(text))
+    let text = state.preparations.run(&caller.identity, move || prepare(&node, &author.identity, &bytes));
+    Ok(json_text(text.await?))
 }
 
-/// The right to parse a large JSON body. It moves to the thread that does the work.
-pub struct Turn {
-    _turn: OwnedSemaphorePermit,
-    _of_share: QuotaUsage<Identity>,
+/// Runs the work that parses large JSON bodies, a few at a time.
+pub struct Preparations {
+    threads: ThreadPool,
+    turns: Arc<Semaphore>,
+    callers: Arc<Quotas<Identity>>,
 }
 
-impl Turn {
-    /// Waits for a turn. The number of waiting requests of one caller is limited, so that it cannot fill the queue.
-    pub async fn wait(state: &State, caller: &Identity) -> Result<Self, Problem> {
-        let callers = &state.preparing_callers;
-        let full = || Problem::caller_share_full(caller, format_args!("{} preparations", callers.quota()));
-        let of_share = callers.take(caller, 1).ok_or_else(full)?;
-        match tokio::time::timeout(PREPARATION_WAIT, state.preparing.clone().acquire_owned()).await {
-            Ok(Ok(turn)) => Ok(Self { _turn: turn, _of_share: of_share }),
-            _ => Err(Problem::too_many_requests(format!("{PREPARATIONS} transactions are being prepared already"))),
+impl Preparations {
+    pub fn start() -> Self {
+        Self {
+            threads: ThreadPool::start(PREPARATIONS),
+            turns: Arc::new(Semaphore::new(PREPARATIONS)),
+            callers: Quotas::new(PREPARATIONS_PER_CALLER),
         }
+    }
+
+    /// Waits for a turn. The number of waiting requests of one caller is limited, so that it cannot fill the queue.
+    pub async fn run(
+        &self,
+        caller: &Identity,
+        work: impl FnOnce() -> Result<String, Problem> + Send + 'static,
+    ) -> Result<String, Problem> {
+        let full = || Problem::caller_share_full(caller, format_args!("{} preparations", self.callers.quota()));
+        let share = self.callers.take(caller, 1).ok_or_else(full)?;
+        let Ok(Ok(turn)) = tokio::time::timeout(PREPARATION_WAIT, self.turns.clone().acquire_owned()).await else {
+            return Err(Problem::too_many_requests(format!("{PREPARATIONS} transactions are being prepared already")));
+        };
+        let done = self.threads.run(move || {
+            // Held by the work, not by the request: the work continues if the caller disconnects.
+            let _held = (turn, share);
+            work()
+        });
+        done.await?
     }
 }
 

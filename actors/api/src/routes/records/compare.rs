@@ -30,12 +30,8 @@ use super::{
     type_named,
 };
 use crate::{
-    State, blocking,
-    routes::{
-        catch_up::is_up_to_date,
-        prepare::{Turn, with_json},
-        private_books,
-    },
+    State,
+    routes::{catch_up::is_up_to_date, prepare::with_json, private_books},
     server::{
         auth::By,
         body,
@@ -64,11 +60,8 @@ pub async fn post(
         Some(keeper) => private_books::caught_up(&state, &keeper).await.is_ok(),
         None => false,
     };
-    let turn = Turn::wait(&state, &caller.identity).await?;
     let (node, author, bytes) = (state.clone(), caller.identity.clone(), body.bytes.clone());
-    let text = blocking(move || {
-        // Held by the work, not by the request: the work continues if the caller disconnects.
-        let _turn = turn;
+    let text = state.preparations.run(&caller.identity, move || {
         let looks = node.api.members.registry().record_types.get(&name).map_or(1, RecordType::looks_per_value);
         with_json(&node, &author, &bytes, looks, |asked| {
             encode(&compare(&node, &author, (&name, has_books), member("", &asked)?)?)

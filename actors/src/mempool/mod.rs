@@ -339,7 +339,7 @@ impl Mempool {
         let state = self.links.reader.state();
         let state = withdrawals::prefetch(&*state, checked.len());
         let admit = |checked: Result<SharedTransaction, Refusal>| {
-            let transaction = self.without_withdrawn(checked?);
+            let transaction = self.without_withdrawn(checked?, &state);
             match self.admit(transaction.clone(), false, now, &state) {
                 Ok(id) => {
                     self.gossip(&transaction.author, transaction.bytes.clone());

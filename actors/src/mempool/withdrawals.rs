@@ -31,8 +31,12 @@ impl Mempool {
     }
 
     /// Removes its withdrawn endorsements. If it needs them it stays as it is, so that the refusal names the cause.
-    pub(super) fn without_withdrawn(&self, transaction: SharedTransaction) -> SharedTransaction {
-        let left = transaction.not_withdrawn(&transaction.endorsements, &*self.links.reader.state(), &self.registry);
+    pub(super) fn without_withdrawn(
+        &self,
+        transaction: SharedTransaction,
+        state: &dyn StateReader,
+    ) -> SharedTransaction {
+        let left = transaction.not_withdrawn(&transaction.endorsements, state, &self.registry);
         let left = left.unwrap_or_else(|error| fatal::stop(error));
         if left.len() < transaction.endorsements.len()
             && let Ok(stripped) = Transaction::endorsed(&transaction, &left, &self.registry)
@@ -53,7 +57,7 @@ impl Mempool {
                     .get(&withdrawal.proposal)
                     .is_some_and(|named| self.check_not_withdrawn(named, state).is_err())
                 && let Some(named) = self.pool.remove(&withdrawal.proposal)
-                && let Err(reason) = self.admit(self.without_withdrawn(named), true, now, state)
+                && let Err(reason) = self.admit(self.without_withdrawn(named, state), true, now, state)
             {
                 count(&self.metrics.submissions_refused, &format!("waiting-{}", reason.kind()));
                 // Otherwise the same bytes may be taken again, so they must not count as rejected.

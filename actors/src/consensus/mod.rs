@@ -12,20 +12,13 @@
 //! A height begins when Sync has allowed this node to take part in it, and there is something to agree on. So an idle
 //! network writes nothing. Only the next header certifies the results of a block. So a block with transactions is
 //! followed by an empty one after [`SEAL_AFTER`], if no other block follows.
-//!
-//! | output of the core | what happens | module |
-//! |---|---|---|
-//! | `Log` | The entry is appended to the vote log. | `signer_link` |
-//! | `Broadcast`, `SendBody` | The Signer syncs the log, then signs the message and sends it. | `signer_link` |
-//! | `NeedBlock` | The Mempool picks transactions. The block is logged. `Built` follows. | `proposer` |
-//! | `NeedBody` | The Mempool assembles the block. It is checked and logged. `Body` follows. | `validation` |
-//! | `Decided` | The Store commits the block. The next height follows. | `commit` |
 
 mod block_times;
 mod bodies;
 mod commit;
 mod delays;
 mod next_height;
+mod outputs;
 pub mod own_evidence;
 mod pause;
 mod proposer;
@@ -45,13 +38,13 @@ use actix::{
     Actor, ActorFutureExt, AsyncContext, Context, Handler, MessageResult, Recipient, ResponseActFuture, SpawnHandle,
     WrapFuture,
 };
-use log::{debug, info, warn};
+use log::{debug, info};
 use minidlt_protocol::{
     block::{CertifiedBlock, Head},
-    consensus::{Absences, Attendance, ConsensusMessage, Core, Input, Output, Settings, Timeouts, Timer},
-    message::{CheckedConsensus, ConsensusContent, Content, Recipient as To},
+    consensus::{Absences, Attendance, Core, Input, Settings, Timeouts, Timer},
+    message::CheckedConsensus,
     registry::Registry,
-    types::{Hash, Height, Identity},
+    types::{Height, Identity},
     vote::ValidatorSet,
 };
 use minidlt_services::{
@@ -63,8 +56,8 @@ use minidlt_services::{
         },
         evidence::Report,
         mempool::{HeightEnded, PinTransactions, ReassembleBlock, SelectTransactions, Stall},
-        network::{Class, FromPeer},
-        signer::{HeldKeys, SignMessage},
+        network::FromPeer,
+        signer::HeldKeys,
         store::Commit,
     },
     metrics::{Metrics, count},
@@ -75,23 +68,20 @@ use tokio::sync::{oneshot, watch::Receiver};
 pub use self::signer_link::SignerLinks;
 use self::{
     block_times::BlockTimes,
-    bodies::{Bodies, Body},
+    bodies::Bodies,
     delays::Delays,
     next_height::EarlyMessages,
     pause::Pause,
     proposer::EmptyBlock,
     rules::Attempts,
-    signer_link::{Log, LogRecord, SignerClient},
+    signer_link::{Log, SignerClient},
     turns::Turn,
-    watch::{SLOW_ROUND, Watch},
+    watch::Watch,
 };
 
 /// Limit: how long a block with transactions waits for another block, before an empty one is proposed.
 const SEAL_AFTER: Duration = Duration::from_millis(500);
 
-/// Counted in `messages_refused`: a validator signed two conflicting votes or proposals, and both are put on the
-/// ledger. It lost its vote log, runs twice, or lies: have it stopped.
-const EQUIVOCATION: &str = "equivocation";
 /// Counted in `messages_refused`: a proposed block came that this node had not asked for.
 const UNASKED_BODY: &str = "unasked-body";
 
@@ -313,131 +303,6 @@ impl Consensus {
         let outputs = core.step(input, &mut self.signer);
         self.carry_out(outputs, ctx);
         self.resume_after_polka(ctx);
-    }
-
-    fn carry_out(&mut self, outputs: Vec<Output>, ctx: &mut Context<Self>) {
-        for output in outputs {
-            match output {
-                Output::Log(entry) => self.signer.append(self.height(), &LogRecord::Core(entry)),
-                Output::Broadcast(wire) => {
-                    let class =
-                        if matches!(wire, ConsensusMessage::Proposal(_)) { Class::Proposal } else { Class::Vote };
-                    self.publish(To::All, class, ConsensusContent::ConsensusMessage(wire));
-                }
-                Output::SendBody { block, .. } => self.send_body(&block),
-                Output::Schedule(timer, after) => self.schedule(timer, after, ctx),
-                Output::Cancel(timer) => {
-                    self.timers.remove(&timer).map(|handle| ctx.cancel_future(handle));
-                }
-                Output::CancelAll => self.cancel_timers(ctx),
-                Output::NeedBlock { round } => self.build(round, Instant::now() + SEAL_AFTER, ctx),
-                Output::NeedBody { round, proposer, block } => {
-                    // Whoever proposes a block for a later round must not take it from the one that proposes it now.
-                    let now = self.core.as_ref().map(Core::round);
-                    let is_of_now = self.bodies.wanted(&block).is_some_and(|wanted| Some(wanted.round) == now);
-                    if !is_of_now || Some(round) <= now {
-                        self.bodies.want(block, round, proposer);
-                    }
-                    self.find_body(block, ctx);
-                }
-                Output::Decided(certificate) => self.on_decided(certificate, ctx),
-                Output::Equivocation(lie) => {
-                    count(&self.metrics.messages_refused, EQUIVOCATION);
-                    warn!(
-                        height = self.height().get(), reason = EQUIVOCATION;
-                        "height {}: a validator contradicts itself: {lie:?}", self.height()
-                    );
-                    if self.links.reporter.try_send(Report(lie.into())).is_err() {
-                        warn!(
-                            height = self.height().get();
-                            "height {}: the reporter is too busy to report it", self.height()
-                        );
-                    }
-                }
-                Output::Missed(proposer) => self.attendance.missed(proposer),
-                Output::Refused(refusal) => debug!(
-                    height = self.height().get(), error:% = refusal; "height {}: not taken: {refusal}", self.height()
-                ),
-                Output::Fault(fault) => warn!(
-                    height = self.height().get(), error:% = fault; "height {}: {fault}", self.height()
-                ),
-            }
-        }
-        self.signer.flush();
-        if let Some(core) = &self.core {
-            self.metrics.round.set(i64::from(core.round().get()));
-        }
-        self.watch_round(ctx);
-        if let (Some(turn), Some(core)) = (&mut self.turn, &self.core) {
-            turn.follow(core);
-        }
-    }
-
-    /// Checks a round for the last time when it has ended without a decision.
-    fn watch_round(&mut self, ctx: &mut Context<Self>) {
-        let (Some(core), Some(watch)) = (&self.core, &mut self.watch) else { return };
-        if core.round() != watch.round() {
-            let (now, round) = (clock::now(), core.round());
-            if watch.has_waited(now) {
-                watch.look(core.missing(watch.round()), now);
-            }
-            watch.enter(round, now);
-            let next = Turn::begin(core);
-            self.end_turn();
-            self.turn = Some(next);
-            self.look_later(ctx);
-            // Blocks that were proposed for this round before it began.
-            self.bodies.offered_in(round).into_iter().for_each(|hash| self.find_body(hash, ctx));
-        }
-    }
-
-    fn look_later(&mut self, ctx: &mut Context<Self>) {
-        let look = ctx.run_later(SLOW_ROUND, |actor, ctx| {
-            if let (Some(core), Some(watch)) = (&actor.core, &mut actor.watch) {
-                watch.look(core.missing(watch.round()), clock::now());
-                actor.look_later(ctx);
-            }
-        });
-        self.look.replace(look).map(|replaced| ctx.cancel_future(replaced));
-    }
-
-    fn end_watch(&mut self, ctx: &mut Context<Self>) {
-        self.metrics.round.set(0);
-        self.look.take().map(|look| ctx.cancel_future(look));
-        self.stalls = self.watch.take().map(|watch| watch.end(clock::now())).unwrap_or_default();
-    }
-
-    fn send_body(&mut self, block: &Hash) {
-        let Some(Body { block, .. }) = self.bodies.get(block) else { return };
-        let (content, registry) = (ConsensusContent::Body(block.clone()), self.registry.clone());
-        if block.header.rules == registry.rules {
-            return self.publish(To::All, Class::Proposal, content);
-        }
-        // The first block of a version: only the validators are known to understand it.
-        let validators = registry.validators_at(self.height()).as_slice().iter().map(|one| &one.identity);
-        for validator in validators.filter(|validator| **validator != self.me).cloned().collect::<Vec<_>>() {
-            self.publish(To::One(validator), Class::Proposal, content.clone());
-        }
-    }
-
-    fn publish(&mut self, recipient: To, class: Class, content: ConsensusContent) {
-        self.signer.publish(SignMessage { recipient, class, content: Content::Consensus(content) });
-    }
-
-    fn schedule(&mut self, timer: Timer, after: Duration, ctx: &mut Context<Self>) {
-        let handle = ctx.run_later(after, move |actor, ctx| {
-            actor.timers.remove(&timer);
-            actor.step(Input::Timeout(timer), ctx);
-        });
-        if let Some(replaced) = self.timers.insert(timer, handle) {
-            ctx.cancel_future(replaced);
-        }
-    }
-
-    fn cancel_timers(&mut self, ctx: &mut Context<Self>) {
-        for (_, handle) in std::mem::take(&mut self.timers) {
-            ctx.cancel_future(handle);
-        }
     }
 
     /// Shows in the metrics whether this node votes in the next height.

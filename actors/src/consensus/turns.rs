@@ -2,13 +2,14 @@
 
 use std::time::{Duration, Instant};
 
-use actix::Context;
+use actix::{AsyncContext, Context};
 use minidlt_protocol::{
     consensus::{Core, Input},
     types::Identity,
 };
+use minidlt_services::clock;
 
-use super::Consensus;
+use super::{Consensus, watch::SLOW_ROUND};
 
 const WARN_EVERY: Duration = Duration::from_secs(600);
 
@@ -34,6 +35,40 @@ impl Consensus {
     #[must_use]
     pub fn skip_slow_validators(self, skips_slow: bool) -> Self {
         Self { skips_slow, ..self }
+    }
+
+    /// Checks a round for the last time when it has ended without a decision.
+    pub(super) fn watch_round(&mut self, ctx: &mut Context<Self>) {
+        let (Some(core), Some(watch)) = (&self.core, &mut self.watch) else { return };
+        if core.round() != watch.round() {
+            let (now, round) = (clock::now(), core.round());
+            if watch.has_waited(now) {
+                watch.look(core.missing(watch.round()), now);
+            }
+            watch.enter(round, now);
+            let next = Turn::begin(core);
+            self.end_turn();
+            self.turn = Some(next);
+            self.look_later(ctx);
+            // Blocks that were proposed for this round before it began.
+            self.bodies.offered_in(round).into_iter().for_each(|hash| self.find_body(hash, ctx));
+        }
+    }
+
+    pub(super) fn look_later(&mut self, ctx: &mut Context<Self>) {
+        let look = ctx.run_later(SLOW_ROUND, |actor, ctx| {
+            if let (Some(core), Some(watch)) = (&actor.core, &mut actor.watch) {
+                watch.look(core.missing(watch.round()), clock::now());
+                actor.look_later(ctx);
+            }
+        });
+        self.look.replace(look).map(|replaced| ctx.cancel_future(replaced));
+    }
+
+    pub(super) fn end_watch(&mut self, ctx: &mut Context<Self>) {
+        self.metrics.round.set(0);
+        self.look.take().map(|look| ctx.cancel_future(look));
+        self.stalls = self.watch.take().map(|watch| watch.end(clock::now())).unwrap_or_default();
     }
 
     /// Returns how long it took. `None` if this node took no part in it.

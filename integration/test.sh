@@ -421,8 +421,23 @@ long_workbooks() {
 }
 
 long_speed() {
-    TEST_SPEED_TARGETS=1 tests --test speed -- --nocapture --test-threads 1
     TEST_SPEED_TARGETS=1 tests --test network -- fairness:: --nocapture --test-threads 1
+    TEST_SPEED_TARGETS=1 tests --test speed -- --nocapture --test-threads 1
+}
+
+# run_part PART: a part ends at its first failure, and the other parts still run.
+failed=()
+run_part() {
+    local status
+    # Not with ||, which would make the shell ignore failures within the part.
+    set +e
+    (
+        set -e
+        "long_$1"
+    )
+    status=$?
+    set -e
+    [ "$status" -eq 0 ] || failed+=("$1")
 }
 
 long() {
@@ -440,7 +455,8 @@ long() {
         step "tools" test_tools
     fi
     what_tests_of_nodes_need
-    for part in "$@"; do step "long: $part" "long_$part"; done
+    for part in "$@"; do step "long: $part" run_part "$part"; done
+    [ "${#failed[@]}" -eq 0 ] || die "these parts failed, as shown above: ${failed[*]}"
 }
 
 finished=""

@@ -50,9 +50,6 @@ fn bench_meets_its_performance_targets() {
     let bulk = bench("100 records a transaction", "40s", &["--records-per-transaction", "100"]);
     assert!(figure(&bulk, "records_per_s") >= records, "{bulk}");
     memory_is_flat(&bulk);
-
-    settlements();
-    start_up();
 }
 
 #[test]
@@ -66,8 +63,8 @@ fn five_checks_cost_at_most_a_tenth_of_the_keyed_rate() {
     });
 }
 
-/// No call of the contract fails, and executing one takes little CPU time besides its signatures.
-fn settlements() {
+#[test]
+fn settlements_succeed_and_are_executed_quickly() {
     let modules = built().to_str().expect("a path of text");
     let (ratio, execute) = match std::env::var_os("TEST_SPEED_TARGETS") {
         Some(_) => (0.25, 50.0),
@@ -91,8 +88,8 @@ fn memory_is_flat(bench: &Value) {
     }
 }
 
-/// A node with 100,000 transactions is ready within two seconds.
-fn start_up() {
+#[test]
+fn node_with_100_000_transactions_is_ready_within_two_seconds() {
     let mut cluster = Cluster::start(1, Mode::Bft);
     let file = cluster.directory.path().join("records.jsonl");
     let lines: String = (0..100_000).map(|i| format!("{{\"number\": {i}}}\n")).collect();

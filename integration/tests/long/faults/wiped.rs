@@ -127,8 +127,8 @@ fn wiped_node_catches_up_while_others_commit_at_full_speed() {
     println!("{caught_up:.0} transactions/s, while the others committed {meanwhile:.0}, for {took:.1} s");
     figures::count("catch_up_beside_full_load_per_s", caught_up as u64);
     figures::count("full_load_meanwhile_per_s", meanwhile as u64);
-    let left = cluster.get(0, "/v1/status")["mempool"]["transactions"].as_u64().expect("a number");
-    assert!(left > 0, "the others had as much as they could do, all the time");
+    // The mempool cannot show this: it may be empty between two batches of `submit`.
+    assert!(meanwhile > 0.0 && committed(&cluster, 0) < (3 * lost) as f64, "the load lasts until the node votes");
 
     let said = load.wait_with_output().expect("submit ends");
     let said = String::from_utf8_lossy(&said.stdout).into_owned();

@@ -80,6 +80,8 @@ pub struct Cluster {
     nodes: Vec<Option<Child>>,
     /// The separate network of the nodes. None if all nodes are on loopback.
     net: Option<Net>,
+    /// The file with the passphrase of an unpacked network's encrypted keys.
+    passphrase: Option<PathBuf>,
 }
 
 impl Cluster {
@@ -118,14 +120,20 @@ impl Cluster {
     /// Unpacks a network from an archive, without starting it. `base_port` must be the port that its genesis names.
     pub fn unpack(archive: &Path, nodes: usize, base_port: u16) -> Self {
         let directory = tempfile::tempdir().expect("a temporary directory");
-        let mut cluster = Self { directory, base_port, nodes: Vec::new(), net: None };
+        let mut cluster = Self { directory, base_port, nodes: Vec::new(), net: None, passphrase: None };
         cluster.nodes.resize_with(nodes, || None);
         let network = cluster.network();
         fs::create_dir(&network).expect("a directory");
         let mut unpack = Command::new("tar");
         unpack.args(["--extract", "--gzip", "--no-same-owner", "--strip-components=1", "--file"]).arg(archive);
-        run(unpack.arg("--directory").arg(network));
+        run(unpack.arg("--directory").arg(&network));
+        cluster.passphrase = Some(network.join("secrets/passphrase")).filter(|file| file.exists());
         cluster
+    }
+
+    /// What a command needs in its environment to read the nodes' keys.
+    pub fn passphrase_variable(&self) -> Option<(&str, &Path)> {
+        Some(("MINIDLT_PASSPHRASE_FILE", self.passphrase.as_deref()?))
     }
 
     fn lay_out(nodes: usize, mode: Mode, base_port: u16, what: impl FnOnce(&Path, &mut Command)) -> Self {
@@ -135,7 +143,7 @@ impl Cluster {
         init.arg(directory.path().join("network"));
         what(directory.path(), &mut init);
         run(&mut init);
-        Self { directory, base_port, nodes: (0..nodes).map(|_| None).collect(), net: None }
+        Self { directory, base_port, nodes: (0..nodes).map(|_| None).collect(), net: None, passphrase: None }
     }
 
     /// Creates a network, starts every node, and waits until all are ready.
@@ -299,6 +307,7 @@ impl Cluster {
         let place = self.net.as_ref().map(|net| net.words(i)).unwrap_or_default();
         let words: Vec<&str> = place.iter().map(String::as_str).chain(words.iter().copied()).collect();
         let mut command = program(&words);
+        command.envs(self.passphrase_variable());
         command.arg("start").arg(self.node(i)).args(arguments).stdin(Stdio::null()).stdout(log).stderr(errors);
         self.nodes[i] = Some(command.spawn().unwrap_or_else(|error| panic!("{command:?}: {error}")));
     }

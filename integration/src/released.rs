@@ -70,14 +70,15 @@ pub fn renew_certificates(cluster: &Cluster) {
         .map(|(i, node)| (cluster.node(i), node.organisation.to_string()));
     let users =
         fs::read_dir(cluster.network().join("users")).expect("users").map(|entry| entry.expect("a user").path());
-    let users = users.map(|user| {
+    // That certificate must stay the revoked one.
+    let users = users.filter(|user| !user.ends_with("revoked")).map(|user| {
         let file = fs::read_to_string(user.join("user.yaml")).expect("a user's file");
         let file: Value = yaml_serde::from_str(&file).expect("YAML");
         (user, file["identity"]["organisation"].as_str().expect("an organisation").to_owned())
     });
     for (member, organisation) in nodes.chain(users) {
         let authority: PathBuf = cluster.network().join(format!("organisations/{organisation}"));
-        run(program(&[]).arg("renew").arg(member).arg("--ca").arg(authority));
+        run(program(&[]).envs(cluster.passphrase_variable()).arg("renew").arg(member).arg("--ca").arg(authority));
     }
 }
 
@@ -87,17 +88,17 @@ fn decide(cluster: &Cluster, operation: &Value) -> Answer {
     cluster.post(0, "admin", "?wait=committed", CBOR, &author.sign_with(&author.body_of(0, operation), &endorsers))
 }
 
-/// Tries to set the type `bill`, whose records have a key.
+/// Tries to set the type `claim`, whose records have a key.
 pub fn set_keyed_type(cluster: &Cluster) -> Answer {
-    let set = json!({"name": "bill", "schema": {"type": "object"}, "keyed": {"key": ["number"]}});
+    let set = json!({"name": "claim", "schema": {"type": "object"}, "keyed": {"key": ["number"]}});
     decide(cluster, &json!({"change": {"set_record_type": set}}))
 }
 
-/// Sets a type with a key, creates and amends the bill `I-1` of Org01, and checks that each node has its revisions.
+/// Sets a type with a key, creates and amends the claim `I-1` of Org01, and checks that each node has its revisions.
 pub fn use_records_with_a_key(cluster: &Cluster) {
     let [first, second] = [100, 90].map(|amount| json!({"number": "I-1", "amount": amount}));
-    let create = json!({"revise": [{"type": "bill", "content": first}]});
-    let amend = json!({"revise": [{"type": "bill", "replaces": 1, "before": first, "content": second}]});
+    let create = json!({"revise": [{"type": "claim", "content": first}]});
+    let amend = json!({"revise": [{"type": "claim", "replaces": 1, "before": first, "content": second}]});
     for answer in [set_keyed_type(cluster), decide(cluster, &create), decide(cluster, &amend)] {
         assert_eq!(answer.json()["result"]["status"], "ok", "{answer:?}");
     }
@@ -106,7 +107,7 @@ pub fn use_records_with_a_key(cluster: &Cluster) {
     let height = cluster.height(0);
     for node in 0..NODES {
         until("the node has the amendment", || cluster.height(node) >= height);
-        let history = cluster.get(node, "/v1/records/bill/I-1/history");
+        let history = cluster.get(node, "/v1/records/claim/I-1/history");
         assert_eq!([0, 1].map(|at| &history["revisions"][at]["content"]), [&first, &second], "node {node}");
     }
 }

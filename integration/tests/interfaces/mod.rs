@@ -108,6 +108,8 @@ fn interfaces_take_the_settings_of_each_release() {
             .arg(release.join("network.yaml"))
             .arg("--dir")
             .arg(at("network")));
+        let wrapping_keys = "umask 077; openssl rand -hex 32 >wrapping.key; openssl rand -hex 32 >former.key";
+        run(Command::new("sh").args(["-ec", wrapping_keys]).current_dir(at("network/node0")));
         for (member, file) in [("node0", "config.yaml"), ("users/admin-alpha", "user.yaml")] {
             let directory = at("network").join(member);
             fs::write(directory.join(file), read(&release, file)).expect("written");

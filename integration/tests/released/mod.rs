@@ -1,6 +1,7 @@
 //! Opens the data of each earlier release (`data/released/`). The program must give the same output as that release, and
 //! continue the network.
 
+mod fourth;
 mod third;
 
 use std::{collections::BTreeMap, fs, path::PathBuf};
@@ -93,7 +94,9 @@ fn says_the_same(cluster: &Cluster) {
         let (now, then) = (fs::read_to_string(file).expect("exported"), expected(cluster, &format!("{what}.jsonl")));
         for (now, then) in now.lines().zip(then.lines()).filter(|(now, then)| now != then) {
             let mut now = serde_json::from_str(now).expect("JSON");
-            remove_private_names(&mut now);
+            if !fourth::is_in(cluster) {
+                remove_private_names(&mut now);
+            }
             assert_eq!(now.to_string(), then);
         }
         assert_eq!(now.lines().count(), then.lines().count(), "as many {what}");
@@ -198,7 +201,7 @@ fn adopts_new_rules(cluster: &Cluster) -> Memory {
 fn uses_new_rules(cluster: &Cluster) {
     use_records_with_a_key(cluster);
     deploy(cluster, "pledge", &fs::read(built().join("pledge.wasm")).expect("it was built"));
-    let record = json!({"type": "bill", "key": "I-1", "owner": "Org01"});
+    let record = json!({"type": "claim", "key": "I-1", "owner": "Org01"});
     let offer = json!({"record": record, "lender": "Bank"}).to_string();
     done(cluster, "trader", &["contract", "invoke", "pledge", "pledge", &offer]);
     let found = done(cluster, "trader", &["contract", "query", "pledge", "find", &record.to_string()]);
@@ -248,8 +251,8 @@ fn proves_the_same_once_pruned(cluster: &Cluster, values: &[Value]) {
 fn released_network_is_restored_and_fetched() {
     const RESTORED: usize = 0;
     const EMPTY: usize = 2;
-    // The data of 0.3.0 has the most features.
-    let releases = if figures::is_long() { commits() } else { vec!["0556a389".to_owned()] };
+    // Only these have an archive.
+    let releases = if figures::is_long() { commits() } else { vec!["0556a389".to_owned(), "cb2b8ab0".to_owned()] };
     with_each(&releases, "released::released_network_is_restored_and_fetched", |mut cluster| {
         let data = |node: usize| cluster.node(node).join("data");
         fs::rename(data(RESTORED).join("ledger"), cluster.directory.path().join("ledger")).expect("it is moved away");
@@ -275,6 +278,9 @@ fn released_network_is_restored_and_fetched() {
         if third::is_in(&cluster) {
             third::has_the_same_records(&cluster);
         }
+        if fourth::is_in(&cluster) {
+            fourth::gives_the_same_answers(&cluster);
+        }
         checker::check(&mut cluster, &memory);
     });
 }
@@ -296,7 +302,15 @@ fn released_network_is_opened_and_continues() {
         if third::is_in(&cluster) {
             third::has_the_same_records(&cluster);
         }
+        if fourth::is_in(&cluster) {
+            fourth::proves_offline(&cluster);
+            fourth::gives_the_same_answers(&cluster);
+            fourth::has_the_same_views(&cluster);
+        }
         memory.add(adopts_new_rules(&cluster));
+        if fourth::is_in(&cluster) {
+            fourth::continues(&cluster);
+        }
         if third::is_in(&cluster) {
             third::continues(&cluster);
         }

@@ -5,27 +5,33 @@ use std::fs;
 use minidlt_integration::{Cluster, commands, program, released::expected, run, until};
 use serde_json::{Value, json};
 
-const DOCUMENT: &str = "b2cdf6838bab0d84e1ba8f8c3f7691402d7ac918ca6c36e2d92f56ce98000cb5";
-
 pub fn is_in(cluster: &Cluster) -> bool {
     cluster.network().join("waiting.id").exists()
 }
 
 /// Runs a command in the release's directory.
-fn minidlt(cluster: &Cluster, line: &str) -> String {
+pub fn minidlt(cluster: &Cluster, line: &str) -> String {
     run(program(&[]).args(line.split(' ')).current_dir(cluster.network()))
 }
 
-fn read(cluster: &Cluster, file: &str) -> String {
+pub fn read(cluster: &Cluster, file: &str) -> String {
     fs::read_to_string(cluster.network().join(file)).expect("the file is there")
 }
 
-fn record(cluster: &Cluster, words: &str) -> Value {
+pub fn record(cluster: &Cluster, words: &str) -> Value {
     serde_json::from_str(&minidlt(cluster, &format!("record show {words} --json"))).expect("JSON")
 }
 
-fn verifies(cluster: &Cluster, file: &str) -> String {
+pub fn verifies(cluster: &Cluster, file: &str) -> String {
     minidlt(cluster, &format!("verify-receipt {file} --show --genesis genesis.yaml"))
+}
+
+/// The id of the transaction that has a document.
+fn notice_id(cluster: &Cluster) -> String {
+    let transactions = expected(cluster, "transactions.jsonl");
+    let line = transactions.lines().find(|line| line.contains("notice.txt")).expect("one has the notice");
+    let exported: Value = serde_json::from_str(line).expect("JSON");
+    exported["transaction"]["id"].as_str().expect("an id").to_owned()
 }
 
 pub fn has_the_same_records(cluster: &Cluster) {
@@ -38,7 +44,7 @@ pub fn has_the_same_records(cluster: &Cluster) {
         let invoice = record(cluster, &format!("invoice INV-17@Org01 --private-to Org01,Org03 --as users/{user}"));
         assert_eq!((&invoice["revision"], &invoice["content"]["amount"]), (&json!(2), &json!(2500.25)));
     }
-    minidlt(cluster, &format!("documents {DOCUMENT} --save documents --as users/trader"));
+    minidlt(cluster, &format!("documents {} --save documents --as users/trader", notice_id(cluster)));
     assert_eq!(read(cluster, "documents/notice.txt"), read(cluster, "notice.txt"));
     for (file, words) in [
         ("lots.statement", "470.5"),

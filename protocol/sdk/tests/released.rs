@@ -38,3 +38,17 @@ fn released_contract_reads_a_record_by_its_key() {
     assert!(ledger.invoke(&seller, "pledge", offer).is_ok());
     assert!(ledger.invoke(&seller, "pledge", offer).is_err_and(|why| why.contains("pledged already")));
 }
+
+// The fourth release has no new example. This contract uses what its SDK added.
+#[path = "released/cb2b8ab0/cover.rs"]
+mod cover;
+
+#[test]
+fn released_contract_reads_a_balance() {
+    use minidlt_contract::prelude::{Ledger, Signers};
+
+    let mut ledger = Ledger::new(cover::FUNCTIONS);
+    ledger.set_balance("cash", "Bank", "EUR", "100.5", "30");
+    let answer = ledger.query(&Signers::of("anna@Bank"), "cover", r#""Bank""#).expect("the book exists");
+    assert_eq!(answer.result, r#"["100.50","30.00","70.50"]"#);
+}

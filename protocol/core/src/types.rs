@@ -64,8 +64,10 @@ impl RulesVersion {
     pub const THIRD: Self = Self(3);
     /// Offers can be withdrawn, and a signature covers what a step changes and what a link names.
     pub const FOURTH: Self = Self(4);
+    /// The version of release 0.5.0. It may change until then.
+    pub const FIFTH: Self = Self(5);
     /// The newest version that this program knows.
-    pub const LATEST: Self = Self::FOURTH;
+    pub const LATEST: Self = Self::FIFTH;
 
     pub const fn new(version: u32) -> Self {
         Self(version)

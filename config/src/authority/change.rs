@@ -45,12 +45,7 @@ pub fn check_change<'a>(
     change: &Change,
     organisations: impl IntoIterator<Item = &'a Organisation>,
 ) -> Result<(), BadChange> {
-    let (name, given) = match change {
-        Change::AddOrganisation(AddOrganisation { organisation, ca, .. }) => (organisation, Some(ca)),
-        Change::ChangeOrganisation(ChangeOrganisation { organisation, ca, .. }) => (organisation, ca.as_ref()),
-        Change::Join(join) if let Some(node) = &join.request.first_node => (&join.request.organisation, Some(&node.ca)),
-        _ => return Ok(()),
-    };
+    let Some((name, given)) = given_ca(change) else { return Ok(()) };
     let (own, others): (Vec<_>, Vec<_>) =
         organisations.into_iter().filter(|one| one.host().is_none()).partition(|one| one.name == *name);
     let before = own.first().map(|own| &own.ca);
@@ -84,16 +79,28 @@ pub fn check_change<'a>(
     taken.read(name, Which::Current, ca).map(drop).map_err(|wrong| bad(wrong.fault))
 }
 
-/// Refuses an intermediate CA while older programs may take part, because they trust only a root.
+/// Refuses a CA that does not suit the rules in force: an intermediate CA while older programs may take part, because they
+/// trust only a root, and from version 5 on one that could never approve a new admin.
 pub fn check_root(change: &Change, rules: RulesVersion) -> Result<(), ChangeRefused> {
-    if let Change::AddOrganisation(AddOrganisation { organisation, ca, .. })
-    | Change::ChangeOrganisation(ChangeOrganisation { organisation, ca: Some(ca), .. }) = change
-        && ca::check_by(ca, rules) == Err(CaRefused::NotSelfSigned)
-    {
-        let what = "is not self-signed; an intermediate CA needs version 4 of the rules";
-        return Err(ChangeRefused::Ca(format!("the CA that it gives {organisation} {what}")));
+    let Some((organisation, Some(ca))) = given_ca(change) else { return Ok(()) };
+    let what = match ca::check_by(ca, rules) {
+        Err(CaRefused::NotSelfSigned) => "is not self-signed; an intermediate CA needs version 4 of the rules",
+        Ok(()) if rules >= RulesVersion::FIFTH && !ca::can_approve(ca, rules) => {
+            "could not approve a new admin; use a CA whose key is P-256, P-384, P-521, Ed25519 or RSA up to 8,192 bits"
+        }
+        _ => return Ok(()),
+    };
+    Err(ChangeRefused::Ca(format!("the CA that it gives {organisation} {what}")))
+}
+
+/// The organisation whose CAs a change concerns, and its new CA, if there is one.
+fn given_ca(change: &Change) -> Option<(&Name, Option<&String>)> {
+    match change {
+        Change::AddOrganisation(AddOrganisation { organisation, ca, .. }) => Some((organisation, Some(ca))),
+        Change::ChangeOrganisation(ChangeOrganisation { organisation, ca, .. }) => Some((organisation, ca.as_ref())),
+        Change::Join(join) => Some((&join.request.organisation, Some(&join.request.first_node.as_ref()?.ca))),
+        _ => None,
     }
-    Ok(())
 }
 
 fn usable(ca: &str) -> Result<(), CaFault> {

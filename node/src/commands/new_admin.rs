@@ -9,7 +9,7 @@ use minidlt_client::{
 };
 use minidlt_config::{authority::Chain, certificates::request_named, typed};
 use minidlt_protocol::{
-    governance::{AdminRequest, Change, ReplaceAdmin},
+    governance::{AdminRequest, ApprovalRefusal, Change, ReplaceAdmin},
     limits::MAX_TRANSACTION_BYTES,
     types::Identity,
 };
@@ -70,7 +70,10 @@ impl RequestAdmin {
     pub fn run(self) -> Result<(), Failure> {
         let (session, own) = (self.connect.session()?, &self.admin.organisation);
         let (network, public_key) = (session.user.network, public_key(&self.key)?);
-        let all = block_on(async { session.into_node().await?.organisations().await })?;
+        let (all, rules) = block_on(async {
+            let node = session.into_node().await?;
+            Ok::<_, ClientError>((node.organisations().await?, node.status().await?.rules.version))
+        })?;
         let no_ca = || {
             ClientError::Usage(format!(
                 "{own} is not a member with a CA; a hosted one uses minidlt join --recovery-key"
@@ -103,6 +106,11 @@ impl RequestAdmin {
         let pem = approval.and_then(|chain| chain.leaf.to_pem().ok()).unwrap_or_default();
         let replace = ReplaceAdmin { request, certificate: String::from_utf8_lossy(&pem).into() };
         replace.check(&organisation.ca, now()).map_err(Failure::usage)?;
+        if let Err(ApprovalRefusal::OtherCa(_)) = replace.check_by(&organisation.ca, now(), rules) {
+            let what =
+                format!("the CA of {own} signs in a way that needs version 5 of the rules; upgrade the network first");
+            return Err(ClientError::Usage(what).into());
+        }
         write_file(&self.out, format!("{:#}\n", json!(replace)))?;
         writeln!(say::out(), "{}: tell the other members the key {public_key}", self.out.display())?;
         say::note(format_args!(

@@ -62,6 +62,11 @@ pub fn check_by(pem: &str, rules: RulesVersion) -> Result<(), CaRefused> {
     if ca.may_issue { Ok(()) } else { Err(CaRefused::MayNotIssue) }
 }
 
+/// Whether these rules can verify the CA's signatures, as they must when it approves a new admin.
+pub fn can_approve(pem: &str, rules: RulesVersion) -> bool {
+    only_block(pem).is_ok_and(|der| Certificate::read(&der).is_ok_and(|ca| ca.key(rules).is_some()))
+}
+
 pub(super) fn only_block(pem: &str) -> Result<Vec<u8>, CaRefused> {
     if pem.contains("PRIVATE KEY-----") {
         return Err(CaRefused::PrivateKey);

@@ -1,13 +1,12 @@
-//! Reads X.509 certificates and verifies their signatures without OpenSSL, whose results depend on the machine.
+//! Reads X.509 certificates without OpenSSL, whose results depend on the machine.
 
 use der::{
     Decode, Reader, SliceReader, TagMode, TagNumber,
     asn1::{AnyRef, BitStringRef, GeneralizedTime, IntRef, OctetStringRef, SequenceRef, UtcTime},
 };
-use minidlt_core::types::Timestamp;
-use p256::ecdsa::signature::hazmat::PrehashVerifier as _;
-use rsa::{Pkcs1v15Sign, RsaPublicKey, pkcs1::DecodeRsaPublicKey as _};
-use sha2::{Digest as _, Sha256, Sha384, Sha512};
+use minidlt_core::types::{RulesVersion, Timestamp};
+
+use super::ca_key::CaKey;
 
 /// The extensions `basicConstraints` (2.5.29.19) and `keyUsage` (2.5.29.15).
 const BASIC_CONSTRAINTS: &[u8] = &[0x55, 0x1d, 19];
@@ -60,15 +59,17 @@ impl<'a> Certificate<'a> {
         Ok(Timestamp::from_millis(end.as_secs().saturating_mul(1_000)))
     }
 
-    /// Whether its key has signed that certificate: with P-256, P-384 or RSA up to 4,096 bits (PKCS #1 v1.5), and SHA-2.
-    pub fn has_signed(&self, other: &[u8]) -> der::Result<bool> {
-        let mut fields = SliceReader::new(self.public_key)?;
-        let (_, key): (&SequenceRef, BitStringRef<'_>) = (fields.decode()?, fields.decode()?);
+    /// Its key, if these rules can verify the signatures of that kind.
+    pub fn key(&self, rules: RulesVersion) -> Option<CaKey> {
+        CaKey::read(self.public_key, rules)
+    }
+
+    /// Whether its key has signed that certificate.
+    pub fn has_signed(&self, other: &[u8], rules: RulesVersion) -> der::Result<bool> {
         let mut fields = SliceReader::new(<&SequenceRef>::from_der(other)?.as_bytes())?;
         let (signed, algorithm, signature): (_, &SequenceRef, BitStringRef<'_>) =
             (fields.tlv_bytes()?, fields.decode()?, fields.decode()?);
-        let algorithm: AnyRef<'_> = SliceReader::new(algorithm.as_bytes())?.decode()?;
-        Ok(verify(key.raw_bytes(), algorithm.value(), signed, signature.raw_bytes()).is_some())
+        Ok(self.key(rules).and_then(|key| key.verify(algorithm, signed, signature.raw_bytes(), rules)).is_some())
     }
 
     /// Reads the fields of `TBSCertificate`, the part that is signed.
@@ -116,30 +117,4 @@ fn is_authority(constraints: &[u8]) -> der::Result<bool> {
     })?;
     reader.finish()?;
     Ok(is_authority)
-}
-
-fn verify(key: &[u8], algorithm: &[u8], signed: &[u8], signature: &[u8]) -> Option<()> {
-    // The identifiers are those of RFC 5758, section 3.2, and RFC 4055, section 5. `hash` is the last arc of the hash's own.
-    let (is_rsa, hash) = match algorithm {
-        [0x2a, 0x86, 0x48, 0xce, 0x3d, 4, 3, last @ 2..=4] => (false, last - 1),
-        [0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 1, 1, last @ 11..=13] => (true, last - 10),
-        _ => return None,
-    };
-    let digest = match hash {
-        1 => Sha256::digest(signed).to_vec(),
-        2 => Sha384::digest(signed).to_vec(),
-        _ => Sha512::digest(signed).to_vec(),
-    };
-    if is_rsa {
-        // `DigestInfo` (RFC 8017, section 9.2).
-        let length = u8::try_from(digest.len()).ok()?;
-        let prefix = [0x30, length + 17, 0x30, 13, 6, 9, 0x60, 0x86, 0x48, 1, 0x65, 3, 4, 2, hash, 5, 0, 4, length];
-        let scheme = Pkcs1v15Sign { hash_len: Some(digest.len()), prefix: prefix.into() };
-        return RsaPublicKey::from_pkcs1_der(key).ok()?.verify(scheme, &digest, signature).ok();
-    }
-    if let Ok(key) = p256::ecdsa::VerifyingKey::from_sec1_bytes(key) {
-        return key.verify_prehash(&digest, &p256::ecdsa::Signature::from_der(signature).ok()?).ok();
-    }
-    let key = p384::ecdsa::VerifyingKey::from_sec1_bytes(key).ok()?;
-    key.verify_prehash(&digest, &p384::ecdsa::Signature::from_der(signature).ok()?).ok()
 }

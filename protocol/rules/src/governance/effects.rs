@@ -189,7 +189,7 @@ fn replace_admin(replace: &ReplaceAdmin, registry: &Registry, now: Timestamp) ->
     let before = registry.organisations.get(own).ok_or_else(|| ChangeRefused::Missing(key()))?;
     check_changeable(key, before.standing, (request.revision, before.revision))?;
     check_not_hosted(own, registry)?;
-    replace.check(&before.ca, now)?;
+    replace.check_by(&before.ca, now, registry.rules)?;
     if registry.nodes.contains_key(&request.admin) {
         return Err(ChangeRefused::Exists(EntryKey::Node(request.admin.clone())));
     }

@@ -8,6 +8,7 @@
 //! [`RULES`] lists who may author which operation; `node/docs/reference/permissions.md` is generated from it.
 
 pub mod ca;
+mod ca_key;
 mod certificate;
 mod change;
 mod checks;

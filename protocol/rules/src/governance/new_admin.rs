@@ -17,7 +17,7 @@ use crate::{
 use minidlt_core::{
     codec,
     crypto::{Domain, PublicKey, digest},
-    types::{Hash, Identity, Name, Timestamp},
+    types::{Hash, Identity, Name, RulesVersion, Timestamp},
 };
 
 /// Makes a user an admin with this key, and suspends its organisation's other admins. From version 4 of the rules on.
@@ -40,7 +40,8 @@ pub struct AdminRequest {
 }
 
 impl AdminRequest {
-    /// The `CN` of its approval, which may have 64 characters. It has spaces, so it is no member's name.
+    /// The `CN` of its approval, which may have 64 characters. It has spaces, so it is no member's name, and a CA's
+    /// profile for host names does not issue it.
     pub fn common_name(&self) -> String {
         format!("replace admin {:.50}", digest(Domain::NewAdmin, &self.network, &[&codec::encode(self)]).to_string())
     }
@@ -49,9 +50,14 @@ impl AdminRequest {
 impl ReplaceAdmin {
     /// Checks that this CA has approved the request.
     pub fn check(&self, ca: &str, now: Timestamp) -> Result<(), ApprovalRefusal> {
+        self.check_by(ca, now, RulesVersion::LATEST)
+    }
+
+    /// The same by these rules.
+    pub fn check_by(&self, ca: &str, now: Timestamp, rules: RulesVersion) -> Result<(), ApprovalRefusal> {
         let [ca, der] = [ca, &self.certificate].map(|pem| only_block(pem).unwrap_or_default());
         let approval = Certificate::read(&der).map_err(|_| ApprovalRefusal::Unreadable)?;
-        if Certificate::read(&ca).and_then(|ca| ca.has_signed(&der)) != Ok(true) {
+        if Certificate::read(&ca).and_then(|ca| ca.has_signed(&der, rules)) != Ok(true) {
             return Err(ApprovalRefusal::OtherCa(self.request.admin.organisation.clone()));
         }
         if approval.common_names() != Ok(vec![self.request.common_name().as_bytes()]) {

@@ -22,6 +22,7 @@
 mod ca;
 pub(crate) mod chain;
 mod change;
+pub mod delivery;
 
 use std::{collections::BTreeMap, fmt};
 

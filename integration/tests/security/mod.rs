@@ -2,6 +2,7 @@
 
 mod admin;
 mod at_rest;
+mod company_ca;
 mod pki;
 mod production;
 mod revocation;

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use minidlt_client::{ClientError, files::read, time::now};
-use minidlt_config::authority::{Chain, issued, subject};
+use minidlt_config::authority::{Chain, delivery, issued, subject};
 use minidlt_protocol::{
     calendar::parse_time,
     governance::{Change, ChangeRefused, RevokeCertificates},
@@ -63,8 +63,8 @@ impl Revoke {
 }
 
 fn certificate(path: &Path, member: &Identity) -> Result<Chain, ClientError> {
-    let found =
-        Chain::from_pem(&read(path, MAX_FILE_BYTES)?).filter(|found| subject(&found.leaf).as_ref() == Ok(member));
+    let found = Chain::from_pem(&delivery::to_pem(&read(path, MAX_FILE_BYTES)?))
+        .filter(|found| subject(&found.leaf).as_ref() == Ok(member));
     found.ok_or_else(|| ClientError::Content {
         path: path.into(),
         what: format!("holds no certificate of {member} in PEM"),

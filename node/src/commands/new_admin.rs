@@ -7,7 +7,11 @@ use minidlt_client::{
     files::{read, read_text},
     time::now,
 };
-use minidlt_config::{authority::Chain, certificates::request_named, typed};
+use minidlt_config::{
+    authority::{Chain, delivery},
+    certificates::request_named,
+    typed,
+};
 use minidlt_protocol::{
     governance::{AdminRequest, ApprovalRefusal, Change, ReplaceAdmin},
     limits::MAX_TRANSACTION_BYTES,
@@ -100,7 +104,7 @@ impl RequestAdmin {
                         .map_err(RenewError::from)?,
                 )
             }
-            (_, Some(path)) => Chain::from_pem(&read(path, MAX_TRANSACTION_BYTES)?),
+            (_, Some(path)) => Chain::from_pem(&delivery::to_pem(&read(path, MAX_TRANSACTION_BYTES)?)),
             (None, None) => None,
         };
         let pem = approval.and_then(|chain| chain.leaf.to_pem().ok()).unwrap_or_default();

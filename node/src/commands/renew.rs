@@ -5,13 +5,14 @@ use std::{
     fs,
     io::{self, Write},
     path::{Path, PathBuf},
+    thread,
 };
 
 use clap::{ArgGroup, Args, value_parser};
 use minidlt_actors::tls::LOOK_EVERY;
 use minidlt_config::{
     Problem,
-    authority::{Authority, BadCa, Chain, Purpose},
+    authority::{Authority, BadCa, Chain, Purpose, delivery},
     authority_of,
     certificates::{self, Credential, LEAF_DAYS},
     pkcs8, read_private,
@@ -64,7 +65,7 @@ pub struct Renew {
     /// Write a certificate signing request (PKCS#10, PEM) for an external CA to this file, and keep its key
     #[arg(long, value_name = "FILE")]
     csr: Option<PathBuf>,
-    /// Install this PEM certificate, issued for the latest request, and followed by any intermediate CAs
+    /// Install this certificate, issued for the latest request, with any intermediate CAs (PEM, DER or PKCS#7)
     #[arg(long, value_name = "FILE")]
     issued: Option<PathBuf>,
 }
@@ -294,7 +295,11 @@ impl Member {
         if !key.exists() {
             return Err(RenewError::NoRequest(key));
         }
-        let new = TlsFiles { certificate: path.clone(), key: key.clone(), ..self.files.clone() }.read()?;
+        let files = TlsFiles { certificate: path.clone(), key: key.clone(), ..self.files.clone() };
+        let mut bytes = files.bytes()?;
+        bytes.certificate = delivery::to_pem(&bytes.certificate);
+        thread::sleep(delivery::time_until_valid(&bytes.certificate));
+        let new = files.parse(&bytes)?;
         let lost = self.check(&new).map_err(|unfit| RenewError::Unfit { path: path.clone(), unfit })?;
         if !lost.is_empty() {
             let (path, lost) = (path.display(), lost.join(", "));
@@ -328,7 +333,7 @@ impl Member {
             return if new.intermediates.is_empty() { Ok(()) } else { Ok(checked.map(drop)?) };
         }
         let issuer = |chain: &Chain| format!("{:?}", chain.intermediates.last().unwrap_or(&chain.leaf).issuer_name());
-        let in_file = X509::stack_from_pem(&fs::read(file).unwrap_or_default()).unwrap_or_default();
+        let in_file = X509::stack_from_pem(&delivery::to_pem(&fs::read(file).unwrap_or_default())).unwrap_or_default();
         let has_root = in_file.iter().any(|root| Chain::from(root).descends_from(root) && new.descends_from(root));
         if has_root || issuer(new) == issuer(&self.old) { Ok(()) } else { Err(Unfit::Incomplete(issuer(new))) }
     }

@@ -12,7 +12,7 @@ use std::{
 };
 
 use minidlt_config::{
-    authority::{Chain, issued},
+    authority::{Chain, delivery, issued},
     certificates::request,
     tls::{NODE, Tls, TlsBytes, TlsFiles, Validity, fitness, hosts},
 };
@@ -95,7 +95,8 @@ impl RenewCommand {
 
     async fn renew(&self, old: &Chain) -> Result<(), Failure> {
         let (request, key) = request(&old.leaf)?;
-        let certificate = run(&self.line, &self.files.directory, &request.to_pem()?).await?;
+        let certificate = delivery::to_pem(&run(&self.line, &self.files.directory, &request.to_pem()?).await?);
+        sleep(delivery::time_until_valid(&certificate)).await;
         let output = TlsFiles {
             certificate: "the output of tls.renew_command".into(),
             key: "the request's key".into(),

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use minidlt_config::authority::{check_change, check_root, sole_certificate};
+use minidlt_config::authority::{check_change, check_root, delivery, sole_certificate};
 use minidlt_protocol::{
     governance::{Change, ChangeRefused},
     registry::Organisation,
@@ -17,7 +17,7 @@ const MAX_CA_BYTES: usize = 64 << 10;
 /// or instead of it.
 pub fn certificate(path: &Path) -> Result<String, ClientError> {
     let content = |fault| ClientError::Content { path: path.into(), what: format!("{fault}") };
-    sole_certificate(&read(path, MAX_CA_BYTES)?).map_err(content)
+    sole_certificate(&delivery::to_pem(&read(path, MAX_CA_BYTES)?)).map_err(content)
 }
 
 /// Checks the CA in an operation against the CAs that a node knows. An operation without a CA passes.

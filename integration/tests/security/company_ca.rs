@@ -1,0 +1,52 @@
+//! What companies' CAs do differently from those that `init` creates.
+
+use minidlt_integration::{Cluster, Mode, until};
+
+use super::sh;
+
+#[test]
+fn certificates_are_installed_in_the_formats_that_cas_deliver() {
+    let cluster = Cluster::init(1, Mode::Bft);
+    let prepare = "ca root $EC; minidlt renew node0 --ca root; below root upper; below upper lower
+        openssl req -x509 -key lower/ca.key -subj /O=Org01/CN=lower -CA upper/ca.crt -CAkey upper/ca.key -days 1 -out earlier.crt";
+    sh(&cluster, prepare, 0, "");
+    let bundle = "cat root/ca.crt upper/ca.crt crt lower/ca.crt >all; openssl crl2pkcs7 -nocrl -certfile all";
+    for (issuer, convert) in [
+        ("root", "openssl x509 -in crt -outform DER"),
+        ("root", "iconv -t UTF-16 crt"),
+        ("lower", bundle),
+        ("lower", &format!("{bundle} -outform DER")),
+        // As AD CS labels it.
+        ("lower", &format!("{bundle} | sed s/PKCS7/CERTIFICATE/")),
+        ("lower", "cat crt earlier.crt lower/ca.crt upper/ca.crt"),
+    ] {
+        let chain = if issuer == "root" { "crt" } else { "crt lower/ca.crt upper/ca.crt" };
+        let script = format!(
+            "minidlt renew node0 --csr csr; sign {issuer} <csr >crt; {convert} >delivered
+            minidlt renew node0 --issued delivered; cat {chain} | cmp - node0/tls.crt"
+        );
+        sh(&cluster, &script, 0, "renewed");
+    }
+    sh(&cluster, "minidlt renew node0 --csr csr; minidlt renew node0 --issued csr", 2, "holds no certificate");
+}
+
+#[test]
+fn renewal_waits_for_a_ca_whose_clock_is_a_little_ahead() {
+    let mut cluster = Cluster::init(1, Mode::Bft);
+    let sign = |offset: &str| {
+        let ca = "../organisations/Org01";
+        format!(
+            "faketime -f {offset} openssl x509 -req -CA {ca}/ca.crt -CAkey {ca}/ca.key -days 1 -copy_extensions copy"
+        )
+    };
+    // The last one is due for renewal.
+    for (offset, code, said) in [("+1h", 2, "is not valid before"), ("+2", 0, "renewed"), ("-20h", 0, "renewed")] {
+        let script =
+            format!("cd node0; minidlt renew . --csr csr; {} <csr >crt; minidlt renew . --issued crt", sign(offset));
+        sh(&cluster, &script, code, said);
+    }
+    sh(&cluster, &format!("sed -i '/^tls:/a\\  renew_command: {} -outform DER' node0/config.yaml", sign("+2")), 0, "");
+    cluster.start_all();
+    until("a renewal", || cluster.log(0).contains("the certificate was renewed"));
+    assert!(!cluster.log(0).contains("was not renewed"));
+}

@@ -154,6 +154,8 @@ pub struct Authority {
     cas: BTreeMap<Name, Cas>,
     /// The host of each hosted member.
     hosts: BTreeMap<Name, Name>,
+    /// Only clients have these: see [`Self::unassigned`].
+    unassigned: Vec<Ca>,
 }
 
 impl Authority {
@@ -176,7 +178,7 @@ impl Authority {
                 cas.insert(organisation.name.clone(), read);
             }
         }
-        (Self { cas, hosts }, bad)
+        (Self { cas, hosts, unassigned: Vec::new() }, bad)
     }
 
     /// The same for a user whose settings name this host, or none. They are newer than the genesis.
@@ -184,6 +186,21 @@ impl Authority {
         self.hosts.remove(own);
         self.hosts.extend(host.map(|host| (own.clone(), host.clone())));
         self
+    }
+
+    pub(crate) fn add_unassigned(&mut self, pem: &str) -> Result<(), CaFault> {
+        self.unassigned.push(Ca::read(pem)?);
+        Ok(())
+    }
+
+    /// The CAs that a user has added, and whose subjects name no organisation that it knows. Only the ledger says whose
+    /// they are, so their certificates may name any organisation. That is a claim, which private records need proof of.
+    pub fn unassigned(&self) -> impl Iterator<Item = &X509Ref> {
+        self.unassigned.iter().map(|ca| &*ca.certificate)
+    }
+
+    pub fn is_from_unassigned(&self, certificate: &Chain) -> bool {
+        self.unassigned.iter().any(|ca| ca.signed(certificate))
     }
 
     /// The organisation whose CA issues the certificates of this one.
@@ -222,6 +239,9 @@ impl Authority {
         objection: impl Fn(&Ca, &Chain, Purpose) -> Option<String>,
     ) -> Result<Identity, Refusal> {
         let identity = subject(&certificate.leaf)?;
+        if self.unassigned.iter().any(|ca| ca.signed(certificate) && objection(ca, certificate, purpose).is_none()) {
+            return Ok(identity);
+        }
         let issuer =
             if purpose == Purpose::Client { self.host_of(&identity.organisation) } else { &identity.organisation };
         let Some(cas) = self.cas.get(issuer) else {
@@ -283,7 +303,7 @@ impl Authority {
     }
 
     fn all(&self) -> impl Iterator<Item = &X509Ref> {
-        self.every().map(|(_, _, ca)| ca)
+        self.every().map(|(_, _, ca)| ca).chain(self.unassigned())
     }
 
     /// All CAs, each with its organisation.

@@ -274,7 +274,8 @@ impl Tls {
 
     /// The command that renews a user's certificate. If no CA of the user's files issued it, the ledger has another one.
     pub(crate) fn renewal_from(&self, authority: &Authority) -> String {
-        if self.check_issuer(authority, USER).is_ok() {
+        let home = authority.host_of(&self.files.identity.organisation);
+        if self.check_issuer(authority, USER).is_ok() && authority.issuer(self.chain()) == Some(home) {
             return self.files.renewal_from(authority);
         }
         let (directory, organisation) = (Path::new("DIRECTORY"), &self.files.identity.organisation);

@@ -45,9 +45,8 @@ pub struct UserFile {
     #[serde(default = "default_genesis")]
     pub genesis: PathBuf,
     /// A PEM file with CAs that the genesis does not have, because organisations joined later or replaced their CA.
-    /// Each is trusted for the nodes of the organisation in its subject (`O`), in addition to the CAs in the genesis. A
-    /// single one is that of your own organisation if its subject has no such name, or if the genesis does not have
-    /// your organisation. `init --join` sets it. Release 0.1.0 refuses this key.
+    /// They are trusted in addition to those in the genesis. One whose subject (`O`) names your organisation, or one of
+    /// the genesis, is trusted only for that organisation's nodes. `init --join` sets it. Release 0.1.0 refuses this key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<PathBuf>,
     /// The signing key, in the same forms as for a node. Commands that only read do not need it.
@@ -237,6 +236,9 @@ pub fn load(path: &Path) -> Result<UserSettings, ConfigError> {
 /// The CAs of the genesis and those in a file, and the organisations of the latter. Each belongs to the organisation in
 /// its subject. A single one is that of the user's own organisation if it names none, or if the genesis does not have this
 /// organisation. The last one of an organisation is its current CA, and the one before is its former CA.
+///
+/// A subject that names no known organisation may have a company's legal name, so such a CA is also
+/// [unassigned](Authority::unassigned).
 fn with_later_cas(genesis: &Genesis, own: &Name, path: &Path) -> Result<(Authority, BTreeSet<Name>), ConfigError> {
     let wrong = |fault| ConfigError::file(path, Problem::OwnCa(fault));
     let found = X509::stack_from_pem(read_text(path, MAX_FILE_BYTES)?.as_bytes()).unwrap_or_default();
@@ -246,14 +248,21 @@ fn with_later_cas(genesis: &Genesis, own: &Name, path: &Path) -> Result<(Authori
     let active = genesis.organisations.iter().filter(|one| one.standing.is_active() && one.host().is_none());
     let mut organisations: BTreeMap<Name, Organisation> = active.map(|one| (one.name.clone(), one.clone())).collect();
     let (is_single, mut later) = (found.len() == 1, BTreeSet::new());
+    let founders = organisations.clone();
+    let mut unassigned = Vec::new();
     for certificate in found {
-        let known = organisations.values().find(|one| is_ca_of(&certificate, one)).map(|one| one.name.clone());
-        let joined = (is_single && !organisations.contains_key(own)).then(|| own.clone());
-        let named =
-            known.or(joined).or_else(|| organisation_of(&certificate)).or_else(|| is_single.then(|| own.clone()));
-        let named = named.ok_or_else(|| wrong(CaFault::NoOrganisation))?;
         let ca = certificate.to_pem().map_err(|error| wrong(error.into()))?;
         let ca = String::from_utf8_lossy(&ca).into_owned();
+        let founder = founders.values().find(|founder| has_subject_of(&certificate, founder));
+        let founder = founder.map(|founder| founder.name.clone());
+        let in_subject = organisation_of(&certificate);
+        let is_known = |name: &Name| name == own || genesis.organisations.iter().any(|known| known.name == *name);
+        if founder.is_none() && !in_subject.as_ref().is_some_and(is_known) {
+            unassigned.push(ca.clone());
+        }
+        let own_if_single = is_single.then(|| own.clone());
+        let joined = own_if_single.clone().filter(|own| !founders.contains_key(own));
+        let Some(named) = founder.or(joined).or(in_subject).or(own_if_single) else { continue };
         match organisations.get_mut(&named) {
             Some(known) if is_ca_of(&certificate, known) => {}
             Some(known) => known.former_ca = Some(mem::replace(&mut known.ca, ca)),
@@ -263,7 +272,8 @@ fn with_later_cas(genesis: &Genesis, own: &Name, path: &Path) -> Result<(Authori
     }
     // If two conflict, the first one is used. So the genesis comes first, and the file is wrong.
     let (ours, others): (Vec<_>, Vec<_>) = organisations.values().partition(|one| later.contains(&one.name));
-    let (authority, bad) = Authority::of_those_that_hold(others.into_iter().chain(ours));
+    let (mut authority, bad) = Authority::of_those_that_hold(others.into_iter().chain(ours));
+    unassigned.iter().try_for_each(|ca| authority.add_unassigned(ca)).map_err(wrong)?;
     match bad.into_iter().find(|bad| later.contains(&bad.organisation) && bad.which == Which::Current) {
         Some(bad) => Err(wrong(bad.fault)),
         None => Ok((authority, later)),
@@ -271,8 +281,17 @@ fn with_later_cas(genesis: &Genesis, own: &Name, path: &Path) -> Result<(Authori
 }
 
 fn is_ca_of(certificate: &X509Ref, organisation: &Organisation) -> bool {
+    cas_of(organisation).any(|ca| *ca == *certificate)
+}
+
+/// CAs of different organisations never have the same subject.
+fn has_subject_of(certificate: &X509Ref, organisation: &Organisation) -> bool {
+    cas_of(organisation).any(|ca| ca.subject_name().to_der().ok() == certificate.subject_name().to_der().ok())
+}
+
+fn cas_of(organisation: &Organisation) -> impl Iterator<Item = X509> {
     let cas = [Some(&organisation.ca), organisation.former_ca.as_ref()].into_iter().flatten();
-    cas.filter_map(|pem| X509::from_pem(pem.as_bytes()).ok()).any(|ca| *ca == *certificate)
+    cas.filter_map(|pem| X509::from_pem(pem.as_bytes()).ok())
 }
 
 /// Whether the text is a URL of the form `https://host:port`. A slash at the end is allowed.

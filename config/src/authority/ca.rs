@@ -29,8 +29,6 @@ pub enum CaFault {
         "holds {0} certificates in PEM, exactly one is needed: the root, or the intermediate CA that alone is to be trusted"
     )]
     Count(usize),
-    #[error("holds several certificates, and one does not name its organisation (O) in its subject")]
-    NoOrganisation,
     #[error("holds a private key, which must not be shared")]
     PrivateKey,
     #[error("is not self-signed")]

@@ -36,7 +36,7 @@ pub enum Unfit {
 /// Refuses a certificate from the CA of another organisation in the genesis. An unknown CA is no error, because the
 /// ledger may have a newer one.
 pub fn check_issuer(certificate: &Chain, genesis: &Authority, member: &Identity) -> Result<(), Unfit> {
-    match genesis.issuer(certificate) {
+    match genesis.issuer(certificate).filter(|_| !genesis.is_from_unassigned(certificate)) {
         Some(owner) if owner != genesis.host_of(&member.organisation) => Err(Unfit::OtherOrganisation {
             owner: owner.clone(),
             member: member.clone(),

@@ -50,3 +50,32 @@ fn renewal_waits_for_a_ca_whose_clock_is_a_little_ahead() {
     until("a renewal", || cluster.log(0).contains("the certificate was renewed"));
     assert!(!cluster.log(0).contains("was not renewed"));
 }
+
+#[test]
+fn ledger_says_whose_a_ca_with_a_companys_name_is() {
+    for name in ["Acme Bank AG", "Acme"] {
+        let mut cluster = Cluster::start(2, Mode::Bft);
+        let script = format!(
+            "ca company $EC -subj '/C=DE/O={name}/CN=Ledger CA'; cat company/ca.crt >>ca.crt
+            echo 'ca: ../../ca.crt' | tee -a users/*/user.yaml
+            minidlt organisation change-ca Org01 --ca company/ca.crt --out change.json $A
+            minidlt endorse change.json --as users/admin-Org02; minidlt send change.json $A
+            minidlt renew node0 --ca company
+            minidlt renew users/trader --csr csr; sign company <csr >crt; minidlt renew users/trader --issued crt"
+        );
+        sh(&cluster, &script, 0, "renewed");
+        cluster.wait_agreed();
+        cluster.stop_node(0);
+        cluster.start_node(0);
+        cluster.wait_ready(0);
+        // The admin's own certificate is from the former CA, so it needs the ledger's proof.
+        for user in ["$A", "$T"] {
+            let submit = format!("jq -n '{{n: 1}}' | minidlt submit - --format json --private-to Org01 --wait {user}");
+            assert!(!sh(&cluster, &submit, 0, "1 committed").contains("vouch"));
+        }
+        let visit =
+            "minidlt status --as users/admin-Org02 --node $(grep -om1 'https://[a-z0-9.:]*' users/admin/user.yaml)";
+        sh(&cluster, visit, 0, "node0@Org01");
+        sh(&cluster, &format!("cp company/ca.crt ca.crt; {visit}"), 0, "node0@Org01");
+    }
+}

@@ -323,7 +323,10 @@ impl Member {
     /// and so will the issuer of the old chain.
     fn check_complete(&self, new: &Chain, file: &Path) -> Result<(), Unfit> {
         let Some(genesis) = &self.genesis else { return Ok(()) };
-        let check = |cas: &Authority| cas.issuer(new).map(|_| cas.check_undated(new, Purpose::Client));
+        let check = |cas: &Authority| {
+            let is_known = cas.issuer(new).is_some() || cas.is_from_unassigned(new);
+            is_known.then(|| cas.check_undated(new, Purpose::Client))
+        };
         let by_ledger = || {
             let node = minidlt_config::load(&self.path, NodeFlags::default().into()).ok()?;
             check(&Authority::of_those_that_hold(local_ledger::open(&node)?.registry().organisations.values()).0)

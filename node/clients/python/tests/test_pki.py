@@ -89,6 +89,15 @@ class Pki(unittest.TestCase):
                 self.prepare(THIRD, (founding, OTHER), ca)
                 self.assertEqual(self.open().attachment("ab", "order.pdf"), asyncio.run(ask()))
 
+    def test_ca_with_a_companys_name_is_trusted_but_makes_no_holder_without_a_proof(self):
+        for name in "Acme Bank AG", "Acme":
+            company = issue(organisation=name)
+            node = self.prepare(company)
+            self.write("ca.crt", OTHER.certificate.read_text() + company.certificate.read_text())
+            self.assertEqual(self.open().status()["height"], 7)
+            self.assert_fails("does not prove that its CA is that of Org01", self.open().attachment, "ab", "order.pdf")
+            self.assertNotIn("order.pdf", repr(node.requests))
+
     def test_node_with_any_other_chain_is_asked_nothing(self):
         foreign = "not from the CA of Org01"
         for name, why, *given in (

@@ -63,6 +63,18 @@ test("a chain that ends in the organisation's CA makes a holder, whether or not 
   }
 });
 
+test("a CA with a company's name is trusted, but makes no holder without a proof", async () => {
+  for (const name of ["Acme Bank AG", "Acme"]) {
+    const company = issue(name);
+    write("ca.crt", other.pem + company.pem);
+    const { asked } = await prepare(leaf(company), { ca: "ca.crt" });
+    const ledger = await open();
+    assert.equal((await ledger.status()).height, 7);
+    await assert.rejects(ledger.attachment("ab", "order.pdf"));
+    assert.equal(asked.at(-1).path, "/v1/organisations/Org01?proof=true");
+  }
+});
+
 test("a node with any other chain is asked nothing", async () => {
   /** OpenSSL finds a valid way to Org02, and the names lead to Org01. */
   const twoWays = (issuer) => {

@@ -70,6 +70,8 @@ class User:
     """For a hosted member: the organisation whose nodes count as those of the user's."""
     passphrase: str | bytes | None = field(default=None, repr=False)
     """For `certificate_key`, which is read again after a renewal."""
+    unassigned_authorities: list[str] = field(default_factory=list)
+    """Later CAs whose subjects name no known organisation. Only the ledger says whose they are."""
 
     @classmethod
     def read(cls, directory: str | Path, *, key: Key | None = None, passphrase: str | bytes | None = None) -> User:
@@ -91,9 +93,10 @@ class User:
             one["name"]: list(cas[one["name"]]) for one in organisations if "standing" not in one and one["ca"]
         }
         identity, host = Identity.of(settings["identity"]), settings.get("host")
+        home = host or identity.organisation
         later = []
         if "ca" in settings:
-            later = _trust_also(authorities, directory / settings["ca"], host or identity.organisation, cas)
+            later = _trust_also(authorities, directory / settings["ca"], home, cas)
         if key is None:
             key = _key_if_any(directory, settings.get("key", "user.key"), passphrase)
         return cls(
@@ -107,6 +110,7 @@ class User:
             later_authorities=later,
             host=host,
             passphrase=passphrase,
+            unassigned_authorities=[ca for ca in later if _organisation_in(ca) not in {home, *cas}],
         )
 
     def tls(self, check: Callable[..., None]) -> ssl.SSLContext:
@@ -118,7 +122,8 @@ class User:
         context.minimum_version = ssl.TLSVersion.TLSv1_3
         # An organisation's CA need not be a root.
         context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
-        context.load_verify_locations(cadata="\n".join(ca for all_of in self.authorities.values() for ca in all_of))
+        assigned = [ca for all_of in self.authorities.values() for ca in all_of]
+        context.load_verify_locations(cadata="\n".join(assigned + self.unassigned_authorities))
         for path in self.certificate, self.certificate_key:
             # The error of `load_cert_chain` does not say which file.
             if not path.exists():
@@ -173,10 +178,11 @@ class User:
 
     def ca_of(self, chain: Sequence[x509.Certificate], organisation: str) -> str | None:
         """Return the organisation's CA in which a chain ends. It ends at the first CA of any organisation."""
+        candidates = self.authorities.get(organisation, []) + self.unassigned_authorities
         for at, link in enumerate(chain[: _MAX_INTERMEDIATES + 1]):
             if at and not (_is_ca(link) and _issued(chain[at - 1], link.public_bytes(Encoding.PEM).decode())):
                 break
-            if issuers := _issuers(link, self.authorities):
+            if issuers := _issuers(link, self.authorities | {organisation: candidates}):
                 return issuers.get(organisation)
         return None
 
@@ -191,7 +197,7 @@ class User:
         """
         ca = self.ca_of([*map(x509.load_der_x509_certificate, chain)], owner)
         is_users = owner == (self.host or self.identity.organisation) and self.ca_of(own, owner) == ca
-        return ca if ca in self.later_authorities and not is_users else None
+        return ca if ca in self.later_authorities + self.unassigned_authorities and not is_users else None
 
     def is_proven(self, ca: str, organisation: str, proof: str) -> bool:
         """Whether a state proof shows that the ledger has this CA for the organisation."""
@@ -239,17 +245,22 @@ def _trust_also(authorities: dict[str, list[str]], file: Path, own: str, founder
         if any(pem.strip() in known for all_of in authorities.values() for known in all_of):
             continue
         founder = next((name for name, cas in founders.items() if any(_has_key_of(ca, one) for one in cas)), None)
-        names = [str(name.value) for name in ca.subject.get_attributes_for_oid(NameOID.ORGANIZATION_NAME)]
-        is_named = len(names) == 1 and re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9._-]*", names[0])
-        owner = founder or joined or (names[0] if is_named else own_if_single)
-        if owner is None:
-            raise ValueError(f"{file}: the CA {ca.subject.rfc4514_string()} does not name its organisation (O)")
-        if founder is None and (others := _issuers(ca, authorities).keys() - {owner}):
+        named = _organisation_in(pem)
+        owner = founder or joined or named or own_if_single
+        if founder is None and named in {own, *founders} and (others := _issuers(ca, authorities).keys() - {owner}):
             raise ValueError(f"{file}: a CA that is issued by that of {min(others)} cannot vouch for {owner}")
-        authorities.setdefault(owner, []).append(pem)
+        if owner is not None:
+            authorities.setdefault(owner, []).append(pem)
         if founder is None:
             later.append(pem)
     return later
+
+
+def _organisation_in(ca: str) -> str | None:
+    """Return the O of a subject, if it can be a name on the ledger."""
+    subject = x509.load_pem_x509_certificate(ca.encode()).subject
+    name = ",".join(str(name.value) for name in subject.get_attributes_for_oid(NameOID.ORGANIZATION_NAME))
+    return name if re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9._-]*", name) else None
 
 
 def _has_key_of(certificate: x509.Certificate, ca: str) -> bool:

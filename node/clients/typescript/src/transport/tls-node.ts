@@ -93,7 +93,7 @@ class TlsNode implements Node {
     const tls = {
       secureContext: createSecureContext({
         minVersion: "TLSv1.3",
-        ca: [...user.authorities.values()].flat(),
+        ca: [...user.authorities.values(), user.unassignedAuthorities ?? []].flat(),
         // An organisation's CA need not be a root.
         allowPartialTrustChain: true,
         cert: user.certificate,
@@ -269,7 +269,7 @@ class TlsNode implements Node {
   #checkOwner(shown: PeerCertificate, user: User): Error | undefined {
     if (this.#known?.equals(shown.raw)) return undefined;
     const owner = [shown.subject.O].flat().join();
-    const ca = caOf(chainOf(shown as DetailedPeerCertificate), owner, user.authorities);
+    const ca = caOf(chainOf(shown as DetailedPeerCertificate), owner, user);
     if (ca === undefined) return new Untrusted(`${this.url}: its certificate is not from the CA of ${visible(owner)}`);
     // What is meant for one organisation must never go to another that took over the address.
     if (this.#owner !== undefined && this.#owner !== owner) {
@@ -277,7 +277,8 @@ class TlsNode implements Node {
     }
     this.#owner = owner;
     const isUsers = servedBy(owner, user) === user.identity.organisation && ownCa(user, owner) === ca;
-    if (user.laterAuthorities?.includes(ca) && !isUsers && !this.#proven.has(ca)) {
+    const isLater = [user.laterAuthorities, user.unassignedAuthorities].flat().includes(ca);
+    if (isLater && !isUsers && !this.#proven.has(ca)) {
       this.#doubted.add(ca);
       // What waits for this connection may be private. The next attempt asks for the proof first.
       if (this.#isOwnerTold) return new Unreachable(`${this.url}: its certificate is from another CA than before`);
@@ -287,8 +288,8 @@ class TlsNode implements Node {
   }
 }
 
-function ownCa({ certificate, authorities }: User, organisation: string): string | undefined {
-  return caOf(certificatesIn(String(certificate)), organisation, authorities);
+function ownCa(user: User, organisation: string): string | undefined {
+  return caOf(certificatesIn(String(user.certificate)), organisation, user);
 }
 
 /** When the certificate of a user expires, in milliseconds since 1970. Without TLS, it needs none. */

@@ -6,6 +6,10 @@ import type { DetailedPeerCertificate } from "node:tls";
 const MAX_INTERMEDIATES = 3;
 
 type Authorities = ReadonlyMap<string, readonly string[]>;
+interface Trust {
+  readonly authorities: Authorities;
+  readonly unassignedAuthorities?: readonly string[];
+}
 /** A certificate followed by its intermediate CAs, each PEM or DER. */
 type Chain = readonly (string | Buffer)[];
 
@@ -21,12 +25,14 @@ export function chainOf(shown: DetailedPeerCertificate): Chain {
 }
 
 /** Returns the organisation's CA in which a chain ends. It ends at the first CA of any organisation. */
-export function caOf(chain: Chain, organisation: string, authorities: Authorities): string | undefined {
+export function caOf(chain: Chain, organisation: string, trust: Trust): string | undefined {
+  const { authorities, unassignedAuthorities = [] } = trust;
+  const candidates = [...(authorities.get(organisation) ?? []), ...unassignedAuthorities];
   let below: X509Certificate | undefined;
   for (const one of chain.slice(0, MAX_INTERMEDIATES + 1)) {
     const link = new X509Certificate(one);
     if (below && !(link.ca && isCurrent(link) && isIssued(below, one))) break;
-    const own = authorities.get(organisation)?.find((ca) => isIssued(link, ca));
+    const own = candidates.find((ca) => isIssued(link, ca));
     if (own !== undefined || issuerOf(link, authorities) !== undefined) return own;
     below = link;
   }

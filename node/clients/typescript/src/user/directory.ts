@@ -46,6 +46,8 @@ export interface User extends AnyUser {
    * the user's certificate, or if the ledger has it for their organisation.
    */
   readonly laterAuthorities?: readonly string[];
+  /** Later CAs whose subjects name no known organisation. Only the ledger says whose they are. */
+  readonly unassignedAuthorities?: readonly string[];
 }
 
 interface Settings {
@@ -72,7 +74,10 @@ export async function readUser(directory: string, options: KeyOptions = {}): Pro
     active.map(({ name, ca, former_ca }) => [name, former_ca === undefined ? [ca] : [ca, former_ca]]),
   );
   const ofGenesis = [...authorities.values()].flat();
-  if (settings.ca !== undefined) trustAlso(authorities, await read(settings.ca), host ?? identity.organisation);
+  const home = host ?? identity.organisation;
+  const known = new Set([home, ...organisations.map(({ name }) => name)]);
+  const unassignedAuthorities =
+    settings.ca === undefined ? [] : trustAlso(authorities, await read(settings.ca), home, known);
   const certificateFiles = {
     directory,
     certificate: join(directory, tls.certificate ?? "tls.crt"),
@@ -90,6 +95,7 @@ export async function readUser(directory: string, options: KeyOptions = {}): Pro
     certificateFiles,
     authorities,
     laterAuthorities: [...authorities.values()].flat().filter((ca) => !ofGenesis.includes(ca)),
+    unassignedAuthorities,
   };
 }
 
@@ -121,27 +127,38 @@ export function withCertificateOfFiles(user: User): User {
 
 /**
  * Adds the CAs in a file, each for the organisation in its subject. A single one is that of the user's organisation if
- * its subject names none, or if the genesis does not have the user's organisation.
+ * its subject names none, or if the genesis does not have the user's organisation. Returns those that name none of the
+ * known organisations.
  */
-function trustAlso(authorities: Map<string, string[]>, file: string, own: string): void {
+function trustAlso(
+  authorities: Map<string, string[]>,
+  file: string,
+  own: string,
+  known: ReadonlySet<string>,
+): string[] {
   const found = certificatesIn(file);
   if (found.length === 0) throw new Error("the file that `ca` in user.yaml names holds no certificate in PEM");
   const ownIfSingle = found.length === 1 ? own : undefined;
   const joined = authorities.has(own) ? undefined : ownIfSingle;
+  const unassigned = [];
   for (const ca of found) {
-    if ([...authorities.values()].flat().some((known) => known.includes(ca))) continue;
+    if ([...authorities.values()].flat().some((trusted) => trusted.includes(ca))) continue;
     const certificate = new X509Certificate(ca);
     const { subject } = certificate;
     const names = subject.split("\n").filter((part) => part.startsWith("O="));
-    const owner = joined ?? /^O=([A-Za-z0-9][\w.-]*)$/.exec(names.join())?.[1] ?? ownIfSingle;
-    if (owner === undefined) {
-      throw new Error(`the CA ${subject.replaceAll("\n", ", ")} does not name its organisation (O)`);
-    }
+    const named = /^O=([A-Za-z0-9][\w.-]*)$/.exec(names.join())?.[1];
+    const isAssigned = named !== undefined && known.has(named);
+    if (!isAssigned) unassigned.push(ca);
+    const owner = joined ?? named ?? ownIfSingle;
+    if (owner === undefined) continue;
     // A root issues itself, and the genesis may have it in another form.
     const issuer = certificate.checkIssued(certificate) ? owner : (issuerOf(certificate, authorities) ?? owner);
-    if (issuer !== owner) throw new Error(`a CA that is issued by that of ${issuer} cannot vouch for ${owner}`);
+    if (isAssigned && issuer !== owner) {
+      throw new Error(`a CA that is issued by that of ${issuer} cannot vouch for ${owner}`);
+    }
     authorities.set(owner, [...(authorities.get(owner) ?? []), ca]);
   }
+  return unassigned;
 }
 
 /**

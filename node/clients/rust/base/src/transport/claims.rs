@@ -24,7 +24,8 @@ impl Claim {
 /// The claims that need no proof. `given` has the CAs of `--ca`.
 pub fn evident(user: &UserSettings, given: &[X509]) -> BTreeSet<Claim> {
     let own = user.home();
-    let cas = user.authority.of(own).map(|(_, ca)| ca).chain(given.iter().map(|ca| &**ca));
+    let cas =
+        user.authority.of(own).map(|(_, ca)| ca).chain(user.authority.unassigned()).chain(given.iter().map(|ca| &**ca));
     let issuers = cas.filter(|ca| user.tls.chain().descends_from(ca)).filter_map(|ca| Claim::new(own, ca));
     user.genesis.organisations.iter().flat_map(claims_of).chain(issuers).collect()
 }

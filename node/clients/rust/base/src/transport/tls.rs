@@ -4,7 +4,7 @@
 //! genesis lists the node ([`minidlt_config::authority`]). It must also name the host in the URL. It may be any of the
 //! network's nodes, because no file of a user says which node answers at which address. The CAs of organisations that joined
 //! later, or have another CA by now, are in a file that the user's settings name. Each is trusted for the nodes of its own
-//! organisation.
+//! organisation, unless only the ledger says whose it is ([`Authority::unassigned`]).
 //!
 //! CAs from a file (`--ca`) replace the genesis. Any certificate that they issued is trusted, whatever name and
 //! organisation it has. But private records go only to a node of a holder, and for that the CA must be the holder's own
@@ -159,9 +159,10 @@ impl Trust {
 
 impl Members {
     fn check(&self, certificate: Chain) -> Result<(), Refusal> {
-        let identity = self.authority.check(certificate, Purpose::Server)?;
+        let identity = self.authority.check(&certificate, Purpose::Server)?;
+        let is_later = self.later.contains(&identity.organisation) || self.authority.is_from_unassigned(&certificate);
         let is_added = identity.organisation == self.home && !self.registry.users.contains_key(&identity);
-        if is_added || self.later.contains(&identity.organisation) || self.registry.active_node(&identity).is_some() {
+        if is_added || is_later || self.registry.active_node(&identity).is_some() {
             return Ok(());
         }
         Err(Refusal::NotANode(identity))

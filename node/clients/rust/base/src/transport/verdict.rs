@@ -96,6 +96,8 @@ impl Verdict {
         if judged.only.as_ref().is_some_and(|only| !judged.is_among(claim.as_ref(), only)) {
             return Some(("it is not from a proven CA of a holder of the private records".into(), Remedy::OtherNode));
         }
+        let proven = claim.clone().filter(|claim| judged.proven.contains(claim));
+        let issuer = proven.map(|claim| claim.organisation).or(issuer);
         judged.met.insert(claim);
         judged.node = named.zip(issuer).map(|(named, issuer)| Identity::new(named.name, issuer));
         None
@@ -119,5 +121,8 @@ fn claim_of(named: &Name, context: &X509StoreContextRef, known: &Authority) -> O
 /// in its subject.
 fn issuer_of(context: &X509StoreContextRef, known: &Authority) -> Option<Name> {
     let given = || authority::organisation_of(context.chain()?.iter().skip(1).last()?);
-    known.issuer(Chain::new(context.chain()?)?).cloned().or_else(given)
+    let chain = Chain::new(context.chain()?)?;
+    let issuer = known.issuer(&chain).cloned().or_else(given);
+    let is_guess = known.is_from_unassigned(&chain) && issuer != authority::organisation_of(&chain.leaf);
+    issuer.filter(|_| !is_guess)
 }

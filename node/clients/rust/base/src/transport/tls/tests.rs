@@ -259,3 +259,23 @@ fn refused_certificate_is_explained_in_each_error() {
         }
     });
 }
+
+#[test]
+fn ca_with_a_companys_name_makes_no_holder_without_a_proof() {
+    let World { one, directory, .. } = World::new();
+    let company = Issuer::new(&"Acme".parse().unwrap()).unwrap();
+    fs::write(directory.path().join("ca.crt"), company.certificate_pem().unwrap()).unwrap();
+    let settings = directory.path().join(USER_FILE);
+    fs::write(&settings, fs::read_to_string(&settings).unwrap() + "ca: ca.crt\n").unwrap();
+    let tls = Tls::new(&minidlt_config::user::load(&settings).unwrap(), None).unwrap();
+
+    let verdict = Verdict::default();
+    let connector = tls.connector(&"https://localhost:3401".parse().unwrap(), verdict.clone()).unwrap();
+    let (near, far) = UnixStream::pair().unwrap();
+    let acceptor = acceptor_of(&issue(&company, "node1@Org01")).build();
+    let serving = thread::spawn(move || acceptor.accept(far).is_ok());
+    let _connection = connector.connect("localhost", near).unwrap();
+    assert!(serving.join().unwrap());
+    assert_eq!(verdict.is_of(std::slice::from_ref(one.organisation())), Some(false));
+    assert_eq!(verdict.node(), None);
+}

@@ -5,9 +5,9 @@
 //! organisation. [`Authority::check`] accepts the certificate if it was issued by the CA of this organisation, as the
 //! genesis or the ledger has it, or by the organisation's former CA. The rules are:
 //!
-//! 1. A CA is marked as a CA, and shares its key with no other. It may be a company's intermediate CA: whoever is above
-//!    it is not trusted. CAs of different organisations have different subjects; the two CAs of one organisation may
-//!    have the same.
+//! 1. A CA is marked as a CA, and shares its key with no other, unless it was reissued to last longer. It may be a
+//!    company's intermediate CA: whoever is above it is not trusted. CAs of different organisations have different
+//!    subjects; the two CAs of one organisation may have the same.
 //! 2. The CA issued the certificate, directly or through the intermediate CAs that come with it.
 //! 3. The certificate is valid now, and for its purpose: as a server for whoever accepts a connection, as a client for
 //!    whoever opens it. Certificates of nodes are for both. Those of users are only for clients, so that no user can
@@ -35,7 +35,7 @@ use openssl::{
     nid::Nid,
     ssl::SslRef,
     stack::Stack,
-    x509::{X509Name, X509NameRef, X509Ref, X509StoreContextRef, X509VerifyResult, store::X509Store},
+    x509::{X509, X509Name, X509NameRef, X509Ref, X509StoreContextRef, X509VerifyResult, store::X509Store},
 };
 use thiserror::Error;
 
@@ -359,26 +359,39 @@ fn only(subject: &X509NameRef, kind: Nid) -> Option<Name> {
 /// The keys and subjects of all CAs read so far, with their owners.
 #[derive(Default)]
 struct CaOwners {
-    keys: BTreeMap<Vec<u8>, (Name, Which)>,
+    keys: BTreeMap<Vec<u8>, (Name, Which, X509)>,
     subjects: BTreeMap<Vec<u8>, (Name, Which)>,
 }
 
 impl CaOwners {
-    /// Reads a CA. Its key must be new, and its subject must not be that of another organisation's CA.
+    /// Reads a CA. Its key must be new unless it was reissued, and its subject
+    /// must not be that of another organisation's CA.
     fn read(&mut self, organisation: &Name, which: Which, pem: &str) -> Result<Ca, BadCa> {
         let wrong = |fault| BadCa { organisation: organisation.clone(), which, fault };
         let ca = Ca::read(pem).map_err(wrong)?;
         let (key, subject) = (ca.key().map_err(wrong)?, ca.subject().map_err(wrong)?);
-        if let Some((other, which)) = self.keys.get(&key) {
-            return Err(wrong(CaFault::KeyOf(other.clone(), *which)));
+        if let Some((owner, place, known)) = self.keys.get(&key) {
+            let is_reissued = match which {
+                Which::Current => extends(&ca.certificate, known),
+                Which::Former => extends(known, &ca.certificate),
+            };
+            if owner != organisation || !is_reissued {
+                return Err(wrong(CaFault::KeyOf(owner.clone(), *place)));
+            }
         }
         if let Some((other, which)) = self.subjects.get(&subject).filter(|(other, _)| other != organisation) {
             return Err(wrong(CaFault::SubjectOf(other.clone(), *which)));
         }
-        self.keys.insert(key, (organisation.clone(), which));
+        self.keys.insert(key, (organisation.clone(), which, ca.certificate.clone()));
         self.subjects.insert(subject, (organisation.clone(), which));
         Ok(ca)
     }
+}
+
+/// Whether `new` has the subject of `old`, and lasts at least a day longer. There is no other reason to keep a CA's key.
+fn extends(new: &X509Ref, old: &X509Ref) -> bool {
+    let has_same_subject = new.subject_name().try_cmp(old.subject_name()).is_ok_and(|order| order.is_eq());
+    has_same_subject && old.not_after().diff(new.not_after()).is_ok_and(|gain| gain.days > 0)
 }
 
 /// The CAs of one organisation, at least one. The current one is first, unless it is bad.

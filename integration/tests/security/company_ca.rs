@@ -79,3 +79,28 @@ fn ledger_says_whose_a_ca_with_a_companys_name_is() {
         sh(&cluster, &format!("cp company/ca.crt ca.crt; {visit}"), 0, "node0@Org01");
     }
 }
+
+#[test]
+fn ca_that_is_reissued_with_its_key_keeps_its_certificates() {
+    let cluster = Cluster::start(1, Mode::Bft);
+    let change = "minidlt organisation change-ca Org01 $A --ca";
+    let script = format!(
+        "ca root $EC; below root ledger; {change} ledger/ca.crt
+        cat ledger/ca.crt >>ca.crt; echo 'ca: ../../ca.crt' | tee -a users/*/user.yaml
+        for member in node0 users/admin; do minidlt renew $member --ca ledger; done"
+    );
+    sh(&cluster, &script, 0, "renewed");
+    until("the node has the new certificate", || cluster.log(0).contains("is in use now"));
+    let reissue = |options: &str| {
+        format!(
+            "openssl req -x509 -key ledger/ca.key -subj /O=Org01/CN=ledger \
+             -CA root/ca.crt -CAkey root/ca.key {options} -outform DER -out new.cer; {change} new.cer"
+        )
+    };
+    sh(&cluster, &reissue("-days 100"), 2, "has the key of Org01's ca");
+    sh(&cluster, &reissue("-days 2000 -subj /O=Org01/CN=other"), 2, "has the key of Org01's ca");
+    sh(&cluster, &reissue("-days 2000"), 0, "in block");
+    let finish = "openssl x509 -inform DER -in new.cer >>ca.crt; minidlt organisation drop-former-ca Org01 $A; minidlt status $A";
+    sh(&cluster, finish, 0, "node0@Org01");
+    assert!(!cluster.log(0).contains("has the key of"));
+}

@@ -241,8 +241,12 @@ impl Tls {
     /// The same with this command to renew it.
     pub(crate) fn lapse_with(&self, renewal: &str) -> Result<Option<ExpiryNotice>, Problem> {
         let (path, when) = (|| self.files.certificate.display(), self.end());
-        Ok(self.validity()?.lapse(|days| match days {
-            Some(days) => format!("{} expires on {when}, in {days} days; renew it: {renewal}", path()),
+        let validity = self.validity()?;
+        if validity.is_routine() {
+            return Ok(None);
+        }
+        Ok(validity.lapse(|left| match left {
+            Some(left) => format!("{} expires on {when}, in {left}; renew it: {renewal}", path()),
             None => format!("{} expired on {when}; renew it: {renewal}", path()),
         }))
     }

@@ -5,11 +5,13 @@ use std::time::SystemTime;
 use minidlt_protocol::types::Timestamp;
 use openssl::{error::ErrorStack, x509::X509Ref};
 
-use crate::authority::chain::{Chain, issued, seconds};
+use crate::authority::chain::{BACKDATED_SECONDS, Chain, issued, seconds};
 
 /// The warnings begin this many days before a certificate expires.
 pub const WARNING_DAYS: i64 = 30;
 const DAY_SECONDS: i64 = 24 * 3_600;
+/// Certificates that last at most a week are renewed by programs.
+const SHORT_LIFE_MILLIS: u64 = (7 * DAY_SECONDS + BACKDATED_SECONDS).cast_unsigned() * 1_000;
 /// The end of the year 9999, and of all certificates.
 const LAST_SECOND: i64 = 253_402_300_799;
 
@@ -53,6 +55,21 @@ impl Validity {
         self.days_left() < WARNING_DAYS && self.end - now() < (self.life_millis() / 5_000).cast_signed()
     }
 
+    /// Whether it is short-lived, and its renewal is not overdue. A warning would then only be noise.
+    pub fn is_routine(self) -> bool {
+        self.life_millis() <= SHORT_LIFE_MILLIS && !self.is_urgent()
+    }
+
+    /// Such as `9 days` or `5 hours`.
+    pub fn time_left(self) -> String {
+        let left = self.end - now();
+        let units = [(DAY_SECONDS, "days"), (3_600, "hours"), (60, "minutes")];
+        match units.into_iter().find(|(seconds, _)| left >= 2 * seconds) {
+            Some((seconds, unit)) => format!("{} {unit}", left / seconds),
+            None => "less than 2 minutes".into(),
+        }
+    }
+
     pub fn seconds(self) -> i64 {
         self.end
     }
@@ -71,11 +88,11 @@ impl Validity {
         self.end < now()
     }
 
-    /// The message for now, if there is one. `words` builds it from the days left, or from `None` after the end.
-    pub fn lapse(self, words: impl FnOnce(Option<i64>) -> String) -> Option<ExpiryNotice> {
+    /// The message for now, if there is one. `words` builds it from the time left, or from `None` after the end.
+    pub fn lapse(self, words: impl FnOnce(Option<String>) -> String) -> Option<ExpiryNotice> {
         match self.days_left() {
             _ if self.is_over() => Some(ExpiryNotice::Over(words(None))),
-            days if days < WARNING_DAYS => Some(ExpiryNotice::Soon(words(Some(days)))),
+            days if days < WARNING_DAYS => Some(ExpiryNotice::Soon(words(Some(self.time_left())))),
             _ => None,
         }
     }

@@ -104,3 +104,12 @@ fn ca_that_is_reissued_with_its_key_keeps_its_certificates() {
     sh(&cluster, finish, 0, "node0@Org01");
     assert!(!cluster.log(0).contains("has the key of"));
 }
+
+#[test]
+fn certificate_of_one_day_causes_a_warning_only_in_its_last_hours() {
+    let cluster = Cluster::init(1, Mode::Bft);
+    let script = "minidlt renew users/trader --csr csr; sign organisations/Org01 '-days 1' <csr >crt
+        minidlt renew users/trader --issued crt; minidlt check-config users/trader";
+    assert!(!sh(&cluster, script, 0, "ok: ").contains("expires"));
+    sh(&cluster, "faketime -f +1230m minidlt check-config users/trader", 0, ", in 3 hours; renew it");
+}

@@ -154,33 +154,33 @@ impl Renewal {
     /// The warnings that hold now, each with the name of its certificate.
     pub fn lapses(&self) -> Vec<(&'static str, ExpiryNotice)> {
         let Certificates { own, ca, former_ca } = self.live.certificates();
-        let own = own.filter(|own| self.command.is_none() || own.is_urgent());
-        let lapse = |which, validity: Option<Validity>, words: &dyn Fn(Option<i64>) -> String| {
+        let own = own.filter(|own| if self.command.is_some() { own.is_urgent() } else { !own.is_routine() });
+        let lapse = |which, validity: Option<Validity>, words: &dyn Fn(Option<String>) -> String| {
             Some((which, validity?.lapse(words)?))
         };
         let renewal = || issuer::renewal(&self.files, &self.live.now().authority);
         let path = self.files.certificate.display();
         let organisation = &self.files.identity.organisation;
         let mut lapses = vec![
-            lapse("own", own, &|days| match days {
-                Some(days) => format!("the certificate in {path} runs out in {days} days; renew it: {}", renewal()),
+            lapse("own", own, &|left| match left {
+                Some(left) => format!("the certificate in {path} runs out in {left}; renew it: {}", renewal()),
                 None => format!(
                     "the certificate in {path} has run out: no node and no client connects with this one until it \
                      is renewed, without a restart: {}",
                     renewal()
                 ),
             }),
-            lapse("ca", ca, &|days| {
+            lapse("ca", ca, &|left| {
                 let what = "the certificates it issued are not trusted after that; replace it on the ledger";
-                match days {
-                    Some(days) => format!("the CA of {organisation} runs out in {days} days: {what}"),
+                match left {
+                    Some(left) => format!("the CA of {organisation} runs out in {left}: {what}"),
                     None => format!("the CA of {organisation} has run out: {what}"),
                 }
             }),
-            lapse("former_ca", former_ca, &|days| {
+            lapse("former_ca", former_ca, &|left| {
                 let what = "certificates it issued must be reissued by the new one";
-                match days {
-                    Some(days) => format!("the former CA of {organisation} runs out in {days} days: {what}"),
+                match left {
+                    Some(left) => format!("the former CA of {organisation} runs out in {left}: {what}"),
                     None => format!("the former CA of {organisation} has run out: {what}"),
                 }
             }),

@@ -39,12 +39,12 @@ async fn renew(files: SiteCertificate, current: watch::Sender<SslAcceptor>, metr
     loop {
         let validity = current.borrow().context().certificate().and_then(|own| Validity::of(own).ok());
         certificate_gauge(&metrics, "sign_in", validity);
-        match validity.map(Validity::days_left) {
-            Some(..0) if is_due("expired") => {
+        match validity {
+            Some(validity) if validity.is_over() && is_due("expired") => {
                 log::error!("sign_in.certificate has expired, so nobody can sign in; renew it")
             }
-            Some(days @ 0..WARNING_DAYS) if is_due("expires") => {
-                log::warn!("sign_in.certificate expires in {days} days; renew it")
+            Some(validity) if (0..WARNING_DAYS).contains(&validity.days_left()) && is_due("expires") => {
+                log::warn!("sign_in.certificate expires in {}; renew it", validity.time_left())
             }
             _ => {}
         }

@@ -27,7 +27,10 @@ pub(crate) fn read(path: &Path, limit: usize) -> Result<Vec<u8>, Problem> {
 
 const ROOT: u32 = 0;
 const GROUP_READS: u32 = 0o040;
+const GROUP_READS_AND_WRITES: u32 = 0o060;
 const NOT_ITS_OWNER: u32 = 0o077;
+/// Set-group-ID, and all permissions for the group.
+const GROUP_DIRECTORY: u32 = 0o2070;
 
 /// Whether the file belongs to root, and only root and the file's group may read it. Secrets are mounted like this for
 /// programs that run as another user. The members of the group can read the file, but not change it.
@@ -35,13 +38,30 @@ pub(crate) fn is_shared_by_root(file: &Metadata) -> bool {
     file.uid() == ROOT && file.mode() & NOT_ITS_OWNER == GROUP_READS
 }
 
-/// Reads a private key. Refuses a file that others than its owner can read, except as in [`is_shared_by_root`].
+/// Whether the file's directory was handed over to the file's group, as Kubernetes' `fsGroup` does at every mount of a
+/// volume. The group can replace the settings and keys there, whatever their modes are.
+pub(crate) fn is_in_group_directory(path: &Path, file: &Metadata) -> bool {
+    let directory = path.canonicalize().ok().and_then(|path| path.parent()?.metadata().ok());
+    directory
+        .is_some_and(|directory| directory.gid() == file.gid() && directory.mode() & GROUP_DIRECTORY == GROUP_DIRECTORY)
+}
+
+pub(crate) fn is_private(path: &Path, file: &Metadata) -> bool {
+    match file.mode() & NOT_ITS_OWNER {
+        0 => true,
+        GROUP_READS_AND_WRITES => is_in_group_directory(path, file),
+        _ => is_shared_by_root(file),
+    }
+}
+
+/// Reads a private key. Refuses a file that others than its owner can read, except as in [`is_shared_by_root`] and
+/// [`is_in_group_directory`].
 pub fn read_private(path: &Path) -> Result<Vec<u8>, Problem> {
     let file = path.metadata().map_err(|error| match is_key_itself(path) {
         true => Problem::KeyItself,
         false => Problem::UnreadablePath { path: path.to_owned(), error },
     })?;
-    if file.mode() & NOT_ITS_OWNER != 0 && !is_shared_by_root(&file) {
+    if !is_private(path, &file) {
         return Err(Problem::Exposed { path: path.to_owned(), mode: file.mode() & 0o7777 });
     }
     read(path, MAX_FILE_BYTES)

@@ -27,7 +27,7 @@ use crate::{
     Lock,
     authority::Chain,
     error::Problem,
-    files::{is_shared_by_root, sync_parent},
+    files::{is_in_group_directory, is_private, is_shared_by_root, sync_parent},
     pkcs8,
 };
 
@@ -131,10 +131,15 @@ impl Step<'_> {
         if let Ok(old) = path.metadata() {
             let is_shared = is_shared_by_root(&old);
             if is_shared || old.uid() != file.metadata()?.uid() {
-                fchown(&file, Some(old.uid()), Some(old.gid()))?;
+                match fchown(&file, Some(old.uid()), Some(old.gid())) {
+                    // There, any member of the group may replace the file.
+                    Err(_) if is_in_group_directory(path, &old) => {}
+                    changed => changed?,
+                }
             }
             // Whatever the umask is: who could read the certificate before can read this one.
-            if is_shared || self.mode == PUBLIC_FILE {
+            let is_for_group = is_in_group_directory(path, &old) && is_private(path, &old);
+            if is_shared || is_for_group || self.mode == PUBLIC_FILE {
                 file.set_permissions(old.permissions())?;
             }
         }

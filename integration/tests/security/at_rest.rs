@@ -109,3 +109,13 @@ fn data_directory_is_useless_without_the_wrapping_key() {
     cluster.start_all();
     assert_ne!(cluster.request(0, "trader", &format!("/v1/transactions/{first}/private"), &[]).0, 200);
 }
+
+#[test]
+fn group_may_write_keys_only_on_its_own_volume() {
+    let cluster = Cluster::init(1, Mode::Bft);
+    sh(&cluster, "chmod -R g+rwX node0; minidlt check-config node0", 2, "has mode 0660");
+    // The rest of what Kubernetes' fsGroup does.
+    sh(&cluster, "chmod g+s node0; minidlt check-config node0", 0, "ok: ");
+    sh(&cluster, "minidlt renew node0 --ca organisations/Org01; stat -c 'mode %a' node0/tls.key", 0, "mode 660");
+    sh(&cluster, "chmod o+r node0/node.key; minidlt check-config node0", 2, "has mode 0664");
+}

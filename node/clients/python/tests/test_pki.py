@@ -5,6 +5,7 @@ import json
 import os
 import subprocess
 import unittest
+import warnings
 from itertools import count
 from pathlib import Path
 from traceback import format_exception
@@ -136,6 +137,22 @@ class Pki(unittest.TestCase):
         self.write("tls.crt", TRADER.chain)
         self.assert_fails("was renewed", ledger.status)
         self.assertEqual(ledger.status()["height"], 7)
+
+    def test_passphrase_file_may_have_a_byte_order_mark(self):
+        self.prepare(ROOT)
+        openssl("pkcs8", "-topk8", "-in", TRADER.key, "-passout", "pass:sesame", "-out", self.home / "tls.key")
+        self.write("passphrase", "\ufeffsesame\r\n")
+        with patch.dict(os.environ, MINIDLT_PASSPHRASE_FILE=str(self.home / "passphrase")):
+            self.assertEqual(self.open().status()["height"], 7)
+
+    def test_group_may_write_a_key_only_on_its_own_volume(self):
+        self.prepare(ROOT)
+        (self.home / "user.key").chmod(0o660)
+        self.assertWarnsRegex(RuntimeWarning, "chmod 600", self.open)
+        self.home.chmod(0o2770)
+        with warnings.catch_warnings():
+            warnings.simplefilter("error", RuntimeWarning)
+            self.open()
 
     def test_user_with_the_uri_of_a_token_can_read(self):
         uri = "pkcs11:token=bank;object=trader?pin-value=sesame"

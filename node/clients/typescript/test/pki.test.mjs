@@ -1,7 +1,7 @@
 // Intermediate CAs, encrypted keys, and keys in tokens.
 
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
@@ -135,4 +135,24 @@ test("a user with the URI of a token can read, and its PIN is never shown", asyn
   }
   write("user.yaml", `key: "${uri}`);
   await assert.rejects(readUser(folder), hidesSecret(/line 1/));
+});
+
+test("a passphrase file may have a byte order mark", async () => {
+  await prepare(trader);
+  openssl("pkcs8", "-topk8", "-in", trader.key, "-passout", "pass:sesame", "-out", join(folder, "tls.key"));
+  write("passphrase", "\ufeffsesame\r\n");
+  process.env.MINIDLT_PASSPHRASE_FILE = join(folder, "passphrase");
+  assert.equal((await (await open()).status()).height, 7);
+});
+
+test("a group may write a key only on its own volume", async (context) => {
+  await prepare(trader);
+  const { mock } = context.mock.method(process, "emitWarning", () => {});
+  chmodSync(join(folder, "user.key"), 0o660);
+  chmodSync(folder, 0o2770);
+  await readUser(folder);
+  assert.equal(mock.callCount(), 0);
+  chmodSync(folder, 0o770);
+  await readUser(folder);
+  assert.equal(mock.callCount(), 1);
 });

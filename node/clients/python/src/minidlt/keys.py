@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import shlex
 import warnings
+from codecs import BOM_UTF8
 from collections.abc import Callable
 from contextlib import suppress
 from errno import ENOENT
@@ -141,7 +142,10 @@ def _warn_if_exposed(path: Path) -> None:
     others = file.st_mode & 0o077
     # Secrets are mounted so for programs that run as another user.
     is_shared_by_root = file.st_uid == 0 and others == 0o040
-    if os.name == "posix" and others and not is_shared_by_root:
+    # Kubernetes' fsGroup hands a volume over to a group in this way.
+    directory = path.resolve().parent.stat() if others == 0o060 else None
+    is_for_group = directory and directory.st_gid == file.st_gid and directory.st_mode & 0o2070 == 0o2070
+    if os.name == "posix" and others and not is_shared_by_root and not is_for_group:
         text = f"others than its owner can read {path}, or change it: run chmod 600 {shlex.quote(str(path))}"
         warnings.warn(text, RuntimeWarning, stacklevel=3)
 
@@ -154,7 +158,7 @@ def passphrase_for(key: Path, given: str | bytes | None) -> bytes:
     why = "no passphrase is given"
     if given is None and file:
         try:
-            given = Path(file).read_bytes().partition(b"\n")[0].removesuffix(b"\r")
+            given = Path(file).read_bytes().removeprefix(BOM_UTF8).partition(b"\n")[0].removesuffix(b"\r")
         except OSError as error:
             # Without its name: the variable may hold the passphrase itself by mistake.
             why = f"the passphrase file cannot be read ({error.strerror})"

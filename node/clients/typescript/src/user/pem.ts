@@ -1,6 +1,7 @@
 import { createPrivateKey, sign } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { stat } from "node:fs/promises";
+import { realpath, stat } from "node:fs/promises";
+import { dirname } from "node:path";
 
 import { type Key, withLowerS } from "../encoding/keys.js";
 
@@ -52,7 +53,8 @@ function passphraseFor(key: string, { passphrase }: KeyOptions): string | Buffer
   const file = named || (credentials && `${credentials}/passphrase`);
   let why = "no passphrase is given";
   try {
-    if (file) passphrase ??= readFileSync(file, "utf8").split(/\r?\n/)[0];
+    // The decoder drops a byte order mark.
+    if (file) passphrase ??= new TextDecoder().decode(readFileSync(file)).split(/\r?\n/)[0];
   } catch (error) {
     // Without its name: the variable may hold the passphrase itself by mistake.
     why = `the passphrase file cannot be read (${(error as NodeJS.ErrnoException).code})`;
@@ -62,9 +64,16 @@ function passphraseFor(key: string, { passphrase }: KeyOptions): string | Buffer
 }
 
 async function isExposed(path: string): Promise<boolean> {
-  const { mode, uid } = await stat(path);
+  const { mode, uid, gid } = await stat(path);
   const others = mode & NOT_ITS_OWNER;
   // Secrets are mounted so for programs that run as another user.
   const isSharedByRoot = uid === 0 && others === 0o040;
-  return process.platform !== "win32" && others !== 0 && !isSharedByRoot;
+  const isForGroup = others === 0o060 && (await isInGroupDirectory(path, gid));
+  return process.platform !== "win32" && others !== 0 && !isSharedByRoot && !isForGroup;
+}
+
+/** Kubernetes' fsGroup hands a volume over to a group in this way. */
+async function isInGroupDirectory(path: string, group: number): Promise<boolean> {
+  const { mode, gid } = await stat(dirname(await realpath(path)));
+  return gid === group && (mode & 0o2070) === 0o2070;
 }

@@ -79,6 +79,7 @@ test_tools() {
     # For keys in tokens.
     command -v softhsm2-util >/dev/null || tools+=(softhsm2)
     command -v pkcs11-tool >/dev/null || tools+=(opensc)
+    [ -e /usr/include/p11-kit-1/p11-kit/pkcs11.h ] || tools+=(libp11-kit-dev)
     command -v jq >/dev/null || tools+=(jq)
     command -v nft >/dev/null || tools+=(nftables)
     # A proxy, without its service, and host names that only it knows.

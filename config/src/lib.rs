@@ -5,7 +5,7 @@
 //! error of one line: the key, where its value came from, what is wrong, and what to do. The comments on the keys
 //! become `node/docs/reference/settings.md`.
 
-#![forbid(unsafe_code)]
+#![deny(unsafe_code)]
 
 mod administrators;
 pub mod authority;

@@ -1,6 +1,6 @@
 //! Why a token cannot be used. No message repeats a URI, which may hold a PIN.
 
-use cryptoki::error::Error;
+use cryptoki::error::{Error, RvError};
 use thiserror::Error;
 
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
@@ -33,6 +33,18 @@ pub enum TokenError {
     LastAttempt,
     #[error("the token's PIN is locked or has expired; have its security officer reset it")]
     Locked,
+    #[error(
+        "the token does not generate such a key ({0}); choose another --kind, or create the key with the token's own tool and write its URI into the key file"
+    )]
+    NotGenerated(String),
+    #[error(
+        "the token does not sign long transactions with Ed25519; use a key from minidlt keygen --kind p256 --token"
+    )]
+    TooLong,
+    #[error(
+        "this key needs its PIN for each signature, which fails through a proxy module; name the token's own module in module-path"
+    )]
+    Proxy,
 }
 
 impl TokenError {
@@ -45,6 +57,7 @@ impl TokenError {
 impl From<Error> for TokenError {
     fn from(error: Error) -> Self {
         match error {
+            Error::Pkcs11(RvError::DataLenRange, _) => Self::TooLong,
             // Its own text is a paragraph of the standard.
             Error::Pkcs11(code, function) => Self::Failed(format!("{code:?} in C_{function:?}")),
             other => Self::Failed(other.to_string()),

@@ -1,10 +1,10 @@
 //! The peer's part. Transactions that other gateways propose are checked like submissions to this node, by this node's
 //! state. Then the rules of this node's operator apply. Only what passes both is signed.
 
-use std::iter::repeat_with;
+use std::{collections::VecDeque, iter::repeat_with};
 
 use actix::{ActorFutureExt, AsyncContext, Context, ResponseActFuture, WrapFuture, fut};
-use minidlt_config::Endorse;
+use minidlt_config::{Endorse, token::SHORT_MESSAGE_BYTES};
 use minidlt_protocol::{
     block::SharedTransaction,
     endorsement::{Answer, Reason, Verdict},
@@ -32,6 +32,9 @@ const NOT_A_PEER: &str = "not-a-peer";
 const OPERATOR: &str = "operator";
 /// Counted in `endorsements_refused`: it changes a contract. Its author must get the endorsements from people.
 const PEOPLE_ALONE: &str = "people-alone";
+/// Counted in `endorsements_refused`: the transaction is too long for the Ed25519 key in this node's token. Replace the key
+/// with one of P-256.
+const TOKEN_LIMIT: &str = "token-limit";
 
 /// A transaction, and the private contents that came with it.
 pub type Candidate = (SharedTransaction, Option<PrivateContents>);
@@ -140,18 +143,31 @@ impl Endorsement {
 
     fn sign(&self, willing: Vec<SharedTransaction>) -> ResponseActFuture<Self, Vec<Answer>> {
         let (signing, signer) = (self.signing.clone(), self.links.sign.clone());
+        let members = self.links.members.clone();
         let signed = async move {
             let mut answers = Vec::new();
-            for some in willing.chunks(SIGNED_AT_ONCE) {
+            let mut too_long = Vec::new();
+            let mut batches = VecDeque::from_iter(willing.chunks(SIGNED_AT_ONCE));
+            while let Some(some) = batches.pop_front() {
                 let _turn = signing.acquire().await;
                 let signatures = answer_of(signer.send(SignEndorsements(some.to_vec())).await, "signer");
+                // A token that works has refused one of them, which must not hold up the others.
+                if signatures.is_empty() && members.token_failure().is_none() {
+                    match some {
+                        [only] => too_long.extend((only.size() > SHORT_MESSAGE_BYTES).then(|| only.clone())),
+                        _ => batches.extend(some.chunks(1)),
+                    }
+                }
                 let verdicts = signatures.into_iter().map(Verdict::Endorsed);
                 answers.extend(some.iter().zip(verdicts).map(|(one, verdict)| Answer { id: one.id, verdict }));
             }
-            answers
+            (answers, too_long)
         };
-        Box::pin(signed.into_actor(self).map(|answers, actor, _| {
+        Box::pin(signed.into_actor(self).map(|(mut answers, too_long), actor, _| {
             actor.metrics.endorsements_given.inc_by(answers.len() as u64);
+            let why = "it is too long for the Ed25519 key in this node's token; the node needs a key of the kind p256";
+            answers
+                .extend(too_long.iter().map(|transaction| actor.refusal(transaction, Reason::new(TOKEN_LIMIT, why))));
             answers
         }))
     }

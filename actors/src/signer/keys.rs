@@ -14,12 +14,12 @@ use std::{
 };
 
 use log::{error, info, warn};
-use minidlt_config::{ConfigError, KeyFiles};
+use minidlt_config::{ConfigError, KeyFiles, token::probe};
 use minidlt_protocol::{
-    crypto::{Domain, NotSigned, PublicKey, SecretKey, Signature, Statement},
+    crypto::{NotSigned, PublicKey, SecretKey, Signature, Statement},
     limits::CLOCK_WINDOW_MILLIS,
     registry::{FormerKey, Node, Registry, VALIDATOR_UPDATE_DELAY},
-    types::{Hash, Height, Identity, RulesVersion, Timestamp},
+    types::{Height, Identity, RulesVersion, Timestamp},
 };
 use minidlt_services::{clock, members::Members, messages::signer::HeldKeys};
 use tokio::sync::watch;
@@ -85,6 +85,10 @@ impl Keys {
         sign: impl FnOnce(&SecretKey) -> Result<T, NotSigned>,
     ) -> Result<T, NotSigned> {
         let signed = sign(key);
+        // A token that refuses only this message, for its length, still votes.
+        if signed.is_err() && key.try_sign(&probe(0)).is_ok() {
+            return signed;
+        }
         let before = match &signed {
             Ok(_) => self.failing.borrow_mut().remove(&key.public_key()),
             Err(error) => self.failing.borrow_mut().insert(key.public_key(), error.clone()),
@@ -101,7 +105,7 @@ impl Keys {
     /// Finds out whether a token is back. Nobody else asks for a vote while its key is missing.
     pub fn try_failing(&self) {
         for key in self.held.iter().filter(|key| self.failing.borrow().contains_key(&key.public_key())) {
-            let _reported = self.using(key, |key| key.try_sign(&Statement::new(Domain::Alive, &Hash::ZERO, [vec![]])));
+            let _reported = self.using(key, |key| key.try_sign(&probe(0)));
         }
     }
 

@@ -1,7 +1,9 @@
 //! Signing keys in a smart card or HSM, through PKCS#11. A module may hang, so each call runs on a thread that the caller
 //! can leave behind.
 
+mod curves;
 mod module;
+mod raw_sign;
 mod uri;
 
 use std::{
@@ -12,7 +14,10 @@ use std::{
     time::{Duration, Instant},
 };
 
-use minidlt_protocol::crypto::{KeyKind, NotSigned, PublicKey, SecretKey, Token};
+use minidlt_protocol::{
+    crypto::{Domain, KeyKind, NotSigned, PublicKey, SecretKey, Statement, Token},
+    types::Hash,
+};
 
 pub use self::uri::SCHEME;
 use self::{module::Module, uri::Uri};
@@ -23,6 +28,8 @@ pub use crate::token_error::TokenError;
 const TOKEN_TIMEOUT: Duration = Duration::from_secs(20);
 /// Limit: how long a token is left alone after it has failed. Signing fails at once meanwhile.
 const TOKEN_PAUSE: Duration = Duration::from_secs(1);
+/// Every token signs a message of this length. Ed25519 passes the whole message to it, ECDSA only a digest.
+pub const SHORT_MESSAGE_BYTES: usize = 512;
 
 static MODULES: Mutex<BTreeMap<PathBuf, Module>> = Mutex::new(BTreeMap::new());
 
@@ -46,6 +53,11 @@ pub fn generate(uri: &str, directory: &Path, kind: KeyKind) -> Result<PublicKey,
     })
 }
 
+/// Something to sign as a test, with a body of this length. It is valid in no network.
+pub fn probe(bytes: usize) -> Statement<'static> {
+    Statement::new(Domain::Alive, &Hash::ZERO, [vec![0; bytes]])
+}
+
 /// Logs out before the program ends. Some modules crash at the exit otherwise.
 pub fn close_all() {
     if let Ok(mut modules) = MODULES.try_lock() {
@@ -56,19 +68,35 @@ pub fn close_all() {
 impl Token for TokenKey {
     fn sign(&self, inputs: Vec<Vec<u8>>) -> Result<Vec<Vec<u8>>, NotSigned> {
         let (mut failure, kind) = (self.failure.lock().unwrap_or_else(PoisonError::into_inner), self.kind);
-        let sign = move |module: &mut Module, uri: &Uri| match module.sign(uri, kind, &inputs) {
-            // Tokens end idle sessions.
-            Err(TokenError::Failed(_)) => {
-                module.reset();
-                module.sign(uri, kind, &inputs)
-            }
-            signed => signed,
-        };
+        let sign = move |module: &mut Module, uri: &Uri| sign_with_retry(module, uri, kind, &inputs);
         let signed = match &*failure {
             Some((at, error)) if at.elapsed() < TOKEN_PAUSE => Err(error.clone()),
-            _ => call(&self.uri, sign).inspect_err(|error| *failure = Some((Instant::now(), error.clone()))),
+            _ => call(&self.uri, sign).inspect_err(|error| {
+                *failure = (*error != TokenError::TooLong).then(|| (Instant::now(), error.clone()));
+            }),
         };
         signed.map_err(|error| NotSigned(error.to_string()))
+    }
+}
+
+fn sign_with_retry(
+    module: &mut Module,
+    uri: &Uri,
+    kind: KeyKind,
+    inputs: &[Vec<u8>],
+) -> Result<Vec<Vec<u8>>, TokenError> {
+    match module.sign(uri, kind, inputs) {
+        // Tokens end idle sessions.
+        Err(TokenError::Failed(_)) => module.reset(),
+        signed => return signed,
+    }
+    match module.sign(uri, kind, inputs) {
+        // Not every token says so when the length is the cause.
+        Err(TokenError::Failed(_)) if inputs.iter().any(|input| input.len() > SHORT_MESSAGE_BYTES) => {
+            module.reset();
+            module.sign(uri, kind, &[probe(0).message()]).and(Err(TokenError::TooLong))
+        }
+        signed => signed,
     }
 }
 

@@ -16,7 +16,7 @@ use cryptoki::{
 };
 use minidlt_protocol::crypto::{KeyKind, PublicKey};
 
-use super::uri::Uri;
+use super::{curves, raw_sign::RawSign, uri::Uri};
 use crate::{secrets::Secret, token_error::TokenError};
 
 /// Limit: the sessions in which a token signs endorsements in parallel. Fewer are used if it has no more.
@@ -24,6 +24,8 @@ const MAX_TOKEN_SESSIONS: usize = 8;
 
 pub struct Module {
     library: Pkcs11,
+    /// Loaded for the first key that needs it.
+    raw_sign: Option<RawSign>,
     is_initialised: bool,
     keys: BTreeMap<Uri, Key>,
     /// By the serial number of the token.
@@ -35,6 +37,8 @@ struct Key {
     /// Never empty.
     sessions: Vec<Session>,
     handle: ObjectHandle,
+    /// `CKA_ALWAYS_AUTHENTICATE`, as the signature key of a PIV card has it.
+    needs_pin_each_time: bool,
 }
 
 #[derive(Default)]
@@ -46,7 +50,7 @@ struct Pins {
 impl Module {
     pub fn load(uri: &Uri) -> Result<Self, TokenError> {
         let library = Pkcs11::new(uri.module()).map_err(|error| TokenError::Module(error.to_string()))?;
-        Ok(Self { library, is_initialised: false, keys: BTreeMap::new(), pins: BTreeMap::new() })
+        Ok(Self { library, raw_sign: None, is_initialised: false, keys: BTreeMap::new(), pins: BTreeMap::new() })
     }
 
     /// Many modules notice only at their initialisation that a token is back.
@@ -73,25 +77,30 @@ impl Module {
         let mut names = sessions[0].get_attributes(*handle, &[AttributeType::Id, AttributeType::Label])?;
         names.retain(|name| *name != Attribute::Id(vec![]));
         names.truncate(1);
-        let public = only(find(&sessions[0], names, ObjectClass::PUBLIC_KEY)?, "public keys")?;
+        let found = find(&sessions[0], names.clone(), ObjectClass::PUBLIC_KEY)?;
+        if found.is_empty() {
+            return certified_key(&sessions[0], names);
+        }
+        let public = only(found, "public keys")?;
         match &sessions[0].get_attributes(public, &[AttributeType::EcParams, AttributeType::EcPoint])?[..] {
-            [Attribute::EcParams(curve), Attribute::EcPoint(point)] => read_point(curve, point).ok_or(TokenError::Kind),
+            [Attribute::EcParams(curve), Attribute::EcPoint(point)] => {
+                curves::read_point(curve, point).ok_or(TokenError::Kind)
+            }
             _ => Err(TokenError::Kind),
         }
     }
 
     pub fn sign(&mut self, uri: &Uri, kind: KeyKind, inputs: &[Vec<u8>]) -> Result<Vec<Vec<u8>>, TokenError> {
         let library = self.library.clone();
-        let Key { slot, sessions, handle } = self.key(uri)?;
+        let Key { slot, sessions, handle, needs_pin_each_time } = self.key(uri)?;
+        if *needs_pin_each_time {
+            return inputs.iter().map(|input| self.sign_with_pin(uri, kind, input)).collect();
+        }
         sessions.extend(
-            (sessions.len()..inputs.len().min(MAX_TOKEN_SESSIONS)).map_while(|_| library.open_ro_session(*slot).ok()),
+            (sessions.len()..inputs.len().min(MAX_TOKEN_SESSIONS)).map_while(|_| open_session(&library, *slot).ok()),
         );
         let sign = |(session, inputs): (&mut Session, &[Vec<u8>])| -> Result<Vec<_>, TokenError> {
-            let mechanism = match kind {
-                KeyKind::Ed25519 => Mechanism::Eddsa(EddsaParams::new(EddsaSignatureScheme::Pure)),
-                KeyKind::Secp256k1 | KeyKind::P256 => Mechanism::Ecdsa,
-            };
-            inputs.iter().map(|input| Ok(session.sign(&mechanism, *handle, input)?)).collect()
+            inputs.iter().map(|input| Ok(session.sign(&mechanism(kind), *handle, input)?)).collect()
         };
         let shares = inputs.chunks(inputs.len().div_ceil(sessions.len()).max(1));
         let mut shares = sessions.iter_mut().zip(shares);
@@ -100,6 +109,22 @@ impl Module {
             let others = others.into_iter().map(|thread| thread.join().unwrap_or(Err(TokenError::Silent)));
             Ok(first.map(sign).into_iter().chain(others).collect::<Result<Vec<_>, _>>()?.concat())
         })
+    }
+
+    fn sign_with_pin(&mut self, uri: &Uri, kind: KeyKind, input: &[u8]) -> Result<Vec<u8>, TokenError> {
+        // After an error the session is closed, which ends the signature that it has begun.
+        let key = self.keys.remove(uri).ok_or(TokenError::Absent)?;
+        let session = &key.sessions[0];
+        let token = self.library.get_token_info(key.slot)?;
+        session.sign_init(&mechanism(kind), key.handle)?;
+        self.present_pin(session, UserType::ContextSpecific, &token, uri)?;
+        let raw_sign = match &mut self.raw_sign {
+            Some(loaded) => loaded,
+            empty => empty.insert(RawSign::load(&uri.module())?),
+        };
+        let signature = raw_sign.finish(session, input)?;
+        self.keys.insert(uri.clone(), key);
+        Ok(signature)
     }
 
     /// Generates a key that cannot leave the token.
@@ -114,7 +139,6 @@ impl Module {
                 return Err(TokenError::Exists);
             }
         }
-        let public = [Attribute::Token(true), Attribute::Verify(true), Attribute::EcParams(curve(kind).into())];
         let private = [
             Attribute::Token(true),
             Attribute::Sign(true),
@@ -124,18 +148,32 @@ impl Module {
         ];
         let mechanism =
             if kind == KeyKind::Ed25519 { Mechanism::EccEdwardsKeyPairGen } else { Mechanism::EccKeyPairGen };
-        session.generate_key_pair(&mechanism, &[&names[..], &public].concat(), &[&names[..], &private].concat())?;
-        Ok(())
+        let mut refusal = RvError::CurveNotSupported;
+        for curve in curves::names(kind) {
+            let public = [Attribute::Token(true), Attribute::Verify(true), Attribute::EcParams(curve.to_vec())];
+            match session.generate_key_pair(
+                &mechanism,
+                &[&names[..], &public].concat(),
+                &[&names[..], &private].concat(),
+            ) {
+                Err(Error::Pkcs11(code, _)) if is_template_refused(code) => refusal = code,
+                generated => return Ok(generated.map(drop)?),
+            }
+        }
+        Err(TokenError::NotGenerated(format!("{refusal:?}")))
     }
 
     fn key(&mut self, uri: &Uri) -> Result<&mut Key, TokenError> {
         if !self.keys.contains_key(uri) {
             let (slot, token) = self.token(uri)?;
-            let session = self.library.open_ro_session(slot)?;
+            let session = open_session(&self.library, slot)?;
             self.log_in(&session, &token, uri)?;
             let names = uri.get("object").map(Attribute::Label).into_iter().chain(uri.get("id").map(Attribute::Id));
             let handle = only(find(&session, names.collect(), ObjectClass::PRIVATE_KEY)?, "private keys")?;
-            self.keys.insert(uri.clone(), Key { slot, sessions: vec![session], handle });
+            // Not every module knows this attribute.
+            let attributes = session.get_attributes(handle, &[AttributeType::AlwaysAuthenticate]).unwrap_or_default();
+            let needs_pin_each_time = attributes.contains(&Attribute::AlwaysAuthenticate(true));
+            self.keys.insert(uri.clone(), Key { slot, sessions: vec![session], handle, needs_pin_each_time });
         }
         self.keys.get_mut(uri).ok_or(TokenError::Absent)
     }
@@ -172,6 +210,16 @@ impl Module {
         if is_logged_in || !token.login_required() {
             return Ok(());
         }
+        self.present_pin(session, UserType::User, token, uri)
+    }
+
+    fn present_pin(
+        &mut self,
+        session: &Session,
+        user: UserType,
+        token: &TokenInfo,
+        uri: &Uri,
+    ) -> Result<(), TokenError> {
         let pins = self.pins.entry(token.serial_number().into()).or_default();
         let pin = match uri.pin()?.or(pins.typed.clone()) {
             _ if token.user_pin_locked() => return Err(TokenError::Locked),
@@ -181,7 +229,7 @@ impl Module {
             None if !token.protected_authentication_path() => return Err(TokenError::NoPin),
             pin => pin,
         };
-        match session.login(UserType::User, pin.as_ref().map(|pin| AuthPin::from(pin.as_str())).as_ref()) {
+        match session.login(user, pin.as_ref().map(|pin| AuthPin::from(pin.as_str())).as_ref()) {
             Err(Error::Pkcs11(RvError::PinIncorrect | RvError::PinInvalid | RvError::PinLenRange, _)) => {
                 pins.refused.push(pin);
                 Err(TokenError::WrongPin)
@@ -202,23 +250,40 @@ fn only<T>(mut found: Vec<T>, what: &'static str) -> Result<T, TokenError> {
     found.pop().filter(|_| count == 1).ok_or(TokenError::Matches { count, what })
 }
 
-/// The object identifier of a curve, in DER.
-fn curve(kind: KeyKind) -> &'static [u8] {
+/// Some tokens allow only read-only sessions, and older CloudHSM modules only the others.
+fn open_session(library: &Pkcs11, slot: Slot) -> Result<Session, Error> {
+    library.open_ro_session(slot).or_else(|first| library.open_rw_session(slot).map_err(|_| first))
+}
+
+fn mechanism(kind: KeyKind) -> Mechanism<'static> {
     match kind {
-        KeyKind::Secp256k1 => b"\x06\x05\x2b\x81\x04\x00\x0a",
-        KeyKind::Ed25519 => b"\x06\x03\x2b\x65\x70",
-        KeyKind::P256 => b"\x06\x08\x2a\x86\x48\xce\x3d\x03\x01\x07",
+        KeyKind::Ed25519 => Mechanism::Eddsa(EddsaParams::new(EddsaSignatureScheme::Pure)),
+        KeyKind::Secp256k1 | KeyKind::P256 => Mechanism::Ecdsa,
     }
 }
 
-/// Some modules wrap the point in an octet string, and some name Ed25519 in words.
-fn read_point(named: &[u8], point: &[u8]) -> Option<PublicKey> {
-    let in_words = named.ends_with(b"edwards25519").then_some(KeyKind::Ed25519);
-    let kind = in_words.or_else(|| KeyKind::ALL.into_iter().find(|kind| curve(*kind) == named))?;
-    let bytes = match (kind, point.last_chunk::<64>()) {
-        (KeyKind::Ed25519, _) => point.last_chunk::<32>()?.to_vec(),
-        (_, Some(both)) => [&[2 + both[63] % 2], &both[..32]].concat(),
-        (_, None) => point.last_chunk::<33>()?.to_vec(),
-    };
-    PublicKey::of_kind(kind, &bytes).ok()
+/// Cards often have a key's certificate instead of its public key, and keep the earlier ones after a renewal.
+fn certified_key(session: &Session, names: Vec<Attribute>) -> Result<PublicKey, TokenError> {
+    let mut keys = Vec::new();
+    for certificate in find(session, names, ObjectClass::CERTIFICATE)? {
+        if let [Attribute::Value(der)] = &session.get_attributes(certificate, &[AttributeType::Value])?[..] {
+            keys.push(curves::read_certificate(der).ok_or(TokenError::Kind)?);
+        }
+    }
+    keys.dedup();
+    only(keys, "public keys or certificates")
+}
+
+/// Whether a token has refused the description of a new key, and so has created none.
+fn is_template_refused(code: RvError) -> bool {
+    matches!(
+        code,
+        RvError::CurveNotSupported
+            | RvError::DomainParamsInvalid
+            | RvError::AttributeValueInvalid
+            | RvError::AttributeTypeInvalid
+            | RvError::TemplateInconsistent
+            | RvError::TemplateIncomplete
+            | RvError::MechanismInvalid
+    )
 }

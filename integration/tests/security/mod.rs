@@ -6,6 +6,7 @@ mod company_ca;
 mod pki;
 mod production;
 mod revocation;
+mod token_quirks;
 mod tokens;
 
 use minidlt_integration::Cluster;

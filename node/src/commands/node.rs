@@ -27,7 +27,7 @@ use crate::{
     },
     entries::{EntryAction, Kind},
     failure::Failure,
-    flags::{keys::public_key, values::node_role},
+    flags::{keys::node_key, values::node_role},
     say,
 };
 
@@ -140,7 +140,7 @@ impl NodeCommand {
                 member.change(|change| ChangeNode { address, roles, ..change })
             }
             Action::RotateKey(RotateKey { member, key, former_key_for }) => {
-                let public_key = Some(public_key(&key)?);
+                let public_key = Some(node_key(&key)?);
                 let Author { connect, how } = &member.author;
                 let waits = if how.asks_others() { block_on(how.lifetime_millis(&connect.session()?))? } else { 0 };
                 let former_key = former_key(now(), former_key_for, waits);
@@ -217,7 +217,7 @@ impl Enrol {
     fn run(self) -> Result<(), Failure> {
         let enrol = EnrolNode {
             node: self.member.identity,
-            public_key: public_key(&self.key)?,
+            public_key: node_key(&self.key)?,
             roles: self.roles.into_iter().collect(),
             address: self.address,
         };

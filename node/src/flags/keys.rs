@@ -5,7 +5,10 @@ use std::path::Path;
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_client::{ClientError, files::read};
 use minidlt_config::{ConfigError, pkcs8, public_key_in, read_key, token, typed, uri_in, user::UserSettings};
-use minidlt_protocol::crypto::{PublicKey, SecretKey, Signature, may_be_secret};
+use minidlt_protocol::{
+    crypto::{KeyKind, PublicKey, SecretKey, Signature, may_be_secret},
+    limits::MAX_TRANSACTION_BYTES,
+};
 use openssl::{pkey::PKey, x509::X509};
 use serde_json::Value;
 
@@ -22,13 +25,30 @@ const OTHERWISE: &str = "if it is a P-256 key, use its PEM file, or replace its 
 /// Reads a public key: in hexadecimal, or from a PEM file. If the file holds a private key, only its public part leaves
 /// this function.
 pub fn public_key(text: &str) -> Result<PublicKey, ClientError> {
+    read_public_key(text, |key| Ok(key.public_key()))
+}
+
+/// The same for a node, which must be able to endorse the longest transaction. Some tokens limit what Ed25519 signs.
+pub fn node_key(text: &str) -> Result<PublicKey, ClientError> {
+    read_public_key(text, |key| {
+        if key.public_key().kind() == KeyKind::Ed25519 {
+            let unfit = |error| ClientError::Usage(format!("a node could not endorse with this key: {error}"));
+            key.try_sign(&token::probe(MAX_TRANSACTION_BYTES)).map_err(unfit)?;
+        }
+        Ok(key.public_key())
+    })
+}
+
+/// `opened` gets a key that is in a token or encrypted.
+fn read_public_key(
+    text: &str,
+    opened: fn(SecretKey) -> Result<PublicKey, ClientError>,
+) -> Result<PublicKey, ClientError> {
     if text.len() == HEX_DIGITS && text.bytes().all(|byte| byte.is_ascii_hexdigit()) {
         return in_hexadecimal(&text.to_ascii_lowercase());
     }
     if text.starts_with(token::SCHEME) {
-        return token::open(text, Path::new(""))
-            .map(|key| key.public_key())
-            .map_err(|error| ClientError::Usage(error.to_string()));
+        return opened(token::open(text, Path::new("")).map_err(|error| ClientError::Usage(error.to_string()))?);
     }
     let path = Path::new(text);
     let given = text.trim().trim_start_matches("0x");
@@ -53,7 +73,7 @@ pub fn public_key(text: &str) -> Result<PublicKey, ClientError> {
     let content = |what: String| ClientError::Content { path: path.into(), what };
     let bytes = read(path, MAX_KEY_FILE_BYTES)?;
     if pkcs8::is_encrypted(&bytes) || uri_in(&bytes).is_some() {
-        return Ok(read_key(path)?.public_key());
+        return opened(read_key(path)?);
     }
     let key = public_key_in(&bytes).map_err(|_| content(no_key(&bytes, path)))?;
     key.ok_or_else(|| {

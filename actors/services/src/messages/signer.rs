@@ -67,7 +67,8 @@ pub struct SignOperation {
 }
 
 /// Endorses these transactions as this node: signs their ids, in the order given. The type ensures that they were
-/// verified. The sender must check before that this node may endorse them. The answer is empty if the token fails.
+/// verified. The sender must check before that this node may endorse them. The answer is empty if the token fails,
+/// or refuses one of them.
 #[derive(Debug, Clone, Message)]
 #[rtype(result = "Vec<Signature>")]
 pub struct SignEndorsements(pub Vec<SharedTransaction>);

@@ -2,7 +2,8 @@
 # Lists the security advisories for all locked dependencies, of Rust, npm and Python, and the newer releases that could take
 # their place: all that their requirements allow, and patch releases of those that are pinned. It changes nothing.
 #
-# Exit codes: 1 if there is an advisory; otherwise 3 if something could not be looked up, of which it says NOT RUN.
+# Exit codes: 1 if there is an advisory that accepted-advisories.txt does not list; otherwise 3 if something could not be
+# looked up, of which it says NOT RUN.
 set -euo pipefail
 
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)"
@@ -32,7 +33,15 @@ look_up() {
     [ -n "$found" ]
 }
 
-advisories() { ! look_up "advisories: $2" "$@" || advised+=("$2"); }
+accepted() { grep '^[^# ]' integration/accepted-advisories.txt; }
+
+# unaccepted COMMAND…: prints what the command finds, without the accepted advisories.
+unaccepted() {
+    "$@" >"$work/found" || return
+    grep --invert-match --word-regexp --fixed-strings --file <(accepted | cut -d ' ' -f 1) "$work/found" || [ "$?" -eq 1 ]
+}
+
+advisories() { ! look_up "advisories: $2" unaccepted "$@" || advised+=("$2"); }
 releases() { look_up "newer releases: $2" "$@" || true; }
 
 # report FILTER: reads the JSON of a tool. These tools end with the same code when they find something as when they fail, so
@@ -40,13 +49,14 @@ releases() { look_up "newer releases: $2" "$@" || true; }
 report() { jq --raw-output --null-input "input | $1"; }
 
 # The database comes first: without it, the tool would be compiled for nothing.
+# Our own crates have no source, and may share a name with a published one.
 rustsec() {
     [ -d "$work/rustsec" ] ||
         timeout 120 git clone --quiet --depth 1 "${TEST_ADVISORY_DB:-https://github.com/RustSec/advisory-db}" "$work/rustsec" ||
         return
     command -v cargo-audit >/dev/null || cargo install --quiet --locked --root "$cache" cargo-audit || return
     { cargo-audit audit --json --no-fetch --db "$work/rustsec" --file "$1" || true; } |
-        report '.vulnerabilities.list[], .warnings.unsound[]?
+        report '.vulnerabilities.list[], .warnings.unsound[]?, .warnings.unmaintained[]? | select(.package.source)
             | "\(.package.name) \(.package.version): \(.advisory.id) \(.advisory.title)"'
 }
 
@@ -109,8 +119,8 @@ for file in $(git ls-files '*Cargo.lock'); do advisories rustsec "$file" && rele
 for file in $(git ls-files '*package-lock.json'); do advisories npm_advisories "$file" && releases npm_releases "$file"; done
 for file in $(git ls-files '*requirements*.txt'); do advisories pypi_advisories "$file" && releases pypi_releases "$file"; done
 
-echo
+printf '\n== accepted advisories\n%s\n\n' "$(accepted)"
 [ "${#unknown[@]}" -eq 0 ] || printf 'NOT RUN: %s\n' "${unknown[@]}"
 [ "${#advised[@]}" -eq 0 ] || die "there are advisories for: ${advised[*]}"
 [ "${#unknown[@]}" -eq 0 ] || exit 3
-echo "no advisories"
+echo "no other advisories"

@@ -19,7 +19,7 @@ use openssl::x509::{X509, X509Ref};
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    authority::{Authority, CaFault, Which, organisation_of},
+    authority::{Authority, CaFault, Which, delivery::read_pem, organisation_of},
     error::{ConfigError, Origin, Problem},
     files::{MAX_FILE_BYTES, parse_yaml, read_text},
     genesis::read_genesis,
@@ -241,7 +241,7 @@ pub fn load(path: &Path) -> Result<UserSettings, ConfigError> {
 /// [unassigned](Authority::unassigned).
 fn with_later_cas(genesis: &Genesis, own: &Name, path: &Path) -> Result<(Authority, BTreeSet<Name>), ConfigError> {
     let wrong = |fault| ConfigError::file(path, Problem::OwnCa(fault));
-    let found = X509::stack_from_pem(read_text(path, MAX_FILE_BYTES)?.as_bytes()).unwrap_or_default();
+    let found = read_pem(read_text(path, MAX_FILE_BYTES)?.as_bytes());
     if found.is_empty() {
         return Err(wrong(CaFault::None));
     }

@@ -24,6 +24,12 @@ pub fn to_pem(file: &[u8]) -> Vec<u8> {
     in_chain_order(certificates).iter().flat_map(|certificate| certificate.to_pem().unwrap_or_default()).collect()
 }
 
+/// The certificates in PEM files that were appended to each other. Vault ends its own without a line break.
+pub fn read_pem(file: &[u8]) -> Vec<X509> {
+    let text = String::from_utf8_lossy(file).replace("----------BEGIN ", "-----\n-----BEGIN ");
+    X509::stack_from_pem(text.as_bytes()).unwrap_or_default()
+}
+
 /// How long to wait for a certificate from a CA whose clock is ahead. Zero if it is further ahead than clocks may be.
 pub fn time_until_valid(pem: &[u8]) -> Duration {
     let ahead = || {
@@ -40,7 +46,7 @@ fn certificates_in(file: &[u8]) -> Option<Vec<X509>> {
     if let Ok(bundle) = Pkcs7::from_der(file).or_else(|_| Pkcs7::from_pem(&text)) {
         return Some(bundle.signed()?.certificates()?.iter().map(X509Ref::to_owned).collect());
     }
-    let all = X509::stack_from_pem(&text).ok().filter(|all| !all.is_empty());
+    let all = Some(read_pem(&text)).filter(|all| !all.is_empty());
     all.or_else(|| Some(vec![X509::from_der(file).or_else(|_| X509::from_pem(&text)).ok()?]))
 }
 

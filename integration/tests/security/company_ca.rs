@@ -18,6 +18,7 @@ fn certificates_are_installed_in_the_formats_that_cas_deliver() {
         ("lower", &format!("{bundle} -outform DER")),
         // As AD CS labels it.
         ("lower", &format!("{bundle} | sed s/PKCS7/CERTIFICATE/")),
+        ("lower", "head -qc -1 crt lower/ca.crt upper/ca.crt"),
         ("lower", "cat crt earlier.crt lower/ca.crt upper/ca.crt"),
     ] {
         let chain = if issuer == "root" { "crt" } else { "crt lower/ca.crt upper/ca.crt" };
@@ -86,7 +87,7 @@ fn ca_that_is_reissued_with_its_key_keeps_its_certificates() {
     let change = "minidlt organisation change-ca Org01 $A --ca";
     let script = format!(
         "ca root $EC; below root ledger; {change} ledger/ca.crt
-        cat ledger/ca.crt >>ca.crt; echo 'ca: ../../ca.crt' | tee -a users/*/user.yaml
+        head -c -1 ledger/ca.crt >>ca.crt; echo 'ca: ../../ca.crt' | tee -a users/*/user.yaml
         for member in node0 users/admin; do minidlt renew $member --ca ledger; done"
     );
     sh(&cluster, &script, 0, "renewed");

@@ -94,7 +94,7 @@ class Pki(unittest.TestCase):
         for name in "Acme Bank AG", "Acme":
             company = issue(organisation=name)
             node = self.prepare(company)
-            self.write("ca.crt", OTHER.certificate.read_text() + company.certificate.read_text())
+            self.write("ca.crt", OTHER.certificate.read_text().strip() + company.certificate.read_text())
             self.assertEqual(self.open().status()["height"], 7)
             self.assert_fails("does not prove that its CA is that of Org01", self.open().attachment, "ab", "order.pdf")
             self.assertNotIn("order.pdf", repr(node.requests))

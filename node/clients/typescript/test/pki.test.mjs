@@ -66,7 +66,7 @@ test("a chain that ends in the organisation's CA makes a holder, whether or not 
 test("a CA with a company's name is trusted, but makes no holder without a proof", async () => {
   for (const name of ["Acme Bank AG", "Acme"]) {
     const company = issue(name);
-    write("ca.crt", other.pem + company.pem);
+    write("ca.crt", other.pem.trim() + company.pem);
     const { asked } = await prepare(leaf(company), { ca: "ca.crt" });
     const ledger = await open();
     assert.equal((await ledger.status()).height, 7);

@@ -14,7 +14,7 @@ use std::{collections::BTreeSet, net::Ipv6Addr, path::Path, sync::Arc};
 
 use awc::http::Uri;
 use minidlt_config::{
-    authority::{Authority, Chain, Purpose, Refusal},
+    authority::{Authority, Chain, Purpose, Refusal, delivery::read_pem},
     user::UserSettings,
 };
 use minidlt_protocol::{registry::Registry, types::Name};
@@ -207,7 +207,7 @@ fn ipv6_of(url: &NodeUrl) -> Option<Ipv6Addr> {
 }
 
 fn authorities(path: &Path) -> Result<Vec<X509>, ClientError> {
-    let authorities = X509::stack_from_pem(&read(path, MAX_CA_BYTES)?).unwrap_or_default();
+    let authorities = read_pem(&read(path, MAX_CA_BYTES)?);
     if authorities.is_empty() {
         let what = "holds no PEM certificate; specify the network's CA certificates".into();
         return Err(ClientError::Content { path: path.into(), what });

@@ -7,6 +7,13 @@ use serde_json::Number;
 use super::currency::SIGNS;
 use crate::exact;
 
+/// The significant digits that a spreadsheet shows.
+const SPREADSHEET_DIGITS: usize = 15;
+/// If only zeros follow so many of them, that is hardly by chance.
+const SHORT_DIGITS: usize = 12;
+/// From here on, those digits do not include the cents.
+const FIRST_WITHOUT_CENTS: f64 = 1e13;
+
 /// The decimal sign.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Decimal {
@@ -125,7 +132,21 @@ pub fn decimal_text(text: &str, decimal: Option<Decimal>) -> Option<String> {
 
 /// Whether a spreadsheet keeps all digits of a number that is written without an exponent.
 pub fn fits_spreadsheet(number: &str) -> bool {
-    number.trim_matches(['-', '0', '.']).bytes().filter(u8::is_ascii_digit).count() <= 15
+    significant_digits(number) <= SPREADSHEET_DIGITS
+}
+
+fn significant_digits(number: &str) -> usize {
+    number.trim_matches(['-', '0', '.']).bytes().filter(u8::is_ascii_digit).count()
+}
+
+/// Removes the error of binary arithmetic from a formula's result: 100 × 19.99 is saved as 1998.9999999999998, and shown
+/// as 1999. A result that has no short decimal form, such as a third, stays as it is.
+pub fn without_binary_error(result: f64) -> f64 {
+    let shown = format!("{:.*e}", SPREADSHEET_DIGITS - 1, result).parse().unwrap_or(result);
+    let text = shown.to_string();
+    let is_short =
+        significant_digits(&text) <= SHORT_DIGITS || Digits::of(&text).is_some_and(|digits| digits.places() <= 2);
+    if is_short && result.abs() < FIRST_WITHOUT_CENTS { shown } else { result }
 }
 
 /// All digits of a number, without an exponent.

@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{
     Note, RecordError, exact,
-    table::{Cell, Layout, TableRow},
+    table::{Cell, Layout, TableRow, number::without_binary_error},
 };
 
 /// A format that shows only the time may hide whole days. Fewer than these, four years, are a sum of hours; more are a date.
@@ -137,6 +137,7 @@ impl Sheet {
     fn number(&self, number: f64, at: Position) -> Result<Cell, String> {
         match self.shown(number, at) {
             FormatKind::Number => {
+                let number = if self.formulas.contains(&at) { without_binary_error(number) } else { number };
                 // Workbooks store all numbers as floats.
                 let whole = exact::whole(number).filter(|_| !self.formats.is_float(at));
                 let Some(exact) = whole.or_else(|| Number::from_f64(number)) else {

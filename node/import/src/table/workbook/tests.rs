@@ -285,3 +285,29 @@ fn amount_that_a_workbook_may_have_altered_is_refused() {
         assert!(said.contains(expected), "{said}");
     }
 }
+
+#[test]
+fn formula_is_read_as_the_spreadsheet_shows_it() {
+    let read = |field: &Value, result: f64| {
+        let book = xlsx("", "0.00", &format!(r#"<row><c s="1"><f>B1*C1</f><v>{result}</v></c></row>"#));
+        let options = crate::table::tests::of_type(json!({"a": field}));
+        let (layout, _) = crate::look(&mut Cursor::new(book), "f", Format::Workbook(Book::Xlsx), &options).unwrap();
+        layout.records(std::io::empty()).next().unwrap().map(|record| record.value["a"].clone())
+    };
+    let dollars = json!({"type": "number", "x-unit": "USD"});
+    let number = json!({"type": "number"});
+    for (field, result, expected) in [
+        (&dollars, 100.0 * 19.99, json!(1999)),
+        (&dollars, 1999.0 - 0.004, json!(1998.996)),
+        (&dollars, 123_456_789_012.34_f64.next_up(), json!(123_456_789_012.34)),
+        (&json!({"type": "string", "format": "decimal"}), -0.1 - 0.2, json!("-0.3")),
+        (&json!({"type": "integer"}), 1.1 * 100.0, json!(110)),
+        (&number, 3.0 * 1.1, json!(3.3)),
+        (&number, 1.0 / 3.0, json!(1.0 / 3.0)),
+    ] {
+        assert_eq!(read(field, result).unwrap(), expected);
+    }
+    for inexact in [100.0 / 3.0, 1000.1 - 1000.0, 1e14 + 0.25] {
+        assert!(read(&dollars, inexact).unwrap_err().to_string().contains("ROUND"), "{inexact}");
+    }
+}

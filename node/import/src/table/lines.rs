@@ -9,7 +9,7 @@ use std::{
     ops::Range,
 };
 
-use super::{Cell, TableRow, conversion::Column, matching::Grouping, total};
+use super::{Cell, TableRow, conversion::Column, matching::Grouping, total::LineSums};
 use crate::RecordError;
 
 /// Limit: most rows of a table with lines. Each takes up to 100 bytes of memory.
@@ -55,6 +55,7 @@ impl RowIndex {
     ) -> Result<Self, RecordError> {
         let (mut index, mut records, mut skipped) = (Self::default(), HashMap::new(), HashMap::new());
         let mut above: Option<(Vec<Option<String>>, usize)> = None;
+        let mut sums = LineSums::default();
         let first_of_item = columns.iter().position(|column| column.target.is_line).unwrap_or_default();
         // If two keys collide, their rows disagree on the key, and are refused.
         let hasher = BuildHasherDefault::<DefaultHasher>::default();
@@ -69,7 +70,7 @@ impl RowIndex {
             let continues = |known: &[Option<String>]| {
                 key.iter().zip(known).all(|(part, known)| part.is_none() || part == known)
                     && filled(columns, &row).all(|(at, column)| column.target.is_line || grouping.key.contains(&at))
-                    && !total::has_label(&row)
+                    && !sums.is_total(columns, &row)
             };
             let new = index.sizes.len();
             let record = if key.contains(&None) {
@@ -80,6 +81,10 @@ impl RowIndex {
                 records.insert(hasher.hash_one((&key, &scope[..0])), record);
                 record
             };
+            if above.as_ref().is_some_and(|(_, previous)| *previous != record) {
+                sums = LineSums::default();
+            }
+            sums.add(columns, &row);
             if record == new || !key.contains(&None) {
                 above = Some((key, record));
             }

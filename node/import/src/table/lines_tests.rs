@@ -132,3 +132,17 @@ fn amounts_are_shown_with_the_decimals_of_their_currency() {
         assert_eq!(writer.rows(&json!({"currency": currency, "total": total}), true, |_| true)[0][0], shown);
     }
 }
+
+#[test]
+fn line_that_is_only_named_like_a_total_joins_its_record() {
+    let lines = |row: &str| {
+        let records = read(&format!("no,item,kg,price\nZ,Lamp,9,9\nA,Chair,1,70\n,Desk,2,150\n,{row}\nB,Shelf,8,40\n"));
+        records.unwrap()[1]["lines"].as_array().unwrap().len()
+    };
+    for line in ["Lump sum freight,1,35", "Total station tripod,3,35", "Dim sum basket,2,150"] {
+        assert_eq!(lines(line), 3, "{line}");
+    }
+    for total in ["Total furniture,3,220", "Total furniture,,370", "Total incl. VAT,3,440.30"] {
+        assert_eq!(lines(total), 2, "{total}");
+    }
+}

@@ -1,6 +1,8 @@
 //! Recognises rows that are totals: by the sum of the rows above, and by their labels.
 
-use super::{Cell, TableRow, columns::Evidence, heading::is_number};
+use std::collections::BTreeMap;
+
+use super::{Cell, TableRow, columns::Evidence, conversion::Column, heading::is_number};
 
 /// What totals are called. A firm may have such a name, too.
 const LABELS: [&str; 16] = [
@@ -21,6 +23,11 @@ const LABELS: [&str; 16] = [
     "合計",
     "合计",
 ];
+/// The other words in labels such as `Grand total` or `Total incl. VAT`.
+const QUALIFIERS: &str = "grand sub net gross incl including excl excluding before after with vat gst tax taxes order \
+    invoice page amount due payable of for netto brutto inkl exkl mwst ust ht ttc tva iva btw";
+/// Printed sums are rounded.
+const HALF_CENT: f64 = 0.005;
 /// A cell with more bytes is no label.
 const MAX_LABEL_BYTES: usize = 32;
 
@@ -46,4 +53,60 @@ pub fn is_likely(row: &TableRow, evidence: &[Evidence], count: u64) -> bool {
     let sums = evidence.iter().zip(&row.cells).filter(|(column, cell)| column.has_sum(cell, 2.0)).count();
     let expected = if count > 3 || row.cells.iter().any(Cell::is_blank) { 1 } else { 2 };
     count > 2 && has_text && sums >= expected
+}
+
+/// The lines of a record so far. They tell its total from a line such as `Total station tripod`.
+#[derive(Default)]
+pub struct LineSums {
+    lines: usize,
+    /// By the position of the column.
+    sums: BTreeMap<usize, ColumnSum>,
+}
+
+#[derive(Default)]
+struct ColumnSum {
+    cells: usize,
+    sum: f64,
+}
+
+impl LineSums {
+    pub fn add(&mut self, columns: &[Column], row: &TableRow) {
+        let numbers = line_numbers(columns, row);
+        self.lines += usize::from(!numbers.is_empty());
+        for (at, number) in numbers {
+            let column = self.sums.entry(at).or_default();
+            column.cells += 1;
+            column.sum += number;
+        }
+    }
+
+    /// Whether a row has a label, and a second sign of being a total of these lines.
+    pub fn is_total(&self, columns: &[Column], row: &TableRow) -> bool {
+        if !has_label(row) {
+            return false;
+        }
+        let numbers = line_numbers(columns, row);
+        let lacks_number = self.sums.iter().any(|(at, column)| column.cells == self.lines && !numbers.contains_key(at));
+        // Amounts come last. A quantity often equals the sum of those above by chance.
+        let ends_with_sum = numbers.last_key_value().is_some_and(|(at, number)| {
+            self.sums.get(at).is_some_and(|column| (column.sum - number).abs() <= HALF_CENT)
+        });
+        is_only_label(&row.first_text()) || lacks_number || ends_with_sum
+    }
+}
+
+fn is_only_label(text: &str) -> bool {
+    let text = text.to_lowercase();
+    let mut words = text.split(|sign: char| !sign.is_alphabetic()).filter(|word| !word.is_empty());
+    words.all(|word| LABELS.contains(&word) || QUALIFIERS.split(' ').any(|qualifier| qualifier == word))
+}
+
+/// The numbers of a row's line, by the position of their columns.
+fn line_numbers(columns: &[Column], row: &TableRow) -> BTreeMap<usize, f64> {
+    let number = |(at, column): (usize, &Column)| {
+        let value = column.value(row.cell(at)?).ok()??;
+        Some((at, value.as_f64().or_else(|| value.as_str()?.parse().ok())?))
+    };
+    let numeric = columns.iter().enumerate().filter(|(_, column)| column.target.is_line && column.has_numbers());
+    numeric.filter_map(number).collect()
 }

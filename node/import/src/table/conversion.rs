@@ -164,7 +164,18 @@ impl Column {
         format!("{text:?} in column {:?} is not {expected}", self.heading)
     }
 
+    fn without_unit<'a>(&self, text: &'a str) -> &'a str {
+        // An assignment has no row that could confirm a currency.
+        let unit = self.unit().filter(|unit| self.is_said || !unit.starts_with('/'));
+        unit.and_then(|unit| currency::without_unit(text, unit)).unwrap_or(text)
+    }
+
+    fn advice_on_unit(&self) -> &'static str {
+        if self.unit().is_some() { OTHER_UNIT } else { WITHOUT_UNIT }
+    }
+
     fn number(&self, text: &str) -> Result<Value, &'static str> {
+        let text = self.without_unit(text);
         let number = match self.is_said {
             true => number::known(text, self.decimal),
             false => number::plain(text.trim(), self.decimal.unwrap_or(Decimal::Point)),
@@ -174,13 +185,13 @@ impl Column {
             (true, true) => "a number that can be stored exactly; use --decimal to set the decimal separator",
             (true, false) => "a number that can be stored exactly",
             (false, true) => "a number; use --decimal to set the decimal separator",
-            (false, false) if has_unit(text) => WITHOUT_UNIT,
+            (false, false) if has_unit(text) => self.advice_on_unit(),
             (false, false) => "a number",
         })
     }
 
     fn decimal_text(&self, cell: &Cell) -> Result<Value, &'static str> {
-        let text = cell.text();
+        let text = self.without_unit(&cell.text()).to_owned();
         let plain = match cell {
             Cell::Number(number) => Some(number::written_out(number)),
             // An export has these texts as they are stored, whatever decimal sign its numbers have.
@@ -193,7 +204,7 @@ impl Column {
         };
         plain.map(Value::from).ok_or_else(|| match is_number(&text) {
             true => "a decimal number such as 1250.00; use --decimal to set the decimal separator",
-            false if has_unit(&text) => WITHOUT_UNIT,
+            false if has_unit(&text) => self.advice_on_unit(),
             false => "a decimal number such as 1250.00",
         })
     }
@@ -205,11 +216,12 @@ impl Column {
             return exact::parse(text.as_bytes())
                 .map_err(|error| format!("{text:?} in column {:?}: {error}", self.heading));
         }
-        let is_one = (kind == Kind::Number || self.has_decimals) && text.contains(',') && is_number(text);
+        let amount = self.without_unit(text);
+        let is_one = (kind == Kind::Number || self.has_decimals) && amount.contains(',') && is_number(amount);
         let items = match (cell, self.decimal) {
             (Cell::Number(_), _) => vec![cell.clone()],
             (_, Some(Decimal::Comma)) if is_one => vec![cell.clone()],
-            (_, decimal) if is_one && (decimal.is_none() || number::known(text, decimal).is_some()) => {
+            (_, decimal) if is_one && (decimal.is_none() || number::known(amount, decimal).is_some()) => {
                 return Err(self.refusal(text, "clearly one number or several; write 1; 5 or [1.5], or use --decimal"));
             }
             _ => items(text, item).map(|item| Cell::Spelled(item.into())).collect(),
@@ -230,6 +242,7 @@ fn is_number(text: &str) -> bool {
     [Decimal::Point, Decimal::Comma].into_iter().any(|sign| number::known(text, Some(sign)).is_some())
 }
 
+const OTHER_UNIT: &str = "an amount in the unit of its field; convert it, and write only the number";
 const WITHOUT_UNIT: &str = "a number; remove the currency or unit, or move it to its own column";
 
 /// Whether a text is a number with a currency code or a unit: `12,50 EUR`, `USD 5`, `3 %`.

@@ -46,6 +46,24 @@ pub fn unit_in<'a>(unit: &'a str, item: &'a Value, record: &'a Value) -> Option<
     if unit.starts_with('/') { within(item).or_else(|| within(record)) } else { Some(unit) }
 }
 
+/// An amount without the unit before or after it: `12.50 USD`, `USD 12.50`, `5 kg`. If another field has the unit, any
+/// code is removed, and [`contradiction`] must check it.
+pub fn without_unit<'a>(text: &'a str, unit: &str) -> Option<&'a str> {
+    let text = text.trim();
+    let shown = if unit.starts_with('/') { codes(text).next()? } else { unit };
+    // A unit such as `1000` could be a part of the number.
+    if !shown.starts_with(char::is_alphabetic) {
+        return None;
+    }
+    let amount = text.strip_suffix(shown).or_else(|| text.strip_prefix(shown))?;
+    Some(amount.trim()).filter(|amount| !amount.is_empty())
+}
+
+fn codes(text: &str) -> impl Iterator<Item = &str> {
+    let words = text.split(|sign: char| !sign.is_alphabetic());
+    words.filter(|word| word.len() == 3 && word.bytes().all(|byte| byte.is_ascii_uppercase()))
+}
+
 /// A currency that a cell shows and its unit does not confirm. The unit may be one such as `EUR/kg`.
 pub fn contradiction(row: &TableRow, at: usize, unit: Option<&str>) -> Option<String> {
     let (text, unit) = (row.cells[at].text(), unit.unwrap_or_default().to_uppercase());
@@ -57,7 +75,7 @@ pub fn contradiction(row: &TableRow, at: usize, unit: Option<&str>) -> Option<St
         None => code(&unit).contains(shown) || shown.len() != 3 || shown.contains(|it: char| !it.is_ascii_uppercase()),
     };
     let of_format = row.currencies.iter().filter(|(cell, _)| *cell == at).map(|(_, shown)| shown.as_str());
-    text.matches(SIGNS).chain(of_format).find(|shown| !fits(shown)).map(Into::into)
+    text.matches(SIGNS).chain(codes(&text)).chain(of_format).find(|shown| !fits(shown)).map(Into::into)
 }
 
 pub fn is_heading(heading: &str) -> bool {

@@ -146,3 +146,27 @@ fn line_that_is_only_named_like_a_total_joins_its_record() {
         assert_eq!(lines(total), 2, "{total}");
     }
 }
+
+#[test]
+fn amount_may_show_the_unit_of_its_field() {
+    let read = |rows: &str| read(&format!("no;currency;lines.item;price;kg\n{rows}\n"));
+    for (cell, expected) in [("12.50 USD", json!(12.5)), ("USD -7", json!(-7)), ("$-", json!(0)), ("$ -  ", json!(0))] {
+        let records = read(&format!("A;USD;x;{cell};5 kg\nB;USD;y;3;1")).unwrap();
+        assert_eq!(records[0]["lines"], json!([{"item": "x", "price": expected, "kg": 5}]));
+    }
+    assert_eq!(read("A;EUR;x;1.250 EUR;1\nB;EUR;y;12,50 EUR;2").unwrap()[0]["lines"][0]["price"], 1250);
+    for (row, expected) in [
+        ("A;EUR;x;12.50 USD;1", r#"has an amount in "USD", but its unit is "EUR""#),
+        ("A;EUR;x;$-;1", r#"its unit is "EUR""#),
+        ("A;;x;5 USD;1", "has no /currency"),
+        ("A;EUR;x;1;5 lb", "in the unit of its field"),
+        ("A;EUR;x;-;1", "not a number"),
+        ("A;EUR;x;1.250 EUR;1", "two ways"),
+    ] {
+        let said = read(row).unwrap_err();
+        assert!(said.contains(expected), "{said}");
+    }
+    assert!(Fields::of(&schema()).assign(&mut json!({"currency": "EUR"}), "total", "5 USD").is_err());
+    let dollars = super::tests::of_type(json!({"fee": {"type": "string", "format": "decimal", "x-unit": "USD"}}));
+    assert_eq!(read_with_notes("no,fee\nA,12.50 USD\n", &dollars).unwrap().0[0]["fee"], "12.50");
+}

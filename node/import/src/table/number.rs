@@ -161,6 +161,10 @@ pub fn is_too_long(text: &str, decimal: Option<Decimal>) -> bool {
 
 fn normalised(text: &str, decimal: Option<Decimal>) -> Option<String> {
     let text = text.replace('\u{2212}', "-");
+    // The accounting format writes zero as `$ -`. A dash alone may mean that the value is missing.
+    if matches!(amount(&text), "-" | "–") && text.contains(SIGNS) {
+        return Some("0".into());
+    }
     let (sign, text) = unsigned(&text)?;
     let decimal = decimal.or_else(|| only_decimal(text))?;
     let whole_end = text.find(decimal.mark()).unwrap_or(text.len());

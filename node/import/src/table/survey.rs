@@ -44,6 +44,8 @@ pub fn survey(
     let matching = Matching::new(&survey.names, &options.map, options.schema.as_ref());
     survey.matching = matching.map_err(|what| survey.at_line(top.line, what))?;
     let below = first.front().filter(|_| has_heading && options.rows.is_none()).cloned();
+    let below = below.map(|row| survey.without_units(row));
+    let top = if has_heading { top } else { survey.without_units(top) };
     let end = survey.take_rows(first.into_iter().map(Ok).chain(rows))?;
     survey.check_rows(&top, below, &end)?;
     let columns = survey.decide()?;
@@ -152,12 +154,25 @@ impl<'a> Survey<'a> {
         Err(self.at_line(last.line, format!("{what} {}-{column}", next.line)))
     }
 
+    /// `12,50 EUR` in a field with that unit tells as much about decimal signs and totals as `12,50`.
+    fn without_units(&self, mut row: TableRow) -> TableRow {
+        for (cell, target) in row.cells.iter_mut().zip(&self.matching.targets) {
+            if let Some(unit) = target.field.as_ref().and_then(|field| field.shape.unit.as_deref())
+                && let Cell::Spelled(text) | Cell::Text(text) = cell
+                && let Some(amount) = currency::without_unit(text, unit)
+            {
+                *text = amount.to_owned();
+            }
+        }
+        row
+    }
+
     /// Surveys all rows below the heading, and returns those at their end.
     fn take_rows(&mut self, rows: impl Iterator<Item = Result<TableRow, RecordError>>) -> Result<End, RecordError> {
         let last_line = self.options.rows.and_then(|(_, last)| last).unwrap_or(u64::MAX);
         let (mut end, mut faults) = (End::default(), Faults::default());
         for row in rows {
-            let row = row?;
+            let row = self.without_units(row?);
             if row.line > last_line {
                 break;
             }

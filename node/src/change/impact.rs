@@ -1,7 +1,10 @@
 //! Tells signers which open records would no longer fit a changed type, and which balances a removal freezes.
 
 use minidlt_client::{ClientError, Progress as _, Session, api::record_types::existing_type, time::now};
-use minidlt_client_core::impact::{Impact, Report};
+use minidlt_client_core::{
+    currency,
+    impact::{Impact, Report},
+};
 use minidlt_protocol::{
     governance::{Change, SetRecordType},
     registry::Book,
@@ -68,7 +71,7 @@ async fn warn_of_balances(organisation: &Name, session: Session) -> Result<(), C
             ));
         }
         for AccountBalance { account, asset, balance, .. } in page.balances.iter().take(SHOWN_BALANCES) {
-            say::note(format_args!("  {account}: {balance} of {asset}"));
+            say::note(format_args!("  {account}: {} of {asset}", currency::shown(*balance, asset)));
         }
     }
     Ok(())

@@ -4,6 +4,7 @@
 
 pub mod audience;
 pub mod batches;
+pub mod currency;
 pub mod differences;
 pub mod edits;
 pub mod error;

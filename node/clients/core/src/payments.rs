@@ -11,7 +11,7 @@ use minidlt_rules::{
 };
 use serde::Serialize;
 
-use crate::{host::KeyedTypes, private::creation};
+use crate::{currency, host::KeyedTypes, private::creation};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Payment {
@@ -57,7 +57,7 @@ pub fn payments<'a>(
     let all = sums.into_iter().map(|((upon, kind, book, account, asset), amount)| {
         let verb = if kind == "issue" { "is issued".into() } else { format!("{kind}s") };
         let when = upon.as_ref().map_or("now".into(), |state| format!("upon '{state}'"));
-        let text = format!("{account} {verb} {} of {asset} (book {book}) {when}", amount.grouped());
+        let text = format!("{account} {verb} {} of {asset} (book {book}) {when}", currency::shown(amount, &asset));
         Payment { kind, book, account, asset, amount, upon, text }
     });
     Ok(all.collect())

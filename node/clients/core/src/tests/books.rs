@@ -344,3 +344,15 @@ fn changed_break_withdraws_the_earlier_one() {
         node.proposals.iter().map(|one| one["operation"]["revise"][0]["content"]["sum"].clone()).collect();
     assert_eq!(sums, json!([2, 4]));
 }
+
+#[test]
+fn signer_is_told_all_cents() {
+    for (sum, shown) in [("18250.5", "18,250.50"), ("0.125", "0.125")] {
+        let mut content = trade("a", 0, "settled");
+        content["sum"] = sum.into();
+        let edit: Edit = read(&json!({"type": "lot", "content": content}));
+        let own = read(&json!("Org01"));
+        let all = payments([&edit], &own, &own, &read(&json!({"lot": rules()}))).unwrap();
+        assert_eq!(all[0].text, format!("Org01 pays {shown} of EUR (book cash) now"));
+    }
+}

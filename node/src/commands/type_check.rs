@@ -7,7 +7,7 @@ use std::{
 };
 
 use minidlt_client::{ClientError, api::record_types::fields, counted, submission::input, time::now};
-use minidlt_client_core::sheet::InputRow;
+use minidlt_client_core::{sheet::InputRow, states::with_first_state};
 use minidlt_config::{TypeFile, load_book};
 use minidlt_import::{Layout, Options, Place, Record, RecordError};
 use minidlt_protocol::{
@@ -160,7 +160,8 @@ fn check_record(
         Some(_) => (InputRow::keyed(0, content).map_err(|error| here(&error))?.given, MAX_KEYED_RECORD_BYTES),
         None => (InputRow::whole(0, content).given, MAX_TRANSACTION_BYTES),
     };
-    // As in a load, a party's report gets the first state.
+    // As in a load, a new row or a party's report gets the first state.
+    row.content = of.keyed.as_ref().and_then(|rules| with_first_state(rules, &row.content)).unwrap_or(row.content);
     if let Some(rules) = of.keyed.as_ref().filter(|rules| rules.match_steps().next().is_some()) {
         let report = matching_row(rules, None, row.content.to_json().map_err(|error| here(&error))?, false);
         row.content = Content::from_json(&report);

@@ -20,6 +20,7 @@ pub mod privacy;
 pub mod private;
 pub mod proposals;
 pub mod sheet;
+pub mod states;
 pub mod steps;
 pub mod survey;
 pub mod tasks;

@@ -17,6 +17,7 @@ use crate::{
     error::{Error, Reason, Result},
     host::{Host, KeyedTypes, compare_all},
     merge::{Column, OWNER, REVISION, complete, merge},
+    states::{advise, keep_state, with_first_state},
 };
 
 /// Limit: bytes of the rows that are compared at once. One more row may exceed it.
@@ -232,13 +233,16 @@ impl Sheet {
         Ok(verdicts)
     }
 
-    /// Rows of a table are compared again if their records complete them.
+    /// Rows are compared again if their records, or a first state, complete them.
     async fn ask<H: Host>(&self, host: &H, rows: &[InputRow], private: bool) -> Result<Vec<ComparedRow>, H::Error> {
         let ask = |rows| compare_all(host, &self.record_type, self.question(rows, private));
         let mut verdicts = ask(rows.iter().map(|row| row.given.clone()).collect()).await?;
         let completed = (0..rows.len()).filter_map(|at| Some((at, self.completed(&rows[at].given, &verdicts[at])?)));
         let (places, completed): (Vec<_>, _) = completed.unzip();
         places.into_iter().zip(ask(completed).await?).for_each(|(at, verdict)| verdicts[at] = verdict);
+        for verdict in &mut verdicts {
+            advise(&self.options.rules, verdict);
+        }
         Ok(verdicts)
     }
 
@@ -258,7 +262,11 @@ impl Sheet {
     }
 
     fn completed(&self, row: &SheetRow, verdict: &ComparedRow) -> Option<SheetRow> {
-        if verdict.changes.is_empty() || self.options.columns.is_empty() {
+        let is_refused = verdict.status == RowStatus::Refused;
+        if is_refused && verdict.changes.is_empty() {
+            return Some(SheetRow { content: with_first_state(&self.options.rules, &row.content)?, ..row.clone() });
+        }
+        if verdict.changes.is_empty() || (self.options.columns.is_empty() && !is_refused) {
             return None;
         }
         // A refused row comes without its record, so that is rebuilt from the differences.
@@ -268,7 +276,9 @@ impl Sheet {
             record.remove(field);
             record.extend(from.clone().map(|from| (field.clone(), from)));
         }
-        complete(&mut whole, &record.into(), &self.options.columns);
+        let record = Value::Object(record);
+        complete(&mut whole, &record, &self.options.columns);
+        keep_state(&self.options.rules, &mut whole, &record);
         (whole != given).then(|| SheetRow { content: Content::from_json(&whole), ..row.clone() })
     }
 
@@ -305,11 +315,14 @@ impl Sheet {
     }
 
     /// The change of a row that is new or changed. All new values come from the row, and none from the node.
-    pub(crate) fn change<E>(&self, row: InputRow, verdict: ComparedRow) -> Result<Change, E> {
+    pub(crate) fn change<E>(&self, mut row: InputRow, verdict: ComparedRow) -> Result<Change, E> {
         let Options { fields, columns, attachments, rules, .. } = &self.options;
         let is_matching = self.is_matching() && row.given.revision.is_none();
         if row.given.revision.is_some_and(|named| Some(named) != replaced(&verdict)) {
             return Err(Error::Node("another revision"));
+        }
+        if verdict.status == RowStatus::New {
+            row.given.content = with_first_state(rules, &row.given.content).unwrap_or(row.given.content);
         }
         let edit = match (verdict.status, &verdict.current) {
             (RowStatus::New, _) if is_matching => {
@@ -324,6 +337,7 @@ impl Sheet {
                 if is_matching {
                     content = matching_row(rules, Some(&before), content, takes_step(verdict.matching));
                 }
+                keep_state(rules, &mut content, &before);
                 for field in &verdict.kept {
                     if let Some((new, old)) = content.get_mut(field).zip(before.get(field)) {
                         if !is_respelled(old, new) {

@@ -4,6 +4,7 @@ use minidlt_client_core::{
     error::{Reason, RowError},
     merge::fields,
     sheet::{self, Amend, InputRow, Options},
+    states::with_first_state,
     survey::{Counts, Plan, survey},
 };
 use minidlt_import::{Faults, Place, RecordError};
@@ -97,7 +98,8 @@ impl Sheet<'_> {
         let (places, mut found, mut objections) = (self.places()?, Survey::default(), Objections::default());
         let each = |row: InputRow, mut verdict: ComparedRow, is_acceptable: bool| {
             if verdict.status == RowStatus::New && found.first.len() < SHOWN {
-                found.first.extend(row.given.content.to_json());
+                let content = with_first_state(&sheet.options.rules, &row.given.content).unwrap_or(row.given.content);
+                found.first.extend(content.to_json());
             }
             let is_break = verdict.matching == Some(Matching::Break) && !verdict.waits_for.is_empty();
             let differs = verdict.status == RowStatus::Changed && verdict.matching != Some(Matching::Match);

@@ -1,0 +1,42 @@
+//! Rows without a state. A sheet that grows has the terms of its records, and only the ledger knows their steps.
+
+use minidlt_core::content::Content;
+use minidlt_rules::{registry::KeyRules, rows::ComparedRow};
+use serde_json::Value;
+
+/// A new record with the only first state of its type. `None` if it has a state, or there is a choice.
+pub fn with_first_state(rules: &KeyRules, content: &Content) -> Option<Content> {
+    let states = rules.states.as_ref()?;
+    let [first] = states.first.as_slice() else { return None };
+    let mut record = content.to_json().ok().filter(|record| is_blank(&record[&states.field]))?;
+    record.as_object_mut()?.insert(states.field.clone(), first.as_str().into());
+    Some(Content::from_json(&record))
+}
+
+/// Gives a row without a state that of its record, and what steps have filled in.
+pub(crate) fn keep_state(rules: &KeyRules, row: &mut Value, record: &Value) {
+    let Some(states) = &rules.states else { return };
+    if !row.is_object() || !is_blank(&row[&states.field]) || is_blank(&record[&states.field]) {
+        return;
+    }
+    for field in rules.steps().flat_map(|step| &step.fields).chain([&states.field]) {
+        if let Some(value) = record.get(field).filter(|_| is_blank(&row[field])) {
+            row[field] = value.clone();
+        }
+    }
+}
+
+/// Adds advice to the refusal of a row that still has a first state.
+pub(crate) fn advise(rules: &KeyRules, verdict: &mut ComparedRow) {
+    if let Some(states) = &rules.states
+        && let Some(refusal) = verdict.refusal.as_mut().filter(|refusal| refusal.kind == "bad-step")
+        && let Some(change) = verdict.changes.iter().find(|change| change.field == states.field)
+        && change.to.as_ref().is_some_and(|state| states.first.iter().any(|first| state == first))
+    {
+        refusal.detail = format!("{}. A row without '{}' keeps its record's state", refusal.detail, states.field);
+    }
+}
+
+fn is_blank(value: &Value) -> bool {
+    value.is_null() || value == ""
+}

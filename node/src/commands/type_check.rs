@@ -7,7 +7,7 @@ use std::{
 };
 
 use minidlt_client::{ClientError, api::record_types::fields, counted, submission::input, time::now};
-use minidlt_client_core::{sheet::InputRow, states::with_first_state};
+use minidlt_client_core::{move_fields::locate, sheet::InputRow, states::with_first_state};
 use minidlt_config::{TypeFile, load_book};
 use minidlt_import::{Layout, Options, Place, Record, RecordError};
 use minidlt_protocol::{
@@ -16,6 +16,7 @@ use minidlt_protocol::{
     limits::MAX_TRANSACTION_BYTES,
     record_type::{Fit, RecordType, Schema},
     registry::{DefinitionError, Organisation, Registry},
+    rows::Objection,
     transaction::Content,
     types::{Name, RulesVersion},
     vote::ConsensusMode,
@@ -173,8 +174,13 @@ fn check_record(
     })?;
     let Some(rules) = &of.keyed else { return Ok(()) };
     references(rules, &row.content).map_err(|error| here(&error))?;
-    let (edit, owner) = (Edit::create(name.clone(), row.content), row.owner.as_ref().unwrap_or(name));
-    Moves::of_edit(rules, &edit, owner).map_err(|error| here(&error))?;
+    let (edit, owner) = (Edit::create(name.clone(), row.content.clone()), row.owner.as_ref().unwrap_or(name));
+    Moves::of_edit(rules, &edit, owner).map_err(|error| {
+        let mut refusal = Objection { kind: error.kind().into(), detail: error.to_string(), errors: error.details() };
+        locate(rules, &row.content, &mut refusal);
+        let field = refusal.errors.first().and_then(|detail| detail.field.as_deref());
+        (layout.place_of(record.place, field), refusal.detail)
+    })?;
     let key = edit.id(rules, owner).map_err(|error| here(&error))?.name();
     if let Some(other) = keys.get(&key) {
         return Err(here(&format!("{other} has the same key")));

@@ -12,6 +12,7 @@ use crate::{
     error::{Error, Result},
     funding::Funding,
     host::{Host, KeyedTypes, compare_all},
+    move_fields::locate,
     private::{agree_on_secret, check_holders, content_of},
     sheet::{Change, fields_of, replaced},
 };
@@ -76,6 +77,11 @@ impl HeldEdit {
             let mut private = fields_of::<H::Error>(&verdict, &holders, private)?;
             private.consent = private.consent.map(|found| edit.consent.as_ref().map_or(found, |it| it.after.clone()));
             return Ok(Change { private, ..Change::new(0, edit, verdict) });
+        }
+        if let Some(refusal) = &mut verdict.refusal
+            && let Some((rules, content)) = types.get(&edit.record_type).zip(edit.content.as_ref())
+        {
+            locate(rules, content, refusal);
         }
         Err(verdict.refusal.map(Error::Refused).unwrap_or_else(|| match verdict.status {
             RowStatus::Cancelled => Error::refused("record-cancelled", "it was cancelled"),

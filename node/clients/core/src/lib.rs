@@ -14,6 +14,7 @@ pub mod impact;
 pub mod inbox;
 pub mod load;
 pub mod merge;
+pub mod move_fields;
 pub mod order;
 pub mod payments;
 pub mod privacy;

@@ -17,6 +17,7 @@ use crate::{
     error::{Error, Reason, Result},
     host::{Host, KeyedTypes, compare_all},
     merge::{Column, OWNER, REVISION, complete, merge},
+    move_fields::locate,
     states::{advise, keep_state, with_first_state},
 };
 
@@ -240,7 +241,10 @@ impl Sheet {
         let completed = (0..rows.len()).filter_map(|at| Some((at, self.completed(&rows[at].given, &verdicts[at])?)));
         let (places, completed): (Vec<_>, _) = completed.unzip();
         places.into_iter().zip(ask(completed).await?).for_each(|(at, verdict)| verdicts[at] = verdict);
-        for verdict in &mut verdicts {
+        for (row, verdict) in rows.iter().zip(&mut verdicts) {
+            if let Some(refusal) = &mut verdict.refusal {
+                locate(&self.options.rules, &row.given.content, refusal);
+            }
             advise(&self.options.rules, verdict);
         }
         Ok(verdicts)

@@ -151,7 +151,9 @@ coded! { EditRefusal:
         "a check reads {target}, which '{field}' names, and your organisation does not hold it; have a holder submit this";
     MoveField(pointer) => "move-field-missing", "a move needs {pointer}, which is missing or empty; fill it in";
     MoveList(pointer) => "bad-move-list", "{pointer} must be a list of objects, each of which makes a move";
-    Amount(pointer) => "bad-amount", "{pointer} must be an exact amount of zero or more; write it without a minus sign, and as text beyond 15 digits";
+    Amount(pointer) => "bad-amount",
+        "{pointer} must be an exact amount of zero or more, written as text beyond 15 digits; record a return as a move \
+         in the opposite direction";
     Account(pointer) => "bad-account", "{pointer} is not an account; write ORGANISATION or ORGANISATION/NAME";
     Asset(pointer) => "bad-asset", "{pointer} is not an asset; write a short text without spaces around it";
     UnclearAsset(asset) => "unclear-asset",

@@ -1,0 +1,107 @@
+//! Finds the fields of a record that its moves read, so that errors can name the line at fault.
+
+use minidlt_core::{content::Content, decimal::Decimal};
+use minidlt_rules::{
+    books::Moves,
+    detail::ErrorDetail,
+    keyed::RecordId,
+    registry::{KeyRules, Move},
+    rows::Objection,
+};
+use serde_json::{Value, json};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Part {
+    Asset,
+    Account,
+    Amount,
+}
+
+/// A value that a move reads from a record.
+pub(crate) struct MoveField<'a> {
+    pub of: &'a Move,
+    pub part: Part,
+    /// As the move has it, such as `/quantity`.
+    pub source: &'a str,
+    /// From the root of the record, such as `/lines/5/quantity`.
+    pub pointer: String,
+    /// `Null` if it is missing.
+    pub value: &'a Value,
+}
+
+/// In the order of the moves and their lines. Constants are left out.
+pub(crate) fn move_fields<'a>(rules: &'a KeyRules, record: &'a Value) -> Vec<MoveField<'a>> {
+    let mut fields = Vec::new();
+    for of in &rules.moves {
+        for line in lines(of, record) {
+            for (part, source) in [Part::Asset, Part::Account, Part::Account, Part::Amount].into_iter().zip(of.values())
+            {
+                let Some(source) = source.filter(|source| source.starts_with('/')) else { continue };
+                let in_line = format!("{line}{source}");
+                let is_shared = record.pointer(&in_line).is_none() && record.pointer(source).is_some();
+                let pointer = if is_shared { source.into() } else { in_line };
+                let value = record.pointer(&pointer).unwrap_or(&Value::Null);
+                fields.push(MoveField { of, part, source, pointer, value });
+            }
+        }
+    }
+    fields
+}
+
+/// The pointers to the objects that make a move each.
+fn lines(of: &Move, record: &Value) -> Vec<String> {
+    fn flattened(pointer: String, value: &Value) -> Vec<String> {
+        let Value::Array(items) = value else { return vec![pointer] };
+        items.iter().enumerate().flat_map(|(at, item)| flattened(format!("{pointer}/{at}"), item)).collect()
+    }
+    let each = of.each.as_deref().unwrap_or_default();
+    record.pointer(each).filter(|list| !list.is_null()).map(|list| flattened(each.into(), list)).unwrap_or_default()
+}
+
+/// Points the refusal of a move to its line. The rules name only the move's own pointer, or a value.
+pub fn locate(rules: &KeyRules, content: &Content, refusal: &mut Objection) {
+    let [error] = refusal.errors.as_mut_slice() else { return };
+    let record = content.to_json().unwrap_or_default();
+    let cause = move_fields(rules, &record).into_iter().find(|field| field.causes(error));
+    if let Some(field) = cause.filter(|field| field.pointer != field.source) {
+        refusal.detail = match error.values.contains_key("pointer") {
+            true => refusal.detail.replacen(field.source, &field.pointer, 1),
+            false => format!("at {}: {}", field.pointer, refusal.detail),
+        };
+        error.field = Some(field.pointer);
+    }
+}
+
+impl MoveField<'_> {
+    /// As in keys, the number 42 and the text `"42"` are the same.
+    pub fn text(&self) -> Option<String> {
+        let text = self.value.as_str().map(String::from).or_else(|| self.value.as_number().map(ToString::to_string));
+        text.filter(|text| !text.is_empty())
+    }
+
+    fn causes(&self, error: &ErrorDetail) -> bool {
+        let names = |name: &str, value: &str| error.values.get(name).is_some_and(|named| named == value);
+        match (error.code.as_str(), self.part) {
+            ("too-many-decimals", Part::Amount) => {
+                names("book", self.of.book.as_str())
+                    && Decimal::try_from(self.value).is_ok_and(|amount| names("amount", &amount.to_string()))
+            }
+            ("account-not-member" | "account-not-holder", Part::Account) => {
+                self.text().is_some_and(|text| names("account", &text))
+            }
+            ("unclear-asset" | "circular-asset", Part::Asset) => self.text().is_some_and(|text| names("asset", &text)),
+            (code, _) => names("pointer", self.source) && self.own_error().is_some_and(|own| own.code == code),
+        }
+    }
+
+    /// What the rules say of a move that reads only this value.
+    fn own_error(&self) -> Option<ErrorDetail> {
+        let read = |part| (self.part == part).then(|| "/value".to_owned());
+        let book = self.of.book.clone();
+        let id = RecordId { record_type: book.clone(), key: String::new(), owner: None };
+        let amount = read(Part::Amount).unwrap_or_else(|| "0".into());
+        let probe = Move { book, asset: read(Part::Asset), from: None, to: read(Part::Account), amount, each: None };
+        let rules = KeyRules { moves: vec![probe], ..KeyRules::default() };
+        Some(Moves::of(&rules, &id, &Content::from_json(&json!({ "value": self.value }))).err()?.detail())
+    }
+}

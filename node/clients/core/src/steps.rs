@@ -3,7 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use minidlt_core::{content::Content, types::Name};
-use minidlt_rules::rows::{COMPARED_ROWS, ComparedRow, Record, SheetRow};
+use minidlt_rules::{
+    books::Moves,
+    keyed::RecordId,
+    registry::{KeyRules, Policy, Step, organisation_of},
+    rows::{COMPARED_ROWS, ComparedRow, Record, SheetRow},
+};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
@@ -59,7 +64,7 @@ impl StepRun {
         (options.signer, options.is_alone) = (None, !self.endorsers);
         let (mut edits, mut transactions, mut idle) = (Vec::new(), Vec::new(), 0);
         let errors = loop {
-            let (rows, mut errors, before) = (self.rows(host, &sheet).await?, Vec::new(), edits.len());
+            let (rows, mut errors, before) = (self.rows(host, &sheet, own).await?, Vec::new(), edits.len());
             let mut names = Vec::new();
             let each = |_, verdict: ComparedRow, _| names.push(verdict.name);
             let mut plan = survey((host, &sheet), in_memory(&rows), each, |error| errors.push(error)).await?;
@@ -103,7 +108,7 @@ impl StepRun {
     }
 
     /// The records that have been unchanged longest come first.
-    async fn rows<H: Host>(&self, host: &H, sheet: &Sheet) -> Result<Vec<InputRow>, H::Error> {
+    async fn rows<H: Host>(&self, host: &H, sheet: &Sheet, own: &Name) -> Result<Vec<InputRow>, H::Error> {
         let (name, rules, state) = (&sheet.record_type, &sheet.options.rules, &self.state);
         let refused = |what: String| Error::<H::Error>::refused("bad-request", what);
         let steps = Vec::from_iter(rules.steps().filter(|step| step.to == *state && step.from != *state));
@@ -126,6 +131,9 @@ impl StepRun {
             path += if sheet.is_private() { "&private=true" } else { "" };
             let add = |listed: &Value| {
                 let record = Record::deserialize(listed).map_err(|_| Error::Node("a record that cannot be read"))?;
+                if !self.endorsers && is_for_others(rules, step, &record, own) {
+                    return Ok(());
+                }
                 let mut row = self.set.clone();
                 row.retain(|field, _| step.fields.contains(field));
                 row.extend(rules.key.iter().map(|field| (field.clone(), listed["content"][field].clone())));
@@ -144,5 +152,34 @@ impl StepRun {
             for_each_item(host, (&path, "records"), add).await?;
         }
         Ok(rows.into_values().enumerate().map(|(number, given)| InputRow { number, given, is_tied: false }).collect())
+    }
+}
+
+/// Whether each record decides who takes a step, and this one leaves the user's organisation out. If the type decides,
+/// nothing is skipped: the wrong user must learn who can take the step.
+fn is_for_others(rules: &KeyRules, step: &Step, record: &Record, own: &Name) -> bool {
+    if record.owner == *own {
+        return false;
+    }
+    let is_party = || {
+        let id = RecordId::new(&record.record_type, rules, record.key.clone(), &record.owner);
+        Moves::of(rules, &id, &record.content).is_ok_and(|moves| moves.parties().contains(own))
+    };
+    let policy = step.policy.as_ref().or(rules.amend.as_ref().filter(|_| !step.is_match()));
+    let names_others = |policy: &Policy| {
+        policy.looks_into_records() && !may_ask(policy, &record.content.to_json().unwrap_or_default(), own)
+    };
+    // Without a policy, the step is for the owner or the parties.
+    policy.is_none_or(names_others) && !is_party()
+}
+
+fn may_ask(policy: &Policy, content: &Value, own: &Name) -> bool {
+    match policy {
+        Policy::Majority { .. } => true,
+        Policy::Leaf { organisation, .. } | Policy::Several { organisation, .. } => organisation == own,
+        Policy::Named { organisation_in, .. } | Policy::SeveralNamed { organisation_in, .. } => {
+            content.pointer(organisation_in).and_then(Value::as_str).and_then(organisation_of).as_ref() == Some(own)
+        }
+        _ => policy.parts().iter().any(|part| may_ask(part, content, own)),
     }
 }

@@ -113,8 +113,12 @@ impl List {
         let at = at.filter(|_| height.is_none());
         let query = BalancesQuery { account, asset, at, height, outstanding, zero, ..BalancesQuery::default() };
         let fetch = async |after: Option<String>| -> Result<Page, ClientError> {
-            let is_whole_list = after.is_none() && query.account.is_none();
+            let is_first = after.is_none();
+            let is_whole_list = is_first && query.account.is_none();
             let page = node.balances(&report.book, &BalancesQuery { after, ..query.clone() }).await?;
+            if is_first && page.balances.is_empty() {
+                node.check_spelling(&report.book, query.account.as_deref(), query.asset.as_deref()).await?;
+            }
             if let Some(own) = page.accounts_of.as_ref().filter(|_| is_whole_list) {
                 say::note(format_args!("book {} is private, so only the accounts of {own} are listed", report.book));
             }
@@ -143,6 +147,9 @@ impl History {
         let fetch = async |after: Option<String>| -> Result<Page, ClientError> {
             let is_first = after.is_none();
             let page = node.movements(&report.book, &MovementsQuery { after, ..query.clone() }).await?;
+            if is_first && page.movements.is_empty() && page.closing == Balance::default() {
+                node.check_spelling(&report.book, query.account.as_deref(), Some(&query.asset)).await?;
+            }
             let amount = |amount| cell(amount, page.decimals, report.table.format());
             let row = |whole: Value, cells: Value, after: Balance| match cells {
                 Value::Array(cells) if !report.json => {

@@ -20,6 +20,7 @@ pub mod failure;
 pub mod governance;
 pub mod keyed;
 pub mod load;
+pub mod lookalikes;
 pub mod optional;
 mod postings;
 pub mod private;

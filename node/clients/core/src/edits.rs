@@ -9,10 +9,11 @@ use minidlt_rules::{
 use serde::Deserialize;
 
 use crate::{
-    error::{Error, Result},
+    error::{Error, Result, RowError},
     funding::Funding,
     host::{Host, KeyedTypes, compare_all},
     move_fields::locate,
+    new_names::{NamingRow, NewNames},
     private::{agree_on_secret, check_holders, content_of},
     sheet::{Change, fields_of, replaced},
 };
@@ -119,18 +120,36 @@ pub async fn prepare<H: Host, T>(
         changes.push(Change { row, ..checked? });
     }
     check_holders::<H::Error>(&changes)?;
+    if !accept_keys {
+        check_names(host, types, &changes).await?;
+    }
     let mut funding = Funding::default();
     changes.iter().for_each(|change| funding.add(change.row, &change.name, &change.funds, &[]));
     // What an edit with its own consent pays is not known.
     if let Some(short) = funding.cover().shortfalls.pop().filter(|_| edits.iter().all(|one| one.edit.consent.is_none()))
     {
-        let mut refusal = short.reason.into_objection();
-        refusal.detail = format!("{}: {}", short.name.unwrap_or_default(), refusal.detail);
-        return Err(Error::Refused(refusal));
+        return Err(refused(short));
     }
     for change in changes.iter_mut().filter(|change| change.is_private() && change.private.keyed.is_none()) {
         agree_on_secret(host, (&change.edit.record_type, &change.private.holders), &commit).await?;
         change.private = edits[change.row].compare(host, types, accept_keys, edits).await?.private;
     }
     Ok(changes)
+}
+
+async fn check_names<H: Host>(host: &H, types: &KeyedTypes, changes: &[Change]) -> Result<(), H::Error> {
+    let mut names = NewNames::default();
+    for Change { row, edit, name, funds, .. } in changes {
+        if let Some((rules, content)) = types.get(&edit.record_type).zip(edit.content.as_ref()) {
+            let before = edit.before.as_ref();
+            names.add(rules, &NamingRow { number: *row, record: name.as_deref(), content, before, funds });
+        }
+    }
+    names.errors(host).await?.into_values().next().map_or(Ok(()), |error| Err(refused(error)))
+}
+
+fn refused<E>(error: RowError) -> Error<E> {
+    let mut refusal = error.reason.into_objection();
+    refusal.detail = format!("{}: {}", error.name.unwrap_or_default(), refusal.detail);
+    Error::Refused(refusal)
 }

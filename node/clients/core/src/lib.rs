@@ -4,6 +4,7 @@
 
 pub mod audience;
 pub mod batches;
+pub mod book_names;
 pub mod currency;
 pub mod differences;
 pub mod edits;
@@ -15,6 +16,7 @@ pub mod inbox;
 pub mod load;
 pub mod merge;
 pub mod move_fields;
+mod new_names;
 pub mod order;
 pub mod payments;
 pub mod privacy;

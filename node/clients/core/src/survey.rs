@@ -17,6 +17,7 @@ use crate::{
     funding::{Coverage, Funding},
     host::Host,
     inbox::{Inbox, Offer},
+    new_names::{NamingRow, NewNames},
     order::groups,
     sheet::{InputRow, Sheet, pages, replaced, waits_for_party},
 };
@@ -219,6 +220,7 @@ pub async fn survey<H: Host>(
     let (mut plan, mut references, mut held) = (Plan::default(), Vec::new(), Vec::new());
     let (mut names, mut plain_names) = (BTreeMap::new(), BTreeMap::new());
     let types = sheet.types();
+    let mut new_names = NewNames::default();
     let (mut funding, mut inbox, mut candidates) = (Funding::default(), None::<Inbox>, Vec::new());
     let compare = async |page: Result<Vec<InputRow>, H::Error>| -> Result<_, H::Error> {
         let rows = page?;
@@ -262,6 +264,9 @@ pub async fn survey<H: Host>(
             if (is_acceptable || is_candidate) && replaced(&verdict).is_some() {
                 plan.add_private::<H::Error>(sheet, row.number, &verdict)?;
             }
+            if reason.is_none() {
+                add_names(&mut new_names, sheet, &row, &verdict);
+            }
             match reason {
                 _ if is_candidate => candidates.push((row.number, verdict.clone(), reason)),
                 Some(reason) => refuse(reason.at(row.number, &verdict)),
@@ -284,7 +289,10 @@ pub async fn survey<H: Host>(
         }
     }
     let mut covered = funding.cover();
-    covered.shortfalls.drain(..).for_each(&mut refuse);
+    let suspicious = new_names.errors(host).await?;
+    // A misspelt name is the cause of its row's shortfall.
+    covered.shortfalls.retain(|shortfall| !suspicious.contains_key(&shortfall.row));
+    suspicious.into_values().chain(covered.shortfalls.drain(..)).for_each(&mut refuse);
     plan.order_by_funds(covered, !references.is_empty());
     for (row, name, target, is_needed) in references {
         if let Some(target) = names.get(&digest(&target)) {
@@ -308,6 +316,19 @@ pub async fn survey<H: Host>(
         }
     }
     Ok(plan)
+}
+
+fn add_names(names: &mut NewNames, sheet: &Sheet, row: &InputRow, verdict: &ComparedRow) {
+    if replaced(verdict).is_some() && !sheet.options.force && !sheet.options.accept_keys {
+        let row = NamingRow {
+            number: row.number,
+            record: verdict.name.as_deref(),
+            content: &row.given.content,
+            before: verdict.current.as_ref().map(|current| &current.content),
+            funds: &verdict.funds,
+        };
+        names.add(&sheet.options.rules, &row);
+    }
 }
 
 fn fund(funding: &mut Funding, row: usize, verdict: &ComparedRow) {

@@ -98,7 +98,7 @@ pub struct Apply {
     /// Publish a record even if your organisation holds a private one with the same key; implies --accept-keys
     #[arg(long = "force", alias = "insist")]
     insist: bool,
-    /// Accept new keys that look corrupted or resemble other keys
+    /// Accept new keys, assets and sub-accounts that look corrupted or resemble others
     #[arg(long)]
     accept_keys: bool,
 }

@@ -61,7 +61,7 @@ pub struct Submit {
     /// With --amend, private records stay private. Without --type, publishes rows that resemble a private type.
     #[arg(long = "force", alias = "insist", help_heading = "Keyed records")]
     pub insist: bool,
-    /// Accept new keys that look corrupted or resemble other keys
+    /// Accept new keys, assets and sub-accounts that look corrupted or resemble others
     #[arg(long, requires = "record_type", help_heading = "Keyed records")]
     pub accept_keys: bool,
     /// Wait for the result; exit with 0 only if all records are committed

@@ -245,7 +245,7 @@ fn refuse(objections: &Objections, path: &Path, file: &str) -> Result<(), Client
         (differing, "different from the ledger (to amend: --amend)"),
         (earlier, "as in an earlier revision (to restore it: --amend --force)"),
         (private, "held privately (to keep that: --private-to; to publish permanently: --force)"),
-        (suspicious, "with a suspicious key (if intended: --accept-keys)"),
+        (suspicious, "with a suspicious key or name (if intended: --accept-keys)"),
         (count - differing - earlier - private - suspicious, "refused"),
     ];
     let kinds = kinds.iter().filter(|(count, _)| *count > 0);

@@ -1,5 +1,6 @@
 //! Books and their balances.
 
+use minidlt_client_core::book_names::misspelling;
 use minidlt_protocol::{registry::Book, types::Name};
 use minidlt_wire::{AtHeight, Balances, BalancesQuery, Books, Movements, MovementsQuery};
 
@@ -21,6 +22,17 @@ impl NodeClient {
     /// A page of a book's balances.
     pub async fn balances(&self, book: &Name, query: &BalancesQuery) -> Result<Balances, ClientError> {
         patiently(async || self.get(&with_query(&format!("/v1/books/{book}/balances"), query)).await).await
+    }
+
+    /// Fails if a book has this account or asset only in another spelling, so that it would look empty.
+    pub async fn check_spelling(
+        &self,
+        book: &Name,
+        account: Option<&str>,
+        asset: Option<&str>,
+    ) -> Result<(), ClientError> {
+        let found = misspelling(self, book, account, asset).await.map_err(|error| self.error_of(error))?;
+        found.map_or(Ok(()), |what| Err(ClientError::Usage(what)))
     }
 
     /// A page of an account statement.

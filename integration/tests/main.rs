@@ -69,6 +69,7 @@ mod rules;
 mod rust_client;
 mod security;
 mod service;
+mod sheets;
 mod start_up;
 mod statements;
 mod terminal;

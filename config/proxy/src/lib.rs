@@ -3,7 +3,13 @@
 
 #![forbid(unsafe_code)]
 
-use std::{env, io, net::IpAddr, time::Duration};
+use std::{
+    collections::BTreeMap,
+    env, io,
+    net::IpAddr,
+    sync::{Mutex, MutexGuard, PoisonError},
+    time::{Duration, Instant},
+};
 
 use actix_service::{Service, fn_service};
 use actix_tls::connect::{ConnectError, ConnectInfo, Connection, ConnectorService};
@@ -24,6 +30,23 @@ pub const USER_AGENT: &str = concat!("minidlt/", env!("CARGO_PKG_VERSION"));
 pub const TUNNEL_TIMEOUT: Duration = Duration::from_secs(10);
 /// Limit for the status line and the headers of that answer.
 const MAX_HEAD_BYTES: usize = 16 << 10;
+/// For so long, a refused password is not sent again. Directories lock an account after a few failures in a row.
+const REFUSAL_LIFETIME: Duration = Duration::from_secs(600);
+
+/// The recent refusals of a password. They are kept by server, because a proxy may also forbid just one in this way.
+fn refusals() -> MutexGuard<'static, BTreeMap<Proxy, Refusal>> {
+    static REFUSALS: Mutex<BTreeMap<Proxy, Refusal>> = Mutex::new(BTreeMap::new());
+    let mut refusals = REFUSALS.lock().unwrap_or_else(PoisonError::into_inner);
+    refusals.retain(|_, refusal| refusal.time.elapsed() < REFUSAL_LIFETIME);
+    refusals
+}
+
+#[derive(Debug, Clone, Copy, thiserror::Error)]
+#[error("it requires a user and a password, or refused those given (status {status})")]
+struct Refusal {
+    status: u16,
+    time: Instant,
+}
 
 /// A connector for HTTP clients. It uses the proxy, if any, for addresses with TLS, and connects directly to all others.
 pub fn connector()
@@ -49,7 +72,7 @@ pub struct InvalidProxy {
 }
 
 /// The way to one server. Not `Debug`, because it has a password.
-#[derive(Clone)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Proxy {
     /// `HOST:PORT` of the proxy, and of the server.
     address: String,
@@ -97,6 +120,10 @@ impl Proxy {
 
     async fn connect(&self) -> io::Result<TcpStream> {
         let Self { address, server, credentials } = self;
+        if let Some(refusal) = refusals().get(self) {
+            let minutes = REFUSAL_LIFETIME.as_secs() / 60;
+            return Err(io::Error::other(format!("{refusal}; they are tried only every {minutes} minutes")));
+        }
         let mut stream = TcpStream::connect(address).await?;
         let authorisation = credentials.as_ref().map(|basic| format!("Proxy-Authorization: Basic {basic}\r\n"));
         let request =
@@ -106,9 +133,13 @@ impl Proxy {
         match status(&mut stream).await? {
             200..300 => Ok(stream),
             // Tinyproxy answers a wrong password with 401.
-            status @ (401 | 407) => Err(io::Error::other(format!(
-                "it requires a user and a password, or refused those given (status {status})"
-            ))),
+            status @ (401 | 407) => {
+                let refusal = Refusal { status, time: Instant::now() };
+                if credentials.is_some() {
+                    refusals().insert(self.clone(), refusal);
+                }
+                Err(io::Error::other(refusal))
+            }
             status => Err(io::Error::other(format!(
                 "it does not connect to the server (status {status}); to bypass it, add the server's host to NO_PROXY"
             ))),
@@ -197,6 +228,29 @@ mod tests {
         for name in ["no_proxy", "NO_PROXY"] {
             assert_eq!(address(&[("HTTPS_PROXY", "socks5://not.even.read"), (name, "example")]), None);
         }
+    }
+
+    #[test]
+    fn proxy_gets_a_refused_password_only_once() {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+        runtime.block_on(async {
+            let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+            let address = listener.local_addr().unwrap();
+            tokio::spawn(async move {
+                let mut open = Vec::new();
+                for status in [407, 200] {
+                    let (mut stream, _) = listener.accept().await.unwrap();
+                    stream.write_all(format!("HTTP/1.1 {status} -\r\n\r\n").as_bytes()).await.unwrap();
+                    open.push(stream);
+                }
+                std::future::pending::<()>().await;
+            });
+            let with = |password| proxy(&[("HTTPS_PROXY", &format!("ann:{password}@{address}"))]).unwrap().unwrap();
+            for _ in 0..3 {
+                assert!(with("wrong").tunnel().await.unwrap_err().to_string().contains("status 407"));
+            }
+            with("right").tunnel().await.unwrap();
+        });
     }
 
     #[test]

@@ -119,6 +119,37 @@ class Proxies(unittest.TestCase):
                         way(trader, what)
                     self.assertNotIn("wr0ng", "".join(traceback.format_exception(raised.exception)))
 
+    def test_wrong_password_is_sent_once(self):
+        trader = self.behind_proxy(FakeNode(self, chain))
+        trader.nodes.append(f"https://{HOST}:1")
+
+        async def at_once():
+            async with AsyncLedger(trader) as ledger:
+                errors = await asyncio.gather(*(ledger.status() for _ in range(20)), return_exceptions=True)
+            raise errors[-1]
+
+        uses = {
+            "request": lambda ledger: ledger.status(),
+            "submission": lambda ledger: ledger.submit({"price": 1}).committed(),
+            "bulk": lambda ledger: list(ledger.submit_all([{"price": 1}])),
+            "stream": lambda ledger: next(ledger.blocks(7)),
+            "concurrent": lambda _: asyncio.run(at_once()),
+        }
+        for name, use in uses.items():
+            self.proxy.asked.clear()
+            with self.subTest(name), environment(HTTPS_PROXY=f"http://clerk:{name}@{self.address}"):
+                for _ in range(2):
+                    with Ledger(trader) as ledger:
+                        self.assertRaisesRegex(Unreachable, "407.*password", use, ledger)
+                self.assertEqual(len(self.proxy.asked), 1)
+
+    def test_refused_password_is_tried_again_later(self):
+        trader = self.behind_proxy(FakeNode(self, chain))
+        with environment(HTTPS_PROXY=f"clerk:late@{self.address}"), mock.patch("minidlt.proxy._REFUSAL_MINUTES", 0):
+            for _ in range(2):
+                self.assertRaises(Unreachable, ask, trader, "request")
+        self.assertEqual(len(self.proxy.asked), 2)
+
     def test_local_nodes_are_reached_directly(self):
         with environment(HTTPS_PROXY=f"http://{self.address}"):
             self.assertEqual({way(user(FakeNode(self, chain)), what) for way, what in WAYS}, {7})

@@ -34,6 +34,12 @@ export class Unanswered extends Unreachable {}
 /** The user's certificate has expired, so no node answers. What was submitted before may still be committed. */
 export class CertificateExpired extends Unanswered {}
 
+/** The proxy wants another user or password. Trying again would lock the account. */
+export class ProxyRefused extends Unreachable {
+  // Programs know it by this name.
+  override name = "Unreachable";
+}
+
 /** Returns the error for a connection that broke, or for an answer that makes no sense. */
 export function lost(node: string, cause: unknown, Kind: typeof LedgerError = Unanswered): LedgerError {
   if (cause instanceof LedgerError) return cause;

@@ -58,6 +58,20 @@ describe("through a proxy", () => {
     for (const error of await failures(openAt("wrong.test"))) assert.ok(error instanceof Untrusted, String(error));
   });
 
+  test("a wrong password is sent once", async () => {
+    let attempts = 0;
+    proxy.on("connect", ({ headers }) => (attempts += headers["proxy-authorization"] === `Basic ${btoa("clerk:old")}`));
+    process.env.https_proxy = `http://clerk:old@127.0.0.1:${proxy.address().port}`;
+    for (let round = 0; round < 2; round++) {
+      const ledger = open([{ url: "https://node.test:3401" }, { url: "https://node.test:3402" }], {
+        patienceMs: 60_000,
+      });
+      for (const error of await failures(ledger)) assert.match(String(error), /^Unreachable: .*password \(407\)/);
+      await assert.rejects(ledger.submit({ price: 1 }), Unreachable);
+    }
+    assert.equal(attempts, 1);
+  });
+
   test("errors name the proxy, and never its password", async () => {
     const gone = createServer();
     await once(gone.listen(0, "127.0.0.1"), "listening");

@@ -62,6 +62,12 @@ class Unanswered(Unreachable):
     """A node may have got the request, and did not answer."""
 
 
+class ProxyRefused(Unreachable):
+    """The proxy wants another user or password. Trying again would lock the account."""
+
+    _is_transient = False
+
+
 class Untrusted(LedgerError):
     """A node showed a certificate that its organisation's CA did not issue, or that has expired."""
 

@@ -3,12 +3,34 @@
 from __future__ import annotations
 
 import os
+import re
 import socket
+import time
 from base64 import b64encode
 from dataclasses import dataclass, field
 from http.client import HTTPConnection, HTTPException
 from ipaddress import ip_address, ip_network
 from urllib.parse import unquote_to_bytes, urlsplit
+
+from .errors import ProxyRefused
+
+# For so long, a refused password is not sent again. Directories lock an account after a few failures in a row.
+_REFUSAL_MINUTES = 10
+# As httpx and `http.client` say it. Tinyproxy answers a wrong password with 401.
+_REFUSAL = re.compile(r"(?:Tunnel connection failed: )?(40[17])\b")
+
+
+@dataclass
+class _Login:
+    """What this process knows about one password. Times are those of `time.monotonic`."""
+
+    trial_end: float
+    """Until then, other connections wait for the result of the first."""
+    refusal: str = ""
+    refusal_end: float = 0
+
+
+_LOGINS: dict[tuple[str, ...], _Login] = {}
 
 
 @dataclass(frozen=True)
@@ -34,6 +56,38 @@ class Proxy:
         user, _, password = credentials.partition(":")
         basic = b64encode(unquote_to_bytes(f"{user}:{password}")).decode()
         return cls(address, {"Proxy-Authorization": f"Basic {basic}"} if credentials else {})
+
+    def may_connect(self, timeout: float) -> bool:
+        """Return false while another connection first tries the password. Raise `ProxyRefused` if it was refused."""
+        if not self.headers:
+            return True
+        now = time.monotonic()
+        new = _Login(trial_end=now + timeout)
+        login = _LOGINS.setdefault(self._key, new)
+        if not login.refusal:
+            return login is new or now >= login.trial_end
+        if now < login.refusal_end:
+            raise ProxyRefused(f"{login.refusal}; the same are tried only every {_REFUSAL_MINUTES} minutes")
+        _LOGINS.pop(self._key, None)
+        return False
+
+    def end_trial(self) -> None:
+        """Let other connections go ahead."""
+        if login := _LOGINS.get(self._key):
+            login.trial_end = 0
+
+    def note_failure(self, error: BaseException) -> ProxyRefused | None:
+        """Take the error of a connection. If it refuses the password, remember that, and return what to raise."""
+        if not (status := _REFUSAL.match(str(error))):
+            self.end_trial()
+            return None
+        refusal = f"status {status[1]} from the proxy {self.address}: correct the user and password in HTTPS_PROXY"
+        _LOGINS[self._key] = _Login(trial_end=0, refusal=refusal, refusal_end=time.monotonic() + 60 * _REFUSAL_MINUTES)
+        return ProxyRefused(refusal)
+
+    @property
+    def _key(self) -> tuple[str, ...]:
+        return self.address, *self.headers.values()
 
     def tunnel(self, url: str, timeout: float) -> socket.socket:
         """Return a connection with the node of this URL. Raise `OSError` if the proxy gives none."""

@@ -4,7 +4,16 @@ import { nodesOf } from "#nodes";
 
 import { parseJson } from "../encoding/json.js";
 import { scalarOf } from "../encoding/values.js";
-import { CertificateExpired, LedgerError, Refused, Unanswered, Unreachable, Untrusted, lost } from "../errors.js";
+import {
+  CertificateExpired,
+  LedgerError,
+  ProxyRefused,
+  Refused,
+  Unanswered,
+  Unreachable,
+  Untrusted,
+  lost,
+} from "../errors.js";
 import type { Answer, Node, Question, User } from "../platform.js";
 import { pause } from "../support/pause.js";
 import { AnySignal } from "../support/signals.js";
@@ -130,7 +139,7 @@ export function mayBeThisNodes(error: unknown): error is LedgerError {
 /** Whether the same may succeed later. */
 export function isTransient(error: LedgerError): boolean {
   if (error instanceof Refused) return error.isTransient;
-  return error instanceof Unreachable && !(error instanceof CertificateExpired);
+  return error instanceof Unreachable && !(error instanceof CertificateExpired || error instanceof ProxyRefused);
 }
 
 function understood<Result>(answer: Answer, read: (answer: Answer) => Result): Result {

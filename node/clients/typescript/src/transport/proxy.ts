@@ -3,10 +3,21 @@
 import { request as httpRequest } from "node:http";
 import { BlockList, type Socket, isIP } from "node:net";
 
-import { LedgerError, Unreachable } from "../errors.js";
+import { LedgerError, ProxyRefused, Unreachable } from "../errors.js";
 import { CONNECT_TIMEOUT_MS } from "../platform.js";
 
 const THIS_MACHINE = ["localhost", "127.0.0.0/8", "::1"];
+/** For so long, a refused password is not sent again. Directories lock an account after a few failures in a row. */
+const REFUSAL_MINUTES = 10;
+
+/** What this process knows about one password. */
+interface Login {
+  /** The first connection, for whose result others wait. */
+  trial?: Promise<unknown>;
+  refusal?: { readonly message: string; readonly end: number };
+}
+
+const logins = new Map<string, Login>();
 
 /** The way to one node through a proxy. */
 export class Tunnel {
@@ -43,7 +54,32 @@ export class Tunnel {
   }
 
   /** Returns a connection with the node. Throws `Unreachable` if the proxy gives none. */
-  open(): Promise<Socket> {
+  async open(): Promise<Socket> {
+    if (this.#authorisation === undefined) return this.#connect();
+    const login = this.#login();
+    if (login.trial) await login.trial;
+    if (login.refusal) {
+      throw new ProxyRefused(`${login.refusal.message}; the same are tried only every ${REFUSAL_MINUTES} minutes`);
+    }
+    const socket = this.#connect().catch((error: unknown) => {
+      if (error instanceof ProxyRefused) {
+        login.refusal = { message: error.message, end: performance.now() + REFUSAL_MINUTES * 60_000 };
+      }
+      throw error;
+    });
+    login.trial ??= socket.catch(() => undefined);
+    return socket;
+  }
+
+  #login(): Login {
+    const key = [this.#proxy, this.#authorisation].join(" ");
+    const known = logins.get(key);
+    const login = known && performance.now() < (known.refusal?.end ?? Infinity) ? known : {};
+    logins.set(key, login);
+    return login;
+  }
+
+  #connect(): Promise<Socket> {
     const target = `${this.#node.hostname}:${portOf(this.#node)}`;
     const headers = { host: target, ...(this.#authorisation && { "proxy-authorization": this.#authorisation }) };
     const request = httpRequest(this.#proxy, { method: "CONNECT", path: target, headers, agent: false });
@@ -57,7 +93,10 @@ export class Tunnel {
       request.on("connect", ({ statusCode = 0 }, socket) => {
         if (statusCode >= 200 && statusCode < 300) return resolve(socket);
         socket.destroy();
-        fail(statusCode === 407 ? "it wants another user or password (407)" : `it refuses with status ${statusCode}`);
+        // Tinyproxy answers a wrong password with 401.
+        if (statusCode !== 401 && statusCode !== 407) return fail(`it refuses with status ${statusCode}`);
+        const reason = `it wants another user or password (${statusCode}); correct them in HTTPS_PROXY`;
+        reject(new ProxyRefused(`the proxy ${this.#proxy}: ${reason}`));
       });
       request.end();
     }).finally(() => clearTimeout(timer));

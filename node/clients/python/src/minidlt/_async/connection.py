@@ -9,7 +9,7 @@ from urllib.parse import quote
 
 import httpx
 
-from ..errors import LedgerError, Unreachable
+from ..errors import LedgerError, ProxyRefused, Unreachable
 from ..user import User
 from .io import sleep
 from .node import Answer, AsyncNode
@@ -105,6 +105,8 @@ def route(*parts: str) -> str:
 
 
 def _summary(failures: dict[str, LedgerError]) -> LedgerError:
+    if all(isinstance(error, ProxyRefused) for error in failures.values()):
+        return next(iter(failures.values()))
     if not any(isinstance(error, Unreachable) for error in failures.values()):
         return min(failures.values(), key=lambda error: not error.is_transient)
     urls: dict[str, list[str]] = {}

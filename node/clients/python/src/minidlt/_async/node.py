@@ -18,7 +18,7 @@ from .. import api
 from ..errors import LedgerError, Refused, Unanswered, Unreachable, Untrusted
 from ..proxy import Proxy
 from ..user import User
-from .io import Scope, WebSocket, aside, at_end, connect, is_over, scope
+from .io import Scope, WebSocket, aside, at_end, connect, is_over, scope, sleep
 from .pool import AsyncPool
 
 Answer = TypeVar("Answer")
@@ -27,6 +27,7 @@ Answer = TypeVar("Answer")
 BROKEN = (OSError, WebSocketException)
 
 _CONNECT = 5.0
+_PROXY_PAUSE = 0.02
 # A node waits for a commit for 20 s at most before it answers.
 _ANSWER = 35.0
 # A sound node may need so long, however little patience the user has: it collects endorsements for up to 5 s. After its
@@ -157,6 +158,8 @@ class AsyncNode:
             await own[0].close()
 
     async def _pool(self) -> AsyncPool:
+        while self._proxy and not self._proxy.may_connect(_CONNECT):
+            await sleep(_PROXY_PAUSE)
         self._check_open()
         pools, here = self._pools, scope()
         if here not in pools:
@@ -202,6 +205,8 @@ class AsyncNode:
 
     def _check(self, *chain: bytes) -> None:
         """Refuse a connection before anything is sent, unless the node's own organisation vouches for it."""
+        if self._proxy:
+            self._proxy.end_trial()
         if chain == self._known:
             return
         owner = self._user.owner(*chain)
@@ -220,6 +225,8 @@ class AsyncNode:
 
     def _lost(self, error: BaseException, kind: type[Unreachable]) -> LedgerError:
         self._check_open()
+        if self._proxy and (refusal := self._proxy.note_failure(error)):
+            return refusal
         cause: BaseException | None = error
         while cause is not None:
             if isinstance(cause, _UnprovenError):

@@ -11,7 +11,7 @@ from typing import Generic, TypeVar, cast
 from urllib.parse import urlencode
 
 from .. import api
-from ..errors import ChainReplaced, LedgerError, Unreachable
+from ..errors import ChainReplaced, LedgerError, ProxyRefused, Unreachable
 from .connection import AsyncConnection
 from .io import WebSocket, hang_up, receive, sleep
 from .node import BROKEN, AsyncNode
@@ -59,6 +59,7 @@ class AsyncStream(Generic[Frame]):
     async def frames(self, only: str | None = None) -> AsyncIterator[Frame]:
         """Yield all frames, for ever. With `only`, nodes of other organisations are skipped."""
         well = time.monotonic()
+        refusals = 0
         for node in cycle(self._connection.nodes):
             opened = time.monotonic()
             try:
@@ -69,7 +70,8 @@ class AsyncStream(Generic[Frame]):
                     well = time.monotonic()
                 return
             except LedgerError as error:
-                if not error.may_be_this_nodes:
+                refusals = refusals + 1 if isinstance(error, ProxyRefused) else 0
+                if not error.may_be_this_nodes or refusals == len(self._connection.nodes):
                     raise
                 now = time.monotonic()
                 if now - opened >= _QUIET:

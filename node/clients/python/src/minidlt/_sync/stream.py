@@ -12,7 +12,7 @@ from typing import Generic, TypeVar, cast
 from urllib.parse import urlencode
 
 from .. import api
-from ..errors import ChainReplaced, LedgerError, Unreachable
+from ..errors import ChainReplaced, LedgerError, ProxyRefused, Unreachable
 from .connection import Connection
 from .io import WebSocket, hang_up, receive, sleep
 from .node import BROKEN, Node
@@ -60,6 +60,7 @@ class Stream(Generic[Frame]):
     def frames(self, only: str | None = None) -> Iterator[Frame]:
         """Yield all frames, for ever. With `only`, nodes of other organisations are skipped."""
         well = time.monotonic()
+        refusals = 0
         for node in cycle(self._connection.nodes):
             opened = time.monotonic()
             try:
@@ -70,7 +71,8 @@ class Stream(Generic[Frame]):
                     well = time.monotonic()
                 return
             except LedgerError as error:
-                if not error.may_be_this_nodes:
+                refusals = refusals + 1 if isinstance(error, ProxyRefused) else 0
+                if not error.may_be_this_nodes or refusals == len(self._connection.nodes):
                     raise
                 now = time.monotonic()
                 if now - opened >= _QUIET:

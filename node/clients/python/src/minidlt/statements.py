@@ -22,7 +22,7 @@ class StatementReader:
     """Verifies a statement piece by piece. Each step may raise `BadProof`."""
 
     def __init__(self, genesis: str) -> None:
-        self._ask = own_verifier()
+        self._ask = own_verifier(is_large_job=True)
         self._ask({"begin_statement": {"genesis": genesis}})
 
     def read(self, piece: bytes, entries: bool = False) -> list[dict[str, Any]]:

@@ -5,14 +5,13 @@ from __future__ import annotations
 import json
 import os
 from collections.abc import Callable
-from contextlib import suppress
 from functools import cache, partial
-from importlib.resources import files
 from threading import Lock
 from typing import Any
 
 import wasmtime
 
+from . import compiler
 from .errors import BadProof
 
 _LOCK = Lock()
@@ -21,20 +20,9 @@ if hasattr(os, "register_at_fork"):
     os.register_at_fork(before=_LOCK.acquire, after_in_parent=_LOCK.release, after_in_child=_LOCK.release)
 
 
-@cache
-def _compiled() -> tuple[wasmtime.Engine, wasmtime.Module]:
-    """Compile it only once: that needs threads which the child of a fork does not have."""
-    config = wasmtime.Config()
-    # Compiling takes a second, once for each user of a machine.
-    with suppress(wasmtime.WasmtimeError):
-        config.cache = True
-    engine = wasmtime.Engine(config)
-    return engine, wasmtime.Module(engine, files(__package__).joinpath("verifier.wasm").read_bytes())
-
-
 class _Verifier:
-    def __init__(self) -> None:
-        engine, module = _compiled()
+    def __init__(self, is_large_job: bool = False) -> None:
+        engine, module = compiler.optimised() if is_large_job else compiler.baseline()
         store = wasmtime.Store(engine)
         exports = wasmtime.Instance(store, module, []).exports(store)
         self._store = store
@@ -62,10 +50,10 @@ def ask(question: dict[str, Any], wrong: type[Exception] = BadProof) -> Any:
         return _answer(_verifier(), wrong, question)
 
 
-def own_verifier(wrong: type[Exception] = BadProof) -> Callable[[dict[str, Any]], Any]:
+def own_verifier(wrong: type[Exception] = BadProof, is_large_job: bool = False) -> Callable[[dict[str, Any]], Any]:
     """Return an `ask` that shares nothing. What it keeps of a statement or a task is freed with it."""
     with _LOCK:
-        return partial(_answer, _Verifier(), wrong)
+        return partial(_answer, _Verifier(is_large_job), wrong)
 
 
 def _answer(verifier: _Verifier, wrong: type[Exception], question: dict[str, Any]) -> Any:

@@ -31,6 +31,8 @@ from .schemas import AsyncSchemas
 from .submission import AsyncSession, AsyncSubmission
 
 _AT_ONCE = 4
+# From so many rows on, a task gets optimised code.
+_MANY_ROWS = 10_000
 _BY_KEEPER = "refused-by-keeper"
 
 
@@ -81,7 +83,7 @@ class AsyncTask:
 
     async def run(self, task: Json, rows: list[Json], on_progress: Callable[[Json], object] = lambda _: None) -> Any:
         """Return the task's result, or raise its error."""
-        ask = await aside(own_verifier, ValueError)
+        ask = await aside(own_verifier, ValueError, len(rows) >= _MANY_ROWS)
         files = [asdict(attachment_of(path)) for path in self.files]
         if files and "edit" in task:
             task["edit"]["edit"].setdefault("documents", files)

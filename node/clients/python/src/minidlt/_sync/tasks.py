@@ -32,6 +32,8 @@ from .schemas import Schemas
 from .submission import Session, Submission
 
 _AT_ONCE = 4
+# From so many rows on, a task gets optimised code.
+_MANY_ROWS = 10_000
 _BY_KEEPER = "refused-by-keeper"
 
 
@@ -82,7 +84,7 @@ class Task:
 
     def run(self, task: Json, rows: list[Json], on_progress: Callable[[Json], object] = lambda _: None) -> Any:
         """Return the task's result, or raise its error."""
-        ask = aside(own_verifier, ValueError)
+        ask = aside(own_verifier, ValueError, len(rows) >= _MANY_ROWS)
         files = [asdict(attachment_of(path)) for path in self.files]
         if files and "edit" in task:
             task["edit"]["edit"].setdefault("documents", files)

@@ -25,26 +25,29 @@ schema:
     prepaid: {title: Prepaid (BT-113), $ref: "#/$defs/amount"}
     rounding: {title: Rounding (BT-114), $ref: "#/$defs/amount"}
     payable: {title: Payable (BT-115), $ref: "#/$defs/amount"}
-  required: [number, currency, lines, allowances, charges, vat, line_total, net, vat_total, gross, payable]
+  required: [number, currency, lines, vat, line_total, net, gross, payable]
 checks:
   - rule: self.line_total == self.lines.map(l, l.amount).sum()
     message: The lines must add up to their total (BR-CO-10).
   - rule: >-
-      !has(self.allowance_total) && size(self.allowances) == 0
-      || self.allowance_total == self.allowances.map(a, a.amount).sum()
+      !has(self.allowance_total) && (!has(self.allowances) || size(self.allowances) == 0)
+      || self.allowance_total == (has(self.allowances) ? self.allowances : []).map(a, a.amount).sum()
     message: The allowances must add up to their total (BR-CO-11).
   - rule: >-
-      !has(self.charge_total) && size(self.charges) == 0
-      || self.charge_total == self.charges.map(c, c.amount).sum()
+      !has(self.charge_total) && (!has(self.charges) || size(self.charges) == 0)
+      || self.charge_total == (has(self.charges) ? self.charges : []).map(c, c.amount).sum()
     message: The charges must add up to their total (BR-CO-12).
   - rule: >-
       self.net == self.line_total
       - (has(self.allowance_total) ? self.allowance_total : 0)
       + (has(self.charge_total) ? self.charge_total : 0)
     message: The net total must be the lines, less allowances, plus charges (BR-CO-13).
-  - rule: self.vat_total == self.vat.map(v, v.amount).sum()
+  - rule: >-
+      !has(self.vat_total) && self.vat.all(v, v.amount == 0)
+      || self.vat_total == self.vat.map(v, v.amount).sum()
     message: The VAT categories must add up to their total (BR-CO-14).
-  - rule: self.gross == self.net + self.vat_total
+  - rule: >-
+      self.gross == self.net + (has(self.vat_total) ? self.vat_total : 0)
     message: The gross total must be the net total plus VAT (BR-CO-15).
   - rule: >-
       self.payable == self.gross

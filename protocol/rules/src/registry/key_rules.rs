@@ -176,7 +176,7 @@ coded! { DefinitionError:
          a field from 'references' as 'asset'";
     OpenAmount => "open-amount",
         "an owner could raise the amount that its record issues; list that field in 'fixed', or require a person of \
-         another party in 'amend'";
+         another party wherever it can change: in 'amend', and in the 'policy' of each step that has it in 'fields'";
     Decimals(limit) => "book-decimals", "'decimals' must be from 0 to {limit}";
     OtherBook => "book-changed", "'decimals', 'spend', 'assets' and 'keeper' never change; make a book with another name";
     NoIssuer => "no-issuer", "it needs 'issue', the policy for new amounts; only a new book with 'assets' can lack it";

@@ -3,7 +3,7 @@
 
 use super::{
     Book, DefinitionError, KeyRules, MAX_FIELD_BYTES, MAX_TYPE_MOVES, Move, Policy, RecordType, Registry, SignerRole,
-    States,
+    States, Step,
     moves::{organisation_of, points_into},
 };
 use minidlt_core::{codec::clip, decimal::Decimal, types::Name};
@@ -69,14 +69,38 @@ impl RecordType {
         // An organisation that `policy` names may be the owner.
         let by_default = self.policy.as_ref().map_or(1, |it| parties(it, 1) + usize::from(it.looks_into_records()));
         let to_amend = rules.amend.as_ref().map_or(by_default, |amend| parties(amend, 2));
-        one.each.iter().chain([&one.amount]).filter(|value| value.starts_with('/')).all(|pointer| {
-            let is_among = |fields: &[String]| fields.iter().any(|field| points_into(pointer, field));
-            let mut steps = rules.steps().filter(|step| is_among(&step.fields));
-            is_among(&rules.fixed)
-                || (to_amend > 1
-                    && steps.all(|step| step.policy.as_ref().map_or(!step.is_match(), |it| parties(it, 2) > 1)))
-        })
+        (to_amend > 1 || unfixed_amounts(one, rules).next().is_none()) && open_step(one, rules).is_none()
     }
+
+    /// The text of an error of its definition, with the step that causes it. The error itself is hashed, and lacks that.
+    pub fn explain(&self, error: &DefinitionError) -> String {
+        let rules = self.keyed.as_ref().filter(|_| *error == DefinitionError::OpenAmount);
+        let mut issues = self.moves().iter().filter(|issue| issue.from.is_none() && issue.asset.is_none());
+        let Some((step, pointer)) = issues.find_map(|issue| open_step(issue, rules?)) else { return error.to_string() };
+        format!(
+            "with the step {}, an owner could raise the amount that its record issues ({pointer}); remove that from \
+             the step's 'fields', or require a person of another party in the step's 'policy'",
+            step.name()
+        )
+    }
+}
+
+/// The pointers to the fields that decide a move's amount, and are not fixed.
+fn unfixed_amounts<'a>(issue: &'a Move, rules: &'a KeyRules) -> impl Iterator<Item = &'a String> {
+    issue.each.iter().chain([&issue.amount]).filter(|value| value.starts_with('/') && !is_among(value, &rules.fixed))
+}
+
+/// A step that changes one of them without a countersignature, and that pointer.
+fn open_step<'a>(issue: &'a Move, rules: &'a KeyRules) -> Option<(&'a Step, &'a String)> {
+    let is_open = |step: &Step| step.policy.as_ref().map_or(step.is_match(), |policy| parties(policy, 2) <= 1);
+    unfixed_amounts(issue, rules).find_map(|pointer| {
+        let step = rules.steps().find(|step| is_among(pointer, &step.fields) && is_open(step))?;
+        Some((step, pointer))
+    })
+}
+
+fn is_among(pointer: &str, fields: &[String]) -> bool {
+    fields.iter().any(|field| points_into(pointer, field))
 }
 
 /// The fewest parties whose people meet a policy. An organisation that the record cannot choose counts as `named`.

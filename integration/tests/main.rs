@@ -13,6 +13,7 @@ mod console;
 mod contract_commands;
 mod contracts;
 mod core_dumps;
+mod dates;
 mod default_user;
 mod demo;
 mod disk;

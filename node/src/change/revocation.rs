@@ -5,14 +5,13 @@ use std::path::{Path, PathBuf};
 use minidlt_client::{ClientError, files::read, time::now};
 use minidlt_config::authority::{Chain, delivery, issued, subject};
 use minidlt_protocol::{
-    calendar::parse_time,
     governance::{Change, ChangeRefused, RevokeCertificates},
     registry::Serial,
     types::{Identity, Timestamp},
 };
 
 use super::member::Member;
-use crate::{failure::Failure, say};
+use crate::{failure::Failure, flags::time::time, say};
 
 const MAX_FILE_BYTES: usize = 1 << 20;
 
@@ -28,7 +27,7 @@ pub struct Revoke {
     #[arg(long, value_name = "FILE")]
     older_than: Option<PathBuf>,
     /// Revoke those issued before this time, such as 2027-03-01T12:00:00Z
-    #[arg(long, value_name = "TIME", value_parser = parse_time, conflicts_with = "older_than")]
+    #[arg(long, value_name = "TIME", value_parser = time, conflicts_with = "older_than")]
     issued_before: Option<Timestamp>,
     /// Revoke the certificate in this PEM file
     #[arg(long, value_name = "FILE")]

@@ -2,20 +2,25 @@
 
 use std::{collections::VecDeque, io::Write as _};
 
-use minidlt_client::{
-    ClientError, block_on,
-    export::Format,
-    time::{parse_time, rfc3339},
-};
+use minidlt_client::{ClientError, block_on, export::Format, time::rfc3339};
 use minidlt_import::exact;
-use minidlt_protocol::{books::Balance, decimal::Decimal, registry::MAX_BOOK_DECIMALS, types::Name};
-use minidlt_wire::{AccountBalance, AccountMovement, BalancesQuery, MovementsQuery};
+use minidlt_protocol::{
+    books::Balance,
+    decimal::Decimal,
+    registry::MAX_BOOK_DECIMALS,
+    types::{Name, Timestamp},
+};
+use minidlt_wire::{AccountBalance, AccountMovement, BalancesQuery, MovementsQuery, RecordQuery};
 use serde_json::{Value, json};
 
 use super::balance_proof::ProofCommand;
 use crate::{
     failure::Failure,
-    flags::{connect::ConnectNode, table::TableFlags, values::moment},
+    flags::{
+        connect::ConnectNode,
+        table::TableFlags,
+        time::{Given, given_time, moment},
+    },
     say,
 };
 
@@ -45,8 +50,8 @@ struct List {
     #[arg(long)]
     asset: Option<String>,
     /// Show the balances after this block, or at this time: 2026-12-31 (end of day, UTC) or 2026-12-31T10:00:00Z
-    #[arg(long, value_name = "TIME|HEIGHT", value_parser = |text: &str| moment(text).map(|_| text.to_owned()))]
-    at: Option<String>,
+    #[arg(long, value_name = "TIME|HEIGHT", value_parser = moment)]
+    at: Option<Given<RecordQuery>>,
     /// List the amount outstanding of each asset: what was issued, less what was consumed
     #[arg(long, conflicts_with = "account")]
     outstanding: bool,
@@ -70,11 +75,11 @@ struct History {
     #[arg(long, conflicts_with = "account")]
     outstanding: bool,
     /// Start at this time or UTC date
-    #[arg(long, value_name = "TIME", value_parser = time)]
-    since: Option<String>,
+    #[arg(long, value_name = "TIME", value_parser = given_time)]
+    since: Option<Given<Timestamp>>,
     /// End at this time or UTC date, inclusive
-    #[arg(long, value_name = "TIME", value_parser = time)]
-    until: Option<String>,
+    #[arg(long, value_name = "TIME", value_parser = given_time)]
+    until: Option<Given<Timestamp>>,
 }
 
 #[derive(Debug, clap::Args)]
@@ -88,11 +93,6 @@ struct Report {
     /// Print each row as one line of JSON, as the API returns it
     #[arg(long, conflicts_with_all = ["format", "out"])]
     json: bool,
-}
-
-/// Keeps the text, because the node treats a date as a whole day.
-fn time(text: &str) -> Result<String, String> {
-    parse_time(text).map(|_| text.into())
 }
 
 impl BalanceCommand {
@@ -109,8 +109,9 @@ impl List {
     async fn run(self) -> Result<(), Failure> {
         let Self { report, account, asset, at, outstanding, zero } = self;
         let node = report.connect.session()?.for_book(&report.book).await?.into_node().await?;
-        let height = at.as_deref().and_then(|at| moment(at).ok()?.height);
-        let at = at.filter(|_| height.is_none());
+        let height = at.as_ref().and_then(|at| at.value.height);
+        at.iter().for_each(|at| at.note_end_of_day("--at"));
+        let at = at.filter(|_| height.is_none()).map(|at| at.text);
         let query = BalancesQuery { account, asset, at, height, outstanding, zero, ..BalancesQuery::default() };
         let fetch = async |after: Option<String>| -> Result<Page, ClientError> {
             let is_first = after.is_none();
@@ -142,6 +143,9 @@ impl History {
         let Self { report, account, asset, outstanding, since, until } = self;
         let session = report.connect.session()?.for_book(&report.book).await?;
         let account = account.or_else(|| (!outstanding).then(|| session.user.identity.organisation.to_string()));
+        until.iter().for_each(|until| until.note_end_of_day("--until"));
+        // As written, because the node treats a date as a whole day.
+        let [since, until] = [since, until].map(|time| time.map(|time| time.text));
         let query = MovementsQuery { account, asset, since, until, ..MovementsQuery::default() };
         let node = session.into_node().await?;
         let fetch = async |after: Option<String>| -> Result<Page, ClientError> {

@@ -7,7 +7,7 @@ use minidlt_client::{
     proofs::statements::{Question, fetch},
 };
 use minidlt_protocol::{
-    calendar::{DAY_MILLIS, numbers},
+    calendar::parse_end,
     types::{Name, Timestamp},
 };
 use minidlt_wire::BalanceProofQuery;
@@ -67,5 +67,5 @@ impl ProofCommand {
 }
 
 fn end(text: &str) -> Result<Timestamp, String> {
-    Ok(bound(text)?.plus_millis(numbers(text, "0000-00-00").map_or(0, |_| DAY_MILLIS - 1)))
+    bound(text).and_then(|_| parse_end(text))
 }

@@ -7,7 +7,6 @@ use minidlt_client::{
     api::{record_types::existing_type, status::lag},
     block_on,
     export::{Export, Format, State, What, blocks_between},
-    time::parse_time,
 };
 use minidlt_networks::interrupt::{Interrupts, Signal};
 use minidlt_protocol::types::{Height, Name, Timestamp};
@@ -19,6 +18,7 @@ use crate::{
         connect::ConnectNode,
         export,
         names::{Names, trimmed},
+        time::{Given, given_time, time},
     },
     progress::Meter,
     say,
@@ -47,11 +47,11 @@ pub struct ExportCommand {
     #[arg(long, value_name = "HEIGHT", value_parser = clap::value_parser!(u64).range(1..), help_heading = "Filters")]
     to: Option<u64>,
     /// Start at this time: 2026-12-22 (midnight UTC), 2026-12-22T10:00:00Z, or milliseconds since 1970
-    #[arg(long, value_name = "TIME", value_parser = parse_time, conflicts_with = "from", help_heading = "Filters")]
+    #[arg(long, value_name = "TIME", value_parser = time, conflicts_with = "from", help_heading = "Filters")]
     since: Option<Timestamp>,
     /// End at this time, in the same format as --since; a date means the start of that day
-    #[arg(long, value_name = "TIME", value_parser = parse_time, conflicts_with = "to", help_heading = "Filters")]
-    until: Option<Timestamp>,
+    #[arg(long, value_name = "TIME", value_parser = given_time, conflicts_with = "to", help_heading = "Filters")]
+    until: Option<Given<Timestamp>>,
     /// Export only records of this type
     #[arg(long = "type", value_name = "NAME", help_heading = "Filters")]
     record_type: Option<Name>,
@@ -91,16 +91,18 @@ impl ExportCommand {
             return Err(Failure::usage(NotExported::Lines));
         }
         self.format.misfit(&self.out).iter().for_each(say::warn);
+        self.until.iter().for_each(|until| until.note_start_of_day("--until"));
         block_on(self.export())
     }
 
     async fn export(self) -> Result<(), Failure> {
         let session = self.connect.session()?;
+        let end = self.until.as_ref().map(|until| until.value);
         let mut interrupts = Interrupts::listen()?;
         let mut progress = Meter::new("blocks");
         let exporting = async {
             let (node, status) = session.first_alive().await?;
-            let (since, until) = blocks_between(&node, self.since, self.until, status.height).await?;
+            let (since, until) = blocks_between(&node, self.since, end, status.height).await?;
             if let Some(lack) = lag(&node, &status).filter(|_| self.to.is_none() && self.until.is_none()) {
                 say::warn(format_args!("{lack}: export the rest later, or use another --node"));
             }
@@ -120,7 +122,7 @@ impl ExportCommand {
                 record_type,
                 from: since.unwrap_or(Height::new(self.from)),
                 to: until.or(self.to.map(Height::new)),
-                until: self.until,
+                until: end,
                 without_lost: self.without_lost,
                 out: &self.out,
             };

@@ -9,7 +9,7 @@ use minidlt_client::{
     block_on, counted,
     export::{Format, SearchExport},
     keyed::Keys,
-    time::{parse_time, rfc3339},
+    time::rfc3339,
 };
 use minidlt_networks::interrupt::Interrupts;
 use minidlt_protocol::{
@@ -25,7 +25,12 @@ use serde_json::{Number, Value};
 
 use crate::{
     failure::{Failure, Interruption},
-    flags::{connect::ConnectNode, export, names, values::count},
+    flags::{
+        connect::ConnectNode,
+        export, names,
+        time::{Given, given_time, time},
+        values::count,
+    },
     lines::{edits_of, edits_told},
     say::{self, one_line},
 };
@@ -64,11 +69,11 @@ pub struct Transactions {
     #[arg(long, value_name = "HEIGHT", help_heading = "Filters")]
     to: Option<u64>,
     /// Start at this block time: 2026-12-22 (midnight UTC), 2026-12-22T10:00:00Z, or milliseconds since 1970
-    #[arg(long, value_name = "TIME", value_parser = parse_time, help_heading = "Filters")]
+    #[arg(long, value_name = "TIME", value_parser = time, help_heading = "Filters")]
     since: Option<Timestamp>,
     /// End at this block time, in the same format as --since; a date means the start of that day
-    #[arg(long, value_name = "TIME", value_parser = parse_time, help_heading = "Filters")]
-    until: Option<Timestamp>,
+    #[arg(long, value_name = "TIME", value_parser = given_time, help_heading = "Filters")]
+    until: Option<Given<Timestamp>>,
     /// Show the newest first
     #[arg(long, help_heading = "Output")]
     newest: bool,
@@ -96,6 +101,7 @@ impl Transactions {
             let what = "--columns: JSON lines always include all fields; add --format csv or xlsx";
             return Err(ClientError::Usage(what.into()).into());
         }
+        self.until.iter().for_each(|until| until.note_start_of_day("--until"));
         self.out.iter().filter_map(|out| self.format.misfit(out)).for_each(say::warn);
         block_on(async {
             // While nobody reads what is printed, a caught signal would not be heard.
@@ -120,7 +126,7 @@ impl Transactions {
             from: self.from.map(Height::new),
             to: self.to.map(Height::new),
             since: self.since,
-            until: self.until,
+            until: self.until.as_ref().map(|until| until.value),
             order: self.newest.then_some(Order::Desc),
             ..TransactionsQuery::default()
         }

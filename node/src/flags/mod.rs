@@ -10,5 +10,6 @@ pub mod privacy;
 pub mod proof;
 pub mod settings;
 pub mod table;
+pub mod time;
 pub mod user;
 pub mod values;

@@ -3,25 +3,13 @@
 use std::time::Duration;
 
 use clap::ValueEnum;
-use minidlt_client::time::{parse_duration, parse_time};
+use minidlt_client::time::parse_duration;
 use minidlt_protocol::{
     limits::{MAX_RECORDS, max_lifetime_millis},
     registry::{NodeRole, Role, SignerRole, UnknownRole},
-    types::{Height, RulesVersion},
+    types::RulesVersion,
     vote::ConsensusMode,
 };
-use minidlt_wire::RecordQuery;
-
-/// No chain is so long, and no time so early, in seconds or milliseconds.
-const FIRST_TIME: u64 = 1_000_000_000;
-
-/// Parses a height or a time.
-pub fn moment(text: &str) -> Result<RecordQuery, String> {
-    match text.parse().ok().filter(|height| *height < FIRST_TIME) {
-        Some(height) => Ok(RecordQuery { height: Some(Height::new(height)), time: None }),
-        None => parse_time(text).map(|time| RecordQuery { height: None, time: Some(time) }),
-    }
-}
 
 /// Parses the lifetime of a transaction.
 pub fn lifetime(text: &str) -> Result<Duration, String> {

@@ -25,7 +25,7 @@ pub fn parse_time(text: &str) -> Result<Timestamp, String> {
     };
     let time = Timestamp::from_millis(millis);
     if !SECONDS.contains(&millis) {
-        return Ok(time);
+        return check_millis(time).map(|()| time);
     }
     let meant = rfc3339(time);
     Err(format!(
@@ -35,7 +35,33 @@ pub fn parse_time(text: &str) -> Result<Timestamp, String> {
 
 /// The same, but a date alone is its last millisecond.
 pub fn parse_end(text: &str) -> Result<Timestamp, String> {
-    Ok(parse_time(text)?.plus_millis(numbers(text, "0000-00-00").map_or(0, |_| DAY_MILLIS - 1)))
+    Ok(parse_time(text)?.plus_millis(if is_date(text) { DAY_MILLIS - 1 } else { 0 }))
+}
+
+/// Whether a text has the form of a date without a time.
+pub fn is_date(text: &str) -> bool {
+    numbers(text, "0000-00-00").is_some()
+}
+
+/// Refuses a number in a query that was not meant as milliseconds: a year, a date without dashes, a workbook's day, or
+/// seconds.
+pub fn check_millis(time: Timestamp) -> Result<(), String> {
+    const QUARTER_HOUR: u64 = 900_000;
+    let millis = time.millis();
+    // Programs say "from the beginning" with the first day of 1970, in any time zone.
+    let is_first_day = millis < 2 * DAY_MILLIS && [0, QUARTER_HOUR - 1].contains(&(millis % QUARTER_HOUR));
+    let is_too_small = (1_000..10_000_000_000).contains(&millis) && !is_first_day;
+    // Such as 202612312359, with or without seconds.
+    let is_compact = [millis / 10_000, millis / 1_000_000].into_iter().any(|date| {
+        (2000..2100).contains(&(date / 10_000)) && days(date / 10_000, date / 100 % 100, date % 100).is_some()
+    });
+    if is_too_small || is_compact {
+        return Err(format!(
+            "a number means milliseconds since 1970, so this is {}; 2026-12-22 is 1797897600000",
+            rfc3339(time)
+        ));
+    }
+    Ok(())
 }
 
 fn read_rfc3339(text: &str) -> Option<u64> {
@@ -159,6 +185,19 @@ mod tests {
         {
             assert!(read(bad).unwrap_err().starts_with("expected a date such as"), "{bad}");
         }
+    }
+
+    #[test]
+    fn number_that_was_not_meant_as_milliseconds_is_refused() {
+        for text in ["2026", "46387", "261231", "20261231", "31122026", "1797984000", "202612312359", "20261231235959"]
+        {
+            assert!(parse_time(text).is_err(), "{text}");
+            assert!(check_millis(Timestamp::from_millis(text.parse().unwrap())).is_err(), "{text}");
+        }
+        for text in ["0", "1970-01-01", "1970-01-01T00:00-05:00", "1971-01-01", "2000-01-01", "9999-12-31"] {
+            assert_eq!(parse_end(text).and_then(check_millis), Ok(()), "{text}");
+        }
+        assert_eq!(parse_time("1797897600000"), parse_time("2026-12-22"));
     }
 
     #[test]

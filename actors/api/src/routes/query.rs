@@ -20,7 +20,7 @@ use openssl::sha::sha256;
 use serde::de::DeserializeOwned;
 
 use crate::server::{
-    parameters::{part, query, wrong},
+    parameters::{check_time, part, query, wrong},
     problem::Problem,
 };
 
@@ -82,6 +82,8 @@ impl PagedQuery {
             (None, Some(value)) => return Err(wrong("value", value, "it needs a 'field'")),
             (None, None) => {}
         }
+        check_time("since", question.since)?;
+        check_time("until", question.until)?;
         check_count(&question.conditions)?;
         let digest = digest(parameters);
         let begin = after.map(|text| read_cursor(text, &digest)).transpose()?;

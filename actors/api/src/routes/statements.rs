@@ -38,7 +38,7 @@ use crate::{
     State, blocking,
     server::{
         auth::By,
-        parameters::{Query, part},
+        parameters::{Query, check_time, part},
         problem::Problem,
     },
 };
@@ -53,6 +53,8 @@ pub async fn of_period(
     name: web::Path<String>,
     Query(StatementQuery { organisation, since, until, disclose }): Query<StatementQuery>,
 ) -> Result<HttpResponse, Problem> {
+    check_time("since", since)?;
+    check_time("until", until)?;
     let (record_type, caller): (Name, _) = (part("name", &name)?, &caller.identity);
     let organisation = organisation.unwrap_or_else(|| caller.organisation.clone());
     let (account, disclose) =
@@ -93,6 +95,8 @@ pub async fn of_balance(
     book: web::Path<String>,
     Query(query): Query<BalanceProofQuery>,
 ) -> Result<HttpResponse, Problem> {
+    check_time("since", query.since)?;
+    check_time("at", query.at)?;
     let (book, caller): (Name, _) = (part("book", &book)?, &caller.identity);
     let (view, span) = (View::new(&state, caller, false)?, query.span(&book));
     let Some(private) = BookAccess::of(&state, caller, &book).await? else {

@@ -14,7 +14,7 @@ use std::{
 
 use actix_web::{FromRequest, HttpRequest, dev::Payload, web};
 use minidlt_parse::unicode::as_utf_8;
-use minidlt_protocol::crypto::may_be_secret;
+use minidlt_protocol::{calendar::check_millis, crypto::may_be_secret, types::Timestamp};
 use minidlt_wire::limits::SMALL_BODY_BYTES;
 use serde::{
     Deserializer,
@@ -100,6 +100,12 @@ pub fn page_limit<T: Copy + Display + From<u8> + Ord>(limit: Option<T>, usual: T
 /// The error for a wrong parameter.
 pub fn wrong(name: &str, text: &str, why: impl Display) -> Problem {
     Problem::bad_request(format!("{}={}: {why}", clipped(name), clipped(text)))
+}
+
+/// Refuses a time that was not meant as milliseconds.
+pub fn check_time(name: &str, time: Option<Timestamp>) -> Result<(), Problem> {
+    let Some(time) = time else { return Ok(()) };
+    check_millis(time).map_err(|why| wrong(name, &time.millis().to_string(), why))
 }
 
 fn clipped(text: &str) -> Cow<'_, str> {

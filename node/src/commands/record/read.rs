@@ -17,7 +17,11 @@ use serde_json::json;
 use super::{Privacy, Target, warn_if_superseded, warn_of_other_owners};
 use crate::{
     failure::Failure,
-    flags::{connect::ConnectNode, proof::ProofFlags, values::moment},
+    flags::{
+        connect::ConnectNode,
+        proof::ProofFlags,
+        time::{Given, moment},
+    },
     lines::document,
     say::{self, one_line},
 };
@@ -37,9 +41,9 @@ pub struct Show {
 
 #[derive(Debug, clap::Args)]
 pub struct View {
-    /// Show the state after this block, or at this time: 2026-12-22 (midnight UTC) or 2026-12-22T10:00:00Z
+    /// Show the state after this block, or at this time: 2026-12-22 (start of day, UTC) or 2026-12-22T10:00:00Z
     #[arg(long, value_name = "TIME|HEIGHT", value_parser = moment)]
-    at: Option<RecordQuery>,
+    at: Option<Given<RecordQuery>>,
     /// Print each record and its metadata as one line of JSON
     #[arg(long)]
     pub json: bool,
@@ -48,7 +52,8 @@ pub struct View {
 impl View {
     /// The moment to ask about. Warns if it has not come yet.
     pub fn moment(&self) -> RecordQuery {
-        let at = self.at.unwrap_or_default();
+        self.at.iter().for_each(|at| at.note_start_of_day("--at"));
+        let at = self.at.as_ref().map(|at| at.value).unwrap_or_default();
         if let Some(time) = at.time.filter(|time| *time > now()) {
             say::warn(format_args!(
                 "--at {} is in the future; this is the current state, which may change until then",

@@ -29,7 +29,7 @@ use crate::{
     server::{
         auth::By,
         json::encode,
-        parameters::{Query, part, wrong},
+        parameters::{Query, check_time, part, wrong},
         problem::Problem,
         turns::{in_turn, made_in_turn},
     },
@@ -57,6 +57,7 @@ pub fn ambiguous(record_type: &Name, name: &str, ids: &[RecordId]) -> Problem {
 fn moment(state: &State, RecordQuery { height, time }: RecordQuery) -> Result<(Moment, Height), Problem> {
     let head = state.api.ledger.head();
     let latest = Moment { created: head.created, height: head.height };
+    check_time("time", time)?;
     match (height, time) {
         (Some(_), Some(_)) => Err(Problem::bad_request("height with time: give one of them")),
         (Some(height), None) if height > head.height => Err(Problem::no_such_block(height, head.height)),

@@ -56,6 +56,7 @@ mod proof;
 mod proposal_endings;
 mod proposals;
 mod proxy;
+mod pydantic;
 mod questions;
 mod race;
 mod record_types;

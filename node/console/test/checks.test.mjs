@@ -97,3 +97,12 @@ test("the editor keeps checks and unknown parts, and drops what the ledger sets"
   assert.ok(!("checks" in changeOf("invoice", { ...edited, checks: [] })));
   assert.deepEqual(withStepChecks(keyed.states, 0, []).steps, [step]);
 });
+
+test("the reader finds checks that compare amounts as text", async () => {
+  const { Reader } = await bundled(`export * from "./screens/submit/reader.js";`);
+  const reader = await Reader.load();
+  reader.want(rules);
+  assert.deepEqual(reader.ask({ ambiguities: {} }), []);
+  reader.want({ ...rules, checks: [{ rule: "self.id <= self.buyer" }] });
+  assert.match(reader.ask({ ambiguities: {} })[0], /^check 1: .*format: decimal/);
+});

@@ -7,7 +7,7 @@ use minidlt_client_core::{
 };
 use minidlt_protocol::{
     governance::{Change, SetRecordType},
-    registry::Book,
+    registry::{Book, RecordType},
     transaction::Operation,
     types::Name,
 };
@@ -27,6 +27,11 @@ pub async fn show(operation: &Operation, connect: impl FnOnce() -> Result<Sessio
             say::note(format_args!("balances, if any, will be frozen; they are unknown: {error}"))
         });
     }
+    if let Change::SetRecordType(set) = &**change
+        && let Ok(record_type) = set.compile()
+    {
+        warn_of_ambiguous_checks(&set.name, &record_type);
+    }
     let Change::SetRecordType(set @ SetRecordType { keyed: Some(_), revision: Some(_), .. }) = &**change else {
         return;
     };
@@ -42,6 +47,11 @@ pub async fn show(operation: &Operation, connect: impl FnOnce() -> Result<Sessio
         }
         Err(error) => say::warn(format_args!("the effect on open records of type {} is unknown: {error}", set.name)),
     }
+}
+
+/// Version 4 of the rules takes such checks, and later versions let a type keep them.
+pub fn warn_of_ambiguous_checks(name: &Name, record_type: &RecordType) {
+    record_type.ambiguous_checks().for_each(|error| say::warn(format_args!("record type {name}: {error}")));
 }
 
 async fn warn_of_balances(organisation: &Name, session: Session) -> Result<(), ClientError> {

@@ -52,7 +52,8 @@ impl TypeCheck {
         // It stands for the type and for the author's organisation, whose names decide nothing here.
         let (path, name) = (&self.definition, "unnamed".parse::<Name>().map_err(Failure::usage)?);
         let of = load(path)?;
-        of.validate_checks(&name, &targets(path, &of)?).map_err(|error| invalid(path, error))?;
+        of.validate_new_checks(&name, &targets(path, &of)?, RulesVersion::LATEST)
+            .map_err(|error| invalid(path, error))?;
         check_moves(path, &of, &name)?;
         writeln!(say::out(), "{} is a valid record type", path.display()).map_err(Failure::failed)?;
         let Some(file) = &self.file else { return Ok(()) };
@@ -146,7 +147,7 @@ fn check_moves(path: &Path, of: &RecordType, name: &Name) -> Result<(), ClientEr
         Ok(()) | Err(DefinitionError::UnknownBook(_) | DefinitionError::Target(_) | DefinitionError::Stranger(_)) => {
             Ok(())
         }
-        Err(error) => Err(invalid(path, error)),
+        Err(error) => Err(invalid(path, of.explain(&error))),
     }
 }
 
@@ -237,6 +238,35 @@ checks:
             let failure = command(directory.path(), &INVOICE.replace(right, wrong)).run().unwrap_err();
             assert!(failure.code() == 2 && failure.to_string().contains(expected), "{failure}");
         }
+    }
+
+    #[test]
+    fn en16931_invoice_needs_a_vat_total_only_if_it_has_vat() {
+        let directory = tempfile::tempdir().unwrap();
+        let file = directory.path().join("invoice.json");
+        let definition = include_str!("../../samples/invoices/en16931.yaml");
+        for (vat, gross, fits) in [(0, 100, true), (0, 119, false), (19, 100, false), (19, 119, false)] {
+            let invoice = serde_json::json!({
+                "number": "1", "currency": "EUR", "lines": [{"amount": 100}], "vat": [{"amount": vat}],
+                "line_total": 100, "net": 100, "gross": gross, "payable": gross,
+            });
+            fs::write(&file, invoice.to_string()).unwrap();
+            let checked = TypeCheck { file: Some(file.clone()), ..command(directory.path(), definition) }.run();
+            assert_eq!(checked.is_ok(), fits, "{invoice}");
+        }
+    }
+
+    #[test]
+    fn step_that_could_raise_an_issued_amount_is_named() {
+        let directory = tempfile::tempdir().unwrap();
+        fs::write(directory.path().join("mass.yaml"), "{decimals: 0, assets: lot}").unwrap();
+        let lot = "{schema: {type: object}, key: [id], moves: [{book: mass, to: Farm, amount: /kg}],
+            amend: {organisation: Lab, role: admin},
+            states: {field: status, first: [new], posted: [weighed], steps: [
+                {from: new, to: weighed, fields: [kg], policy: {organisation_in: /at, role: submitter}}]}}";
+        let said = command(directory.path(), lot).run().unwrap_err().to_string();
+        assert!(said.contains("step new → weighed") && said.contains("'fields'") && !said.contains("amend"), "{said}");
+        command(directory.path(), &lot.replace("fields: [kg], ", "")).run().unwrap();
     }
 
     #[test]

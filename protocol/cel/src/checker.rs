@@ -4,8 +4,9 @@
 use std::{collections::BTreeSet, rc::Rc};
 
 use crate::{
+    ambiguity::{Finder, Term},
     cost::{Cost, ITEM_LOOKS, MEMBER_LOOKS, Passes},
-    failure::{Compiled, refuse, unknown},
+    failure::{CompileError, Compiled, refuse, unknown},
     functions::Function::{self, *},
     shape::{ANY, BOOL, Kinds, LIST, MAP, Place, Shape, TEXT, TIME},
     syntax::{Loop, Node, Op},
@@ -68,6 +69,11 @@ impl<'a> Type<'a> {
         self.items.as_deref().cloned().unwrap_or_else(|| Self::at(self.place.follow(|field| field.items)))
     }
 
+    fn term<'b>(&'b self, node: &'b Node) -> Term<'b> {
+        let Self { kinds, place, .. } = if self.kinds == LIST { self.item() } else { self.clone() };
+        Term { node, kinds, place }
+    }
+
     /// One of both, or both joined.
     fn union(&self, other: &Self, kinds: Kinds) -> Self {
         let max_items = self.max_items.zip(other.max_items).map(|(one, other)| one.saturating_add(other));
@@ -87,12 +93,25 @@ impl<'a> Type<'a> {
     }
 }
 
-pub fn check(source: &str, root: &Node, shape: &Shape, refs: &[Reference]) -> Compiled<(Uses, Cost)> {
-    let (uses, cost) = Default::default();
-    let mut checker = Checker { source, record: Place::root(shape), refs, loops: vec![(Type::of(ANY), 1)], uses, cost };
+pub struct Findings {
+    pub uses: Uses,
+    pub cost: Cost,
+    pub ambiguity: Option<CompileError>,
+}
+
+pub fn check(source: &str, root: &Node, shape: &Shape, refs: &[Reference]) -> Compiled<Findings> {
+    let mut checker = Checker {
+        source,
+        record: Place::root(shape),
+        refs,
+        loops: vec![(Type::of(ANY), 1)],
+        uses: Uses::default(),
+        cost: Cost::default(),
+        ambiguities: Finder::default(),
+    };
     let result = checker.check(root, root)?;
     checker.require(root, &result, BOOL)?;
-    Ok((checker.uses, checker.cost))
+    Ok(Findings { uses: checker.uses, cost: checker.cost, ambiguity: checker.ambiguities.finish(source) })
 }
 
 struct Checker<'a> {
@@ -103,6 +122,7 @@ struct Checker<'a> {
     loops: Vec<(Type<'a>, u64)>,
     uses: Uses,
     cost: Cost,
+    ambiguities: Finder,
 }
 
 impl<'a> Checker<'a> {
@@ -137,6 +157,8 @@ impl<'a> Checker<'a> {
             let reason = "the schema is too complex to find this type; simplify it, and write $ref as #/$defs/NAME";
             return refuse(self.source, node.at, reason);
         }
+        let operands: Vec<_> = arguments.iter().zip(&node.arguments).map(|(found, part)| found.term(part)).collect();
+        self.ambiguities.visit(Term { node, kinds: result.kinds, place: result.place }, &operands);
         self.charge(node, &arguments, &result, passes);
         Ok(Type { passes: if result.kinds & (LIST | MAP) != 0 { passes } else { Passes::ONE }, ..result })
     }
@@ -278,6 +300,7 @@ impl<'a> Checker<'a> {
         let Some(reference) = self.refs.iter().find(|reference| reference.field == name) else {
             return refuse(self.source, node.at, unknown("reference", name, self.refs.iter().map(|one| one.field)));
         };
+        self.ambiguities.has_untyped_refs |= reference.shape.is_none();
         self.uses.refs.insert(name.into());
         self.uses.fields.extend([name].into_iter().chain(name.split('.').next()).map(String::from));
         let record = Type { kinds: MAP, ..Type::at(reference.shape.map(Place::root).unwrap_or_default()) };

@@ -14,11 +14,17 @@ pub struct CompileError {
     pub reason: String,
 }
 
+impl CompileError {
+    pub(crate) fn at(source: &str, byte: usize, reason: impl ToString) -> Self {
+        let position = 1 + source.char_indices().take_while(|(at, _)| *at < byte).count();
+        Self { position, reason: reason.to_string() }
+    }
+}
+
 pub type Compiled<T> = Result<T, CompileError>;
 
 pub fn refuse<T>(source: &str, byte: usize, reason: impl ToString) -> Compiled<T> {
-    let position = 1 + source.char_indices().take_while(|(at, _)| *at < byte).count();
-    Err(CompileError { position, reason: reason.to_string() })
+    Err(CompileError::at(source, byte, reason))
 }
 
 /// Says that a name is unknown, and suggests the nearest of the first thousand known ones.

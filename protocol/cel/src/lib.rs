@@ -5,6 +5,7 @@
 
 #![forbid(unsafe_code)]
 
+mod ambiguity;
 mod checker;
 mod cost;
 mod evaluator;
@@ -28,7 +29,7 @@ pub use self::{
     evaluator::{Input, Record, Referenced},
     failure::{CompileError, Failure, FailureKind, Operand},
     parser::{MAX_RULE_BYTES, PatternCompiler},
-    shape::Shape,
+    shape::{PYDANTIC_DECIMAL, Shape},
     syntax::Pattern,
 };
 
@@ -40,6 +41,7 @@ pub struct Rule {
     root: syntax::Node,
     uses: Uses,
     cost: cost::Cost,
+    ambiguity: Option<CompileError>,
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -57,11 +59,16 @@ impl Rule {
         patterns: &mut PatternCompiler,
     ) -> Result<Self, CompileError> {
         let root = parser::parse(source, patterns)?;
-        checker::check(source, &root, shape, refs)?;
-        // Referenced types can change later, so nothing that is kept may depend on them.
+        let ambiguity = checker::check(source, &root, shape, refs)?.ambiguity;
+        // Referenced types can change later, so nothing that evaluation uses may depend on them.
         let untyped: Vec<_> = refs.iter().map(|one| Reference { field: one.field, shape: None }).collect();
-        let (uses, cost) = checker::check(source, &root, shape, &untyped)?;
-        Ok(Self { source: source.into(), root, uses, cost })
+        let checker::Findings { uses, cost, .. } = checker::check(source, &root, shape, &untyped)?;
+        Ok(Self { source: source.into(), root, uses, cost, ambiguity })
+    }
+
+    /// Its first part that is easily misread, such as a comparison of amounts that the schema lets be text.
+    pub fn ambiguity(&self) -> Option<&CompileError> {
+        self.ambiguity.as_ref()
     }
 
     pub fn uses(&self) -> &Uses {

@@ -18,8 +18,8 @@ pub const ANY: Kinds = 127;
 /// Limit: most looks for finding the types of a schema's fields, outermost first. Checks cannot name the rest.
 const MAX_SHAPE_COST: u64 = 1 << 19;
 const LOOKS_PER_PART: u64 = 16;
-/// How pydantic's patterns for a `Decimal` begin.
-const PYDANTIC_DECIMAL: &str = "^(?!^[-+.]*$)[+-]?0*";
+/// How pydantic's patterns for a `Decimal` begin, in the releases that write one. Clients get it from the API's description.
+pub const PYDANTIC_DECIMAL: &str = "^(?!^[-+.]*$)[+-]?0*";
 
 /// The default is that of a schema that allows everything.
 #[derive(Debug, Default)]
@@ -35,6 +35,8 @@ pub struct Field {
     pub kinds: Kinds,
     /// What text stands for: `NUMBER`, `TIME`, or nothing.
     pub format: Kinds,
+    /// Whether that time is a whole day.
+    pub is_date: bool,
     pub max_items: Option<u64>,
     pub members: BTreeMap<String, usize>,
     pub other_members: Option<usize>,
@@ -166,7 +168,8 @@ impl<'a> Builder<'a> {
         let max_items = parts.iter().filter_map(|(part, always)| bound(part).filter(|_| *always)).min();
         let [other_members, items] = [others, items].map(|parts| (!parts.is_empty()).then(|| self.place(parts)));
         let members = named.into_iter().map(|(name, parts)| (name.into(), self.place(parts))).collect();
-        Some(Field { kinds, format, max_items, members, other_members, items })
+        let is_date = parts.iter().any(|(part, _)| part["format"] == "date");
+        Some(Field { kinds, format, is_date, max_items, members, other_members, items })
     }
 }
 

@@ -225,3 +225,46 @@ fn decimals_convert_exactly_or_not_at_all() {
     assert_eq!([json!(2f64.powi(53)), json!("1e3")].map(read), [Err(Overflow), Err(Syntax)]);
     assert_eq!([0, 2, 39].map(|places| read(json!(2.5)).unwrap().to_units(places)), [None, Some(250), None]);
 }
+
+#[test]
+fn ambiguous_parts_are_found() {
+    let either = json!({"type": ["number", "string"]});
+    let shape = Shape::of(&json!({"type": "object", "properties": {
+        "either": either, "list": {"type": "array", "items": either}, "text": {"type": "string"}, "free": {},
+        "amount": {"format": "decimal"}, "day": {"format": "date"}, "time": {"format": "date-time"},
+    }}));
+    let found = |source: &str, referenced| {
+        let rule = compile(source, &shape, &[Reference { field: "text", shape: referenced }]).expect(source);
+        rule.ambiguity().map(ToString::to_string).unwrap_or_default()
+    };
+    for (source, expected) in [
+        ("self.either <= oldSelf.either", "position 13: this would treat amounts as text"),
+        ("self.text <= oldSelf.text", "as text"),
+        ("self.free.paid <= self.free.total", "as text"),
+        ("self.text < '100.00'", "as text"),
+        ("self.either != 0", "as text"),
+        ("self.amount in self.list", "as text"),
+        ("self.list.all(x, x < self.either)", "as text"),
+        ("decimal(self.list.max()) < 5", "as text"),
+        ("decimal(min(self.text, self.either)) < 5", "as text"),
+        ("decimal(self.either + self.either) < 5", "as text"),
+        ("self.text <= refs.text.either", "as text"),
+        ("now <= self.day + duration('12m')", "not months"),
+        ("(duration('1m15d') > self.day - oldSelf.day)", "not months"),
+        ("self.day > timestamp(20261231)", "seconds since 1970"),
+    ] {
+        assert!(found(source, Some(&shape)).contains(expected), "{source}");
+    }
+    for source in [
+        "decimal(self.either) <= decimal(self.text) && self.free <= self.amount && self.free > 0",
+        "string(self.text) <= oldSelf.text && self.text < 'M' && self.list.map(x, string(x)).max() < self.text",
+        "self.text == oldSelf.text && self.text == '10' && self.free == oldSelf.free",
+        "self.either != null && self.either in ['none', 'all'] && size(self.list + self.list) > 0",
+        "self.day > timestamp(0) && now <= self.time + duration('12m')",
+        "now <= self.day + duration('0h12m') && now <= self.day + duration('365d')",
+        "self.free <= refs.text.amount",
+    ] {
+        assert_eq!([Some(&shape), None].map(|referenced| found(source, referenced)), ["", ""], "{source}");
+    }
+    assert!(found("refs.text.amount > 0 && self.text < self.either", None).contains("as text"));
+}

@@ -73,7 +73,7 @@ use crate::{
     governance::{self, Change, ChangeRefused, JoinRefusal, JoinRequest},
     keyed::{self, Consent, EditRefused},
     record_type,
-    registry::{Book, Check, EntryKey, Privacy, RecordType, Registry, User},
+    registry::{Ambiguities, Book, Check, EntryKey, Privacy, RecordType, Registry, User},
 };
 use minidlt_core::{
     crypto::{self, Claim, Domain, PublicKey, Signature, Statement},
@@ -111,8 +111,8 @@ pub struct Transaction {
     /// The rules that were found to take the new schema that it sets. That is not kept compiled: it would take thousands
     /// of times its size.
     schema_taken_by: Option<RulesVersion>,
-    /// Whether the checks that it sets are known to compile.
-    checks_compile: bool,
+    /// What is ambiguous in the checks that it sets, once they are known to compile.
+    ambiguities: Option<Ambiguities>,
     /// What is known about the module that it contains, and the first rules that allow it. `None` before
     /// [`Self::verify`], and if it contains none.
     module: Option<(contract::Module, RulesVersion)>,
@@ -159,7 +159,7 @@ impl Transaction {
             fits: None,
             fits_by: RulesVersion::FIRST,
             schema_taken_by: None,
-            checks_compile: false,
+            ambiguities: None,
             module: None,
             consent: None,
         })
@@ -365,8 +365,8 @@ impl Transaction {
         self.keys = keys;
         self.accused = self.accused_key(registry)?;
         self.fits = self.check_records(registry)?;
+        self.ambiguities = self.compile_own_checks()?;
         self.schema_taken_by = self.check_schema(registry)?;
-        self.checks_compile = true;
         self.fits_by = registry.rules;
         self.module = self.check_module(registry.rules)?;
         self.consent = self.consent(registry)?;
@@ -415,8 +415,8 @@ impl Transaction {
             return self;
         }
         let (fits, module, consent) = (earlier.fits.clone(), earlier.module.clone(), earlier.consent.clone());
-        let Self { fits_by, schema_taken_by, checks_compile, .. } = *earlier;
-        Self { fits, module, consent, fits_by, schema_taken_by, checks_compile, ..self }
+        let Self { fits_by, schema_taken_by, .. } = *earlier;
+        Self { fits, module, consent, fits_by, schema_taken_by, ambiguities: earlier.ambiguities.clone(), ..self }
     }
 
     /// Verifies all signatures, and returns the keys. Does not repeat [`Self::check_rules`].

@@ -117,6 +117,7 @@ impl Submit {
                     if !found.standing.is_active() {
                         say::warn(format_args!("record type {name} is {}: its records are refused", found.standing));
                     }
+                    crate::change::impact::warn_of_ambiguous_checks(name, &found);
                     Ok(Some(found))
                 }
                 Err(error) => Err(error),

@@ -85,8 +85,8 @@ impl Genesis {
             }
             let compiled = Schema::compile_by(&definition.schema, self.rules).and_then(|_| definition.compile());
             let record_type = compiled.map_err(|error| wrong(&format_args!("the schema: {error}")))?;
-            record_type.check_definition(name, registry).map_err(|error| wrong(&error))?;
-            record_type.validate_checks(name, &registry.record_types).map_err(|error| wrong(&error))?;
+            record_type.check_definition(name, registry).map_err(|error| wrong(&record_type.explain(&error)))?;
+            record_type.validate_new_checks(name, &registry.record_types, self.rules).map_err(|error| wrong(&error))?;
             let held = record_type.policies().try_for_each(|policy| policy.check_roles(registry));
             held.and_then(|()| record_type.check_policies(registry))
                 .map_err(|error| wrong(&format_args!("a policy: {error}")))

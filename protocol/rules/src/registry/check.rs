@@ -30,6 +30,8 @@ pub struct Check {
 
 impl Check {
     pub const SINCE: RulesVersion = RulesVersion::FOURTH;
+    /// From these rules on, a new check must not be [ambiguous](CompiledCheck::ambiguity).
+    pub const UNAMBIGUOUS_SINCE: RulesVersion = RulesVersion::FIFTH;
 }
 
 /// Why a check cannot be set.
@@ -70,6 +72,11 @@ impl fmt::Debug for CheckCache {
 }
 
 impl CompiledCheck {
+    /// How its rule may silently mean something other than it seems to.
+    pub fn ambiguity(&self) -> Option<CheckError> {
+        self.rule.ambiguity().map(|found| CheckError { name: self.name.clone(), reason: found.to_string() })
+    }
+
     /// Its code and values are hashed in results.
     pub(crate) fn error(&self, Failure { kind, field, left, right, .. }: Failure) -> ErrorDetail {
         let one_line = |text: &str| text.split_ascii_whitespace().collect::<Vec<_>>().join(" ");

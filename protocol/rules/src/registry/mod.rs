@@ -52,7 +52,7 @@ pub(crate) use self::{
     check::check_message,
     moves::{pointer_steps, points_into},
     policy::party_at,
-    type_checks::TypeChecks,
+    type_checks::{Ambiguities, TypeChecks},
 };
 use minidlt_core::{
     crypto::PublicKey,

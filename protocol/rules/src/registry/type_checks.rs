@@ -1,6 +1,6 @@
 //! Compiles the checks of a type, and computes their fuel.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
 use minidlt_cel::{COMPILE_LOOKS_PER_BYTE, PatternCompiler, Reference, Rule, Shape, Uses};
 
@@ -9,7 +9,10 @@ use super::{
     check::check_name, key_rules::check_fields,
 };
 use crate::schema::{MAX_COMPILE_COST, with_patterns};
-use minidlt_core::{codec::clip, types::Name};
+use minidlt_core::{
+    codec::clip,
+    types::{Name, RulesVersion},
+};
 
 /// Limit: most `checks` of a record type, those of its steps included.
 pub const MAX_TYPE_CHECKS: usize = 256;
@@ -96,6 +99,28 @@ impl<'a> TypeChecks<'a> {
     }
 }
 
+/// The ambiguous rules of a type, each with its error.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Ambiguities(Arc<Vec<(String, CheckError)>>);
+
+impl Ambiguities {
+    pub fn of(checks: &[CompiledCheck]) -> Self {
+        let found = checks.iter().filter_map(|compiled| Some((compiled.check.rule.clone(), compiled.ambiguity()?)));
+        Self(Arc::new(found.collect()))
+    }
+
+    /// A type may keep a rule that was ambiguous `before`. For a rule with `refs`, that is assumed.
+    pub fn refuse_new(&self, before: Option<&RecordType>, rules: RulesVersion) -> Result<(), CheckError> {
+        if rules < Check::UNAMBIGUOUS_SINCE || self.0.is_empty() {
+            return Ok(());
+        }
+        let earlier = before.and_then(|before| before.compiled_checks().ok()).unwrap_or_default();
+        let was_ambiguous = |rule: &Rule| rule.ambiguity().is_some() || !rule.uses().refs.is_empty();
+        let is_kept = |rule: &str| earlier.iter().any(|old| old.check.rule == rule && was_ambiguous(&old.rule));
+        self.0.iter().find(|(rule, _)| !is_kept(rule)).map_or(Ok(()), |(_, error)| Err(error.clone()))
+    }
+}
+
 impl RecordType {
     pub(crate) fn type_checks(&self) -> TypeChecks<'_> {
         TypeChecks(&self.checks, self.keyed.as_ref())
@@ -106,9 +131,24 @@ impl RecordType {
         self.type_checks().all().next().is_some()
     }
 
-    /// Checks its rules as a node does when the type `name` is set. `types` has those that it refers to, if known.
+    /// Checks that its rules compile when the type `name` is set. `types` has those that it refers to, if known.
     pub fn validate_checks(&self, name: &Name, types: &BTreeMap<Name, Self>) -> Result<(), CheckError> {
         self.compile_checks(Some((name, types))).map(drop)
+    }
+
+    /// The same for a new type under these rules.
+    pub fn validate_new_checks(
+        &self,
+        name: &Name,
+        types: &BTreeMap<Name, Self>,
+        rules: RulesVersion,
+    ) -> Result<(), CheckError> {
+        Ambiguities::of(&self.compile_checks(Some((name, types)))?).refuse_new(None, rules)
+    }
+
+    /// What is ambiguous in its checks, apart from what they read of referenced records.
+    pub fn ambiguous_checks(&self) -> impl Iterator<Item = CheckError> {
+        self.compiled_checks().unwrap_or_default().iter().filter_map(CompiledCheck::ambiguity)
     }
 
     /// Its own checks, then those of its steps. Never fails for a type on a ledger.

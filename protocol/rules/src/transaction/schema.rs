@@ -10,7 +10,7 @@ use super::{Content, Effect, Transaction};
 use crate::{
     governance::{Change, ChangeRefused, SetRecordType},
     record_type::Schema,
-    registry::{RecordType, Registry},
+    registry::{Ambiguities, RecordType, Registry},
 };
 use minidlt_core::types::{Name, RulesVersion};
 
@@ -34,14 +34,23 @@ impl Transaction {
     pub(super) fn check_refs(&self, registry: &Registry) -> Result<(), ChangeRefused> {
         let (Some(set), types) = (self.with_type_checks(), &registry.record_types) else { return Ok(()) };
         let are_kept = types.get(&set.name).is_some_and(|now| now.type_checks().all().eq(set.type_checks().all()));
-        if are_kept { Ok(()) } else { compile_checks(set, types) }
+        if are_kept { Ok(()) } else { refuse_new(&compile_checks(set, types)?, set, registry) }
+    }
+
+    /// Compiles the checks that it sets, if any. The result depends on no registry, so it can be kept.
+    pub(super) fn compile_own_checks(&self) -> Result<Option<Ambiguities>, ChangeRefused> {
+        match &self.ambiguities {
+            Some(known) => Ok(Some(known.clone())),
+            None => self.with_type_checks().map(|set| compile_checks(set, &BTreeMap::new())).transpose(),
+        }
     }
 
     /// Compiles its checks and a new schema, and returns the rules that take that. A block with a bad one is invalid.
     /// It is not committed as failed, because the engine's message, which would be in the result, may differ between nodes.
     pub(super) fn check_schema(&self, registry: &Registry) -> Result<Option<RulesVersion>, ChangeRefused> {
-        let unknown = self.with_type_checks().filter(|_| !self.checks_compile);
-        unknown.map_or(Ok(()), |set| compile_checks(set, &BTreeMap::new()))?;
+        if let Some((set, ambiguities)) = self.with_type_checks().zip(self.compile_own_checks()?) {
+            refuse_new(&ambiguities, set, registry)?;
+        }
         let Some(set) = self.new_schema(registry) else { return Ok(None) };
         if self.schema_taken_by != Some(registry.rules) {
             Schema::compile_by(&set.schema, registry.rules.max(RulesVersion::THIRD))?.check_rules(registry.rules)?;
@@ -52,7 +61,7 @@ impl Transaction {
     /// Skips [`Self::check_schema`]. Only for a stored proposal: it was checked when it came, and its bytes are checked
     /// again when it is submitted.
     pub fn with_schema_taken(self, registry: &Registry) -> Self {
-        Self { schema_taken_by: Some(registry.rules), checks_compile: true, ..self }
+        Self { schema_taken_by: Some(registry.rules), ambiguities: Some(Ambiguities::default()), ..self }
     }
 
     /// Checks that the bounds in a new schema are applied exactly, which the first version of the rules does not do for
@@ -72,7 +81,12 @@ impl Transaction {
     }
 }
 
-fn compile_checks(set: &SetRecordType, types: &BTreeMap<Name, RecordType>) -> Result<(), ChangeRefused> {
+fn compile_checks(set: &SetRecordType, types: &BTreeMap<Name, RecordType>) -> Result<Ambiguities, ChangeRefused> {
     let shape = Shape::of(&set.schema.to_json().unwrap_or_default());
-    set.type_checks().compile(&shape, Some((&set.name, types))).map(drop).map_err(ChangeRefused::BadCheck)
+    let checks = set.type_checks().compile(&shape, Some((&set.name, types))).map_err(ChangeRefused::BadCheck)?;
+    Ok(Ambiguities::of(&checks))
+}
+
+fn refuse_new(ambiguities: &Ambiguities, set: &SetRecordType, registry: &Registry) -> Result<(), ChangeRefused> {
+    ambiguities.refuse_new(registry.record_types.get(&set.name), registry.rules).map_err(ChangeRefused::BadCheck)
 }

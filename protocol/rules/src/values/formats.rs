@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use minidlt_cel::PYDANTIC_DECIMAL;
 use serde_json::Value;
 
 use super::amount::Amount;
@@ -11,8 +12,6 @@ use minidlt_core::{calendar::in_utc, decimal::Decimal};
 
 /// Limit: most steps taken to find a schema's amounts and times, outermost fields first. The rest count as undeclared.
 const MAX_FORMAT_STEPS: usize = 20_000;
-/// How pydantic's patterns for a `Decimal` begin.
-const PYDANTIC_DECIMAL: &str = "^(?!^[-+.]*$)[+-]?0*";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Format {

@@ -4,6 +4,8 @@
 mod amount;
 mod formats;
 
+pub use minidlt_cel::PYDANTIC_DECIMAL;
+
 pub use self::{
     amount::{Amount, MAX_AMOUNT_BYTES},
     formats::{Format, Formats},

@@ -8,7 +8,7 @@ use minidlt_protocol::{
     mempool::{BlockBudget, Mempool},
     private::PrivateRecord,
     record_type::MAX_BLOCK_CHECK_COST,
-    registry::{Role, Step},
+    registry::{Registry, Role, Step},
     state::{self, ExecutionResult},
     transaction::{Content, Operation, Refusal},
     types::{Hash, RulesVersion},
@@ -359,4 +359,39 @@ fn third_rules_refuse_checks_and_deadlines_in_any_form() {
     assert!(takes(&private, b"\x68deadline\x01") && !takes(&private, b"\x68deadline\xf6"));
     let old = Genesis { rules: RulesVersion::THIRD, ..orders(&["true"]).network.genesis };
     assert!(genesis::check(&old).unwrap_err().to_string().contains("'checks' from 'rules: 4' on"));
+}
+
+const AS_TEXT: &str = "self.note <= self.lot";
+
+#[test]
+fn fifth_rules_refuse_a_new_ambiguous_check_although_it_was_verified_before() {
+    let food = orders(&["true"]);
+    let mut adopted = Registry::clone(&food.ledger.registry);
+    adopted.rules = RulesVersion::FIFTH;
+    for operation in [
+        setting(&food, "order", |set| set["checks"] = checks(&[AS_TEXT])),
+        setting(&food, "order", |set| set["keyed"]["states"] = states(&[AS_TEXT])),
+        // The step's rule stays, but loses its meaning.
+        setting(&food, "order", |set| set["schema"]["properties"]["paid"]["type"] = json!(["number", "string"])),
+    ] {
+        let unverified = food.check(&ADMINS, operation).unwrap();
+        // This is the rule of blocks, which a dishonest gateway cannot skip.
+        let refusal = unverified.check_rules(&adopted).unwrap_err();
+        assert!(refusal.kind() == "bad-record-type" && refusal.to_string().contains("as text"), "{refusal}");
+        let waiting = unverified.verify(&food.ledger.registry).unwrap();
+        assert_eq!(waiting.check_rules(&adopted), Err(refusal));
+    }
+    let first = |rules| genesis::check(&with_orders(rules, json!({"schema": schema(), "checks": checks(&[AS_TEXT])})));
+    first(RulesVersion::FOURTH).unwrap();
+    assert!(first(RulesVersion::FIFTH).unwrap_err().to_string().contains("as text"));
+}
+
+#[test]
+fn type_keeps_an_ambiguous_check_of_the_fourth_rules() {
+    let food = orders(&[AS_TEXT]);
+    assert_eq!(code(&food, vec![order(json!({"note": "1000", "lot": "L-1"}))]), "ok");
+    let mut adopted = Registry::clone(&food.ledger.registry);
+    adopted.rules = RulesVersion::FIFTH;
+    let extended = food.check(&ADMINS, setting(&food, "order", |set| set["checks"] = checks(&[SUM, AS_TEXT]))).unwrap();
+    extended.check_cost(&adopted).and_then(|()| extended.check_rules(&adopted)).unwrap();
 }

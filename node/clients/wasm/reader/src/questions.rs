@@ -43,6 +43,8 @@ pub enum Question {
         /// Of private records, the attachments.
         private: Option<Vec<Attachment>>,
     },
+    /// What is ambiguous in the checks of the wanted type?
+    Ambiguities {},
     /// Look through the kept file. What are its columns, and what should the person know?
     Open {
         name: String,
@@ -160,6 +162,10 @@ impl Reader {
                 let record_type = schema.map(compile).transpose()?;
                 self.wanted = Requirements { record_type, now: now.unwrap_or(self.wanted.now), private };
                 Ok(Value::Null)
+            }
+            Question::Ambiguities {} => {
+                let found = self.wanted.record_type.iter().flat_map(RecordType::ambiguous_checks);
+                Ok(found.map(|error| error.to_string()).collect())
             }
             Question::BeginWorkbook { schema, columns, lines } => {
                 self.workbook = Some(Workbook::new(&schema, &columns, lines.as_deref())?);

@@ -47,20 +47,30 @@ export function CheckList({ of: checks, step, set }: CheckListProps) {
   );
 }
 
+interface Compilation {
+  readonly error?: string;
+  /** About ambiguous checks. Nodes refuse new ones from version 5 of the rules on. */
+  readonly warnings?: readonly string[];
+}
+
 /** Compiles the checks once typing pauses. Returns nothing until then. */
-export function useCompilation(type: api.SetRecordType): { readonly error?: string } | undefined {
+export function useCompilation(type: api.SetRecordType): Compilation | undefined {
   const text = writeJson(type);
   const compile = async (signal: AbortSignal) => {
     await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
     const { schema, checks, keyed } = type;
     try {
-      if (!signal.aborted && checksOf(type)[0]) (await Reader.load()).want({ schema, checks, keyed, private: null });
+      if (!signal.aborted && checksOf(type)[0]) {
+        const reader = await Reader.load();
+        reader.want({ schema, checks, keyed, private: null });
+        return { text, warnings: reader.ask({ ambiguities: {} }) as string[] };
+      }
     } catch (error) {
       // If the reader cannot be loaded, the node still refuses a bad rule.
       if (error instanceof RefusedFile) return { text, error: error.message };
     }
     return { text };
   };
-  const [result] = useResource<{ text: string; error?: string }>(compile, [text]);
+  const [result] = useResource<Compilation & { text: string }>(compile, [text]);
   return result.state === "ready" && result.value.text === text ? result.value : undefined;
 }

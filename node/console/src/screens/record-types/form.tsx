@@ -200,6 +200,11 @@ export function SetRecordType({ entry, close }: SetRecordTypeProps) {
           )}
         </div>
         {problem ? <Notice tone="warn">{problem}</Notice> : <SampleVerdict of={sample} />}
+        {compilation?.warnings?.map((warning) => (
+          <Notice key={warning} tone="warn">
+            {sentence(warning)}
+          </Notice>
+        ))}
         {entry && compilation && !problem && !isSame && <TypeImpact of={set_record_type} />}
       </Form>
     </>

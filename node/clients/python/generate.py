@@ -63,6 +63,12 @@ def refusals(description: str) -> str:
     return formatted(code)
 
 
+def patterns(description: str) -> str:
+    """Return `patterns.py`."""
+    start = json.loads(description)["x-decimal-pattern"]
+    return formatted(f'"""How a pattern begins that declares a decimal."""\n\nPYDANTIC_DECIMAL = {start!r}\n')
+
+
 def synchronous(code: str) -> str:
     """Return the same code for programs without asyncio."""
     for word, other in WORDS:
@@ -75,6 +81,7 @@ def files() -> Iterator[tuple[str, str, str]]:
     description = (ROOT / DESCRIPTION).read_text("utf-8")
     yield "api.py", DESCRIPTION, types(description)
     yield "refusals.py", DESCRIPTION, refusals(description)
+    yield "patterns.py", DESCRIPTION, patterns(description)
     for path in sorted(PACKAGE.glob("_async/*.py")):
         # It is written by hand for each.
         if path.name != "io.py":

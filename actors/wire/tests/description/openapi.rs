@@ -67,6 +67,7 @@ pub fn document() -> Value {
             },
             "schemas": schemas::named(generator),
         },
+        "x-decimal-pattern": minidlt_protocol::values::PYDANTIC_DECIMAL,
         "x-problems": problems.collect::<Vec<_>>(),
     });
     serde_json::from_str(&document.to_string().replace("PolicyEntryAtHeight", "PolicyAtHeight")).unwrap()

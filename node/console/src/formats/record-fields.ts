@@ -4,6 +4,7 @@ import type { api } from "minidlt/browser";
 
 import { amountOf } from "./decimal.js";
 import { isObject } from "./json.js";
+import { PYDANTIC_DECIMAL } from "./patterns.js";
 import { type Schema, inlined } from "./schema-references.js";
 
 /** Limit: objects with more fields than this, all together, are no table. */
@@ -150,12 +151,10 @@ function kindOf(schema: Keywords): RecordField["kind"] {
   return type === "object" && isObject(schema.properties) ? "group" : "any";
 }
 
-/** pydantic describes a `Decimal` as a number, or a string with a pattern that begins like this. */
+/** pydantic describes a `Decimal` as a number, or a string with a pattern. */
 function isDecimal({ format, anyOf }: Keywords): boolean {
   const choices = listOf(anyOf).filter(isObject);
-  const hasPattern = choices.some(
-    ({ pattern }) => typeof pattern === "string" && pattern.startsWith("^(?!^[-+.]*$)[+-]?0*"),
-  );
+  const hasPattern = choices.some(({ pattern }) => typeof pattern === "string" && pattern.startsWith(PYDANTIC_DECIMAL));
   return (
     format === "decimal" || choices.some((one) => one.format === "decimal" || (one.type === "number" && hasPattern))
   );

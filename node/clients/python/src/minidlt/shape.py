@@ -10,10 +10,10 @@ from decimal import Decimal
 from functools import cached_property
 from urllib.parse import unquote
 
+from .patterns import PYDANTIC_DECIMAL
 from .values import Json, decimal_text, elements, fields, plain
 
 _DECIMAL = re.compile(r"-?(0|[1-9][0-9]*)(\.[0-9]+)?")
-_PYDANTIC_DECIMAL = "^(?!^[-+.]*$)[+-]?0*"
 # A `datetime` has only microseconds.
 _TIME = re.compile(r"(.{19})(?:\.([0-9]{1,6})0*)?(Z|[+-].{5})")
 
@@ -31,7 +31,7 @@ class Shape:
         self._root, self._parts = root, list(found.values())
         self._types = {name for one in self._all("type") for name in (one if isinstance(one, list) else [one])}
         self._formats = self._all("format")
-        if any(one.startswith(_PYDANTIC_DECIMAL) for one in self._all("pattern")):
+        if any(one.startswith(PYDANTIC_DECIMAL) for one in self._all("pattern")):
             self._formats.append("decimal")
 
     def encode(self, value: Json, path: str, before: Json = None, depth: int = 0) -> Json:

@@ -82,9 +82,13 @@ impl Postgres {
 
     /// Runs a statement as the superuser.
     pub fn administer(&self, sql: &str) {
+        self.administer_in("postgres", sql);
+    }
+
+    pub fn administer_in(&self, database: &str, sql: &str) {
         run(self
             .psql()
-            .args(["--username", "postgres", "--dbname", "postgres", "--command", sql, "--host"])
+            .args(["--username", "postgres", "--dbname", database, "--command", sql, "--host"])
             .arg(self.directory.path()));
     }
 

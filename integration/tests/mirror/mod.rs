@@ -6,6 +6,7 @@ mod connections;
 mod faults;
 mod kills;
 mod private;
+mod publication;
 mod query;
 mod values;
 

@@ -18,6 +18,9 @@ const STEPS: [[&str; 2]; 2] = [
         concat!(include_str!("2-sqlite.sql"), include_str!("2.sql"), include_str!("balances.sql")),
     ],
 ];
+/// PostgreSQL refuses to update a published table that has neither a primary key nor this. A new key would not do: the
+/// subscribers' tables would lack it.
+const REPLICA_IDENTITY: &str = "alter table ledger_mirror replica identity full;";
 /// The indexes and triggers that users have added to the tables that SQLite rebuilds for layout 2, as a script.
 const ADDED_TO_REBUILT: &str = "select coalesce(group_concat(sql || char(10) || ';', ''), '') from sqlite_master \
     where type in ('index', 'trigger') and lower(tbl_name) in ('ledger_commitments', 'ledger_holders') \
@@ -91,11 +94,16 @@ pub const CHAIN: [Table; 13] = [
 /// Makes the tables, or brings them to today's layout: wholly, or not at all.
 pub async fn migrate(database: &Database) -> Result<(), MirrorError> {
     let (found, is_sqlite) = (version(database).await?, database.dialect() == Dialect::Sqlite);
-    let steps = &STEPS[found..];
-    if steps.is_empty() {
+    if found == STEPS.len() {
         return Ok(());
     }
-    let mut script = database.dialect().of(&steps.iter().map(|step| step[usize::from(is_sqlite)]).collect::<String>());
+    let mut script = String::new();
+    for (layout, step) in STEPS.iter().enumerate().skip(found) {
+        if layout > 0 && !is_sqlite {
+            script += REPLICA_IDENTITY;
+        }
+        script += &database.dialect().of(step[usize::from(is_sqlite)]);
+    }
     if is_sqlite && found == 1 {
         script += &database.value::<String>(ADDED_TO_REBUILT).await?.unwrap_or_default();
     }

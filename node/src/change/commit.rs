@@ -186,7 +186,7 @@ pub enum NotCommitted {
 pub async fn propose(proposer: &Proposer<'_>, draft: &Draft) -> Result<(), Failure> {
     let Proposer { session, node, replaces, .. } = *proposer;
     if replaces.is_some() {
-        let rules = session.rules().await?;
+        let rules = session.rules_up_to(RulesVersion::THIRD).await?;
         if rules < RulesVersion::THIRD {
             return Err(needs_rules("--replaces", RulesVersion::THIRD, rules).into());
         }
@@ -195,7 +195,8 @@ pub async fn propose(proposer: &Proposer<'_>, draft: &Draft) -> Result<(), Failu
         match refusal {
             Some(refusal) if !is_lack_of_signatures(&refusal.kind) => warn_if_hopeless(&refusal),
             // Under earlier rules, the node may be one that does not tell whom it waits for.
-            Some(_) if !waits_for.is_empty() || session.rules().await? < RulesVersion::THIRD => {}
+            Some(_)
+                if !waits_for.is_empty() || session.rules_up_to(RulesVersion::THIRD).await? < RulesVersion::THIRD => {}
             _ => return submit(&session.nodes, draft, proposer.attached).await,
         }
     }

@@ -22,9 +22,10 @@ pub async fn lifetime_millis(
 ) -> Result<u64, ClientError> {
     match given.map(|time| u64::try_from(time.as_millis()).unwrap_or(u64::MAX)) {
         None if !is_for_people => Ok(LIFETIME_MILLIS),
-        None => Ok(PROPOSAL_LIFETIME_MILLIS.min(max_lifetime_millis(session.rules().await.unwrap_or_default()))),
+        None => Ok(PROPOSAL_LIFETIME_MILLIS
+            .min(max_lifetime_millis(session.rules_up_to(RulesVersion::THIRD).await.unwrap_or_default()))),
         Some(millis) if millis <= MAX_LIFETIME_MILLIS => Ok(millis),
-        Some(millis) => match session.rules().await {
+        Some(millis) => match session.rules_up_to(RulesVersion::THIRD).await {
             Ok(rules) if millis > max_lifetime_millis(rules) => {
                 Err(needs_rules("a --lifetime above 24h", RulesVersion::THIRD, rules))
             }

@@ -251,7 +251,8 @@ impl Withdraw {
     }
 
     async fn each(&self, session: &Session, node: &NodeClient) -> Result<(), Failure> {
-        let (keys, binds) = (Keys::of_node(node).await, session.rules().await? >= withdrawal::SINCE);
+        let (keys, binds) =
+            (Keys::of_node(node).await, session.rules_up_to(withdrawal::SINCE).await? >= withdrawal::SINCE);
         if !binds {
             say::warn(NOT_BINDING);
         }

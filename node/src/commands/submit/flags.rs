@@ -185,7 +185,8 @@ impl Submit {
 
     /// `proposes`: whether what it signs waits at the nodes.
     pub async fn signer(&self, session: &Session, proposes: bool) -> Result<Signer, ClientError> {
-        let travels = self.out.is_some() && session.rules().await.is_ok_and(|rules| rules >= RulesVersion::THIRD);
+        let travels = self.out.is_some()
+            && session.rules_up_to(RulesVersion::THIRD).await.is_ok_and(|rules| rules >= RulesVersion::THIRD);
         let (user, millis) = (&*session.user, lifetime_millis(self.lifetime, proposes || travels, session).await?);
         // A private record that is committed after its term would be of no use.
         let millis =

@@ -72,7 +72,8 @@ impl Submit {
         let (name, record_type) = of;
         self.check_flags(name)?;
         let has_private_type = record_type.privacy().is_some();
-        let batch = self.records_per_transaction.is_some() && session.rules().await? >= Privacy::SINCE;
+        let batch =
+            self.records_per_transaction.is_some() && session.rules_up_to(Privacy::SINCE).await? >= Privacy::SINCE;
         if !batch && self.records_per_transaction.is_some() && !self.private_to.is_empty() {
             let what = "--private-to cannot be used with --records-per-transaction before version 4 of the rules";
             return Err(ClientError::Usage(what.into()).into());

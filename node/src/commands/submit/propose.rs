@@ -60,7 +60,7 @@ impl Submit {
             (self.per.is_some(), "--per"),
             (self.replaces.is_some(), "--replaces"),
         ];
-        match (session.rules().await?, later.iter().find(|(is_given, _)| *is_given)) {
+        match (session.rules_up_to(RulesVersion::THIRD).await?, later.iter().find(|(is_given, _)| *is_given)) {
             (rules, _) if rules >= RulesVersion::THIRD => Ok(false),
             (rules, Some((_, what))) => Err(needs_rules(what, RulesVersion::THIRD, rules)),
             (_, None) => Ok(true),

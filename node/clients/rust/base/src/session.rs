@@ -137,12 +137,23 @@ impl Session {
         Err(untrusted.unwrap_or_else(|| ClientError::none_answers(self.nodes.len(), last)))
     }
 
-    /// The version of the rules in force. No node is asked if the network began with the newest.
+    /// The version of the rules in force. No node is asked if the network began with the newest. If none answers
+    /// and it began with version 3 or later, that version is assumed: transactions can be signed offline.
     pub async fn rules(&self) -> Result<RulesVersion, ClientError> {
-        match self.user.genesis.rules {
-            RulesVersion::LATEST => Ok(RulesVersion::LATEST),
-            _ => Ok(self.first_answering().await?.1.rules.version),
+        let initial = self.user.genesis.rules;
+        match self.rules_up_to(RulesVersion::LATEST).await {
+            Err(_) if initial >= RulesVersion::THIRD => Ok(initial),
+            found => found,
         }
+    }
+
+    /// The version of the rules in force, or `needed` if that is older. No node is asked if the genesis settles it.
+    pub async fn rules_up_to(&self, needed: RulesVersion) -> Result<RulesVersion, ClientError> {
+        if self.user.genesis.rules >= needed {
+            return Ok(needed);
+        }
+        let (_, status) = self.first_answering().await?;
+        Ok(status.rules.version.min(needed))
     }
 
     /// Checks that a node serves the network of the user's genesis file.

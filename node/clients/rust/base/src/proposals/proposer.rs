@@ -54,7 +54,8 @@ impl Proposer<'_> {
         if draft.body.operation.private_records().is_empty() {
             check_public(former, self.session, self.node).await?;
         }
-        let (binds, user) = (self.session.rules().await? >= withdrawal::SINCE, &*self.session.user);
+        let (binds, user) =
+            (self.session.rules_up_to(withdrawal::SINCE).await? >= withdrawal::SINCE, &*self.session.user);
         let report = if binds { self.node.explain_unsigned(draft).await? } else { self.node.explain(draft).await? };
         let obstacle = match report.refusal {
             Some(refusal) if !is_lack_of_signatures(&refusal.kind) => format!("would be refused: {}", refusal.detail),

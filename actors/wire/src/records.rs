@@ -50,6 +50,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
                  has no key, each row is `new` or `refused`, and this shows who must sign it.",
             )
             .variable::<Name>("A record type.")
+            .query::<CompareQuery>()
             .takes::<Rows>()
             .answers::<ComparedRows>(200, "The verdict on each row, in their order. Large records end it early.")
             .problems([NotFound, WrongOperation, PayloadTooLarge]),
@@ -105,6 +106,14 @@ pub struct RecordProofQuery {
     pub private: Option<bool>,
     /// For a private record: the fields and attachments to show besides its key, as for a statement.
     pub disclose: Option<String>,
+}
+
+// Nodes before 0.5.0 ignore the query, but would refuse a new field in the body.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct CompareQuery {
+    /// Whether to refuse suspicious keys that the body does not allow. By default from version 4 of the rules on.
+    pub check_keys: Option<bool>,
 }
 
 /// A page of a record's history.

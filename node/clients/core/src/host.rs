@@ -39,6 +39,12 @@ pub async fn keyed_types<H: Host>(host: &H) -> Result<KeyedTypes, H::Error> {
     keyed.ok_or(Error::Node("no list of record types"))
 }
 
+/// Where rows are compared. Under version 3 of the rules, nodes look for suspicious keys only if asked.
+pub fn compare_path(record_type: &Name, checks_keys: bool) -> String {
+    let query = if checks_keys { "?check_keys=true" } else { "" };
+    format!("/v1/record-types/{record_type}/compare{query}")
+}
+
 /// The verdict on each row, in as many requests as it takes.
 pub async fn compare_all<H: Host>(host: &H, record_type: &Name, mut asked: Rows) -> Result<Vec<ComparedRow>, H::Error> {
     let rows = mem::take(&mut asked.rows);

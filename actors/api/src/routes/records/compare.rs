@@ -14,12 +14,12 @@ use minidlt_protocol::{
     registry::{Explanation, Policy, PolicyContext, RecordType, Registry, Requirement, SignerRole, waits_for},
     tagged::{HoldingsError, Scope, Standing, needs},
     transaction::{Content, Refusal},
-    types::{Hash, Identity, Name, Timestamp},
+    types::{Hash, Identity, Name, RulesVersion, Timestamp},
     values::Formats,
 };
 use minidlt_wire::{
-    ComparedRow, ComparedRows, NeededSigner, Objection, PrivateFields, ProblemKind, Record, RecordQuery, RowStatus,
-    Rows, SheetRow,
+    CompareQuery, ComparedRow, ComparedRows, NeededSigner, Objection, PrivateFields, ProblemKind, Record, RecordQuery,
+    RowStatus, Rows, SheetRow,
     limits::{COMPARED_ROWS, PAGE_BYTES, PREPARATION_BYTES},
 };
 
@@ -36,7 +36,7 @@ use crate::{
         auth::By,
         body,
         json::{encode, json_text},
-        parameters::{member, part},
+        parameters::{Query, member, part},
         problem::Problem,
     },
 };
@@ -48,6 +48,7 @@ pub async fn post(
     state: web::Data<State>,
     By(caller): By,
     path: web::Path<String>,
+    Query(query): Query<CompareQuery>,
     request: HttpRequest,
     payload: web::Payload,
 ) -> Result<HttpResponse, Problem> {
@@ -64,7 +65,7 @@ pub async fn post(
     let text = state.preparations.run(&caller.identity, move || {
         let looks = node.api.members.registry().record_types.get(&name).map_or(1, RecordType::looks_per_value);
         with_json(&node, &author, &bytes, looks, |asked| {
-            encode(&compare(&node, &author, (&name, has_books), member("", &asked)?)?)
+            encode(&compare(&node, &author, (&name, has_books), &query, member("", &asked)?)?)
         })
     });
     Ok(json_text(text.await?))
@@ -74,6 +75,7 @@ fn compare(
     state: &State,
     caller: &Identity,
     (name, has_books): (&Name, bool),
+    query: &CompareQuery,
     asked: Rows,
 ) -> Result<ComparedRows, Problem> {
     let Rows { rows, fields, insist, accept_keys, cancel, holders, private, skip_references, attach, matching } = asked;
@@ -103,7 +105,9 @@ fn compare(
     let formats = Formats::of_type(record_type);
     let (record_type, author) = ((name, record_type, rules), &caller.organisation);
     let fields = fields.map(BTreeSet::from_iter);
-    let mut new_keys = (!insist && !accept_keys).then(|| NewKeys::new(rules));
+    // Libraries of 0.3.0 cannot confirm a key.
+    let checks_keys = query.check_keys.unwrap_or(registry.rules >= RulesVersion::FOURTH);
+    let mut new_keys = (checks_keys && !insist && !accept_keys).then(|| NewKeys::new(rules));
     let known = (has_books && selection.access.is_some()).then(|| private_books::balances(state, author, moment));
     let balances = |id: &_| known.as_ref().map_or(Ok(None), |known| known(id));
     selection.read(state, moment, |all, _| {

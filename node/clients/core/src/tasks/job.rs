@@ -21,7 +21,7 @@ use crate::{
     audience::Audiences,
     batches::waits_for,
     error::{Error, Result},
-    host::{Host, PAUSE_MILLIS},
+    host::{Host, PAUSE_MILLIS, compare_path},
     inbox::{Offer, outdated_breaks},
     private::{build, deadline, derived},
     sheet::{Change, Sheet},
@@ -47,7 +47,8 @@ impl Host for Job {
 
     async fn compare(&self, record_type: &Name, rows: &Rows) -> Result<ComparedRows, RequestId> {
         let body = serde_json::to_string(rows).map_err(Error::unfit)?;
-        self.http("POST", &format!("/v1/record-types/{record_type}/compare"), Some(body)).await
+        let is_keyed = !self.sheet.options.rules.key.is_empty();
+        self.http("POST", &compare_path(record_type, is_keyed), Some(body)).await
     }
 
     async fn pause(&self) {

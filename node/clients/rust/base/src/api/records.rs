@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use minidlt_client_core::{
     error::Error,
-    host::{Host, KeyedTypes, PAUSE_MILLIS, compare_all, keyed_types},
+    host::{Host, KeyedTypes, PAUSE_MILLIS, compare_all, compare_path, keyed_types},
     inbox::{Break, breaks},
     private::edits_of,
 };
@@ -92,7 +92,8 @@ impl NodeClient {
 
     /// What would become of these rows. The answer may end before the last one.
     pub async fn compare(&self, record_type: &Name, rows: &Rows) -> Result<ComparedRows, ClientError> {
-        let (path, body) = (format!("/v1/record-types/{record_type}/compare"), json!(rows).to_string().into_bytes());
+        let path = compare_path(record_type, true);
+        let body = json!(rows).to_string().into_bytes();
         patiently(async || self.read(async |node| node.post(&path, JSON, body.clone()).await).await).await
     }
 

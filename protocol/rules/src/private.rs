@@ -320,6 +320,11 @@ impl PrivateRecord {
         }
     }
 
+    /// The policy that a peer of each holder endorses it. [`Self::policies`] has all that it must meet.
+    pub fn policy(&self) -> Policy {
+        Policy::All { all: each(&self.holders, NodeRole::Peer.into()) }
+    }
+
     /// The policies that the holders' signatures must meet, each with a name.
     pub fn policies(&self, registry: &Registry) -> Vec<(String, Policy)> {
         let peers = each(&self.endorsers(registry), NodeRole::Peer.into());

@@ -368,6 +368,11 @@ impl Proposal {
         self.transaction().holders()
     }
 
+    /// Its private record; in a batch, the first.
+    pub fn private(&self) -> Option<&PrivateRecord> {
+        self.transaction().private_records().first()
+    }
+
     /// The transaction, if it can be signed now.
     pub fn waiting(&self) -> Option<&SharedTransaction> {
         match &self.state {

@@ -8,6 +8,7 @@
 //! names only changes the conditions: see [`apply_formats`].
 
 mod scalar;
+mod sort_key;
 mod syntax;
 
 use minidlt_protocol::{
@@ -19,6 +20,7 @@ use minidlt_protocol::{
 
 pub use self::{
     scalar::Scalar,
+    sort_key::{NumberKey, number_key},
     syntax::{ConditionError, field_name},
 };
 

@@ -98,6 +98,26 @@ impl Account {
     }
 }
 
+/// The methods of [`PostingLog`], for programs that do not import it.
+impl Account {
+    pub fn posting(&self, reader: &(impl StateReader + ?Sized), number: u64) -> Result<Posting, StateError> {
+        PostingLog::posting(self, reader, number)
+    }
+
+    pub fn roots(&self, reader: &(impl StateReader + ?Sized), from: u64, to: u64) -> Result<Vec<Hash>, StateError> {
+        PostingLog::roots(self, reader, from, to)
+    }
+
+    pub fn count_while(
+        &self,
+        reader: &(impl StateReader + ?Sized),
+        count: u64,
+        holds: impl Fn(&Posting) -> bool,
+    ) -> Result<u64, StateError> {
+        PostingLog::count_while(self, reader, count, holds)
+    }
+}
+
 impl PostingLog for Account {
     /// No type has a name with `~`.
     fn row_key(&self, number: u64) -> Vec<u8> {

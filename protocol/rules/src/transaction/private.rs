@@ -143,6 +143,18 @@ impl Transaction {
         }
     }
 
+    /// The first of [`Self::contents_for`]. Only a batch has more.
+    pub fn content_for(&self, organisation: &Name) -> Option<ContentId> {
+        self.contents_for(organisation).into_iter().next()
+    }
+
+    /// [`Self::check_contents`] for a transaction with a single content.
+    pub fn check_content(&self, id: &ContentId, content: &PrivateContent, registry: &Registry) -> Result<(), Refusal> {
+        let contents = std::slice::from_ref(content);
+        check_count(self.private_records().len().max(1), contents)?;
+        self.check_contents(std::slice::from_ref(id), contents, registry)
+    }
+
     /// Checks that these are the contents that the author signed, and that they fit their types. `ids` are from
     /// [`Self::contents_for`].
     pub fn check_contents(

@@ -380,6 +380,27 @@ class Keyed(unittest.TestCase):
         self.assertEqual(self.shipments.get("Q-1")["holders"], ["Org01", "Org03"])
         self.assertEqual(list(self.shipments.list(("number", "eq", "Q-2"))), [])
 
+    def test_public_only_reaches_no_private_record(self) -> None:
+        own = self.ledger.records(FEE, private_to=["Org03"])
+        own.load([{"number": "S-1", "kg": 27}])
+        public = self.ledger.records(FEE, public_only=True)
+        self.assertRaises(refusals.NotFound, public.get, "S-1")
+        self.assertRaises(refusals.NotFound, list, public.history("S-1"))
+        self.assertRaises(refusals.NotFound, public.cancel, "S-1")
+        self.assertRaisesRegex(ValueError, "public_only", public.cancel, own.get("S-1"))
+        self.assertRaisesRegex(ValueError, "public_only", public.follow, private=True)
+        self.assertIsNone(public.prove("S-1").verify().record)
+
+    def test_summary_does_not_replace_its_private_record(self) -> None:
+        own = self.ledger.records(FEE, private_to=["Org03"])
+        own.load([{"number": "S-2", "kg": 27}])
+        public = self.ledger.records(FEE, public_only=True)
+        summary = [{"number": "S-2"}]
+        self.refusal(self.ledger.records(FEE), summary, ["0 held-privately"], amend=True, insist=True)
+        self.refusal(public, summary, ["0 held-privately"], amend=True)
+        self.assertEqual(counts(public.load(summary, amend=True, insist=True)), {"new": 1})
+        self.assertEqual(own.get("S-2")["content"]["kg"], 27)
+
     def test_private_type_needs_no_holders(self) -> None:
         ledger, invoices = self.ledger, self.ledger.records(INVOICE)
         rows = [{"number": f"I-{kg}", "to": "Org03", "kg": kg} for kg in range(2)]

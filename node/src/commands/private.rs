@@ -13,7 +13,7 @@ use minidlt_wire::{OneRecordQuery, PrivateRecordContent, Record};
 use crate::{
     change::author::{Act as _, Author},
     failure::{Failure, Interruption},
-    flags::{connect::ConnectNode, privacy::Privacy},
+    flags::{connect::ConnectNode, privacy::Holders},
     say,
 };
 
@@ -40,14 +40,14 @@ struct Target {
     #[arg(value_name = "KEY", value_parser = super::record::key)]
     key: Option<String>,
     #[command(flatten)]
-    privacy: Privacy,
+    holders: Holders,
 }
 
 impl Target {
     async fn id(&self, session: &mut Session) -> Result<Hash, ClientError> {
         let invalid = || ClientError::Usage(format!("{:?}: expected 64 hexadecimal digits, or TYPE KEY", self.id));
         let Some(key) = &self.key else { return self.id.parse().map_err(|_| invalid()) };
-        let (name, query): (Name, _) = (self.id.parse().map_err(|_| invalid())?, self.privacy.query(session));
+        let (name, query): (Name, _) = (self.id.parse().map_err(|_| invalid())?, self.holders.query(session));
         let record = session.own_node().await?.held_record(&name, key, &query).await?;
         super::record::warn_of_other_owners(&record);
         let public = || ClientError::Usage(format!("{name} {key} is public; select a private one with --private-to"));

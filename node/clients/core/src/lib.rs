@@ -21,6 +21,7 @@ pub mod order;
 pub mod payments;
 pub mod privacy;
 pub mod private;
+pub mod private_matches;
 pub mod proposals;
 pub mod sheet;
 pub mod states;

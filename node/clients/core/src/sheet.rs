@@ -18,6 +18,7 @@ use crate::{
     host::{Host, KeyedTypes, compare_all},
     merge::{Column, OWNER, REVISION, complete, merge},
     move_fields::locate,
+    private_matches::PrivateMatches,
     states::{advise, keep_state, with_first_state},
 };
 
@@ -50,6 +51,7 @@ pub struct Options {
     /// Whether a row may have a suspicious key, even without `force`.
     pub accept_keys: bool,
     pub amend: Amend,
+    pub private_matches: PrivateMatches,
     /// The files that belong to the only record.
     pub attachments: Vec<Attachment>,
     /// The user's organisation, if rows may sign equal proposals.
@@ -211,7 +213,12 @@ impl Sheet {
 
     /// The verdict on each row. In a public sheet, those that match private records have `private`.
     pub async fn compare<H: Host>(&self, host: &H, rows: &[InputRow]) -> Result<Vec<ComparedRow>, H::Error> {
+        let matches = self.options.private_matches;
+        matches.check_type::<H::Error>(&self.record_type, self.has_private_type())?;
         let mut verdicts = self.ask(host, rows, self.has_private_type()).await?;
+        if matches == PrivateMatches::Ignore {
+            return Ok(verdicts);
+        }
         // A node refuses to publish a private record, except by force. Whoever amends does not mean to publish.
         let amends_by_force = self.options.force && self.options.amend != Amend::None;
         let may_be_held = |ComparedRow { status, name, .. }: &ComparedRow| {
@@ -227,7 +234,9 @@ impl Sheet {
             match verdict.status {
                 RowStatus::New => {}
                 RowStatus::Changed if verdict.private.is_none() => {}
-                RowStatus::Changed | RowStatus::Refused => verdicts[at] = verdict,
+                RowStatus::Refused => verdicts[at] = verdict,
+                _ if matches == PrivateMatches::Refuse => verdicts[at] = PrivateMatches::refusal(verdict),
+                RowStatus::Changed => verdicts[at] = verdict,
                 _ => verdicts[at] = ComparedRow { private: Some(PrivateFields::default()), ..verdict },
             }
         }

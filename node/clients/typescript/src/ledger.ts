@@ -462,7 +462,7 @@ export class Ledger {
 
   /** Returns the records of a type with a key, to load, read and amend them. */
   records<Content extends object = Fields>(type: string, options: RecordsOptions = {}): KeyedRecords<Content> {
-    return new KeyedRecords(this.#table(type, known(options, { privateTo: true })));
+    return new KeyedRecords(this.#table(type, known(options, { privateTo: true, publicOnly: true })));
   }
 
   /** Returns a book, to set it and to read its balances. */
@@ -470,7 +470,8 @@ export class Ledger {
     return new Book({ user: this.user, connection: this.#connection, send: this.send.bind(this) }, name);
   }
 
-  #table(type: string, { privateTo }: RecordsOptions): Table {
+  #table(type: string, { privateTo, publicOnly }: RecordsOptions): Table {
+    if (privateTo && publicOnly) throw new TypeError("give either privateTo or publicOnly");
     const session: Session = {
       user: this.user,
       privacy: this.#privacy,
@@ -489,7 +490,7 @@ export class Ledger {
       },
       frames: (query, options, isPrivate) => this.#frames(query, options, isPrivate),
     };
-    return new Table(session, type, privateTo === undefined ? undefined : this.#holders(privateTo));
+    return new Table(session, type, privateTo === undefined ? undefined : this.#holders(privateTo), publicOnly);
   }
 
   /**

@@ -368,6 +368,29 @@ describe("records with a key", () => {
     assert.deepEqual(await all(shipments.list({ where: [["number", "eq", "P-2"]] })), []);
   });
 
+  test("that are private are out of reach with publicOnly", async () => {
+    const own = ledger.records(LOT, { privateTo: ["Org03"] });
+    await own.load([{ number: "S-1", kg: 27 }]);
+    const open = ledger.records(LOT, { publicOnly: true });
+    await assert.rejects(open.get("S-1"), refusals.NotFound);
+    await assert.rejects(all(open.history("S-1")), refusals.NotFound);
+    await assert.rejects(open.cancel("S-1"), refusals.NotFound);
+    await assert.rejects(open.cancel(await own.get("S-1")), /publicOnly/);
+    assert.throws(() => open.follow({ private: true }), /publicOnly/);
+  });
+
+  test("that are private are not replaced by their summary", async () => {
+    const own = ledger.records(LOT, { privateTo: ["Org03"] });
+    await own.load([{ number: "S-2", kg: 27 }]);
+    const open = ledger.records(LOT, { publicOnly: true });
+    const summary = [{ number: "S-2", kg: 0 }];
+    const isHeld = ({ faults }) => faults[0].kind === "held-privately";
+    await assert.rejects(lots.load(summary, { amend: true, insist: true }), isHeld);
+    await assert.rejects(open.load(summary, { amend: true }), isHeld);
+    assert.deepEqual(counts(await open.load(summary, { amend: true, insist: true })), { new: 1 });
+    assert.equal((await own.get("S-2")).content.kg, 27);
+  });
+
   test("of a private type go to the holders that they name", async () => {
     const type = `invoice-${Date.now()}`;
     const keyed = { key: ["number"], private: { holders: ["Org01", "/to"] } };

@@ -101,6 +101,9 @@ pub struct Apply {
     /// Accept new keys, assets and sub-accounts that look corrupted or resemble others
     #[arg(long)]
     accept_keys: bool,
+    /// Amend and cancel only public records
+    #[arg(long)]
+    public_only: bool,
 }
 
 pub fn assignment(text: &str) -> Result<(String, String), String> {
@@ -122,7 +125,7 @@ impl One {
             warn_if_superseded(&current);
             let edit = make(node, &current).await?;
             // Nodes of release 0.3 do not tell the holders.
-            let holders = if current.holders.is_empty() { privacy.holders(session) } else { current.holders };
+            let holders = if current.holders.is_empty() { privacy.holders.names(session) } else { current.holders };
             Ok(Vec::from_iter(edit.map(|edit| HeldEdit { edit, holders })))
         })
     }
@@ -185,7 +188,8 @@ impl Apply {
         let requests = items.iter().enumerate().map(read).collect::<Result<Vec<_>, _>>()?;
         let types = Vec::from_iter(requests.iter().map(|request| &request.record_type));
         revise(self.author, (&Privacy::default(), &types), self.insist || self.accept_keys, async |node, _| {
-            let (all, rules) = (Request::held_edits(&requests, node, Some(true)).await?, node.keyed_types().await?);
+            let (all, rules) =
+                (Request::held_edits(&requests, node, Some(!self.public_only)).await?, node.keyed_types().await?);
             let edits =
                 Vec::from_iter(all.iter().filter(|one| !one.may_be_private(&rules)).map(|one| one.edit.clone()));
             if !self.insist

@@ -49,7 +49,8 @@ impl Links {
         // The warning comes last, where a long list does not hide it.
         warn_of_other_owners(&block_on(async {
             let mut session = connect.session()?;
-            let query = LinksQuery { holders: privacy.query(&session).holders, private: Some(true), ..query };
+            let query =
+                LinksQuery { holders: privacy.query(&session).holders, private: Some(!privacy.public_only), ..query };
             walk(&privacy.node(&mut session, &[&record_type]).await?, (&record_type, &key), &query, print).await
         })?);
         if !is_any {

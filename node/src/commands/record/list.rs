@@ -54,7 +54,7 @@ pub struct List {
     #[arg(long, value_name = "ORGANISATION")]
     owner: Option<Name>,
     /// Include private records in an export [default: only if the type has always been private]
-    #[arg(long)]
+    #[arg(long, conflicts_with = "public_only")]
     private: bool,
     #[command(flatten)]
     privacy: Privacy,
@@ -146,7 +146,7 @@ impl List {
                 || self.private
                 || query.holders.is_some()
                 || node.keyed_types().await?.get(&record_type).is_some_and(|rules| rules.is_all_private());
-            let query = RecordsQuery { private: Some(wants_private), ..query };
+            let query = RecordsQuery { private: Some(wants_private && !self.privacy.public_only), ..query };
             let queries = if self.unmatched { self.only_unmatched(query, &node).await? } else { vec![query] };
             let pages = Pages { node, record_type, queries, left: self.limit.unwrap_or(usize::MAX) };
             match format {

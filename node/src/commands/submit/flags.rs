@@ -59,8 +59,14 @@ pub struct Submit {
     /// declined or committed rows again
     ///
     /// With --amend, private records stay private. Without --type, publishes rows that resemble a private type.
-    #[arg(long = "force", alias = "insist", help_heading = "Keyed records")]
+    #[arg(long, help_heading = "Keyed records")]
+    pub force: bool,
+    /// The former name of --force. It amends a private record only if --private-to or the type names the holders
+    #[arg(long, hide = true, conflicts_with = "force")]
     pub insist: bool,
+    /// Treat all rows as public: never amend a private record, and with --force publish a row that has its key
+    #[arg(long, requires = "record_type", conflicts_with = "private_to", help_heading = "Keyed records")]
+    pub public_only: bool,
     /// Accept new keys, assets and sub-accounts that look corrupted or resemble others
     #[arg(long, requires = "record_type", help_heading = "Keyed records")]
     pub accept_keys: bool,
@@ -150,7 +156,11 @@ impl Submit {
 
     /// Whether the input may be an export of private records.
     pub fn allows_private(&self) -> bool {
-        self.insist || !self.private_to.is_empty()
+        self.is_forced() || !self.private_to.is_empty()
+    }
+
+    pub fn is_forced(&self) -> bool {
+        self.force || self.insist
     }
 
     /// How many records without a key share a transaction.

@@ -10,7 +10,7 @@ use minidlt_client::{
     api::{attachments::AttachmentFile, record_types::fields},
     changes::write_new_draft,
     counted,
-    keyed::{Change, Counts, Holders, Load, LoadError, Objections, Sheet, Survey},
+    keyed::{Change, Counts, Holders, Load, LoadError, Objections, PrivateMatches, Sheet, Survey, SurveyOptions},
     proofs::receipts::{ReceiptCounts, fetch_all},
     submission::input::InputFile,
 };
@@ -62,6 +62,20 @@ impl Progress for Amendments {
 }
 
 impl Submit {
+    fn survey_options(&self, batch: bool) -> SurveyOptions {
+        let mut options = SurveyOptions::default();
+        options.accept_keys = self.accept_keys;
+        options.batch = batch;
+        options.may_sign = self.out.is_none() && self.replaces.is_none();
+        options.propose = self.propose;
+        if self.public_only {
+            options.private_matches = PrivateMatches::Ignore;
+        } else if self.insist {
+            options.private_matches = PrivateMatches::Refuse;
+        }
+        options
+    }
+
     pub async fn load(
         &self,
         file: &InputFile,
@@ -91,13 +105,12 @@ impl Submit {
             layout: &layout,
             record_type: name,
             amend: self.amend,
-            insist: self.insist,
+            insist: self.is_forced(),
             holders,
             documents: if holders.is_none() { attached } else { &[] },
         };
         let mut progress = Meter::new("records");
-        let may_sign = self.out.is_none() && self.replaces.is_none();
-        let survey = sheet.survey_with((self.accept_keys, batch, may_sign, self.propose), &mut progress).await;
+        let survey = sheet.survey_by(self.survey_options(batch), &mut progress).await;
         progress.finish();
         let survey = survey.map_err(|error| match error {
             ClientError::Record(error) => list_faults(error),
@@ -245,7 +258,7 @@ fn refuse(objections: &Objections, path: &Path, file: &str) -> Result<(), Client
     let kinds = [
         (differing, "different from the ledger (to amend: --amend)"),
         (earlier, "as in an earlier revision (to restore it: --amend --force)"),
-        (private, "held privately (to keep that: --private-to; to publish permanently: --force)"),
+        (private, "held privately (to keep that: --private-to; to publish permanently: --force --public-only)"),
         (suspicious, "with a suspicious key or name (if intended: --accept-keys)"),
         (count - differing - earlier - private - suspicious, "refused"),
     ];

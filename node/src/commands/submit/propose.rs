@@ -223,7 +223,8 @@ impl Submit {
         let holders = self.holders(&proposer.session.user.identity);
         let most = if self.per == Some(Per::Row) { 1 } else { self.records_per_transaction.unwrap_or(COMPARED_ROWS) };
         let openings = Openings::read(&self.openings()).unwrap_or_default();
-        let batch = Batch { proposer, record_type, is_keyed, holders: &holders, most, openings, insist: self.insist };
+        let batch =
+            Batch { proposer, record_type, is_keyed, holders: &holders, most, openings, insist: self.is_forced() };
         let (total, mut done, mut proposals, mut progress) = (rows.0.len(), 0, 0, Meter::new("records"));
         let (mut waiting, mut has_signed) = (0, false);
         let tell = |group: Group| {

@@ -19,7 +19,7 @@ export interface CompareOptions {
   readonly columns?: readonly { readonly path: readonly string[]; readonly hasEmptyNulls?: boolean }[];
   /** Allow a row to restore an earlier revision, have a suspicious key, publish a private record, or repeat a declined one. */
   readonly force?: boolean;
-  /** The former name of `force`. */
+  /** The former name of `force`. It amends a private record only with `privateTo`, or in a private type. */
   readonly insist?: boolean;
   /** Allow suspicious keys, and nothing else that `force` allows. */
   readonly acceptKeys?: boolean;
@@ -98,12 +98,13 @@ export interface Preview {
   readonly payments: readonly Payment[];
 }
 
-function sheetOf({ fields, columns, insist, force = insist, acceptKeys, amend, batch }: LoadOptions): object {
+function sheetOf({ fields, columns, insist, force, acceptKeys, amend, batch }: LoadOptions): object {
   const which = amend === "named" ? amend : amend ? "all" : "none";
   return {
     fields,
     columns,
-    force: Boolean(force),
+    force: Boolean(force ?? insist),
+    private_matches: insist && force === undefined ? "refuse" : "compare",
     accept_keys: Boolean(acceptKeys),
     amend: which,
     batch: Boolean(batch),

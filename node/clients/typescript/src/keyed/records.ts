@@ -307,7 +307,8 @@ export class KeyedRecords<Content extends object = Fields> {
     const table = this.#table;
     if (table.holders) throw new TypeError("a stream cannot select by holders: omit privateTo, and give private: true");
     const given: RevisionsOptions = options;
-    const { private: wanted, onOmitted } = known(given, { ...FOLLOW_OPTIONS, private: true, onOmitted: true });
+    const { private: asked, onOmitted } = known(given, { ...FOLLOW_OPTIONS, private: true, onOmitted: true });
+    const wanted = table.wanted(asked);
     const query = { revisions: this.type, private: wanted?.toString() };
     const frames = table.session.frames<api.RecordEvents>(query, options, () => table.isPrivate(wanted));
     return (async function* () {
@@ -330,6 +331,8 @@ export class KeyedRecords<Content extends object = Fields> {
 
   async #record(record: string | KeyedRecord<Content>): Promise<KeyedRecord<Content>> {
     if (typeof record !== "object") return this.get(record);
+    if (this.#table.isPublicOnly && record.holders)
+      throw new TypeError("the record is private, but publicOnly excludes it");
     // Whoever names holders does not mean to publish.
     if (record.type === this.type && (record.holders || !this.#table.holders)) return record;
     throw new TypeError("the record is of another type, or has other holders");

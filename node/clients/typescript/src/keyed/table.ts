@@ -41,21 +41,30 @@ export class Table {
     readonly type: string,
     /** Selects the private records with these holders, in order. */
     readonly holders: string[] | undefined,
+    readonly isPublicOnly = false,
   ) {}
+
+  /** Whether a query includes private records. `undefined`: the type decides. */
+  wanted(asked: boolean | undefined): boolean | undefined {
+    if (this.isPublicOnly && asked) throw new TypeError("private records were asked for, but publicOnly excludes them");
+    return this.isPublicOnly ? false : asked;
+  }
 
   /** Whether a query may involve private records. Only the organisation's nodes may then see it. */
   async isPrivate(wanted: boolean | undefined): Promise<boolean> {
     return this.holders !== undefined || (wanted ?? (await this.session.privacy.hasAny([this.type])));
   }
 
-  /** Returns the nodes and parameters of a query. `wanted`: whether to include private records. */
-  async scope(wanted: boolean | undefined): Promise<Request> {
+  /** Returns the nodes and parameters of a query. `asked`: whether to include private records. */
+  async scope(asked: boolean | undefined): Promise<Request> {
+    const wanted = this.wanted(asked);
     const query = this.holders ? { holders: this.holders.join() } : { private: wanted?.toString() };
     return { query, only: (await this.isPrivate(wanted)) ? [this.session.user.identity.organisation] : undefined };
   }
 
   /** Asks about one record, public or private. Nodes of release 0.3 refuse `private`, so it is not always sent. */
   async find<Answer>(ask: (scope: Request) => Promise<Answer>, wanted?: true): Promise<Answer> {
+    if (this.isPublicOnly) return ask(await this.scope(wanted));
     const own = await this.scope(true);
     if (await this.isPrivate(wanted)) return ask(own);
     return ask({}).catch((missing: unknown) => {
@@ -91,7 +100,8 @@ export class Table {
   ): Promise<Result> {
     const { session, type, holders } = this;
     const { name, organisation } = session.user.identity;
-    const sheet = { holders, ...options, type, author: { name, organisation } };
+    const matches = this.isPublicOnly && { private_matches: "ignore" };
+    const sheet = { holders, ...options, ...matches, type, author: { name, organisation } };
     return runTask(session, { task, sheet }, await jsonOfRows(rows), handlers);
   }
 

@@ -537,17 +537,23 @@ class AsyncLedger:
     # Keyed records
 
     def records(
-        self, record_type: str, *, private_to: Sequence[str] | None = None, typed: bool = False
+        self,
+        record_type: str,
+        *,
+        private_to: Sequence[str] | None = None,
+        public_only: bool = False,
+        typed: bool = False,
     ) -> AsyncKeyedRecords:
         """Return the records of a keyed type, to load, read and amend them.
 
         With `private_to`, the private ones that exactly these organisations and the user's own hold. A private type
-        needs it only to choose between records with the same key.
+        needs it only to choose between records with the same key. With `public_only`, no private record is read or
+        changed.
 
         With `typed`, `get`, `list`, `history` and `follow` convert each `content` as the method `typed` does. A record
         then keeps the original in `json_content`, for edits.
         """
-        return AsyncKeyedRecords(self._table(record_type, private_to), typed=typed)
+        return AsyncKeyedRecords(self._table(record_type, private_to, public_only=public_only), typed=typed)
 
     def book(self, name: str) -> AsyncBook:
         """Return a book, to set it and to read its balances."""
@@ -561,9 +567,9 @@ class AsyncLedger:
         """
         return (await self._schemas.shape(record_type)).decode(content)
 
-    def _table(self, record_type: str, private_to: Sequence[str] | None) -> AsyncTable:
+    def _table(self, record_type: str, private_to: Sequence[str] | None, *, public_only: bool = False) -> AsyncTable:
         holders = None if private_to is None else self._holders(private_to)
-        return AsyncTable(self, text(record_type, "record_type"), holders)
+        return AsyncTable(self, text(record_type, "record_type"), holders, public_only=public_only)
 
     async def revise(
         self, edits: Sequence[api.Edit], *, attachments: Sequence[str | Path] = (), endorsers: Sequence[User] = ()

@@ -97,7 +97,9 @@ class KeyedRecords:
 
         What other people must sign is signed by `endorsers`, or proposed with `propose`. Else it is an error. `per`,
         `lifetime`, `replaces` and `reason` are those of `Ledger.propose_all`. Rows that wait in the user's earlier
-        proposals are not proposed again, and declined ones only with `force`. `insist` is its earlier name.
+        proposals are not proposed again, and declined ones only with `force`.
+
+        `insist` is the former name of `force`. It amends a private record only with `private_to`, or in a private type.
 
         Without any option, rows match the other party's records, breaks are proposed, and equal proposals are signed.
 
@@ -106,7 +108,9 @@ class KeyedRecords:
         Rows of a private type share transactions; with `private_to` they do only with `batch`. If a holder is down, the
         other rows are sent, and the error has the rest in `unsent`.
         """
-        sheet = self._sheet(fields, force or insist, accept_keys) | {"amend": "all" if amend else "none"}
+        sheet = self._sheet(fields, force=force, insist=insist, accept_keys=accept_keys) | {
+            "amend": "all" if amend else "none"
+        }
         sheet["batch"] = bool(batch)
         task = Task(self._table.ledger, sheet, endorsers, [*map(Path, attachments)], lifetime, replaces, reason)
         how = {"propose": bool(propose), "endorsers": bool(endorsers), "replaces": replaces is not None, "per": per}
@@ -131,7 +135,7 @@ class KeyedRecords:
         fields: Iterable[str] | None = None,
     ) -> builtins.list[api.ComparedRow]:
         """Return what `load` would make of each row, and submit nothing."""
-        task = Task(self._table.ledger, self._sheet(fields, force or insist, accept_keys))
+        task = Task(self._table.ledger, self._sheet(fields, force=force, insist=insist, accept_keys=accept_keys))
         verdicts: builtins.list[api.ComparedRow] = task.run({"compare": {}}, self._rows(rows))
         for verdict in verdicts:
             if current := verdict.get("current"):
@@ -260,6 +264,7 @@ class KeyedRecords:
         """
         if self._table.holders:
             raise ValueError("a stream cannot select by holders: omit private_to, and give private=True")
+        private = self._table.wanted(private)
         query = {"revisions": self.record_type} | ({} if private is None else {"private": str(bool(private)).lower()})
         frames = self._table.ledger._frames(query, start, lambda: self._table.is_private(private))
         return _revisions(frames, on_omitted, self._decode)
@@ -275,9 +280,12 @@ class KeyedRecords:
             record.update(content=self._decode(record["content"]), json_content=record["content"])
         return record
 
-    def _sheet(self, fields: Iterable[str] | None, force: bool, accept_keys: bool) -> dict[str, Json]:
+    def _sheet(self, fields: Iterable[str] | None, *, force: bool, insist: bool, accept_keys: bool) -> dict[str, Json]:
         names = None if fields is None else field_names(fields, "fields")
-        return self._table.sheet | {"fields": names, "force": bool(force), "accept_keys": bool(accept_keys)}
+        sheet = self._table.sheet | {"fields": names, "force": bool(force or insist), "accept_keys": bool(accept_keys)}
+        if insist and not force:
+            sheet.setdefault("private_matches", "refuse")
+        return sheet
 
     def _path(self, name: str, *rest: str) -> str:
         # These would lead to another route.
@@ -288,6 +296,8 @@ class KeyedRecords:
     def _record(self, record: str | api.KeyedRecord) -> api.KeyedRecord:
         if not isinstance(record, Mapping):
             return self.get(record)
+        if self._table.public_only and "holders" in record:
+            raise ValueError("the record is private, but public_only excludes it")
         # Whoever names holders does not mean to publish.
         if record["type"] != self.record_type or (self._table.holders and "holders" not in record):
             raise ValueError("the record is of another type, or has other holders")

@@ -26,11 +26,24 @@ class Scope(NamedTuple):
 class Table:
     """One record type. `holders` select private records, and are in order."""
 
-    def __init__(self, ledger: Sender, record_type: str, holders: list[str] | None) -> None:
+    def __init__(
+        self, ledger: Sender, record_type: str, holders: list[str] | None, *, public_only: bool = False
+    ) -> None:
+        if public_only and holders is not None:
+            raise ValueError("give either private_to or public_only")
         self.ledger = ledger
         self.record_type = record_type
         self.holders = holders
         self.sheet: dict[str, Any] = {"type": record_type, "holders": holders}
+        self.public_only = public_only
+        if public_only:
+            self.sheet["private_matches"] = "ignore"
+
+    def wanted(self, private: bool | None) -> bool | None:
+        """Return whether a query includes private records, or `None` if the type decides."""
+        if self.public_only and private:
+            raise ValueError("private records were asked for, but public_only excludes them")
+        return False if self.public_only else private
 
     def is_private(self, wanted: bool | None) -> bool:
         """Whether a query may involve private records. Only the organisation's nodes may then see it."""
@@ -40,11 +53,14 @@ class Table:
 
     def scope(self, wanted: bool | None) -> Scope:
         """Return the scope of a query. `wanted` says whether to include private records."""
+        wanted = self.wanted(wanted)
         query: dict[str, Any] = {"holders": ",".join(self.holders)} if self.holders else {"private": wanted}
         return Scope(query, [self.ledger.user.identity.organisation] if self.is_private(wanted) else None)
 
     def find(self, ask: Callable[[Scope], T], wanted: bool | None = None) -> T:
         """Ask about one record, public or private. Nodes of release 0.3 refuse `private`, so it is not always sent."""
+        if self.public_only:
+            return ask(self.scope(wanted))
         own = self.scope(True)
         if self.is_private(wanted):
             return ask(own)

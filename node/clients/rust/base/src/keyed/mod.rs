@@ -15,6 +15,7 @@ pub use minidlt_client_core::{
     inbox::{Break, unmatched},
     load::Sending,
     payments::{Payment, payments, payments_of},
+    private_matches::PrivateMatches,
     sheet::Change,
     steps::StepRun,
     survey::Counts,
@@ -27,6 +28,6 @@ pub use self::{
     request::{Request, first_refused, held_privately},
     sheet::{RowEdit, Sheet},
     steps::{StepReport, step_all},
-    survey::{Objections, Survey},
+    survey::{Objections, Survey, SurveyOptions},
     words::{Keys, differences, listed},
 };

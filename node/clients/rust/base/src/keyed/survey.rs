@@ -3,6 +3,7 @@
 use minidlt_client_core::{
     error::{Reason, RowError},
     merge::fields,
+    private_matches::PrivateMatches,
     sheet::{self, Amend, InputRow, Options},
     states::with_first_state,
     survey::{Counts, Plan, survey},
@@ -56,20 +57,40 @@ pub struct Survey {
     pub(super) places: Vec<Place>,
 }
 
+/// How rows are compared, besides what their [`Sheet`] says.
+#[derive(Debug, Clone, Copy, Default)]
+#[non_exhaustive]
+pub struct SurveyOptions {
+    /// Whether a row may have a suspicious key even without `insist`.
+    pub accept_keys: bool,
+    /// Whether private rows of any type share transactions.
+    pub batch: bool,
+    /// Whether the caller has the load sign equal proposals: all with `propose`, and otherwise those of match steps.
+    pub may_sign: bool,
+    pub propose: bool,
+    pub private_matches: PrivateMatches,
+}
+
 impl Sheet<'_> {
     /// Compares all rows with the ledger. Rows that cannot even be read are an error.
     pub async fn survey(&self, progress: &mut dyn Progress) -> Result<Survey, ClientError> {
-        self.survey_with((false, false, false, false), progress).await
+        let private_matches = if self.insist { PrivateMatches::Refuse } else { PrivateMatches::Compare };
+        self.survey_by(SurveyOptions { private_matches, ..SurveyOptions::default() }, progress).await
     }
 
-    /// The same. With `accept_keys`, a row may have a suspicious key even without `insist`. With `batch`, private rows
-    /// of any type share transactions. With `may_sign`, the caller must have the load sign equal proposals:
-    /// all with `propose`, and otherwise those of match steps.
+    /// The same, with the first four [`SurveyOptions`].
     pub async fn survey_with(
         &self,
         (accept_keys, batch, may_sign, propose): (bool, bool, bool, bool),
         progress: &mut dyn Progress,
     ) -> Result<Survey, ClientError> {
+        self.survey_by(SurveyOptions { accept_keys, batch, may_sign, propose, ..SurveyOptions::default() }, progress)
+            .await
+    }
+
+    /// The same, with any options.
+    pub async fn survey_by(&self, options: SurveyOptions, progress: &mut dyn Progress) -> Result<Survey, ClientError> {
+        let SurveyOptions { accept_keys, batch, may_sign, propose, private_matches } = options;
         let (columns, holders) = (self.layout.merged_columns(), self.holders.map(|holders| holders.names.clone()));
         let (fields, amend) = (fields(&columns), if self.amend { Amend::All } else { Amend::None });
         let attachments = AttachmentFile::named(self.files());
@@ -89,6 +110,7 @@ impl Sheet<'_> {
             force: self.insist,
             accept_keys,
             amend,
+            private_matches,
             attachments,
             signer,
             only_commits: !propose,

@@ -150,5 +150,16 @@ class Agreement(unittest.TestCase):
         transaction = third.records(HANDOVER, private_to=["Org01"]).get("P-1")["transaction"]
         self.assertEqual(third.attachment(transaction, "order.pdf"), b"signed")
 
+    def test_rows_that_were_declined_are_skipped_with_a_warning_or_repeated(self) -> None:
+        handovers = self.ledger.records(HANDOVER)
+        rows = [{"number": "D-1", "to": "Org03"}]
+        [first] = handovers.load(rows, propose=True).proposals
+        found(self.third, "asks_you", first)
+        self.third.decline_all([first], "not ordered")
+        self.assertEqual(outcomes(self.ledger, first), ["declined"])
+        with self.assertLogs("minidlt", "WARNING"):
+            self.assertEqual(handovers.load(rows, propose=True).declined, 1)
+        self.assertEqual(handovers.load(rows, propose=True, repeat_declined=True).proposed, 1)
+
 
 unittest.main()

@@ -45,7 +45,9 @@ pub async fn skip_proposed<H: Host>(
     if !sheet.options.force {
         // The ledger itself knows committed keyed records. A file with a single record is never half done.
         let may_be_half_done = changes.len() > 1 && !is_keyed;
-        let counts = |outcome: &Value| outcome == "declined" || (outcome == "committed" && may_be_half_done);
+        let counts = |outcome: &Value| {
+            (outcome == "declined" && !sheet.options.repeat_declined) || (outcome == "committed" && may_be_half_done)
+        };
         // Records without a key may have signed another's proposal instead.
         let is_own =
             |one: &Value| one["author"] == author || (!is_keyed && items(&one["endorsers"]).any(|it| *it == author));

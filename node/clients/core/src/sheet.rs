@@ -52,6 +52,8 @@ pub struct Options {
     pub accept_keys: bool,
     pub amend: Amend,
     pub private_matches: PrivateMatches,
+    /// Whether rows of declined proposals are proposed again, even without `force`.
+    pub repeat_declined: bool,
     /// The files that belong to the only record.
     pub attachments: Vec<Attachment>,
     /// The user's organisation, if rows may sign equal proposals.

@@ -254,6 +254,16 @@ fn only_conflicts_are_retried_and_the_winner_of_a_race_is_left_alone() {
 }
 
 #[test]
+fn declined_row_is_repeated_on_request() {
+    let mut node = Node::default();
+    let rows = json!([{"id": "a", "to": "Org02"}]);
+    node.load(json!({}), &rows);
+    node.proposals[0]["ended"] = json!({"outcome": "declined"});
+    assert_eq!(node.load(json!({"repeat_declined": true}), &rows)["done"]["proposed"], 1);
+    assert_eq!(node.proposals.len(), 2);
+}
+
+#[test]
 fn declined_row_is_proposed_again_only_by_force_or_with_other_files_or_endorsers() {
     let (mut node, rows) = (Node::default(), json!([{"id": "a", "to": "Org02", "kg": 5}]));
     node.load(json!({}), &json!([{"id": "a", "to": "Org02", "kg": 5.0}]));

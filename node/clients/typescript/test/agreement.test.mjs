@@ -152,4 +152,17 @@ describe("proposals", () => {
     const { transaction } = await third.records(HANDOVER, { privateTo: ["Org01"] }).get("P-1");
     assert.equal(textOf(await third.attachment(transaction, "order.pdf")), "signed");
   });
+
+  test("that were declined are skipped with a warning, or repeated", async (t) => {
+    const handovers = ledger.records(HANDOVER);
+    const rows = [{ number: "D-1", to: "Org03" }];
+    const { proposals } = await handovers.load(rows, { propose: true });
+    await found(third, "asks_you", ...proposals);
+    await third.declineAll(proposals, "not ordered");
+    assert.deepEqual(await outcomes(ledger, ...proposals), ["declined"]);
+    const warn = t.mock.method(process, "emitWarning", () => undefined);
+    assert.equal((await handovers.load(rows, { propose: true })).declined, 1);
+    assert.match(warn.mock.calls[0].arguments[0], /declined: 1/);
+    assert.equal((await handovers.load(rows, { propose: true, repeatDeclined: true })).proposed, 1);
+  });
 });

@@ -31,7 +31,7 @@ class LoadReport:
     proposals: list[str] = field(default_factory=list, repr=False)
     """The ids of the proposals that hold these rows, also earlier ones."""
     declined: int = 0
-    """Skipped: an earlier proposal with this row was declined. `force` proposes it again."""
+    """Skipped: an earlier proposal with this row was declined. `repeat_declined` proposes it again."""
     matched: int = 0
     """Equal to the other party's record."""
     breaks: int = 0

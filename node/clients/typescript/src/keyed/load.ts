@@ -1,5 +1,7 @@
 /** Compares rows with the ledger and loads them, by tasks of the client core. Repeating a load is safe. */
 
+import { platform } from "#platform";
+
 import type * as api from "../api.js";
 import type { Audience } from "../encoding/rows.js";
 import type { Member } from "../encoding/transaction.js";
@@ -30,6 +32,8 @@ export interface LoadOptions extends CompareOptions, ProposeOptions {
   readonly amend?: boolean | "named";
   /** Propose the records that other people must sign. Default: they are errors, unless there are `endorsers`. */
   readonly propose?: boolean;
+  /** Propose rows again that were declined. Default: they are skipped, with a warning. */
+  readonly repeatDeclined?: boolean;
   /** What one proposal holds. Default: `parties`. */
   readonly per?: Per;
   /** With `privateTo`: put many rows into one transaction or proposal, as a private type does. Needs rules 4. */
@@ -147,6 +151,11 @@ export async function load(table: Table, rows: Rows<unknown>, options: LoadOptio
     options.onProgress?.({ ...zeros, ...report, ...ids });
   };
   const load = { propose: Boolean(propose), per, endorsers: endorsers.length > 0, replaces: replaces !== undefined };
-  const sheet = { ...sheetOf(options), attachments };
-  return { ...zeros, ...(await table.run<LoadReport, LoadReport>({ load }, rows, sheet, { send, sign, onProgress })) };
+  const sheet = { ...sheetOf(options), attachments, repeat_declined: Boolean(options.repeatDeclined) };
+  const report = await table.run<LoadReport, LoadReport>({ load }, rows, sheet, { send, sign, onProgress });
+  if (report.declined > 0) {
+    const skipped = `rows of type ${table.type} skipped because their proposals were declined: ${report.declined}`;
+    platform.warn(`${skipped}; correct them, or give repeatDeclined`);
+  }
+  return { ...zeros, ...report };
 }

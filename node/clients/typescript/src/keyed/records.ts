@@ -113,6 +113,7 @@ const LOAD: Names<LoadOptions> = {
   ...PROPOSE_OPTIONS,
   amend: true,
   propose: true,
+  repeatDeclined: true,
   per: true,
   batch: true,
   attachments: true,

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import builtins
+import logging
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime
@@ -26,6 +27,7 @@ from .table import AsyncTable, Scope
 from .tasks import AsyncTask
 
 _PAGE = 1000
+_DECLINED = "rows of type %s skipped because their proposals were declined: %d; correct them, or give repeat_declined"
 _OmittedHandler = Callable[[list[str], int], object]
 
 
@@ -75,6 +77,7 @@ class AsyncKeyedRecords:
         accept_keys: bool = False,
         fields: Iterable[str] | None = None,
         propose: bool = False,
+        repeat_declined: bool = False,
         per: Per = "parties",
         batch: bool = False,
         lifetime: float | None = None,
@@ -96,7 +99,7 @@ class AsyncKeyedRecords:
 
         What other people must sign is signed by `endorsers`, or proposed with `propose`. Else it is an error. `per`,
         `lifetime`, `replaces` and `reason` are those of `Ledger.propose_all`. Rows that wait in the user's earlier
-        proposals are not proposed again, and declined ones only with `force`.
+        proposals are not proposed again, and declined ones only with `repeat_declined` or `force`.
 
         `insist` is the former name of `force`. It amends a private record only with `private_to`, or in a private type.
 
@@ -111,6 +114,7 @@ class AsyncKeyedRecords:
             "amend": "all" if amend else "none"
         }
         sheet["batch"] = bool(batch)
+        sheet["repeat_declined"] = bool(repeat_declined)
         task = AsyncTask(self._table.ledger, sheet, endorsers, [*map(Path, attachments)], lifetime, replaces, reason)
         how = {"propose": bool(propose), "endorsers": bool(endorsers), "replaces": replaces is not None, "per": per}
         report = LoadReport()
@@ -122,6 +126,8 @@ class AsyncKeyedRecords:
             on_progress(report)
 
         vars(report).update(vars(LoadReport()) | await task.run({"load": how}, await self._rows(rows), update))
+        if report.declined:
+            logging.getLogger("minidlt").warning(_DECLINED, self.record_type, report.declined)
         return report
 
     async def compare(

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import builtins
+import logging
 from collections.abc import Iterator, Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime
@@ -27,6 +28,7 @@ from .table import Table, Scope
 from .tasks import Task
 
 _PAGE = 1000
+_DECLINED = "rows of type %s skipped because their proposals were declined: %d; correct them, or give repeat_declined"
 _OmittedHandler = Callable[[list[str], int], object]
 
 
@@ -76,6 +78,7 @@ class KeyedRecords:
         accept_keys: bool = False,
         fields: Iterable[str] | None = None,
         propose: bool = False,
+        repeat_declined: bool = False,
         per: Per = "parties",
         batch: bool = False,
         lifetime: float | None = None,
@@ -97,7 +100,7 @@ class KeyedRecords:
 
         What other people must sign is signed by `endorsers`, or proposed with `propose`. Else it is an error. `per`,
         `lifetime`, `replaces` and `reason` are those of `Ledger.propose_all`. Rows that wait in the user's earlier
-        proposals are not proposed again, and declined ones only with `force`.
+        proposals are not proposed again, and declined ones only with `repeat_declined` or `force`.
 
         `insist` is the former name of `force`. It amends a private record only with `private_to`, or in a private type.
 
@@ -112,6 +115,7 @@ class KeyedRecords:
             "amend": "all" if amend else "none"
         }
         sheet["batch"] = bool(batch)
+        sheet["repeat_declined"] = bool(repeat_declined)
         task = Task(self._table.ledger, sheet, endorsers, [*map(Path, attachments)], lifetime, replaces, reason)
         how = {"propose": bool(propose), "endorsers": bool(endorsers), "replaces": replaces is not None, "per": per}
         report = LoadReport()
@@ -123,6 +127,8 @@ class KeyedRecords:
             on_progress(report)
 
         vars(report).update(vars(LoadReport()) | task.run({"load": how}, self._rows(rows), update))
+        if report.declined:
+            logging.getLogger("minidlt").warning(_DECLINED, self.record_type, report.declined)
         return report
 
     def compare(

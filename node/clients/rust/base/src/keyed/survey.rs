@@ -111,6 +111,7 @@ impl Sheet<'_> {
             accept_keys,
             amend,
             private_matches,
+            repeat_declined: false,
             attachments,
             signer,
             only_commits: !propose,

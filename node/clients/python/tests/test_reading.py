@@ -5,7 +5,7 @@ import unittest
 import cbor2
 from fake_node import GENESIS, VECTORS, FakeNode, problem, status, user
 
-from minidlt import BadProof, Expired, Ledger, Unreachable, refusals
+from minidlt import BadProof, Expired, Ledger, LedgerError, Transaction, Unreachable, refusals
 from minidlt.proofs import Proof
 
 
@@ -14,6 +14,12 @@ class Reading(unittest.TestCase):
         ledger = Ledger(user(*(FakeNode(self, answer) for answer in answers)), patience=2)
         self.addCleanup(ledger.close)
         return ledger
+
+    def test_unknown_operation_is_not_taken_for_one_without_records(self):
+        fields = {"id": "0" * 64, "author": {"name": "trader", "organisation": "Org01"}}
+        self.assertEqual(Transaction.of(fields | {"operation": {"withdraw": {}}}, 1).records, [])
+        later = Transaction.of(fields | {"operation": {"bundle": {}}}, 1)
+        self.assertRaisesRegex(LedgerError, "unknown operation 'bundle'; upgrade", lambda: later.records)
 
     def test_receipt_of_another_transaction_is_refused(self):
         receipt = VECTORS["receipt"]

@@ -7,6 +7,7 @@ import { runInNewContext } from "node:vm";
 import { decode } from "cbor2";
 import { Draft, hide, parseJson, verifyOpening } from "minidlt";
 
+import { transactionOf } from "../dist/queries/model.js";
 import { closeAll, committed, node, open, status, stream } from "./nodes.mjs";
 
 after(closeAll);
@@ -186,4 +187,10 @@ test("a record with toJSON has its fields hidden, whatever it holds besides", as
   const row = { columns: { price: 27.18, lot: 7 }, toJSON: () => row.columns };
   const { record, openings } = await hide(row, ["price"], () => undefined);
   assert.deepEqual(record, { price: JSON.parse(openings[0]).hash, lot: 7 });
+});
+
+test("an unknown operation is not taken for one without records", () => {
+  assert.deepEqual(transactionOf({ id: "0", operation: { withdraw: {} } }).records, []);
+  const later = transactionOf({ id: "0", operation: { bundle: {} } });
+  assert.throws(() => later.records, /unknown operation "bundle"; upgrade/);
 });

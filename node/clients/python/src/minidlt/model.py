@@ -47,9 +47,12 @@ class Transaction:
         """Its records, also a private one that the user may see.
 
         Of a keyed type, the new contents, unless it failed: an amendment is among them, and a cancellation is not.
+        Raise `LedgerError` for an operation of a later release, which may have records.
         """
         if self.result is not None and self.result["status"] == "failed":
             return []
+        if unknown := self.operation.keys() - api.SignedOperation.__annotations__.keys():
+            raise LedgerError(f"transaction {self.id} has the unknown operation {min(unknown)!r}; upgrade this library")
         if "record" in self.operation:
             return list(self.operation["record"]["contents"])
         return [row for row in self._rows() if row is not None]

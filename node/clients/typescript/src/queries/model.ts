@@ -5,6 +5,22 @@ import type { Identity } from "../encoding/identity.js";
 import { writeNonceAsText } from "../encoding/json.js";
 import type { Attachment } from "../encoding/private-content.js";
 import { editsIn, privateRecordsIn, privateViewsOf } from "../encoding/rows.js";
+import { LedgerError } from "../errors.js";
+import type { Names } from "../support/option-names.js";
+
+const OPERATIONS: Names<api.SignedOperation> = {
+  batch: true,
+  change: true,
+  contract: true,
+  custody: true,
+  decide: true,
+  evidence: true,
+  invoke: true,
+  private: true,
+  record: true,
+  revise: true,
+  withdraw: true,
+};
 
 /** A transaction on the ledger, or one that waits for a block. */
 export interface Transaction {
@@ -14,7 +30,8 @@ export interface Transaction {
   readonly operation: api.SignedOperation;
   /**
    * Its records, also a private one that this user may see. If it was destroyed, there is none. Of a type with a key, the new
-   * contents, unless it failed: an amendment is among them, and a cancellation is not.
+   * contents, unless it failed: an amendment is among them, and a cancellation is not. Throws for an operation of a later
+   * release, which may have records.
    */
   readonly records: readonly unknown[];
   /** The revisions that it made, and whether they are superseded. Blocks do not tell; searches, of those that match. */
@@ -100,7 +117,16 @@ export function transactionOf(json: api.Transaction, place?: Place): Transaction
   writeNonceAsText(json);
   const [height, result, revisions] = [place?.height, place?.result ?? json.result, place?.revisions ?? []];
   const records = result?.status === "failed" ? [] : rowsOf(json).flat();
-  return { id, author, operation, records, revisions, isLost: lacksContent(json), height, result, json };
+  const transaction = { id, author, operation, records, revisions, isLost: lacksContent(json), height, result, json };
+  const unknown = Object.keys(operation).find((name) => !Object.hasOwn(OPERATIONS, name));
+  if (unknown === undefined || result?.status === "failed") return transaction;
+  // Programs that read no records can continue.
+  return {
+    ...transaction,
+    get records(): never {
+      throw new LedgerError(`transaction ${id} has the unknown operation "${unknown}"; upgrade this library`);
+    },
+  };
 }
 
 export function blockOf(json: api.Block | api.GenesisBlock): Block {
@@ -113,10 +139,10 @@ export function blockOf(json: api.Block | api.GenesisBlock): Block {
 export function foundOf(json: api.FoundTransaction): Found {
   const { height, position, created, result } = json;
   const transaction = transactionOf(json.transaction, json);
-  const { operation, records } = transaction;
+  const { operation } = transaction;
   const hasRows = operation.revise ?? operation.batch;
   // The node counts rows, and not all of them are among the records.
-  const places = records.length > 0 ? rowsOf(json.transaction).flatMap((row, at) => row.map(() => at)) : [];
+  const places = result.status !== "failed" ? rowsOf(json.transaction).flatMap((row, at) => row.map(() => at)) : [];
   const found = new Set(json.matches);
   const isKeyed = hasRows ?? operation.private?.keyed;
   const matches = isKeyed ? places.flatMap((place, at) => (found.has(place) ? [at] : [])) : json.matches;

@@ -54,6 +54,7 @@ export type {
   RecordDraftOptions,
   RecordsOptions,
   SubmitOptions,
+  TableOptions,
 } from "./options.js";
 export type { Attachable, User } from "./platform.js";
 export type { Evidence, FoundDocument } from "./proofs/documents.js";

@@ -35,6 +35,7 @@ import {
   SUBMIT_ALL_OPTIONS,
   SUBMIT_OPTIONS,
   type SubmitOptions,
+  type TableOptions,
 } from "./options.js";
 import type { Node, User } from "./platform.js";
 import { Proof, ask, disclose, networkOf } from "./proofs/proof.js";
@@ -461,8 +462,11 @@ export class Ledger {
   // Records with a key
 
   /** Returns the records of a type with a key, to load, read and amend them. */
-  records<Content extends object = Fields>(type: string, options: RecordsOptions = {}): KeyedRecords<Content> {
-    return new KeyedRecords(this.#table(type, known(options, { privateTo: true, publicOnly: true })));
+  records<Content extends object = Fields>(
+    type: string,
+    options: RecordsOptions | TableOptions = {},
+  ): KeyedRecords<Content> {
+    return new KeyedRecords(this.#table(type, known<TableOptions>(options, { privateTo: true, publicOnly: true })));
   }
 
   /** Returns a book, to set it and to read its balances. */
@@ -470,7 +474,7 @@ export class Ledger {
     return new Book({ user: this.user, connection: this.#connection, send: this.send.bind(this) }, name);
   }
 
-  #table(type: string, { privateTo, publicOnly }: RecordsOptions): Table {
+  #table(type: string, { privateTo, publicOnly }: TableOptions): Table {
     if (privateTo && publicOnly) throw new TypeError("give either privateTo or publicOnly");
     const session: Session = {
       user: this.user,

@@ -73,6 +73,9 @@ export const ENDORSE_OPTIONS: Names<EndorseOptions> = { endorsers: true, beforeS
 export interface RecordsOptions {
   /** The private records that exactly these organisations and the user's own hold, in place of the public ones. */
   readonly privateTo?: readonly string[];
+}
+
+export interface TableOptions extends RecordsOptions {
   /** Read and change no private record. */
   readonly publicOnly?: boolean;
 }

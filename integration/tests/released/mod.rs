@@ -1,6 +1,7 @@
 //! Opens the data of each earlier release (`data/released/`). The program must give the same output as that release, and
 //! continue the network.
 
+mod answers;
 mod fourth;
 mod third;
 

@@ -1,76 +1,124 @@
 #!/usr/bin/env bash
-# Runs the clients of 0.3.0 against today's nodes, and the programs written for them with today's clients.
+# Runs the client tests of a release, unedited, against today's nodes: with its own libraries, and with today's.
 #
-#   integration/old-clients.sh PROGRAM OLD-PROGRAM OLD-COMMIT
+#   integration/old-clients.sh 0.4.0 PROGRAM
+#   integration/old-clients.sh 0.3.0 PROGRAM OLD-PROGRAM
+#   integration/old-clients.sh quick USERS                 a selection from 0.4.0, for the users of a running network
 #
-# It needs TEST_PYTHON and the packages for Node.js, as `test.sh long old_clients` provides them.
+# Only the tests in data/released/COMMIT/differences may fail. It needs TEST_PYTHON and today's TypeScript client, built,
+# as test.sh provides them. It exits with 3 if the clone lacks the release's commit.
 set -euo pipefail
 
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)"
 # shellcheck source=node/setup.sh
 . "$root/node/setup.sh"
 
-program="$(realpath "$1")" old_program="$(realpath "$2")" commit="$3"
 typescript=node/clients/typescript
-work="$(mktemp -d)"
-users="$work/network/users"
+port="${TEST_BASE_PORT:-21001}"
 failures=0
-cd "$work"
 
 start() { "$program" demo --dir network --no-data --detach >demo.log 2>&1 || die "$(cat demo.log)"; }
-stop() { "$program" demo stop --dir network >/dev/null 2>&1; }
-trap 'stop || true; rm -rf "$work"' EXIT
+stop() { [ ! -d "$work/network" ] || "$program" demo stop --dir "$work/network" >/dev/null 2>&1; }
+
+# new_network PROGRAM FLAG…: that program lays it out, and today's runs it.
+new_network() {
+    stop
+    rm -rf network
+    "$1" init --dir network --base-port "$port" "${@:2}" >/dev/null
+    # The tests in a browser serve a web application there.
+    export TEST_ORIGIN="http://127.0.0.1:$((port + 50))"
+    echo "api_origins: ['$TEST_ORIGIN']" | tee --append network/node*/config.yaml >/dev/null
+    start
+}
+
+fail() {
+    say "FAILED  $*"$'\n'"$(cat check.log)"
+    failures="$((failures + 1))"
+}
 
 # check COMMAND…: prints the output only of a failure, and continues.
 check() {
-    if "$@" >check.log 2>&1; then
-        say "ok      ${*//$work\//}"
-    else
-        say "FAILED  $*"$'\n'"$(cat check.log)"
-        failures="$((failures + 1))"
-    fi
+    if "$@" >check.log 2>&1; then say "ok      ${*//$work\//}"; else fail "$*"; fi
 }
 
-# Both old/ and new/ have the release's programs; new/ has today's libraries.
-build_clients() {
+# Prints the failed tests in check.log, from unittest or TAP. A suite that fails only by its tests is left out.
+failed_tests() {
+    awk '/^(FAIL|ERROR): / { print $2 }
+        sub(/^ *not ok [0-9]+ - /, "") { name = $0 }
+        /^ *failureType:/ && !/subtestsFailed/ { print name }' check.log | sort -u
+}
+
+# is_known old|new TEST: whether its failure is listed, with the message that check.log has.
+is_known() {
+    local libraries name message
+    while IFS=$'\t' read -r libraries name message; do
+        if [ "$libraries $name" = "$1 $2" ] && grep --quiet --fixed-strings -- "$message" check.log; then return 0; fi
+    done <"$root/integration/data/released/$commit/differences"
+    return 1
+}
+
+# suite RUNNER old|new ARGUMENT…: like check, for named tests.
+suite() {
+    local names name
+    if "$@" >check.log 2>&1 && grep --quiet --extended-regexp '^(Ran|# pass) [1-9]' check.log; then
+        say "ok      ${*//$work\//}"
+        return
+    fi
+    mapfile -t names < <(failed_tests)
+    [ "${#names[@]}" -gt 0 ] || fail "$*"
+    for name in "${names[@]}"; do
+        if is_known "$2" "$name"; then say "known   $1 $2: $name"; else fail "$1 $2: $name"; fi
+    done
+}
+
+# Both old/ and new/ have the release's tests; new/ has today's libraries.
+unpack() {
     local part
+    git -C "$root" cat-file -e "$commit^{commit}" 2>/dev/null ||
+        EXIT_CODE=3 die "NOT RUN: commit $commit is not in this clone; run: git fetch --unshallow"
     mkdir old
-    git -C "$root" archive "$commit" node/clients integration/clients actors/tests/support | tar -x -C old
+    git -C "$root" archive "$commit" node/{clients,docs} integration/clients actors/tests/support protocol/tests config |
+        tar -x -C old
+    ln -s "$root/$typescript/node_modules" "old/$typescript"
     cp -r old new
-    for part in wasm python/src typescript/{src,scripts,package.json,tsconfig.json}; do
-        rm -r "new/node/clients/$part"
+    for part in wasm python/src typescript/{src,dist,page,scripts,package.json,tsconfig.json}; do
+        rm -rf "new/node/clients/$part"
         cp -r "$root/node/clients/$part" "new/node/clients/$part"
     done
-    for part in old new; do
-        ln -s "$root/$typescript/node_modules" "$part/$typescript"
-        npm run --silent --prefix "$part/$typescript" build
-    done
+    # The release's types were checked then, and tsc would take longer than the quick tests.
+    env -C "old/$typescript" node_modules/.bin/esbuild 'src/**/*.ts' --outdir=dist --target=es2023 --log-level=warning
+    node "old/$typescript/scripts/copy-verifier.mjs"
 }
 
-# drop FILE TEXT…: removes the line with each text from the copy in new/.
-drop() {
-    local text
-    for text in "${@:2}"; do
-        [ "$(grep --count --fixed-strings "$text" "new/$1")" -eq 1 ] || die "$1 must have one line with $text"
-        grep --invert-match --fixed-strings "$text" "new/$1" >kept
-        mv kept "new/$1"
-    done
-}
+# python_with old|new ARGUMENT…
+python_with() { PYTHONPATH="$work/$1/node/clients/python/src" timeout 1200 "$TEST_PYTHON" "${@:2}"; }
 
-# in_python old|new PROGRAM ARGUMENT…
-in_python() { PYTHONPATH="$work/$1/node/clients/python/src" timeout 300 "$TEST_PYTHON" "$1/integration/clients/$2" "${@:3}"; }
+# in_python old|new PROGRAM ARGUMENT…: in a directory of its own, because some tests write files.
+in_python() { (cd "$(mktemp -d -p "$work")" && python_with "$1" "$work/$1/integration/clients/$2" "${@:3}"); }
 
 # in_typescript old|new TESTS FLAG…
-in_typescript() { TEST_USER="$users/trader" timeout 300 node --test-reporter=spec "${@:3}" "$1/$typescript/test/$2.test.mjs"; }
+in_typescript() {
+    TEST_USER="$users/trader" env -C "$1/$typescript" timeout 1200 node --test-reporter=tap "${@:3}" "test/$2.test.mjs"
+}
 
-# programs old|new [TEST…]: the tests are those of keyed.py; by default all.
-programs() {
+# with_network old|new
+with_network() {
     local name
     check in_python "$1" python_client.py values "$users/trader"
     check in_python "$1" python_client.py private "$users/trader" "$users/admin-Org03"
-    check in_python "$1" keyed.py "${@:2}" "$users"
-    check in_python "$1" agreement.py "$users"
-    for name in network keyed agreement; do check in_typescript "$1" "$name"; done
+    for name in keyed agreement; do suite in_python "$1" "$name.py" "$users"; done
+    for name in network keyed agreement; do suite in_typescript "$1" "$name"; done
+}
+
+# With the release's own libraries, these would run nothing of today.
+without_network() {
+    local file
+    suite python_with new -m unittest discover --start-directory new/node/clients/python/tests
+    check env -C "new/$typescript" node_modules/.bin/tsc --project test
+    check node "new/$typescript/page/build.mjs"
+    for file in "new/$typescript"/test/*.test.mjs; do
+        grep --quiet TEST_USER "$file" || suite in_typescript new "$(basename "$file" .test.mjs)"
+    done
 }
 
 old() { "$old_program" "$@" --as "$users/trader"; }
@@ -132,45 +180,82 @@ await ledger.close();
 END
 }
 
-build_clients
+adopt() {
+    check approve "$program" rules adopt "$1"
+    # The rules change with the next block.
+    echo '{}' >next.json
+    check "$program" submit next.json --wait --as "$users/trader"
+    check prints "^$1\$" jq .rules.version <("$program" status --json --as "$users/trader")
+}
 
-say "== old clients, rules 3"
-"$old_program" init --dir network --base-port 21001 >/dev/null
-start
-programs old
+third_release() {
+    say "== old clients, rules 3"
+    new_network "$old_program"
+    with_network old
+    check approve "$old_program" record-type set lot --from type.json
+    check in_python old python_client.py documents "$users/trader" "$users/admin-Org03"
+    commands public 3
+    commands private 3 --private-to Org03
+    check old record proof lot public-3 --out proof.json
+    check "$old_program" verify-receipt proof.json --genesis network/genesis.yaml
+
+    say "== old clients, rules 4"
+    adopt 4
+    check prints '^4$' jq .rules.version <(old status --json)
+    commands public 4
+    commands private 4 --private-to Org03
+    check existing_type_in_python
+    check existing_type_in_typescript
+
+    say "== old programs with today's clients, newest rules"
+    new_network "$program"
+    with_network new
+}
+
+fourth_release() {
+    local libraries
+    for libraries in old new; do
+        say "== $libraries clients, rules 4"
+        new_network "$program" --rules 4
+        with_network "$libraries"
+        suite in_typescript "$libraries" browser-network
+        check approve "$program" record-type set lot --from type.json
+        check in_python "$libraries" python_client.py documents "$users/trader" "$users/admin-Org03"
+
+        say "== $libraries clients, after the adoption of rules 5"
+        new_network "$program" --rules 4
+        adopt 5
+        with_network "$libraries"
+    done
+    say "== new clients, without a network"
+    without_network
+}
+
+selection() {
+    local libraries
+    for libraries in old new; do
+        suite in_python "$libraries" keyed.py -k loaded_once -k is_proven -k their_holders -k private_type "$users"
+        suite in_typescript "$libraries" keyed --test-name-pattern='^are (loaded once|proven|private)|^of a private type'
+    done
+}
+
+case "${1:-} $#" in
+    "0.3.0 3") commit=0556a389 program="$(realpath "$2")" old_program="$(realpath "$3")" ;;
+    "0.4.0 2") commit=cb2b8ab0 program="$(realpath "$2")" ;;
+    "quick 2") commit=cb2b8ab0 given_users="$(realpath "$2")" ;;
+    *) EXIT_CODE=2 die "usage: $0 0.4.0 PROGRAM | 0.3.0 PROGRAM OLD-PROGRAM | quick USERS" ;;
+esac
+work="$(mktemp -d)"
+users="${given_users:-$work/network/users}"
+trap 'stop || true; rm -rf "$work"' EXIT
+cd "$work"
+unpack
 echo '{"schema": {}, "key": ["number"]}' >type.json
-check approve "$old_program" record-type set lot --from type.json
-check in_python old python_client.py documents "$users/trader" "$users/admin-Org03"
-commands public 3
-commands private 3 --private-to Org03
-check old record proof lot public-3 --out proof.json
-check "$old_program" verify-receipt proof.json --genesis network/genesis.yaml
-
-say "== old clients, rules 4"
-check approve "$program" rules adopt 4
-# The rules change with the next block.
-check old submit lot.json --wait
-check prints '^4$' jq .rules.version <(old status --json)
-commands public 4
-commands private 4 --private-to Org03
-check existing_type_in_python
-check existing_type_in_typescript
-stop
-
-say "== old programs with today's clients, rules 4"
-rm -r network
-"$program" init --dir network --base-port 21001 >/dev/null
-start
-# These refusals were lifted on purpose: a private record is now found and edited without naming its holders, and
-# its edits stay private.
-drop integration/clients/keyed.py '"the record is private", edits.cancel, first' \
-    '"other holders", self.shipments.cancel, first' 'NotFound, self.shipments.get, "Q-1"'
-drop "$typescript/test/keyed.test.mjs" 'edits.cancel(first), /the record is private/' \
-    'shipments.cancel(first), /other holders/' 'shipments.get("P-1"), refusals.NotFound'
-# Two tests assume that a load is split at 256 KiB, which was never documented.
-mapfile -t tests < <(grep -o 'def test_\w*' old/integration/clients/keyed.py |
-    sed -e '/loser_of_a_race\|later_transaction/d' -e 's/def /Keyed./')
-programs new "${tests[@]}"
+case "$1" in
+    0.3.0) third_release ;;
+    0.4.0) fourth_release ;;
+    quick) selection ;;
+esac
 # The everyday tests compile and run today's copy.
 check cmp {old,"$root"}/node/clients/rust/examples/tour.rs
 

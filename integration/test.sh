@@ -360,9 +360,16 @@ long_mirror() {
 long_modes() { tests --test modes -- --skip main_job:: --skip fifth_organisation:: --skip rotation::; }
 
 long_old_clients() {
-    local commit=0556a389 old
-    old="$(integration/upgrade.sh --build "$commit")"
-    integration/old-clients.sh "$CARGO_TARGET_DIR/release/minidlt" "$old" "$commit"
+    npm run --silent --prefix node/clients/typescript build
+    integration/old-clients.sh 0.4.0 "$CARGO_TARGET_DIR/release/minidlt"
+}
+
+# The first time it also builds the program of that release.
+long_older_clients() {
+    local old
+    old="$(integration/upgrade.sh --build 0556a389)"
+    npm run --silent --prefix node/clients/typescript build
+    integration/old-clients.sh 0.3.0 "$CARGO_TARGET_DIR/release/minidlt" "$old"
 }
 
 long_package() { integration/package.sh; }

@@ -46,6 +46,7 @@ mod manual;
 mod members;
 mod mirror;
 mod monitoring;
+mod old_programs;
 mod one_missing;
 mod organisations_cas;
 mod people;

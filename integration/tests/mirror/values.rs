@@ -106,6 +106,7 @@ fn decimal_texts_are_numbers(site: &Site) {
     site.both_give("select code from bill where amount is not null order by amount", &sorted);
     site.both_give("select sum(amount) from bill where amount >= 20", "125.25");
     site.both_give("select count(*) from bill where amount is null and _flaws = 'amount'", "5");
+    site.both_give("select _content ->> 'amount' from bill where code = '007'", "007");
     let rounded = "select code from bill where amount is not null and _flaws = 'amount'";
     assert_eq!([POSTGRES, SQLITE].map(|database| site.query(database, rounded)), ["", long]);
     site.both_give("select name, unit, format from ledger_columns where unit is not null", "amount|EUR|decimal");

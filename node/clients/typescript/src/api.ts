@@ -6874,6 +6874,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Whether to refuse suspicious keys that the body does not allow. By default from version 4 of the rules on. */
+                check_keys?: boolean;
             };
             header?: never;
             path: {

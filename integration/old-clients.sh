@@ -59,16 +59,18 @@ is_known() {
 
 # suite RUNNER old|new ARGUMENT…: like check, for named tests.
 suite() {
-    local names name
+    local names name known=0
     if "$@" >check.log 2>&1 && grep --quiet --extended-regexp '^(Ran|# pass) [1-9]' check.log; then
         say "ok      ${*//$work\//}"
         return
     fi
     mapfile -t names < <(failed_tests)
-    [ "${#names[@]}" -gt 0 ] || fail "$*"
     for name in "${names[@]}"; do
-        if is_known "$2" "$name"; then say "known   $1 $2: $name"; else fail "$1 $2: $name"; fi
+        is_known "$2" "$name" || continue
+        say "known   $1 $2: $name"
+        known="$((known + 1))"
     done
+    if [ "$known" -eq 0 ] || [ "$known" -lt "${#names[@]}" ]; then fail "$*"; fi
 }
 
 # Both old/ and new/ have the release's tests; new/ has today's libraries.

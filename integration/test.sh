@@ -110,6 +110,12 @@ without_authorities='target."cfg(unix)".runner = ["env", "SSL_CERT_FILE=/dev/nul
 # compiled again.
 tests() { cargo test --release --locked --workspace "${fast[@]}" --config "$without_authorities" "$@"; }
 
+# Released tests are never edited. Those that assert a wrong result are named here, and a newer test has the right one.
+wrong_results=(
+    # It demands that a CA with a company's name is refused beside another CA.
+    --skip ca_in_a_users_settings_is_that_of_the_organisation_in_its_subject
+)
+
 # compile_fast: optimising the test programs takes longer than the everyday tests gain by it, so our own crates are not
 # optimised in them, except the small ones that simulate networks. Dependencies and the program are optimised as always,
 # and so is everything in the long run, which measures.
@@ -234,7 +240,7 @@ small_tests() {
     local output status=0
     output="$(mktemp)"
     clients_and_console >"$output" 2>&1 &
-    tests --lib --bins "$@" || status=$?
+    tests --lib --bins "$@" -- "${wrong_results[@]}" || status=$?
     wait "$!" || status=$?
     cat "$output"
     rm "$output"
@@ -275,7 +281,7 @@ static_checks() {
 
 quick() {
     static_checks
-    step "tests beside the code" tests --lib --bins
+    step "tests beside the code" tests --lib --bins -- "${wrong_results[@]}"
 }
 
 # The parts of the long run. Each is a function, `long_` and the part's name, and should take less than an hour on two

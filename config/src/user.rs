@@ -388,6 +388,23 @@ mod tests {
     }
 
     #[test]
+    fn added_ca_belongs_to_the_organisation_in_its_subject_if_that_names_one() {
+        let fixture = Fixture::new();
+        let ca = |organisation: &&str| crate::fixture::Authority::new(organisation).certificate.to_pem().unwrap();
+        fixture.write("users/admin/user.yaml", format!("{USER_FILE}ca: later.crt\n"));
+        for (subjects, owner) in [
+            (vec!["Org05"], "Org05"),
+            (vec!["Org01"], "Org01"),
+            (vec!["Example AG"], "Org01"),
+            (vec!["Org05", "Example AG"], "Org05"),
+        ] {
+            fixture.write("users/admin/later.crt", subjects.iter().flat_map(ca).collect::<Vec<u8>>());
+            let user = load(&fixture.path("users/admin")).unwrap();
+            assert_eq!(user.later, BTreeSet::from([owner.parse().unwrap()]), "{subjects:?}");
+        }
+    }
+
+    #[test]
     fn signing_key_is_read_only_to_sign() {
         let fixture = Fixture::new();
         fs::remove_file(fixture.path("users/admin/user.key")).unwrap();

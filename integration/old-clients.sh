@@ -79,7 +79,7 @@ unpack() {
     git -C "$root" cat-file -e "$commit^{commit}" 2>/dev/null ||
         EXIT_CODE=3 die "NOT RUN: commit $commit is not in this clone; run: git fetch --unshallow"
     mkdir old
-    git -C "$root" archive "$commit" node/{clients,docs} integration/clients actors/tests/support protocol/tests config |
+    git -C "$root" archive "$commit" node/{clients,docs} integration/clients actors/{tests/support,wire} protocol/tests config |
         tar -x -C old
     ln -s "$root/$typescript/node_modules" "old/$typescript"
     cp -r old new
@@ -185,8 +185,8 @@ END
 adopt() {
     check approve "$program" rules adopt "$1"
     # The rules change with the next block.
-    echo '{}' >next.json
-    check "$program" submit next.json --wait --as "$users/trader"
+    echo '{}' >network/next.json
+    check "$program" submit network/next.json --wait --as "$users/trader"
     check prints "^$1\$" jq .rules.version <("$program" status --json --as "$users/trader")
 }
 

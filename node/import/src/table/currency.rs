@@ -43,7 +43,9 @@ pub fn without_unit<'a>(text: &'a str, unit: &str) -> Option<&'a str> {
     if !shown.starts_with(char::is_alphabetic) {
         return None;
     }
-    let amount = text.strip_suffix(shown).or_else(|| text.strip_prefix(shown))?;
+    // The point in `Rs.500` is no decimal point.
+    let after_unit = text.strip_prefix(shown).filter(|rest| !rest.starts_with(['.', ',']));
+    let amount = text.strip_suffix(shown).or(after_unit)?;
     Some(amount.trim()).filter(|amount| !amount.is_empty())
 }
 
@@ -64,6 +66,10 @@ pub fn contradiction(row: &TableRow, at: usize, unit: Option<&str>) -> Option<St
     };
     let of_format = row.currencies.iter().filter(|(cell, _)| *cell == at).map(|(_, shown)| shown.as_str());
     text.matches(SIGNS).chain(codes(&text)).chain(of_format).find(|shown| !fits(shown)).map(Into::into)
+}
+
+pub fn is_code(word: &str) -> bool {
+    places(word) > 0 || CODES.contains(&word)
 }
 
 pub fn is_heading(heading: &str) -> bool {

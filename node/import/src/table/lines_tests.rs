@@ -142,7 +142,13 @@ fn line_that_is_only_named_like_a_total_joins_its_record() {
     for line in ["Lump sum freight,1,35", "Total station tripod,3,35", "Dim sum basket,2,150"] {
         assert_eq!(lines(line), 3, "{line}");
     }
-    for total in ["Total furniture,3,220", "Total furniture,,370", "Total incl. VAT,3,440.30"] {
+    for total in [
+        "Total furniture,3,220",
+        "Total furniture,,370",
+        "Total incl. VAT,3,440.30",
+        "Total EUR,3,440.30",
+        "Total weight,3,1",
+    ] {
         assert_eq!(lines(total), 2, "{total}");
     }
 }
@@ -160,6 +166,7 @@ fn amount_may_show_the_unit_of_its_field() {
         ("A;EUR;x;$-;1", r#"its unit is "EUR""#),
         ("A;;x;5 USD;1", "has no /currency"),
         ("A;EUR;x;1;5 lb", "in the unit of its field"),
+        ("A;INR;x;INR.500;1", "not a number"),
         ("A;EUR;x;-;1", "not a number"),
         ("A;EUR;x;1.250 EUR;1", "two ways"),
     ] {

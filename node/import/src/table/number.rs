@@ -11,6 +11,8 @@ use crate::exact;
 const SPREADSHEET_DIGITS: usize = 15;
 /// If only zeros follow so many of them, that is hardly by chance.
 const SHORT_DIGITS: usize = 12;
+/// A difference keeps the error of its larger operands: 1234.56 − 1200 is saved as 34.559999999999945.
+const SUBTRACTION_ERROR: f64 = 1e-9;
 /// From here on, those digits do not include the cents.
 const FIRST_WITHOUT_CENTS: f64 = 1e13;
 
@@ -142,6 +144,10 @@ fn significant_digits(number: &str) -> usize {
 /// Removes the error of binary arithmetic from a formula's result: 100 × 19.99 is saved as 1998.9999999999998, and shown
 /// as 1999. A result that has no short decimal form, such as a third, stays as it is.
 pub fn without_binary_error(result: f64) -> f64 {
+    let rounded: f64 = format!("{result:.4}").parse().unwrap_or(result);
+    if (rounded - result).abs() < SUBTRACTION_ERROR * rounded.abs().min(1.0) {
+        return rounded;
+    }
     let shown = format!("{:.*e}", SPREADSHEET_DIGITS - 1, result).parse().unwrap_or(result);
     let text = shown.to_string();
     let is_short =

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Cell, TableRow, columns::Evidence, conversion::Column, heading::is_number};
+use super::{Cell, TableRow, columns::Evidence, conversion::Column, currency, heading::is_number};
 
 /// What totals are called. A firm may have such a name, too.
 const LABELS: [&str; 16] = [
@@ -87,18 +87,22 @@ impl LineSums {
         }
         let numbers = line_numbers(columns, row);
         let lacks_number = self.sums.iter().any(|(at, column)| column.cells == self.lines && !numbers.contains_key(at));
-        // Amounts come last. A quantity often equals the sum of those above by chance.
-        let ends_with_sum = numbers.last_key_value().is_some_and(|(at, number)| {
-            self.sums.get(at).is_some_and(|column| (column.sum - number).abs() <= HALF_CENT)
-        });
-        is_only_label(&row.first_text()) || lacks_number || ends_with_sum
+        // The amount is the last number or the largest. A quantity often equals the sum of those above by chance.
+        let largest = numbers.iter().max_by(|(_, one), (_, other)| one.abs().total_cmp(&other.abs()));
+        let has_sum = numbers
+            .last_key_value()
+            .into_iter()
+            .chain(largest)
+            .any(|(at, number)| self.sums.get(at).is_some_and(|column| (column.sum - number).abs() <= HALF_CENT));
+        is_only_label(&row.first_text()) || lacks_number || has_sum
     }
 }
 
 fn is_only_label(text: &str) -> bool {
     let text = text.to_lowercase();
     let mut words = text.split(|sign: char| !sign.is_alphabetic()).filter(|word| !word.is_empty());
-    words.all(|word| LABELS.contains(&word) || QUALIFIERS.split(' ').any(|qualifier| qualifier == word))
+    let is_qualifier = |word: &str| QUALIFIERS.split(' ').any(|qualifier| qualifier == word);
+    words.all(|word| LABELS.contains(&word) || is_qualifier(word) || currency::is_code(&word.to_uppercase()))
 }
 
 /// The numbers of a row's line, by the position of their columns.

@@ -298,6 +298,8 @@ fn formula_is_read_as_the_spreadsheet_shows_it() {
     let number = json!({"type": "number"});
     for (field, result, expected) in [
         (&dollars, 100.0 * 19.99, json!(1999)),
+        (&dollars, 1234.56 - 1200.0, json!(34.56)),
+        (&dollars, 1000.1 - 1000.0, json!(0.1)),
         (&dollars, 1999.0 - 0.004, json!(1998.996)),
         (&dollars, 123_456_789_012.34_f64.next_up(), json!(123_456_789_012.34)),
         (&json!({"type": "string", "format": "decimal"}), -0.1 - 0.2, json!("-0.3")),
@@ -307,7 +309,7 @@ fn formula_is_read_as_the_spreadsheet_shows_it() {
     ] {
         assert_eq!(read(field, result).unwrap(), expected);
     }
-    for inexact in [100.0 / 3.0, 1000.1 - 1000.0, 1e14 + 0.25] {
+    for inexact in [100.0 / 3.0, 1e14 + 0.25] {
         assert!(read(&dollars, inexact).unwrap_err().to_string().contains("ROUND"), "{inexact}");
     }
 }

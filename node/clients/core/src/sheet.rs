@@ -237,7 +237,9 @@ impl Sheet {
                 RowStatus::New => {}
                 RowStatus::Changed if verdict.private.is_none() => {}
                 RowStatus::Refused => verdicts[at] = verdict,
-                _ if matches == PrivateMatches::Refuse => verdicts[at] = PrivateMatches::refusal(verdict),
+                RowStatus::Changed if matches == PrivateMatches::Refuse => {
+                    verdicts[at] = PrivateMatches::refusal(verdict)
+                }
                 RowStatus::Changed => verdicts[at] = verdict,
                 _ => verdicts[at] = ComparedRow { private: Some(PrivateFields::default()), ..verdict },
             }

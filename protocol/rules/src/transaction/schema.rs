@@ -58,10 +58,10 @@ impl Transaction {
         Ok(Some(registry.rules))
     }
 
-    /// Skips [`Self::check_schema`]. Only for a stored proposal: it was checked when it came, and its bytes are checked
+    /// Skips compiling its schema. Only for a stored proposal: it was checked when it came, and its bytes are checked
     /// again when it is submitted.
     pub fn with_schema_taken(self, registry: &Registry) -> Self {
-        Self { schema_taken_by: Some(registry.rules), ambiguities: Some(Ambiguities::default()), ..self }
+        Self { schema_taken_by: Some(registry.rules), ..self }
     }
 
     /// Checks that the bounds in a new schema are applied exactly, which the first version of the rules does not do for

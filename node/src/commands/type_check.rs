@@ -24,7 +24,10 @@ use minidlt_protocol::{
 
 use crate::{
     failure::Failure,
-    flags::input::{InputFlags, look},
+    flags::{
+        input::{InputFlags, look},
+        values::known_rules,
+    },
     say,
 };
 
@@ -43,6 +46,9 @@ pub struct TypeCheck {
     /// A file of records, or - for standard input
     #[arg(value_name = "FILE")]
     file: Option<PathBuf>,
+    /// Judge the type's checks by this rules version; before 5, an ambiguous one is only a warning [default: the newest]
+    #[arg(long, value_name = "VERSION", value_parser = known_rules)]
+    rules: Option<RulesVersion>,
     #[command(flatten)]
     reading: InputFlags,
 }
@@ -52,8 +58,9 @@ impl TypeCheck {
         // It stands for the type and for the author's organisation, whose names decide nothing here.
         let (path, name) = (&self.definition, "unnamed".parse::<Name>().map_err(Failure::usage)?);
         let of = load(path)?;
-        of.validate_new_checks(&name, &targets(path, &of)?, RulesVersion::LATEST)
+        of.validate_new_checks(&name, &targets(path, &of)?, self.rules.unwrap_or(RulesVersion::LATEST))
             .map_err(|error| invalid(path, error))?;
+        of.ambiguous_checks().for_each(|error| say::warn(format_args!("{}: {error}", path.display())));
         check_moves(path, &of, &name)?;
         writeln!(say::out(), "{} is a valid record type", path.display()).map_err(Failure::failed)?;
         let Some(file) = &self.file else { return Ok(()) };
@@ -224,6 +231,15 @@ checks:
         let given =
             TypeCheck::augment_args(clap::Command::new("check")).get_matches_from(["check", path.to_str().unwrap()]);
         TypeCheck::from_arg_matches(&given).unwrap()
+    }
+
+    #[test]
+    fn ambiguous_check_passes_by_the_rules_that_allow_it() {
+        let directory = tempfile::tempdir().unwrap();
+        let definition =
+            "{schema: {properties: {a: {type: string}, b: {type: string}}}, checks: [{rule: self.a < self.b}]}";
+        assert!(command(directory.path(), definition).run().is_err());
+        TypeCheck { rules: Some(RulesVersion::FOURTH), ..command(directory.path(), definition) }.run().unwrap();
     }
 
     #[test]

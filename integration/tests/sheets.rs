@@ -201,6 +201,7 @@ fn a_sheet_grows_while_its_records_take_steps(office: &Office) {
 fn a_run_skips_the_records_of_others(office: &Office) {
     office.load(DEPOT, "reading", "id,payer August,Depot", 0, &["1 new"]);
     office.run(SHOP, "record step reading approved", 0, &["2 records approved"]);
+    office.run(SHOP, "record step reading approved --where id:eq:August", 1, &["reading August"]);
     office.run(SHOP, "record step reading paid --check", 1, &["reading May", "submitter of Depot"]);
     office.run(DEPOT, "record step reading paid", 0, &["1 record paid"]);
 }

@@ -107,6 +107,12 @@ impl StepRun {
         Ok(StepReport { stepped: edits.len() as u64, transactions, errors, payments })
     }
 
+    /// A user who names one record must learn why it cannot take the step.
+    fn selects_key(&self, rules: &KeyRules) -> bool {
+        let is_selected = |field| self.conditions.iter().any(|given| given.starts_with(&format!("{field}:eq:")));
+        rules.key.iter().all(is_selected)
+    }
+
     /// The records that have been unchanged longest come first.
     async fn rows<H: Host>(&self, host: &H, sheet: &Sheet, own: &Name) -> Result<Vec<InputRow>, H::Error> {
         let (name, rules, state) = (&sheet.record_type, &sheet.options.rules, &self.state);
@@ -122,6 +128,7 @@ impl StepRun {
         if let Some(field) = self.set.keys().find(|field| steps.iter().all(|step| !step.fields.contains(field))) {
             return Err(refused(format!("the step to '{state}' does not set {field}; amend that field separately")));
         }
+        let skips_others = !self.endorsers && !self.selects_key(rules);
         let mut rows = BTreeMap::new();
         for step in steps {
             let mut path = format!("/v1/records/{name}?limit={COMPARED_ROWS}");
@@ -131,7 +138,7 @@ impl StepRun {
             path += if sheet.is_private() { "&private=true" } else { "" };
             let add = |listed: &Value| {
                 let record = Record::deserialize(listed).map_err(|_| Error::Node("a record that cannot be read"))?;
-                if !self.endorsers && is_for_others(rules, step, &record, own) {
+                if skips_others && is_for_others(rules, step, &record, own) {
                     return Ok(());
                 }
                 let mut row = self.set.clone();

@@ -243,7 +243,8 @@ fn is_number(text: &str) -> bool {
 }
 
 const OTHER_UNIT: &str = "an amount in the unit of its field; convert it, and write only the number";
-const WITHOUT_UNIT: &str = "a number; remove the currency or unit, or move it to its own column";
+const WITHOUT_UNIT: &str =
+    "a number; remove the currency or unit, or move it to its own column, or give the field an x-unit";
 
 /// Whether a text is a number with a currency code or a unit: `12,50 EUR`, `USD 5`, `3 %`.
 fn has_unit(text: &str) -> bool {

@@ -19,6 +19,7 @@ const MAX_RECORD_ROWS: usize = 20_000;
 /// Limit: memory for the rows of incomplete records.
 const MAX_PENDING_BYTES: usize = 128 << 20;
 
+const TOTAL_AS_LINE: &str = "this row is the total of the lines above it; delete it, or rename it if it is a line";
 pub const CHANGED: &str = "the file has changed since it was first read; load it again";
 
 #[derive(Debug)]
@@ -83,6 +84,9 @@ impl RowIndex {
             };
             if above.as_ref().is_some_and(|(_, previous)| *previous != record) {
                 sums = LineSums::default();
+            }
+            if selected.contains(&row.line) && sums.is_total_with_key(columns, &row) {
+                return refuse(TOTAL_AS_LINE.into());
             }
             sums.add(columns, &row);
             if record == new || !key.contains(&None) {

@@ -177,3 +177,11 @@ fn amount_may_show_the_unit_of_its_field() {
     let dollars = super::tests::of_type(json!({"fee": {"type": "string", "format": "decimal", "x-unit": "USD"}}));
     assert_eq!(read_with_notes("no,fee\nA,12.50 USD\n", &dollars).unwrap().0[0]["fee"], "12.50");
 }
+
+#[test]
+fn total_that_repeats_the_key_is_refused() {
+    let read = |row: &str| read(&format!("no,item,price\nA,Chair,10\nA,Desk,20\nA,{row}\nB,Shelf,4\n"));
+    let said = read("Total,30").unwrap_err();
+    assert!(said.contains("line 4") && said.contains("total of the lines"), "{said}");
+    assert_eq!(read("Lump sum,30").unwrap()[0]["lines"].as_array().unwrap().len(), 3);
+}

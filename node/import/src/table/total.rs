@@ -33,9 +33,11 @@ const MAX_LABEL_BYTES: usize = 32;
 
 /// Whether a row begins with a label such as `Total` or `Grand total:`.
 pub fn has_label(row: &TableRow) -> bool {
-    let Some(Cell::Spelled(text) | Cell::Text(text)) = row.cells.iter().find(|cell| !cell.is_blank()) else {
-        return false;
-    };
+    row.cells.iter().find(|cell| !cell.is_blank()).is_some_and(is_label)
+}
+
+fn is_label(cell: &Cell) -> bool {
+    let (Cell::Spelled(text) | Cell::Text(text)) = cell else { return false };
     text.len() <= MAX_LABEL_BYTES
         && text.to_lowercase().split(|sign: char| !sign.is_alphabetic()).any(|word| LABELS.contains(&word))
 }
@@ -87,14 +89,21 @@ impl LineSums {
         }
         let numbers = line_numbers(columns, row);
         let lacks_number = self.sums.iter().any(|(at, column)| column.cells == self.lines && !numbers.contains_key(at));
-        // The amount is the last number or the largest. A quantity often equals the sum of those above by chance.
+        is_only_label(&row.first_text()) || lacks_number || self.has_sum(&numbers)
+    }
+
+    /// The same for a row that repeats its record's key. Its line must have both signs: a mere label, and the sum.
+    pub fn is_total_with_key(&self, columns: &[Column], row: &TableRow) -> bool {
+        let line = columns.iter().zip(&row.cells).filter(|(column, _)| column.target.is_line);
+        let mut labels = line.map(|(_, cell)| cell).filter(|cell| is_label(cell));
+        labels.any(|cell| is_only_label(&cell.text())) && self.has_sum(&line_numbers(columns, row))
+    }
+
+    /// The amount is the last number or the largest. A quantity often equals the sum of those above by chance.
+    fn has_sum(&self, numbers: &BTreeMap<usize, f64>) -> bool {
         let largest = numbers.iter().max_by(|(_, one), (_, other)| one.abs().total_cmp(&other.abs()));
-        let has_sum = numbers
-            .last_key_value()
-            .into_iter()
-            .chain(largest)
-            .any(|(at, number)| self.sums.get(at).is_some_and(|column| (column.sum - number).abs() <= HALF_CENT));
-        is_only_label(&row.first_text()) || lacks_number || has_sum
+        let mut amounts = numbers.last_key_value().into_iter().chain(largest);
+        amounts.any(|(at, amount)| self.sums.get(at).is_some_and(|column| (column.sum - amount).abs() <= HALF_CENT))
     }
 }
 

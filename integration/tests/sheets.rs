@@ -185,7 +185,7 @@ fn check_offline(office: &Office, record_type: &str) -> String {
 }
 
 fn a_sheet_grows_while_its_records_take_steps(office: &Office) {
-    office.load(SHOP, "estimate", "id,payer May,Shop", 2, &[r#"must have "reported" or "approved" in 'status'"#]);
+    office.load(SHOP, "estimate", "id,payer May,Shop", 2, &[r#"'status'; it can have "reported" or "approved""#]);
     office.load(SHOP, "reading", "id,payer May,Shop", 0, &["1 new"]);
     office.run(SHOP, "record step reading approved slip=S-1", 0, &["1 record approved"]);
     office.load(SHOP, "reading", "id,payer May,Shop June,Shop", 0, &["1 new, 1 unchanged"]);

@@ -166,7 +166,7 @@ fn amount_may_show_the_unit_of_its_field() {
         ("A;EUR;x;$-;1", r#"its unit is "EUR""#),
         ("A;;x;5 USD;1", "has no /currency"),
         ("A;EUR;x;1;5 lb", "in the unit of its field"),
-        ("A;INR;x;INR.500;1", "not a number"),
+        ("A;INR;x;INR.500;1", "is not an amount"),
         ("A;EUR;x;-;1", "not a number"),
         ("A;EUR;x;1.250 EUR;1", "two ways"),
     ] {

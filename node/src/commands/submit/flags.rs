@@ -62,7 +62,7 @@ pub struct Submit {
     #[arg(long, help_heading = "Keyed records")]
     pub force: bool,
     /// The former name of --force. It amends a private record only if --private-to or the type names the holders
-    #[arg(long, hide = true, conflicts_with = "force")]
+    #[arg(long, hide = true, conflicts_with = "force", help_heading = "Keyed records")]
     pub insist: bool,
     /// Treat all rows as public: never amend a private record, and with --force publish a row that has its key
     #[arg(long, requires = "record_type", conflicts_with = "private_to", help_heading = "Keyed records")]

@@ -123,7 +123,7 @@ coded! { EditRefusal:
     Nothing => "record-unchanged", "it changes nothing";
     Fixed(field) => "fixed-field", "'{field}' is fixed, and no amendment changes it";
     FirstState { field, found, allowed } => "bad-first-state",
-        "a new record must have {allowed} in '{field}', but this one has {found} there";
+        "this new record has {found} in '{field}'; it can have {allowed}";
     Step { field, from, to, allowed } => "bad-step",
         "'{field}' cannot go from {from} to {to}; from there it can go to {allowed}";
     ReferenceKey { field, reason } => "bad-reference-key", "a reference in '{field}' {reason}";

@@ -13,6 +13,7 @@
 
 mod fetch;
 mod refill;
+mod search;
 mod undecided;
 mod vault;
 mod worker;
@@ -49,7 +50,8 @@ use tokio::sync::watch;
 pub(crate) use self::fetch::fetch_attachments;
 use self::{
     fetch::Fetches,
-    worker::{Asks, ContentCounts, SearchProgress, Worker},
+    search::SearchProgress,
+    worker::{Asks, ContentCounts, Worker},
 };
 pub use self::{refill::Refill, vault::open_vault, worker::DiskError};
 

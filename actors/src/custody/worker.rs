@@ -6,28 +6,19 @@ use std::{
 };
 
 use minidlt_protocol::{
-    block::Head,
-    keyed::Moment,
     limits::{MAX_PROPOSED, MAX_PROPOSED_BYTES},
-    private::{ContentId, CustodyChange, PrivateContent, PrivateRecord, check_root},
+    private::{ContentId, PrivateContent, PrivateRecord, check_root},
     registry::Registry,
-    tagged::TagTable,
-    transaction::{Kind, id_of, open},
-    types::{Hash, Height, Identity, Name, Timestamp},
+    transaction::open,
+    types::{Hash, Identity, Name},
 };
-use minidlt_services::{clock, members::Members};
+use minidlt_services::members::Members;
 use minidlt_storage::{
     ledger::reader::{CommittedPrivate, ReadError, Reader},
-    vault::{Event, FetchedContent, MissingAttachment, Vault, VaultError},
+    vault::{FetchedContent, MissingAttachment, Vault, VaultError},
 };
 use thiserror::Error;
 
-/// Most blocks that are searched at a time.
-const BLOCKS_AT_ONCE: u64 = 64;
-/// With so many events, no further block is added to them.
-const EVENTS_AT_ONCE: usize = 16_384;
-/// The progress is written down at least after so many blocks.
-const WRITE_DOWN_EVERY: u64 = 1_024;
 /// Limit: up to this number, private records that the node lacks are counted.
 const COUNTED: usize = 10_000;
 /// Limit: most pieces of an attachment, of [`PIECE_BYTES`] each, that are sent for one request.
@@ -48,15 +39,6 @@ pub struct Worker {
     pub vault: Arc<Vault>,
     pub members: Members,
     pub organisation: Name,
-}
-
-pub struct SearchProgress {
-    pub reached: Height,
-    /// The height up to which the progress is written down.
-    pub written: Height,
-    pub is_at_head: bool,
-    /// Whether there were private records of this organisation.
-    pub found: bool,
 }
 
 /// A private record on the ledger, or what stands for the documents of a transaction.
@@ -90,180 +72,8 @@ pub struct ContentCounts {
 }
 
 impl Worker {
-    fn serves(&self, organisation: &Name) -> bool {
+    pub fn serves(&self, organisation: &Name) -> bool {
         self.reader.registry().tenants(&self.organisation).contains(organisation)
-    }
-
-    fn block_at(&self, height: Height) -> Result<Option<Hash>, DiskError> {
-        let network = self.reader.lineage().network_at(height);
-        Ok(self.reader.outline(height)?.map(|block| block.header.hash(&network)))
-    }
-
-    /// From which height on the ledger is to be searched.
-    pub fn begin(&self) -> Result<Height, DiskError> {
-        let (reached, block) = self.vault.reached()?;
-        // A restored ledger may be shorter, or have other blocks.
-        let is_there = reached <= self.reader.head().height && (block.is_none() || block == self.block_at(reached)?);
-        Ok(if is_there { reached } else { Height::GENESIS })
-    }
-
-    pub fn search(&self, from: Height, mut written: Height, head: &Head) -> Result<SearchProgress, DiskError> {
-        let mut reached = from;
-        if self.vault.restart_for(self.reader.registry().tenants(&self.organisation).arrivals())? {
-            log::info!("hosted members have moved, so the ledger is searched again for their private records");
-            (reached, written) = (Height::GENESIS, Height::GENESIS);
-        }
-        let mut events = Vec::new();
-        if self.reader.registry().rules < PrivateRecord::SINCE {
-            // Under these rules there are no private records.
-            reached = head.height;
-        }
-        for _ in 0..BLOCKS_AT_ONCE {
-            if reached >= head.height || events.len() >= EVENTS_AT_ONCE {
-                break;
-            }
-            reached = reached.next();
-            events.extend(self.events_of(reached, head)?);
-        }
-        let is_due = reached.get() >= written.get().saturating_add(WRITE_DOWN_EVERY);
-        let written = if is_due || !events.is_empty() {
-            let block = if reached == head.height { Some(head.hash) } else { self.block_at(reached)? };
-            self.vault.follow(reached, &block.unwrap_or(Hash::ZERO), &events)?;
-            reached
-        } else {
-            written
-        };
-        self.vault.has_searched(reached);
-        let is_at_head = reached >= head.height;
-        if is_at_head {
-            self.forget(head.created)?;
-        }
-        Ok(SearchProgress { reached, written, is_at_head, found: !events.is_empty() })
-    }
-
-    /// Forgets contents whose time is over. `ledger` is the time of the last block that was searched.
-    pub fn forget(&self, ledger: Timestamp) -> Result<(), DiskError> {
-        // One wrong clock may have moved the ledger's time. Then at least this node's own must agree.
-        let now = self.members.agreed_time().unwrap_or_else(|| ledger.min(clock::now()));
-        self.vault.forget_expired(ledger, now)?;
-        Ok(())
-    }
-
-    /// What a block says about private records, as far as this organisation is concerned.
-    fn events_of(&self, height: Height, head: &Head) -> Result<Vec<Event>, DiskError> {
-        let mut events = Vec::new();
-        if let Some(block) = self.reader.recent(height) {
-            for transaction in &block.transactions {
-                events.extend(self.events_of_private(&transaction.id, transaction.private_ids(), head)?);
-                if let Kind::Custody(change) = transaction.effect.kind() {
-                    events.extend(self.changed(transaction.id, change, head)?);
-                }
-                if let Some(decision) = transaction.decision() {
-                    events.extend(
-                        self.extracts(decision.records(transaction.id, &transaction.author.organisation), head),
-                    );
-                }
-                events.extend(self.event_of_documents(|| transaction.id, transaction.documents())?);
-            }
-            return Ok(events);
-        }
-        let block = self.reader.block(height)?.ok_or_else(|| ReadError(format!("block {height} is missing")))?;
-        for bytes in &block.transactions {
-            let (signed, body) =
-                open(bytes.as_slice()).map_err(|error| ReadError(format!("block {height}: {error}")))?;
-            let id = || id_of(&body.network, &signed.body);
-            if let Kind::Custody(change) = body.operation.kind() {
-                events.extend(self.changed(id(), change, head)?);
-            } else if let Kind::Decide = body.operation.kind() {
-                events.extend(self.extracts(body.stored(id()), head));
-            } else if !body.operation.private_records().is_empty() {
-                let id = id();
-                events.extend(self.events_of_private(&id, body.operation.private_ids(id), head)?);
-            }
-            events.extend(self.event_of_documents(id, body.documents(id))?);
-        }
-        Ok(events)
-    }
-
-    fn events_of_private<'a>(
-        &self,
-        transaction: &Hash,
-        records: impl Iterator<Item = (Hash, &'a PrivateRecord)>,
-        head: &Head,
-    ) -> Result<Vec<Event>, DiskError> {
-        let mut ours = records.filter(|(_, private)| private.recipients().any(|one| self.serves(one))).peekable();
-        // No purge would find the contents of a transaction that lost a race.
-        if ours.peek().is_some_and(|(_, private)| private.keyed.is_some()) && self.has_failed(transaction)? {
-            return Ok(ours.map(|(id, _)| Event::Purged(id)).collect());
-        }
-        Ok(ours.flat_map(|(id, private)| self.held(id, private, head)).collect())
-    }
-
-    fn extracts(&self, all: impl IntoIterator<Item = (Hash, PrivateRecord)>, head: &Head) -> Vec<Event> {
-        let ours = all.into_iter().filter(|(_, extract)| extract.recipients().any(|one| self.serves(one)));
-        ours.flat_map(|(id, extract)| self.held(id, &extract, head)).collect()
-    }
-
-    /// All organisations hold documents for ever, unless their transaction has failed.
-    fn event_of_documents(
-        &self,
-        id: impl FnOnce() -> Hash,
-        content: Option<PrivateContent>,
-    ) -> Result<Option<Event>, DiskError> {
-        let Some(root) = content.and_then(|content| content.root().ok()) else { return Ok(None) };
-        let record = id();
-        let held = Event::Held { id: ContentId { record, root }, until: None };
-        Ok(Some(if self.has_failed(&record)? { Event::Purged(record) } else { held }))
-    }
-
-    fn has_failed(&self, id: &Hash) -> Result<bool, DiskError> {
-        Ok(self.reader.locate(id)?.is_none_or(|located| !located.outcome.is_ok()))
-    }
-
-    fn held(&self, record: Hash, private: &PrivateRecord, head: &Head) -> Vec<Event> {
-        if private.until.is_some_and(|until| until < head.created) {
-            return vec![];
-        }
-        let hosted = private.recipients().filter(|one| **one != self.organisation && self.serves(one));
-        let held = Event::Held { id: ContentId { record, root: private.root }, until: private.until };
-        hosted.map(|to| Event::Granted { record, to: to.clone() }).chain([held]).collect()
-    }
-
-    /// Changes that failed say nothing.
-    fn changed(&self, id: Hash, change: &CustodyChange, head: &Head) -> Result<Vec<Event>, DiskError> {
-        let has_failed = self.has_failed(&id)?;
-        let committed = self.committed(change.record())?.filter(|_| !has_failed);
-        let Some(CommittedRecord { private, .. }) = committed else { return Ok(vec![]) };
-        Ok(match change {
-            CustodyChange::Purge(purge) if private.keyed.is_none() => vec![Event::Purged(purge.record)],
-            CustodyChange::Purge(_) => {
-                let revisions = TagTable::at(&self.reader.state(), Moment::LATEST).revisions_of(&private);
-                revisions.map_err(ReadError::from)?.into_iter().map(Event::Purged).collect()
-            }
-            CustodyChange::Share(share) => {
-                let (record, with, mut events) = (share.record, share.with.clone(), Vec::new());
-                if self.serves(&with) {
-                    events = self.held(record, &private, head);
-                    events.push(Event::Granted { record, to: with.clone() });
-                }
-                events.push(if self.is_countersigned(&id)? {
-                    Event::Shared { record, with }
-                } else {
-                    Event::Claimed { record, by: with }
-                });
-                events
-            }
-        })
-    }
-
-    /// Whether a node of its author's organisation has signed a share. Only that says that the author may share.
-    fn is_countersigned(&self, id: &Hash) -> Result<bool, DiskError> {
-        let Some((_, bytes)) = self.reader.transaction(id)? else { return Ok(false) };
-        let (signed, body) = open(bytes.as_slice()).map_err(|error| ReadError(format!("transaction {id}: {error}")))?;
-        let registry = self.reader.registry();
-        let mut endorsers = signed.endorsements.iter().map(|one| &one.endorser);
-        let own = Vec::from_iter(sources(&body.author.organisation, &registry));
-        Ok(endorsers.any(|one| own.contains(&&one.organisation) && registry.nodes.contains_key(one)))
     }
 
     /// A committed private record, or the documents of a transaction.
@@ -406,7 +216,7 @@ impl Worker {
 }
 
 /// The organisations whose nodes serve this one, or did so before it moved.
-fn sources<'a>(organisation: &'a Name, registry: &'a Registry) -> impl Iterator<Item = &'a Name> {
+pub fn sources<'a>(organisation: &'a Name, registry: &'a Registry) -> impl Iterator<Item = &'a Name> {
     let former = registry.organisations.get(organisation).and_then(|one| one.hosting.as_ref()?.former_host.as_ref());
     [registry.host_of(organisation)].into_iter().chain(former)
 }

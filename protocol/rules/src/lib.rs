@@ -4,7 +4,7 @@
 //!
 //! ```text
 //! schema ◀─ registry ◀─ governance, contract, record_type, keyed, evidence ◀─ private ◀─ tagged ◀─ transaction
-//! registry ◀─ withdrawal ◀─ transaction ◀─ draft, load, rows, tally      load ◀─ block      registry ◀─ values ◀─ keyed
+//! registry ◀─ withdrawal ◀─ transaction ◀─ draft, inventory, load, rows, tally      load ◀─ block      registry ◀─ values ◀─ keyed
 //! detail ◀─ schema      private, result ◀─ failure      postings ◀─ keyed, tally
 //! ```
 
@@ -18,6 +18,7 @@ pub mod draft;
 pub mod evidence;
 pub mod failure;
 pub mod governance;
+pub mod inventory;
 pub mod keyed;
 pub mod load;
 pub mod lookalikes;

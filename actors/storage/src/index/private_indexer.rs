@@ -15,12 +15,12 @@ use std::{
 use minidlt_protocol::{
     codec,
     contract::SharedReader,
+    inventory::InventoryChange,
     keyed::{Edit, Moment, references},
-    private::{ContentId, CustodyChange, PrivateRecord},
+    private::{ContentId, PrivateRecord, Purge},
     registry::{RecordType, Registry},
     state::StateError,
     tagged::{Location, Scope, Standing, TagTable},
-    transaction::{Kind, id_of, open},
     types::{Hash, Height, Name},
 };
 use thiserror::Error;
@@ -276,49 +276,31 @@ impl<'a> Writer<'a> {
     }
 
     fn add_block(&mut self, height: Height) -> Result<(), Failure> {
-        if let Some(block) = self.ledger.recent(height) {
-            let mut all = block.transactions.iter();
-            return all.try_for_each(|one| self.add_transaction(&one.id, one.effect.kind(), one.private_ids()));
-        }
-        let block = self.ledger.block(height)?.ok_or_else(|| ReadError(format!("block {height} is missing")))?;
-        for bytes in &block.transactions {
-            let (signed, body) =
-                open(bytes.as_slice()).map_err(|error| ReadError(format!("block {height}: {error}")))?;
-            let id = id_of(&body.network, &signed.body);
-            self.add_transaction(&id, body.operation.kind(), body.operation.private_ids(id))?;
-        }
-        Ok(())
+        let ledger = self.ledger;
+        ledger.inventory_updates(height, |update| update.changes.iter().try_for_each(|change| self.apply(change)))
     }
 
-    fn add_transaction<'t>(
-        &mut self,
-        id: &Hash,
-        kind: Kind<'_>,
-        records: impl Iterator<Item = (Hash, &'t PrivateRecord)>,
-    ) -> Result<(), Failure> {
+    fn apply(&mut self, change: &InventoryChange<'_>) -> Result<(), Failure> {
         let registry = self.registry.clone();
         let tenants = registry.tenants(&self.vault.own);
-        for (id, private) in records {
-            private
-                .recipients()
-                .filter(|one| tenants.contains(one))
-                .try_for_each(|to| self.add_committed(&id, private, to))?;
-        }
-        let Kind::Custody(change) = kind else { return Ok(()) };
-        if self.ledger.locate(id)?.is_none_or(|found| !found.outcome.is_ok()) {
-            return Ok(());
-        }
-        let Some(private) = self.ledger.private_record(change.record())?.map(|found| found.record) else {
-            return Ok(());
-        };
-        match (change, Scope::of(&private), private.keyed.as_ref().and_then(|keyed| keyed.tag())) {
-            (CustodyChange::Share(share), ..) if tenants.contains(&share.with) => {
-                self.add_committed(&share.record, &private, &share.with)?
+        let mut served = change.recipients().filter(|one| tenants.contains(one));
+        match change {
+            InventoryChange::Store(new) => served.try_for_each(|to| self.add_committed(&new.id, &new.record, to)),
+            InventoryChange::Share(share) => {
+                let Some(shared) = self.ledger.private_record(&share.record)? else { return Ok(()) };
+                served.try_for_each(|to| self.add_committed(&share.record, &shared.record, to))
             }
-            (CustodyChange::Purge(_), Some(scope), Some(tag)) => {
-                self.purged.entry(scope.record_type.clone()).or_default().insert(trace(&scope, tag));
-            }
-            _ => {}
+            InventoryChange::Purge(purge) => self.note_purge(purge),
+            InventoryChange::Discard(_) => Ok(()),
+        }
+    }
+
+    fn note_purge(&mut self, purge: &Purge) -> Result<(), Failure> {
+        if let Some(named) = self.ledger.private_record(&purge.record)?
+            && let Some(scope) = Scope::of(&named.record)
+            && let Some(tag) = named.record.keyed.as_ref().and_then(|keyed| keyed.tag())
+        {
+            self.purged.entry(scope.record_type.clone()).or_default().insert(trace(&scope, tag));
         }
         Ok(())
     }

@@ -4,6 +4,7 @@
 //! found, a later one finds, too. No snapshot is needed to read whole blocks.
 
 mod changes;
+mod inventory;
 mod membership;
 mod private;
 mod queries;
@@ -34,6 +35,7 @@ use minidlt_protocol::{
 use rocksdb::{DBPinnableSlice, checkpoint::Checkpoint};
 use tokio::sync::watch;
 
+pub use self::inventory::InventoryUpdate;
 pub use self::private::CommittedPrivate;
 use self::{membership::ProofCache, private::BatchCache, receipts::Receipts};
 pub use super::database::ReadError;

@@ -108,7 +108,10 @@ without_authorities='target."cfg(unix)".runner = ["env", "SSL_CERT_FILE=/dev/nul
 
 # Builds all crates, whichever tests are chosen. With fewer crates, dependencies would have other features, and be
 # compiled again.
-tests() { cargo test --release --locked --workspace "${fast[@]}" --config "$without_authorities" "$@"; }
+tests() {
+    [[ " $* " == *" -- "* ]] || set -- "$@" --
+    cargo test --release --locked --workspace "${fast[@]}" --config "$without_authorities" "$@" "${wrong_results[@]}"
+}
 
 # Released tests are never edited. Those that assert a wrong result are named here, and a newer test has the right one.
 wrong_results=(
@@ -240,7 +243,7 @@ small_tests() {
     local output status=0
     output="$(mktemp)"
     clients_and_console >"$output" 2>&1 &
-    tests --lib --bins "$@" -- "${wrong_results[@]}" || status=$?
+    tests --lib --bins "$@" || status=$?
     wait "$!" || status=$?
     cat "$output"
     rm "$output"
@@ -281,7 +284,7 @@ static_checks() {
 
 quick() {
     static_checks
-    step "tests beside the code" tests --lib --bins -- "${wrong_results[@]}"
+    step "tests beside the code" tests --lib --bins
 }
 
 # The parts of the long run. Each is a function, `long_` and the part's name, and should take less than an hour on two

@@ -158,6 +158,8 @@ pub enum PrivateMessage {
     },
     /// One of them.
     Piece { record: Hash, attachment: Hash, number: u64, bytes: ByteBuf },
+    /// The sender lacks this attachment, too. For programs that know version 5 of the rules.
+    NoPieces { record: Hash, attachment: Hash },
     /// From a node of a keeper: requests the contents of these transactions, which wait for its decision.
     GetUndecided(Vec<Hash>),
     /// The answer.

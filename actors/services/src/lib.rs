@@ -43,6 +43,7 @@ pub mod private_records;
 pub mod programs;
 pub mod proposals;
 pub mod quota;
+pub mod recovery;
 pub mod submission;
 pub mod throttle;
 pub mod tls;

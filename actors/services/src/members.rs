@@ -22,6 +22,7 @@ use crate::{
     ledger_clock::LedgerClock,
     member_overlay::MemberOverlay,
     programs::Programs,
+    recovery::RecoveryStage,
 };
 
 /// A shared handle, cheap to clone and to read.
@@ -35,6 +36,7 @@ pub struct Members {
     programs: Programs,
     cpu_shares: CpuShares,
     token_failure: watch::Sender<Option<String>>,
+    recovery: watch::Sender<RecoveryStage>,
 }
 
 impl Members {
@@ -49,6 +51,7 @@ impl Members {
             programs: Programs::default(),
             cpu_shares: CpuShares::default(),
             token_failure: watch::Sender::default(),
+            recovery: watch::Sender::default(),
         }
     }
 
@@ -68,6 +71,18 @@ impl Members {
 
     pub fn set_token_failure(&self, failure: Option<String>) {
         self.token_failure.send_replace(failure);
+    }
+
+    pub fn recovery(&self) -> RecoveryStage {
+        *self.recovery.borrow()
+    }
+
+    pub fn recovery_stages(&self) -> watch::Receiver<RecoveryStage> {
+        self.recovery.subscribe()
+    }
+
+    pub fn set_recovery(&self, stage: RecoveryStage) {
+        self.recovery.send_replace(stage);
     }
 
     pub fn registry(&self) -> Arc<Registry> {

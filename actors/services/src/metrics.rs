@@ -141,6 +141,8 @@ metrics! {
         pub endorsements_collected: Counter,
         /// Private records that this node should hold and has not got yet, counted up to 10,000.
         pub private_lacking: Gauge,
+        /// On how many nodes this organisation keeps its private records; 0 if it has none.
+        pub private_copies: Gauge,
         /// Keepers of this organisation's private books of which no peer is connected. Their books wait.
         pub keepers_unreachable: Gauge,
         /// How long the oldest transaction that this organisation holds has waited for a keeper's decision.

@@ -17,7 +17,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use actix::{ActorFutureExt, AsyncContext, Context, Handler, Recipient, ResponseActFuture, WrapFuture, fut};
+use actix::{
+    ActorFutureExt, AsyncContext, Context, Handler, Recipient, ResponseActFuture, ResponseFuture, WrapFuture, fut,
+};
 use futures_util::future::join_all;
 use minidlt_protocol::{message::PrivateMessage, private::ContentId, types::Identity};
 use minidlt_services::{blocking, messages::custody::FetchAttachments, metrics::count};
@@ -29,11 +31,12 @@ use tokio::sync::oneshot;
 
 use super::{
     Custody,
+    messages::{AskForAttachment, FetchOutcome},
     worker::{DiskError, PIECES_AT_ONCE},
 };
 
 /// Limit: most attachments of new records that are fetched at a time; from the nodes of one organisation, a quarter.
-/// Besides, half as many that this node has lost. Others are asked for again later.
+/// Others are asked for again later.
 const MAX_FETCHES: usize = 8;
 /// Limit: the time for all pieces that were asked for. Then another node is asked.
 const FETCH_TIMEOUT: Duration = Duration::from_secs(10);
@@ -68,14 +71,6 @@ struct Fetch {
     since: Instant,
     heard: Instant,
     waiters: Vec<oneshot::Sender<FetchOutcome>>,
-}
-
-/// Why a fetch ended.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum FetchOutcome {
-    Done,
-    /// This node has no room for the attachment.
-    NoRoom,
 }
 
 impl Fetch {
@@ -117,28 +112,28 @@ fn write(mut incoming: Box<IncomingAttachment>, pieces: &[Vec<u8>], bytes: u64) 
 }
 
 impl Custody {
-    /// Begins to fetch an attachment, unless that is under way or too much else is. `waiter` is told when it ends, and
-    /// dropped if it does not begin.
-    pub(super) fn fetch(
+    /// Whether the attachment of a new record can be fetched now. Those of committed ones take at most half of the places.
+    fn has_place(&self, from: &Identity, id: &ContentId) -> bool {
+        let all = &self.fetching.all;
+        let theirs = all.values().filter(|fetch| fetch.from.organisation == from.organisation).count();
+        all.contains_key(id) || (all.len() < MAX_FETCHES && theirs < MAX_FETCHES / 4)
+    }
+
+    /// Begins to fetch an attachment, unless that is under way. `waiter` is told when it ends, and dropped if it does not
+    /// begin.
+    fn fetch(
         &mut self,
         from: Identity,
         wanted: MissingAttachment,
-        waiter: Option<oneshot::Sender<FetchOutcome>>,
+        waiter: oneshot::Sender<FetchOutcome>,
         ctx: &mut Context<Self>,
     ) {
         let id = wanted.id;
         if let Some(fetch) = self.fetching.all.get_mut(&id) {
-            fetch.waiters.extend(waiter);
+            fetch.waiters.push(waiter);
             return;
         }
-        // Neither new records nor what this node has lost can take all places.
-        let is_new = waiter.is_some();
-        let most = if is_new { MAX_FETCHES } else { MAX_FETCHES / 2 };
-        let counts = |fetch: &&Fetch| is_new || fetch.waiters.is_empty();
-        let is_theirs = |fetch: &&Fetch| fetch.from.organisation == from.organisation;
-        let all = self.fetching.all.values().filter(counts).count();
-        let of_one = self.fetching.all.values().filter(counts).filter(is_theirs).count();
-        if all >= most || of_one >= most / 4 || !self.connected.contains(&from) {
+        if !self.connected.borrow().contains(&from) {
             return;
         }
         self.fetching.last += 1;
@@ -154,10 +149,10 @@ impl Custody {
             owed: 0,
             since: now,
             heard: now,
-            waiters: waiter.into_iter().collect(),
+            waiters: vec![waiter],
         };
         self.fetching.all.insert(id, fetch);
-        let begun = self.blocking(move |worker| Ok(worker.vault.receive(wanted)?)).into_actor(self);
+        let begun = self.worker.blocking(move |worker| Ok(worker.vault.receive(wanted)?)).into_actor(self);
         ctx.spawn(begun.map(move |incoming, actor, ctx| match incoming {
             Some(incoming) => actor.go_on(&id, number, incoming.into(), ctx),
             None => drop(actor.end(&id, FetchOutcome::NoRoom, ctx)),
@@ -178,7 +173,7 @@ impl Custody {
                     peer:% = fetch.from, transaction:% = id.record;
                     "{} is too slow with an attachment of private record {}", fetch.from, id.record
                 );
-                actor.end(&id, FetchOutcome::Done, ctx);
+                actor.end(&id, FetchOutcome::Failed, ctx);
                 return;
             }
             if fetch.is_asked() && fetch.heard.elapsed() >= SILENCE {
@@ -217,6 +212,13 @@ impl Custody {
         }
     }
 
+    /// A node says that it lacks an attachment.
+    pub(super) fn not_there(&mut self, peer: &Identity, id: &ContentId, ctx: &mut Context<Self>) {
+        if self.fetching.all.get(id).is_some_and(|fetch| fetch.from == *peer && fetch.is_asked()) {
+            self.end(id, FetchOutcome::NotThere, ctx);
+        }
+    }
+
     /// Writes what has arrived, and asks for more when all that was asked for is written.
     fn go_on(&mut self, id: &ContentId, number: u64, incoming: Box<IncomingAttachment>, ctx: &mut Context<Self>) {
         let Some(fetch) = self.under_way(id, number) else { return };
@@ -226,21 +228,18 @@ impl Custody {
             let peer = fetch.from.clone();
             return self.ask_for_pieces(&peer, ctx);
         }
-        let written = self.blocking(move |_| write(incoming, &pieces, bytes)).into_actor(self);
+        let written = self.worker.blocking(move |_| write(incoming, &pieces, bytes)).into_actor(self);
         ctx.spawn(written.map(move |written, actor, ctx| match written {
             WriteOutcome::Partly(incoming) => actor.go_on(&id, number, incoming, ctx),
             _ if actor.under_way(&id, number).is_none() => {}
-            WriteOutcome::Whole => {
-                actor.end(&id, FetchOutcome::Done, ctx);
-                actor.ask(ctx);
-            }
+            WriteOutcome::Whole => drop(actor.end(&id, FetchOutcome::Done, ctx)),
             WriteOutcome::Refused(reason) => actor.refuse(&id, &reason.to_string(), ctx),
         }));
     }
 
     /// Ends a fetch because of what the node sent.
     fn refuse(&mut self, id: &ContentId, reason: &str, ctx: &mut Context<Self>) {
-        let Some(from) = self.end(id, FetchOutcome::Done, ctx) else { return };
+        let Some(from) = self.end(id, FetchOutcome::Failed, ctx) else { return };
         count(&self.metrics.messages_refused, super::PRIVATE_CONTENT);
         if let Some(more) = self.refusals.allow() {
             log::warn!(
@@ -284,7 +283,7 @@ impl Custody {
 impl Custody {
     /// Fetches what is missing, a few at a time, as long as that becomes less than `before`. Returns whether there was room.
     fn fetch_all(&self, id: ContentId, from: Identity, before: usize) -> ResponseActFuture<Self, bool> {
-        let missing = self.blocking(move |worker| Ok(worker.vault.missing(&id)?)).into_actor(self);
+        let missing = self.worker.blocking(move |worker| Ok(worker.vault.missing(&id)?)).into_actor(self);
         Box::pin(missing.then(move |missing, actor, ctx| -> ResponseActFuture<Self, bool> {
             let left = missing.len();
             if left == 0 || left >= before {
@@ -292,7 +291,9 @@ impl Custody {
             }
             let each = missing.into_iter().map(|wanted| {
                 let (waiter, ended) = oneshot::channel();
-                actor.fetch(from.clone(), wanted, Some(waiter), ctx);
+                if actor.has_place(&from, &wanted.id) {
+                    actor.fetch(from.clone(), wanted, waiter, ctx);
+                }
                 ended
             });
             let ended = join_all(each.collect::<Vec<_>>()).into_actor(actor);
@@ -303,6 +304,20 @@ impl Custody {
                 }
             }))
         }))
+    }
+}
+
+impl Handler<AskForAttachment> for Custody {
+    type Result = ResponseFuture<FetchOutcome>;
+
+    fn handle(
+        &mut self,
+        AskForAttachment { peer, attachment }: AskForAttachment,
+        ctx: &mut Self::Context,
+    ) -> Self::Result {
+        let (waiter, ended) = oneshot::channel();
+        self.fetch(peer, attachment, waiter, ctx);
+        Box::pin(async { ended.await.unwrap_or(FetchOutcome::Failed) })
     }
 }
 

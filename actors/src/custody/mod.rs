@@ -2,8 +2,9 @@
 //! contents to other nodes that may have them.
 //!
 //! ```text
-//! new block ─▶ what it says of private records ─▶ vault ── lacks a content ──▶ ask a node of a holder
-//!                                                   └──── purged, or its term is over ──▶ destroyed
+//! new block ─▶ search: the inventory ─▶ vault ── lacks a content ─▶ replicator ─▶ schedule ─▶ ask a node
+//!                                         └──── purged, or its term is over ─▶ destroyed
+//! start ─▶ recovery: blocks, search, contents, index ─▶ ready
 //! ```
 //!
 //! A node that endorses a private record has its content before the record is on the ledger (`endorsement`). The other
@@ -12,7 +13,11 @@
 //! their holders.
 
 mod fetch;
+mod messages;
+mod recovery;
 mod refill;
+mod replicator;
+mod schedule;
 mod search;
 mod undecided;
 mod vault;
@@ -20,44 +25,50 @@ mod worker;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    rc::Rc,
     sync::Arc,
     time::Duration,
 };
 
-use actix::{Actor, ActorFutureExt, AsyncContext, Context, Handler, Recipient, WrapFuture};
+use actix::{
+    Actor, ActorFutureExt, AsyncContext, Context, Handler, Recipient, ResponseActFuture, ResponseFuture, WrapFuture,
+};
 use minidlt_protocol::{
-    block::Head,
     limits::MAX_PROPOSED,
     message::{Content, PrivateMessage, Recipient as To},
-    private::{ContentId, PrivateContent},
-    types::{Hash, Height, Identity, Timestamp},
+    private::ContentId,
+    types::{Hash, Identity, RulesVersion, Timestamp},
 };
 use minidlt_services::{
-    blocking,
     log_limit::LogLimit,
     members::Members,
     messages::{
         mempool::ListUndecided,
         network::{Class, FromPeer, PeerChanged},
         signer::SignMessage,
+        sync::Progress,
     },
     metrics::{ASKED_TOO_SOON, Metrics, TOO_MANY_TRANSACTIONS, count},
+    recovery::RecoveryStage,
     throttle::Throttle,
 };
-use minidlt_storage::{fatal, ledger::reader::Reader, vault::Vault};
-use tokio::sync::watch;
+use minidlt_storage::{ledger::reader::Reader, vault::Vault};
+use tokio::{
+    sync::{oneshot, watch},
+    time::timeout,
+};
 
 pub(crate) use self::fetch::fetch_attachments;
 use self::{
     fetch::Fetches,
-    search::SearchProgress,
-    worker::{Asks, ContentCounts, Worker},
+    messages::{AskForContents, Contents, KeepContents, Transport},
+    recovery::Recovery,
+    replicator::Replicator,
+    worker::{ContentCounts, Worker},
 };
 pub use self::{refill::Refill, vault::open_vault, worker::DiskError};
 
-/// Limit: the time until another node is asked for a private record.
-const ASK_AGAIN: Duration = Duration::from_secs(3);
-/// How often terms are looked at while there are no blocks, and whether a content was lost.
+/// How often terms are looked at while there are no blocks.
 const LOOK_EVERY: Duration = Duration::from_secs(60);
 
 /// Counted in `messages_refused`: a node sent a private record or an attachment that is not the one on the ledger. Ask
@@ -70,34 +81,30 @@ pub struct Links {
     pub members: Members,
     pub signer: Recipient<SignMessage>,
     pub undecided: Recipient<ListUndecided>,
+    pub progress: watch::Receiver<Progress>,
 }
 
 pub struct Custody {
     me: Identity,
     links: Links,
     metrics: Arc<Metrics>,
-    connected: BTreeSet<Identity>,
-    /// The last of the contents that were asked for. The next ones come after it.
-    asked: Option<ContentId>,
-    /// The records of the latest requests. The first answer to those leads to the next, so no node sets the pace.
-    awaited: BTreeSet<Hash>,
-    /// Whether it is being found out what to ask for, and whether to do that again afterwards.
-    is_asking: bool,
-    ask_again: bool,
-    /// Whether all that is lacking was asked for since the timer was set.
-    all_asked: bool,
-    /// How often all that is lacking was asked for without success. It selects the next node.
-    rounds: usize,
-    /// The same for the contents of undecided transactions.
+    worker: Worker,
+    connected: watch::Sender<BTreeSet<Identity>>,
+    /// The request for contents that each node has yet to answer.
+    awaited: BTreeMap<Identity, OpenRequest>,
+    /// How often the contents of undecided transactions were asked for. It selects the next node.
     undecided_rounds: usize,
-    /// Whether the timer for asking again runs.
-    is_timed: bool,
     /// The nodes with a message of each kind that is being worked on. Another one is ignored: its sender asks again.
     under_way: BTreeSet<(Identity, MessageKind)>,
     fetching: Fetches,
     /// The next question for pieces of each node, while the one before is being answered.
     pieces_asked: BTreeMap<Identity, (ContentId, u64)>,
     refusals: LogLimit,
+}
+
+struct OpenRequest {
+    ids: Vec<Hash>,
+    answer: oneshot::Sender<Contents>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -111,101 +118,22 @@ enum MessageKind {
 
 impl Custody {
     pub fn new(me: Identity, links: Links, metrics: Arc<Metrics>) -> Self {
+        let Links { reader, vault, members, .. } = &links;
+        members.set_recovery(RecoveryStage::Blocks);
+        let organisation = me.organisation.clone();
         Self {
+            worker: Worker { reader: reader.clone(), vault: vault.clone(), members: members.clone(), organisation },
             me,
             links,
             metrics,
-            connected: BTreeSet::new(),
-            asked: None,
-            awaited: BTreeSet::new(),
-            is_asking: false,
-            ask_again: false,
-            all_asked: false,
-            rounds: 0,
+            connected: watch::Sender::default(),
+            awaited: BTreeMap::new(),
             undecided_rounds: 0,
-            is_timed: false,
             under_way: BTreeSet::new(),
             fetching: Fetches::default(),
             pieces_asked: BTreeMap::new(),
             refusals: LogLimit::default(),
         }
-    }
-
-    fn worker(&self) -> Worker {
-        let Links { reader, vault, members, .. } = &self.links;
-        let (reader, vault, members) = (reader.clone(), vault.clone(), members.clone());
-        Worker { reader, vault, members, organisation: self.me.organisation.clone() }
-    }
-
-    /// Runs work that reads much on a blocking thread.
-    fn blocking<T, W>(&self, work: W) -> impl Future<Output = T> + use<T, W>
-    where
-        T: Send + 'static,
-        W: FnOnce(&Worker) -> Result<T, DiskError> + Send + 'static,
-    {
-        let worker = self.worker();
-        blocking::or_stop(move || work(&worker).unwrap_or_else(|error| fatal::stop(error)))
-    }
-
-    /// Searches the ledger from a height on, up to the head, and then each new block.
-    fn search(&mut self, from: Height, written: Height, mut heads: watch::Receiver<Head>, ctx: &mut Context<Self>) {
-        let head = heads.borrow_and_update().clone();
-        let searched = self.blocking(move |worker| worker.search(from, written, &head)).into_actor(self);
-        let next = searched.then(move |SearchProgress { reached, written, is_at_head, found }, actor, ctx| {
-            if found {
-                actor.ask(ctx);
-            }
-            let next = async move {
-                // Without the Store, there are no more blocks.
-                if is_at_head && heads.changed().await.is_err() { None } else { Some(heads) }
-            };
-            next.into_actor(actor).map(move |heads, _, _| heads.map(|heads| (reached, written, heads)))
-        });
-        ctx.spawn(next.map(|next, actor, ctx| {
-            if let Some((reached, written, heads)) = next {
-                actor.search(reached, written, heads, ctx);
-            }
-        }));
-    }
-
-    /// Asks other nodes for the contents that are lacking, and sets the timer for asking again.
-    fn ask(&mut self, ctx: &mut Context<Self>) {
-        if std::mem::replace(&mut self.is_asking, true) {
-            self.ask_again = true;
-            return;
-        }
-        let (connected, rounds, after, me) = (self.connected.clone(), self.rounds, self.asked, self.me.clone());
-        let asked = self.blocking(move |worker| worker.whom_to_ask(&me, &connected, after, rounds)).into_actor(self);
-        ctx.spawn(asked.map(|Asks { lacking, last, is_all, contents, attachments }, actor, ctx| {
-            actor.is_asking = false;
-            actor.metrics.private_lacking.set(lacking as i64);
-            actor.awaited = contents.values().flatten().copied().collect();
-            for (peer, ids) in contents {
-                actor.send(peer, PrivateMessage::Get(ids), ctx);
-            }
-            // Others come first in each round, so that what cannot be had holds up nothing.
-            let mut attachments = attachments;
-            let first = actor.rounds.checked_rem(attachments.len()).unwrap_or_default();
-            attachments.rotate_left(first);
-            for (peer, wanted) in attachments {
-                actor.fetch(peer, wanted, None, ctx);
-            }
-            actor.asked = last;
-            actor.all_asked |= is_all;
-            if lacking == 0 {
-                actor.rounds = 0;
-            } else if !actor.is_timed {
-                actor.is_timed = true;
-                ctx.run_later(ASK_AGAIN, |actor, ctx| {
-                    actor.is_timed = false;
-                    actor.rounds += usize::from(std::mem::take(&mut actor.all_asked));
-                    actor.ask(ctx);
-                });
-            }
-            if std::mem::take(&mut actor.ask_again) {
-                actor.ask(ctx);
-            }
-        }));
     }
 
     fn send(&self, peer: Identity, message: PrivateMessage, ctx: &mut Context<Self>) {
@@ -215,30 +143,43 @@ impl Custody {
         ctx.spawn(sent.into_actor(self).map(|_ended, _, _| ()));
     }
 
-    /// Gives a node the contents that it may have.
-    fn give(&self, peer: Identity, ids: Vec<Hash>, ctx: &mut Context<Self>) {
+    /// Gives a node the contents that it may have. An empty answer spares it the wait.
+    fn give(&mut self, peer: Identity, ids: Vec<Hash>, ctx: &mut Context<Self>) {
+        if !self.begin(&peer, MessageKind::Get) {
+            return;
+        }
         let organisation = peer.organisation.clone();
-        let found = self.blocking(move |worker| worker.find_for(&organisation, &ids)).into_actor(self);
+        let found = self.worker.blocking(move |worker| worker.find_for(&organisation, &ids)).into_actor(self);
         ctx.spawn(found.map(move |found, actor, ctx| {
             actor.under_way.remove(&(peer.clone(), MessageKind::Get));
-            if !found.is_empty() {
-                actor.send(peer, PrivateMessage::Got(found), ctx);
-            }
+            actor.send(peer, PrivateMessage::Got(found), ctx);
         }));
     }
 
     /// Gives a node pieces of an attachment that it may have.
     fn give_pieces(&self, peer: Identity, id: ContentId, from: u64, ctx: &mut Context<Self>) {
         let organisation = peer.organisation.clone();
-        let found = self.blocking(move |worker| worker.pieces_for(&organisation, &id, from));
+        let knows_no_pieces = self.links.members.programs().known_by(&peer) >= Some(RulesVersion::FIFTH);
+        let answers = self.worker.blocking(move |worker| {
+            let ContentId { record, root: attachment } = id;
+            let pieces = worker.pieces_for(&organisation, &id, from)?;
+            if pieces.is_empty() && knows_no_pieces && worker.admits_lack(&organisation, &id)? {
+                return Ok(vec![PrivateMessage::NoPieces { record, attachment }]);
+            }
+            let piece = |(number, bytes): (u64, Vec<u8>)| PrivateMessage::Piece {
+                record,
+                attachment,
+                number,
+                bytes: bytes.into(),
+            };
+            Ok(pieces.into_iter().map(piece).collect())
+        });
         let (signer, receiver) = (self.links.signer.clone(), peer.clone());
         let sent = async move {
             let mut throttle = Throttle::default();
-            for (number, bytes) in found.await {
-                let size = bytes.len();
-                let bytes = bytes.into();
-                let piece = PrivateMessage::Piece { record: id.record, attachment: id.root, number, bytes };
-                let (recipient, content) = (To::One(receiver.clone()), Content::Private(piece));
+            for answer in answers.await {
+                let size = if let PrivateMessage::Piece { bytes, .. } = &answer { bytes.len() } else { 0 };
+                let (recipient, content) = (To::One(receiver.clone()), Content::Private(answer));
                 // The Signer ends only when the node does.
                 let _ended = signer.send(SignMessage { recipient, class: Class::Sync, content }).await;
                 throttle.after(size).await;
@@ -250,11 +191,97 @@ impl Custody {
         }));
     }
 
-    /// Keeps contents that a node sent.
-    fn take(&self, peer: Identity, got: Vec<(Hash, PrivateContent)>, ctx: &mut Context<Self>) {
-        let first = got.first().map(|(id, _)| *id);
-        let kept = self.blocking(move |worker| worker.keep(got)).into_actor(self);
-        ctx.spawn(kept.map(move |ContentCounts { good, bad }, actor, ctx| {
+    /// Hands an answer to the request that waits for it. A late one is kept all the same.
+    fn take(&mut self, peer: Identity, mut contents: Contents, ctx: &mut Context<Self>) {
+        let is_answer = |open: &OpenRequest| contents.first().is_none_or(|(id, _)| open.ids.contains(id));
+        if self.awaited.get(&peer).is_some_and(is_answer)
+            && let Some(open) = self.awaited.remove(&peer)
+        {
+            let Err(late) = open.answer.send(contents) else { return };
+            contents = late;
+        }
+        if self.begin(&peer, MessageKind::Got) {
+            let kept = self.handle(KeepContents { peer: peer.clone(), contents }, ctx);
+            ctx.spawn(kept.map(move |_, actor, _| _ = actor.under_way.remove(&(peer, MessageKind::Got))));
+        }
+    }
+
+    /// Returns `false` if an earlier message of this kind is still being worked on.
+    fn begin(&mut self, peer: &Identity, kind: MessageKind) -> bool {
+        let is_free = self.under_way.insert((peer.clone(), kind));
+        if !is_free {
+            count(&self.metrics.messages_refused, ASKED_TOO_SOON);
+        }
+        is_free
+    }
+}
+
+/// Searches the ledger up to its head, and then each new block.
+async fn follow(replicator: Rc<Replicator>, metrics: Arc<Metrics>) {
+    let worker = &replicator.worker;
+    let mut heads = worker.reader.heads();
+    let mut holds_private = worker.blocking(Worker::holds_private).await;
+    let mut reached = worker.blocking(Worker::begin).await;
+    let mut written = reached;
+    loop {
+        let head = heads.borrow_and_update().clone();
+        let progress = worker.blocking(move |worker| worker.search(reached, written, &head)).await;
+        (reached, written) = (progress.reached, progress.written);
+        if !progress.found.is_empty() {
+            let found = progress.found.clone();
+            holds_private = holds_private || worker.blocking(move |worker| worker.is_any_private(&found)).await;
+            replicator.request(progress.found).await;
+        }
+        if holds_private {
+            metrics.private_copies.set(worker.reader.registry().active_nodes_of(&worker.organisation) as i64);
+        }
+        // Without the Store, there are no more blocks.
+        if progress.is_at_head && heads.changed().await.is_err() {
+            return;
+        }
+    }
+}
+
+impl Actor for Custody {
+    type Context = Context<Self>;
+
+    fn started(&mut self, ctx: &mut Self::Context) {
+        let transport = Transport {
+            contents: ctx.address().recipient(),
+            attachment: ctx.address().recipient(),
+            keep: ctx.address().recipient(),
+        };
+        let replicator = Replicator::new(self.worker.clone(), self.connected.subscribe(), transport);
+        actix_rt::spawn(follow(replicator.clone(), self.metrics.clone()));
+        actix_rt::spawn(replicator.clone().retry());
+        actix_rt::spawn(replicator.clone().count(self.metrics.clone()));
+        actix_rt::spawn(Recovery { me: self.me.clone(), replicator, progress: self.links.progress.clone() }.run());
+        ctx.run_interval(LOOK_EVERY, |actor, ctx| {
+            // Whether a transaction that waits has expired is known after the next block.
+            ctx.spawn(actor.worker.blocking(|worker| worker.forget(Timestamp::default())).into_actor(actor));
+        });
+    }
+}
+
+impl Handler<AskForContents> for Custody {
+    type Result = ResponseFuture<Option<Contents>>;
+
+    fn handle(&mut self, ask: AskForContents, ctx: &mut Self::Context) -> Self::Result {
+        let (answer, answered) = oneshot::channel();
+        if self.connected.borrow().contains(&ask.peer) {
+            self.send(ask.peer.clone(), PrivateMessage::Get(ask.ids.clone()), ctx);
+            self.awaited.insert(ask.peer, OpenRequest { ids: ask.ids, answer });
+        }
+        Box::pin(async move { timeout(ask.timeout, answered).await.ok()?.ok() })
+    }
+}
+
+impl Handler<KeepContents> for Custody {
+    type Result = ResponseActFuture<Self, bool>;
+
+    fn handle(&mut self, KeepContents { peer, contents }: KeepContents, _: &mut Self::Context) -> Self::Result {
+        let kept = self.worker.blocking(move |worker| worker.keep(contents)).into_actor(self);
+        Box::pin(kept.map(move |ContentCounts { bad, .. }, actor, _| {
             if bad > 0 {
                 count(&actor.metrics.messages_refused, PRIVATE_CONTENT);
                 if let Some(more) = actor.refusals.allow() {
@@ -263,43 +290,21 @@ impl Custody {
                     );
                 }
             }
-            actor.under_way.remove(&(peer, MessageKind::Got));
-            if good > 0 && (actor.asked.is_none() || first.is_some_and(|id| actor.awaited.contains(&id))) {
-                actor.awaited.clear();
-                actor.ask(ctx);
-            }
-        }));
-    }
-}
-
-impl Actor for Custody {
-    type Context = Context<Self>;
-
-    fn started(&mut self, ctx: &mut Self::Context) {
-        let reached = self.worker().begin().unwrap_or_else(|error| fatal::stop(error));
-        self.search(reached, reached, self.links.reader.heads(), ctx);
-        self.ask(ctx);
-        ctx.run_interval(LOOK_EVERY, |actor, ctx| {
-            // Whether a transaction that waits has expired is known after the next block.
-            let forgotten = actor.blocking(|worker| worker.forget(Timestamp::default())).into_actor(actor);
-            ctx.spawn(forgotten.map(|(), actor, ctx| {
-                if !actor.is_timed {
-                    actor.ask(ctx);
-                }
-            }));
-        });
+            bad == 0
+        }))
     }
 }
 
 impl Handler<PeerChanged> for Custody {
     type Result = ();
 
-    fn handle(&mut self, PeerChanged { peer, connected }: PeerChanged, ctx: &mut Self::Context) {
-        if !connected {
-            self.connected.remove(&peer);
+    fn handle(&mut self, PeerChanged { peer, connected }: PeerChanged, _: &mut Self::Context) {
+        if connected {
+            self.connected.send_if_modified(|all| all.insert(peer));
+        } else {
+            self.connected.send_if_modified(|all| all.remove(&peer));
             self.pieces_asked.remove(&peer);
-        } else if self.connected.insert(peer) && self.is_timed {
-            self.ask(ctx);
+            self.awaited.remove(&peer);
         }
     }
 }
@@ -308,35 +313,32 @@ impl Handler<FromPeer<PrivateMessage>> for Custody {
     type Result = ();
 
     fn handle(&mut self, FromPeer { peer, content }: FromPeer<PrivateMessage>, ctx: &mut Self::Context) {
-        let (kind, count_of) = match &content {
-            PrivateMessage::Get(ids) => (MessageKind::Get, ids.len()),
-            PrivateMessage::Got(got) => (MessageKind::Got, got.len()),
-            PrivateMessage::GetUndecided(ids) => (MessageKind::GetUndecided, ids.len()),
-            PrivateMessage::GotUndecided(got) => (MessageKind::GotUndecided, got.len()),
-            PrivateMessage::GetPieces { .. } => (MessageKind::GetPieces, 1),
-            PrivateMessage::Piece { .. } => {
-                let PrivateMessage::Piece { record, attachment, number, bytes } = content else { return };
-                let id = ContentId { record, root: attachment };
-                return self.arrived(&peer, id, (number, bytes.into_vec()), ctx);
-            }
+        let length = match &content {
+            PrivateMessage::Get(ids) | PrivateMessage::GetUndecided(ids) => ids.len(),
+            PrivateMessage::Got(got) => got.len(),
+            PrivateMessage::GotUndecided(got) => got.len(),
+            PrivateMessage::GetPieces { .. } | PrivateMessage::Piece { .. } | PrivateMessage::NoPieces { .. } => 1,
         };
-        if count_of > MAX_PROPOSED {
-            count(&self.metrics.messages_refused, TOO_MANY_TRANSACTIONS);
-        } else if self.under_way.insert((peer.clone(), kind)) {
-            match content {
-                PrivateMessage::Get(ids) => self.give(peer, ids, ctx),
-                PrivateMessage::Got(got) => self.take(peer, got, ctx),
-                PrivateMessage::GetUndecided(ids) => self.give_undecided(peer, ids, ctx),
-                PrivateMessage::GotUndecided(got) => self.take_undecided(peer, got, ctx),
-                PrivateMessage::GetPieces { record, attachment, from } => {
-                    self.give_pieces(peer, ContentId { record, root: attachment }, from, ctx);
+        match content {
+            _ if length > MAX_PROPOSED => count(&self.metrics.messages_refused, TOO_MANY_TRANSACTIONS),
+            PrivateMessage::Get(ids) => self.give(peer, ids, ctx),
+            PrivateMessage::Got(got) => self.take(peer, got, ctx),
+            PrivateMessage::GetUndecided(ids) => self.give_undecided(peer, ids, ctx),
+            PrivateMessage::GotUndecided(got) => self.take_undecided(peer, got, ctx),
+            PrivateMessage::GetPieces { record, attachment, from } => {
+                let id = ContentId { record, root: attachment };
+                if self.under_way.insert((peer.clone(), MessageKind::GetPieces)) {
+                    self.give_pieces(peer, id, from, ctx);
+                } else {
+                    self.pieces_asked.insert(peer, (id, from));
                 }
-                PrivateMessage::Piece { .. } => {}
             }
-        } else if let PrivateMessage::GetPieces { record, attachment, from } = content {
-            self.pieces_asked.insert(peer, (ContentId { record, root: attachment }, from));
-        } else {
-            count(&self.metrics.messages_refused, ASKED_TOO_SOON);
+            PrivateMessage::Piece { record, attachment, number, bytes } => {
+                self.arrived(&peer, ContentId { record, root: attachment }, (number, bytes.into_vec()), ctx);
+            }
+            PrivateMessage::NoPieces { record, attachment } => {
+                self.not_there(&peer, &ContentId { record, root: attachment }, ctx);
+            }
         }
     }
 }

@@ -9,13 +9,13 @@ use minidlt_protocol::{
     transaction::open,
     types::{Hash, Height, Timestamp},
 };
-use minidlt_services::clock;
+use minidlt_services::{clock, private_records::Sources};
 use minidlt_storage::{
     ledger::reader::{InventoryUpdate, ReadError},
     vault::Event,
 };
 
-use super::worker::{DiskError, Worker, sources};
+use super::worker::{DiskError, Worker};
 
 /// Most blocks that are searched at a time.
 const BLOCKS_AT_ONCE: u64 = 64;
@@ -29,8 +29,8 @@ pub struct SearchProgress {
     /// The height up to which the progress is written down.
     pub written: Height,
     pub is_at_head: bool,
-    /// Whether there were private records of this organisation.
-    pub found: bool,
+    /// The contents that these blocks give to this node.
+    pub found: Vec<ContentId>,
 }
 
 impl Worker {
@@ -78,7 +78,8 @@ impl Worker {
         if is_at_head {
             self.forget(head.created)?;
         }
-        Ok(SearchProgress { reached, written, is_at_head, found: !events.is_empty() })
+        let held = |event: &Event| if let Event::Held { id, .. } = event { Some(*id) } else { None };
+        Ok(SearchProgress { reached, written, is_at_head, found: events.iter().filter_map(held).collect() })
     }
 
     /// Forgets contents whose time is over. `ledger` is the time of the last block that was searched.
@@ -151,8 +152,8 @@ impl Worker {
         let (signed, body) = open(bytes.as_slice()).map_err(|error| ReadError(format!("transaction {id}: {error}")))?;
         let registry = self.reader.registry();
         let mut endorsers = signed.endorsements.iter().map(|one| &one.endorser);
-        let own = Vec::from_iter(sources(&body.author.organisation, &registry));
-        Ok(endorsers.any(|one| own.contains(&&one.organisation) && registry.nodes.contains_key(one)))
+        let own = Sources::new(&self.reader, registry.clone()).of(&[body.author.organisation])?;
+        Ok(endorsers.any(|one| own.contains(&one.organisation) && registry.nodes.contains_key(one)))
     }
 }
 

@@ -24,7 +24,8 @@ impl Handler<FetchUndecided> for Custody {
         let mut asks: BTreeMap<Identity, Vec<Hash>> = BTreeMap::new();
         for transaction in transactions.iter().take(MAX_PROPOSED) {
             // Each of these promised to keep the contents.
-            let nodes = Vec::from_iter(transaction.signed_by().filter(|signer| self.connected.contains(signer)));
+            let nodes =
+                Vec::from_iter(transaction.signed_by().filter(|signer| self.connected.borrow().contains(signer)));
             if let Some(at) = self.undecided_rounds.checked_rem(nodes.len()) {
                 asks.entry(nodes[at].clone()).or_default().push(transaction.id);
             }
@@ -41,10 +42,13 @@ impl Custody {
         async { listed.await.unwrap_or_default().into_iter().map(|one| (one.id, one)).collect() }
     }
 
-    pub(super) fn give_undecided(&self, peer: Identity, ids: Vec<Hash>, ctx: &mut Context<Self>) {
+    pub(super) fn give_undecided(&mut self, peer: Identity, ids: Vec<Hash>, ctx: &mut Context<Self>) {
+        if !self.begin(&peer, MessageKind::GetUndecided) {
+            return;
+        }
         let asker = peer.organisation.clone();
         let found = self.undecided().into_actor(self).then(move |waiting, actor, _| {
-            let found = actor.blocking(move |worker| {
+            let found = actor.worker.blocking(move |worker| {
                 let (registry, mut found, mut bytes) = (worker.members.registry(), Vec::new(), 0);
                 for transaction in ids.iter().filter_map(|id| waiting.get(id)) {
                     let ids = transaction.contents_for(&asker);
@@ -68,9 +72,17 @@ impl Custody {
         }));
     }
 
-    pub(super) fn take_undecided(&self, peer: Identity, got: Vec<(Hash, PrivateContents)>, ctx: &mut Context<Self>) {
+    pub(super) fn take_undecided(
+        &mut self,
+        peer: Identity,
+        got: Vec<(Hash, PrivateContents)>,
+        ctx: &mut Context<Self>,
+    ) {
+        if !self.begin(&peer, MessageKind::GotUndecided) {
+            return;
+        }
         let kept = self.undecided().into_actor(self).then(move |waiting, actor, _| {
-            let kept = actor.blocking(move |worker| {
+            let kept = actor.worker.blocking(move |worker| {
                 let mut new = Vec::new();
                 for (transaction, contents) in got.into_iter().filter_map(|(id, it)| Some((waiting.get(&id)?, it))) {
                     let all = New::all(transaction, &transaction.contents_for(&worker.organisation), contents);

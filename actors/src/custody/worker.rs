@@ -1,26 +1,23 @@
 //! What Custody reads and writes: the ledger and the vault. This takes time, so it runs on blocking threads.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-};
+use std::{collections::BTreeSet, sync::Arc};
 
 use minidlt_protocol::{
     limits::{MAX_PROPOSED, MAX_PROPOSED_BYTES},
     private::{ContentId, PrivateContent, PrivateRecord, check_root},
-    registry::Registry,
     transaction::open,
     types::{Hash, Identity, Name},
 };
-use minidlt_services::members::Members;
+use minidlt_services::{blocking, members::Members, private_records::Sources};
 use minidlt_storage::{
+    fatal,
     ledger::reader::{CommittedPrivate, ReadError, Reader},
     vault::{FetchedContent, MissingAttachment, Vault, VaultError},
 };
 use thiserror::Error;
 
-/// Limit: up to this number, private records that the node lacks are counted.
-const COUNTED: usize = 10_000;
+use super::schedule::{Need, Payload};
+
 /// Limit: most pieces of an attachment, of [`PIECE_BYTES`] each, that are sent for one request.
 pub const PIECES_AT_ONCE: u64 = 16;
 
@@ -34,6 +31,7 @@ pub enum DiskError {
 }
 
 /// What work on a blocking thread needs.
+#[derive(Clone)]
 pub struct Worker {
     pub reader: Reader,
     pub vault: Arc<Vault>,
@@ -51,27 +49,22 @@ struct CommittedRecord {
     is_public: bool,
 }
 
-/// What is asked for next.
-#[derive(Default)]
-pub struct Asks {
-    /// How many contents and attachments are lacking, counted up to [`COUNTED`].
-    pub lacking: usize,
-    /// The last one that is asked for, if others may come after it.
-    pub last: Option<ContentId>,
-    /// Whether the last of all was reached.
-    pub is_all: bool,
-    /// The records whose contents to ask each node for.
-    pub contents: BTreeMap<Identity, Vec<Hash>>,
-    /// The attachments to fetch, and from whom.
-    pub attachments: Vec<(Identity, MissingAttachment)>,
-}
-
 pub struct ContentCounts {
     pub good: usize,
     pub bad: usize,
 }
 
 impl Worker {
+    /// Runs work that reads much on a blocking thread.
+    pub fn blocking<T, W>(&self, work: W) -> impl Future<Output = T> + use<T, W>
+    where
+        T: Send + 'static,
+        W: FnOnce(&Self) -> Result<T, DiskError> + Send + 'static,
+    {
+        let worker = self.clone();
+        blocking::or_stop(move || work(&worker).unwrap_or_else(|error| fatal::stop(error)))
+    }
+
     pub fn serves(&self, organisation: &Name) -> bool {
         self.reader.registry().tenants(&self.organisation).contains(organisation)
     }
@@ -92,62 +85,69 @@ impl Worker {
         }))
     }
 
-    /// Which nodes to ask for which of the contents that are lacking. Nodes of this organisation come first. A backlog is
-    /// spread over all nodes that may have it, so that each request brings progress if one of them answers.
-    pub fn whom_to_ask(
-        &self,
-        me: &Identity,
-        connected: &BTreeSet<Identity>,
-        after: Option<ContentId>,
-        rounds: usize,
-    ) -> Result<Asks, DiskError> {
-        let mut lacking = self.vault.lacking(after.as_ref(), COUNTED)?;
-        let begins_again = lacking.is_empty() && after.is_some();
-        if begins_again {
-            lacking = self.vault.lacking(None, COUNTED)?;
-        }
-        let count = if lacking.len() == COUNTED { COUNTED } else { self.vault.count_lacking(COUNTED)? };
-        let (mut asks, mut asked) = (Asks { lacking: count, is_all: true, ..Asks::default() }, 0);
-        if lacking.is_empty() || connected.is_empty() || !self.vault.has_room()? {
-            return Ok(asks);
-        }
-        let registry = self.reader.registry();
-        // What no connected node has takes no place in a request.
-        for (at, &id) in lacking.iter().enumerate() {
-            if asked == MAX_PROPOSED || at + 1 == COUNTED {
-                return Ok(Asks { last: Some(lacking[at - 1]), is_all: begins_again, ..asks });
+    /// Those of these contents that are lacking, each with the nodes to ask: this organisation's first, then the holders',
+    /// then the readers'.
+    pub fn needs(&self, ids: &[ContentId], connected: &BTreeSet<Identity>) -> Result<Vec<Need>, DiskError> {
+        let mut sources = Sources::new(&self.reader, self.reader.registry());
+        let has_room = ids.is_empty() || self.vault.has_room()?;
+        let mut needs = Vec::new();
+        for &id in ids {
+            if !self.vault.is_lacking(&id)? {
+                continue;
             }
             let Some(CommittedRecord { private, is_public, .. }) = self.committed(&id.record)? else { continue };
-            let is_own = |peer: &&Identity| peer.organisation == me.organisation;
-            let own = connected.iter().filter(is_own);
-            let later = [self.vault.shared_with(&id.record)?, self.vault.claimed_by(&id.record)?].concat();
-            let named = || private.recipients().chain(&later);
+            let recipients = self.vault.recipients(&id.record, &private)?;
             if !is_public
-                && !named().any(|one| self.serves(one))
+                && !recipients.iter().any(|one| self.serves(one))
                 && !self.vault.is_granted(&id.record, &self.organisation)?
             {
                 self.vault.give_up(&id)?;
                 continue;
             }
-            let holders =
-                Vec::from_iter(private.holders.iter().chain(&later).flat_map(|one| sources(one, &registry)).cloned());
-            let others = connected.iter().filter(|peer| holders.contains(&peer.organisation) && !is_own(peer));
-            let reads =
-                |peer: &&Identity| is_public || registry.tenants(&peer.organisation).contains_any(&private.readers);
-            let rest =
-                connected.iter().filter(|peer| reads(peer) && !holders.contains(&peer.organisation) && !is_own(peer));
-            let all: Vec<&Identity> = own.chain(others).chain(rest).collect();
-            let turn = rounds + if count > MAX_PROPOSED { asked } else { 0 };
-            let Some(peer) = turn.checked_rem(all.len()).and_then(|at| all.get(at)).copied() else { continue };
-            asked += 1;
-            if id.root == private.root {
-                asks.contents.entry(peer.clone()).or_default().push(id.record);
-                continue;
-            }
-            let wanted = self.vault.missing(&ContentId { root: private.root, ..id })?;
-            asks.attachments.extend(wanted.into_iter().find(|wanted| wanted.id == id).map(|one| (peer.clone(), one)));
+            let organisations = sources.of(&recipients)?;
+            let rank = |peer: &Identity| {
+                let found =
+                    [&self.organisation].into_iter().chain(&organisations).position(|one| *one == peer.organisation);
+                found.or(is_public.then_some(usize::MAX))
+            };
+            let mut nodes = Vec::from_iter(connected.iter().filter(|peer| has_room && rank(peer).is_some()).cloned());
+            nodes.sort_by_key(rank);
+            let payload = if id.root == private.root { Payload::Contents } else { Payload::Attachment };
+            needs.push(Need { id, payload, sources: nodes });
         }
-        Ok(asks)
+        Ok(needs)
+    }
+
+    /// `None` unless it is lacking, and the content that describes it is here.
+    pub fn lacking_attachment(&self, id: &ContentId) -> Result<Option<MissingAttachment>, DiskError> {
+        let Some(committed) = self.committed(&id.record)? else { return Ok(None) };
+        let missing = self.vault.missing(&ContentId { root: committed.private.root, ..*id })?;
+        Ok(missing.into_iter().find(|one| one.id == *id))
+    }
+
+    /// Whether any of these is a private content, and not a public document.
+    pub fn is_any_private(&self, ids: &[ContentId]) -> Result<bool, DiskError> {
+        for id in ids {
+            if self.reader.private_record(&id.record)?.is_some() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Whether the vault has any.
+    pub fn holds_private(&self) -> Result<bool, DiskError> {
+        let mut page = self.vault.held(None, MAX_PROPOSED)?;
+        while !page.is_empty() && !self.is_any_private(&page)? {
+            page = self.vault.held(page.last(), MAX_PROPOSED)?;
+        }
+        Ok(!page.is_empty())
+    }
+
+    /// Whether this node lacks a committed attachment, and may tell that to nodes of this organisation.
+    pub fn admits_lack(&self, organisation: &Name, id: &ContentId) -> Result<bool, DiskError> {
+        let Some(committed) = self.committed(&id.record)? else { return Ok(false) };
+        Ok(self.may_have(organisation, &id.record, &committed)? && !self.vault.holds(id)?)
     }
 
     /// Whether nodes of this organisation may have what belongs to a record on the ledger.
@@ -213,10 +213,4 @@ impl Worker {
         }
         Ok(ContentCounts { good: self.vault.keep_fetched(&fitting)?, bad })
     }
-}
-
-/// The organisations whose nodes serve this one, or did so before it moved.
-pub fn sources<'a>(organisation: &'a Name, registry: &'a Registry) -> impl Iterator<Item = &'a Name> {
-    let former = registry.organisations.get(organisation).and_then(|one| one.hosting.as_ref()?.former_host.as_ref());
-    [registry.host_of(organisation)].into_iter().chain(former)
 }

@@ -241,7 +241,7 @@ impl Sync {
         let was_there = *self.links.progress.borrow() == Progress::CaughtUp;
         let progress = if lacking > if was_there { FAR_BEHIND } else { NEARLY_THERE } {
             Progress::Behind { height, others }
-        } else if was_there || self.rules.has_met_quorum() {
+        } else if was_there || (self.rules.has_met_quorum() && !self.may_have_lost_blocks()) {
             Progress::CaughtUp
         } else {
             Progress::Unknown

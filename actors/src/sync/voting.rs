@@ -67,6 +67,13 @@ impl Sync {
         }
     }
 
+    /// The only validator is a quorum by itself. Until it may vote for the next block, other nodes may have later ones.
+    pub(super) fn may_have_lost_blocks(&self) -> bool {
+        let is_alone = matches!(self.validators.as_slice(), [only] if only.identity == self.me);
+        let votes = matches!(self.rules.participation(), Participation::TakesPart { from } if from <= self.head.next());
+        is_alone && !votes && self.members.peers().nodes.len() > 1
+    }
+
     /// Why this node abstains. A wrong `data_dir` looks like a lost disk, and then all else is wrong, too. If the
     /// operator has claimed something that does not hold, this says so.
     fn without_record(&self, reason: &str) -> String {

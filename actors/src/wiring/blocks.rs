@@ -55,18 +55,19 @@ pub async fn start(
 ) -> Result<Blocks, StartError> {
     let Settings { store, endorse, pool, skip_slow_validators } = settings;
     let (mempool, arrivals) = start_mempool(node, arbiters, network, pool);
+    let (progress, told_progress) = watch::channel(Progress::Unknown);
     let custody_links = custody::Links {
         reader: node.reader.clone(),
         vault: node.vault.clone(),
         members: node.members.clone(),
         signer: network.signer.clone().recipient(),
         undecided: mempool.clone().recipient(),
+        progress: told_progress.clone(),
     };
     let custody = Custody::new(node.me.clone(), custody_links, node.metrics.clone());
     let custody = Custody::start_in_arbiter(&arbiters.endorsement.handle(), |_| custody);
     start_bookkeeper(node, arbiters, network, (&mempool, &custody), arrivals);
     let endorsement = start_endorsement(node, arbiters, network, (&mempool, &custody), endorse);
-    let (progress, told_progress) = watch::channel(Progress::Unknown);
     let proposals = start_proposals(node, arbiters, network, (&mempool, &endorsement, &custody), told_progress.clone());
     let reporter_links = reporter::Links {
         signer: network.signer.clone().recipient(),

@@ -12,13 +12,11 @@ use minidlt_services::{
         network::{GetPeers, Peer, PeerChanged, PeerState},
         sync::{GetSyncStatus, Progress, SyncStatus, VotingState, VotingStatus},
     },
+    recovery::RecoveryStage,
     tls::Live,
 };
 use thiserror::Error;
-use tokio::{
-    sync::Notify,
-    time::{error::Elapsed, timeout},
-};
+use tokio::{sync::Notify, time::timeout};
 
 /// Limit: the time for all parts of the node to answer. Then the node is not ready.
 const ANSWER: Duration = Duration::from_secs(2);
@@ -44,6 +42,8 @@ pub enum Unready {
     NotVoting { state: VotingState, reason: String },
     #[error("height {height} was not decided within {} s{missing}", UNDECIDED.as_secs())]
     Undecided { height: Height, missing: String },
+    #[error("{0}")]
+    Recovering(RecoveryStage),
     #[error("this node's certificate is not valid: {reason}")]
     Certificate { reason: String, has_started: bool },
 }
@@ -56,7 +56,11 @@ impl Unready {
         match self {
             Self::Silent | Self::NoQuorum { .. } => false,
             Self::Certificate { has_started, .. } => *has_started,
-            Self::Behind { .. } | Self::NotCompared | Self::NotVoting { .. } | Self::Undecided { .. } => true,
+            Self::Behind { .. }
+            | Self::NotCompared
+            | Self::NotVoting { .. }
+            | Self::Undecided { .. }
+            | Self::Recovering(_) => true,
         }
     }
 }
@@ -93,9 +97,9 @@ impl Readiness {
         }
     }
 
-    /// Checks four things. Enough validators are connected to decide a block, including this node; in the mode
-    /// `full-consent`, these are all of them. This node has their blocks. It votes, if it is a validator. And blocks are
-    /// being decided. The store needs no check: the node opens it before anybody can ask.
+    /// Checks five things. Enough validators are connected to decide a block, including this node; in the mode
+    /// `full-consent`, these are all of them. This node has their blocks, and the private records that others offer.
+    /// It votes, if it is a validator. And blocks are being decided.
     async fn takes_part(&self) -> Result<(), Unready> {
         let (peers, sync, consensus) =
             timeout(ANSWER, self.ask()).await.ok().and_then(Result::ok).ok_or(Unready::Silent)?;
@@ -106,12 +110,18 @@ impl Readiness {
         {
             return Err(Unready::Behind { height, others });
         }
+        // A validator with a new disk abstains meanwhile. That must not hide the progress.
+        let stage = self.members.recovery();
+        if let RecoveryStage::Contents { .. } = stage {
+            return Err(Unready::Recovering(stage));
+        }
         if self.members.validators().get(&self.me).is_some() {
             votes(sync.voting)?;
         } else if sync.progress == Progress::Unknown {
             return Err(Unready::NotCompared);
         }
-        is_deciding(&consensus)
+        is_deciding(&consensus)?;
+        if stage == RecoveryStage::Done { Ok(()) } else { Err(Unready::Recovering(stage)) }
     }
 
     async fn ask(&self) -> Result<(Vec<Peer>, SyncStatus, ConsensusStatus), MailboxError> {
@@ -158,8 +168,12 @@ impl Readiness {
                 tell(&unready);
                 reported = Some(unready);
             }
-            // Check again in both cases.
-            let _changed: Result<(), Elapsed> = timeout(LOOK_EVERY, connections.notified()).await;
+            let mut stages = self.members.recovery_stages();
+            let is_recovering = matches!(reported, Some(Unready::Recovering(_)));
+            tokio::select! {
+                _ = timeout(LOOK_EVERY, connections.notified()) => {}
+                _ = stages.wait_for(|stage| *stage == RecoveryStage::Done), if is_recovering => {}
+            }
         }
     }
 }

@@ -3,6 +3,7 @@
 
 mod access;
 mod intake;
+mod sources;
 
 use std::sync::Arc;
 
@@ -17,6 +18,7 @@ use minidlt_wire::PeerState;
 pub use self::{
     access::{Absence, Access, AccessRefusal},
     intake::Upload,
+    sources::Sources,
 };
 use crate::{ledger::Ledger, members::Members, messages::network::Peer};
 

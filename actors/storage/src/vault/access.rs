@@ -64,6 +64,17 @@ impl Vault {
         Ok((self.is_lacking(id)? || self.is_held(id)?) && self.is_granted(&id.record, with)?)
     }
 
+    /// All who got a committed record: its holders, those with whom it was shared, and its readers.
+    pub fn recipients(&self, record: &Hash, private: &PrivateRecord) -> Result<Vec<Name>, VaultError> {
+        let mut all = private.holders.clone();
+        for other in [self.shared_with(record)?, self.claimed_by(record)?, private.readers.clone()].concat() {
+            if !all.contains(&other) {
+                all.push(other);
+            }
+        }
+        Ok(all)
+    }
+
     /// The content, if it is here. A damaged one is taken for a lost one.
     pub fn get(&self, id: &ContentId) -> Result<Option<PrivateContent>, VaultError> {
         if let Ok(content) = self.open_content(id)?.transpose() {

@@ -207,6 +207,17 @@ impl Vault {
         }
     }
 
+    /// Whether a content or an attachment is here, and can be decrypted to its end. A damaged one becomes lacking.
+    pub fn is_intact(self: &Arc<Self>, id: &ContentId) -> Result<bool, VaultError> {
+        let Some(file) = self.open_attachment(id)? else { return Ok(self.get(id)?.is_some()) };
+        for number in 0..file.pieces() {
+            if file.piece(number)?.is_none() {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
     /// Forgets a damaged attachment, unless it was forgotten or fetched again meanwhile.
     fn lose_attachment(&self, id: &ContentId, found: (u32, Option<Key>), reason: &str) -> Result<(), VaultError> {
         let mut room = self.change();

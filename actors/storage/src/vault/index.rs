@@ -211,6 +211,16 @@ impl Vault {
         }
     }
 
+    /// Has all indexed that is here by now. Returns the number to give to [`Self::wait_for_index`].
+    pub fn update_index(&self) -> u64 {
+        self.index.wake()
+    }
+
+    /// Returns whether that update has ended in time, or has nothing to add.
+    pub fn wait_for_index(&self, update: u64, timeout: Duration) -> bool {
+        self.is_empty_at(Height::GENESIS) || self.index.wait(timeout, |status| status.served >= update)
+    }
+
     /// Whether the blocks up to this one have nothing for this organisation.
     fn is_empty_at(&self, height: Height) -> bool {
         let searched = *self.searched.borrow();

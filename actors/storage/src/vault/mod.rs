@@ -182,6 +182,12 @@ impl Vault {
         Self::open_wrapped(data_dir, own, network, limits, &WrappingKeys::default())
     }
 
+    /// Whether the vault in this data directory has ever stored anything. Its node may be running.
+    pub fn was_used(data_dir: &Path, keys: &WrappingKeys) -> io::Result<bool> {
+        let file = KeyFile { directory: data_dir, name: KEYS_FILE, keys };
+        file.find()?.map_or(Ok(false), |(path, _)| Ok(fs::metadata(path)?.len() > 0))
+    }
+
     /// Checks that these keys would open the vault. Returns whether it is wrapped as they say, without a restart.
     pub fn check_wrapping(data_dir: &Path, keys: &WrappingKeys) -> io::Result<bool> {
         let is_current = |directory: &Path, name| {
@@ -581,9 +587,18 @@ impl Vault {
 
     /// Some of what is lacking: at most `limit` contents and attachments after this one.
     pub fn lacking(&self, after: Option<&ContentId>, limit: usize) -> Result<Vec<ContentId>, VaultError> {
-        let from = after.map_or_else(|| vec![LACKING], |after| [rows::key(LACKING, after), vec![0]].concat());
+        self.page(LACKING, after, limit)
+    }
+
+    /// The same for what is committed and here.
+    pub fn held(&self, after: Option<&ContentId>, limit: usize) -> Result<Vec<ContentId>, VaultError> {
+        self.page(HELD, after, limit)
+    }
+
+    fn page(&self, kind: u8, after: Option<&ContentId>, limit: usize) -> Result<Vec<ContentId>, VaultError> {
+        let from = after.map_or_else(|| vec![kind], |after| [rows::key(kind, after), vec![0]].concat());
         let id = |key: &[u8]| key.get(1..).and_then(ContentId::from_bytes);
-        let rows = self.rows_in(from..vec![LACKING + 1]).take(limit);
+        let rows = self.rows_in(from..vec![kind + 1]).take(limit);
         rows.filter_map(|row| row.map(|(key, _)| id(&key)).transpose()).collect()
     }
 

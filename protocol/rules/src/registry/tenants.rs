@@ -43,6 +43,11 @@ impl Registry {
         self.organisations.get(organisation).and_then(Organisation::host).unwrap_or(organisation)
     }
 
+    /// How many nodes in good standing an organisation has. Each stores all private records of its tenants.
+    pub fn active_nodes_of(&self, organisation: &Name) -> usize {
+        self.nodes.iter().filter(|(name, node)| name.organisation == *organisation && node.standing.is_active()).count()
+    }
+
     pub fn tenants<'a>(&'a self, host: &'a Name) -> Tenants<'a> {
         Tenants { host, registry: Some(self) }
     }

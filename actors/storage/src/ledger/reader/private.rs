@@ -6,6 +6,7 @@ use std::{
 };
 
 use minidlt_protocol::{
+    inventory::{Commitment, ContentKind, InventoryChange},
     private::PrivateRecord,
     transaction::{TransactionBytes, open},
     types::{Hash, Name},
@@ -26,6 +27,7 @@ pub struct CommittedPrivate {
     pub by: Name,
     /// Whether the transaction took effect.
     pub is_ok: bool,
+    pub kind: ContentKind,
     pub record: PrivateRecord,
 }
 
@@ -38,8 +40,14 @@ impl CommittedPrivate {
         let (_, body) =
             open(bytes.as_slice()).map_err(|error| ReadError(format!("transaction {transaction}: {error}")))?;
         let (by, is_ok) = (&body.author.organisation, inclusion.outcome.is_ok());
-        let records = body.stored(transaction).into_iter();
-        Ok(records.map(|(id, record)| (id, Self { transaction, by: by.clone(), is_ok, record })).collect())
+        let committed = |change| match change {
+            InventoryChange::Store(Commitment { id, kind, record })
+            | InventoryChange::Discard(Commitment { id, kind, record }) => {
+                Some((id, Self { transaction, by: by.clone(), is_ok, kind, record: record.into_owned() }))
+            }
+            InventoryChange::Share(_) | InventoryChange::Purge(_) => None,
+        };
+        Ok(InventoryChange::of_body(transaction, &body, is_ok).into_iter().filter_map(committed).collect())
     }
 }
 

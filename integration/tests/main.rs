@@ -52,6 +52,7 @@ mod organisations_cas;
 mod people;
 mod private;
 mod private_keys;
+mod private_recovery;
 mod private_types;
 mod proof;
 mod proposal_endings;

@@ -27,6 +27,7 @@ mod display_names;
 mod endpoint;
 mod events;
 mod history;
+mod inventory;
 pub mod limits;
 mod node;
 mod problem;
@@ -44,8 +45,8 @@ mod transactions;
 pub use minidlt_protocol::view::{BlockView as Block, TransactionView as Transaction};
 
 pub use self::{
-    admin::*, blocks::*, books::*, contracts::*, display_names::*, endpoint::*, events::*, history::*, node::*,
-    problem::*, problem_kind::*, proposals::*, query::*, record_lists::*, records::*, registry::*, sign_in::*,
+    admin::*, blocks::*, books::*, contracts::*, display_names::*, endpoint::*, events::*, history::*, inventory::*,
+    node::*, problem::*, problem_kind::*, proposals::*, query::*, record_lists::*, records::*, registry::*, sign_in::*,
     statements::*, submission::*, transactions::*,
 };
 
@@ -56,6 +57,7 @@ pub const OPENAPI: &str = include_str!("../openapi.json");
 pub fn endpoints() -> Vec<Endpoint> {
     let resources = [
         node::endpoints,
+        inventory::endpoints,
         blocks::endpoints,
         events::endpoints,
         submission::endpoints,

@@ -145,6 +145,8 @@ pub const SCANNED_BALANCES: usize = 5_000;
 /// Most keyed records in a page; by default [`DEFAULT_PAGE_RECORDS`]. A larger `limit` gets 400.
 pub const PAGE_RECORDS: usize = 1_000;
 pub const DEFAULT_PAGE_RECORDS: usize = 100;
+/// Most entries in a page of the private contents that a node has or lacks.
+pub const PAGE_CONTENTS: usize = 2_000;
 /// Most proposals in a page. A larger `limit` gets 400.
 pub const LISTED_PROPOSALS: usize = 1_024;
 /// Most links in a page; by default [`DEFAULT_PAGE_LINKS`]. A larger `limit` gets 400.

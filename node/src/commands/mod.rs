@@ -30,6 +30,7 @@ mod node;
 mod organisation;
 mod policy;
 mod private;
+mod private_copies;
 mod production;
 mod proposals;
 mod receipt;

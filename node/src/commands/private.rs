@@ -10,6 +10,7 @@ use minidlt_protocol::{
 };
 use minidlt_wire::{OneRecordQuery, PrivateRecordContent, Record};
 
+use super::private_copies::{CheckCopies, Missing};
 use crate::{
     change::author::{Act as _, Author},
     failure::{Failure, Interruption},
@@ -17,7 +18,7 @@ use crate::{
     say,
 };
 
-/// Show, share and purge private records
+/// Show, share and purge private records, and find those that are missing or have one copy
 #[derive(Debug, clap::Args)]
 pub struct PrivateCommand {
     #[command(subcommand)]
@@ -27,6 +28,8 @@ pub struct PrivateCommand {
 #[derive(Debug, clap::Subcommand)]
 enum What {
     Show(Show),
+    Missing(Missing),
+    CheckCopies(CheckCopies),
     Share(ShareCommand),
     Purge(PurgeCommand),
 }
@@ -118,6 +121,8 @@ struct Show {
 impl PrivateCommand {
     pub fn run(self) -> Result<(), Failure> {
         match self.what {
+            What::Missing(missing) => block_on(missing.run()),
+            What::CheckCopies(check) => block_on(check.run()),
             What::Show(show) => block_on(async {
                 // While nobody reads what is printed, a caught signal would not be heard.
                 if show.save.is_none() {

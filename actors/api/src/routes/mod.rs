@@ -14,6 +14,7 @@ mod documents;
 pub mod events;
 mod explain;
 mod history;
+mod inventory;
 mod me;
 pub mod prepare;
 mod private;
@@ -49,6 +50,8 @@ fn handler(id: &str) -> Route {
     match id {
         "getStatus" => web::to(status::get),
         "getActivity" => web::to(activity::get),
+        "listMissingContents" => web::to(inventory::missing),
+        "listStoredContents" => web::to(inventory::stored),
         "getMe" => web::to(me::get),
         "getGenesis" => web::to(me::genesis),
         "getOpenApi" => web::to(async || HttpResponse::Ok().content_type(JSON).body(OPENAPI)),
@@ -138,7 +141,8 @@ pub fn configure(config: &mut web::ServiceConfig) {
     for of_path in endpoints.chunk_by(|one, other| one.path == other.path) {
         let allow = of_path.iter().map(|one| one.method).collect::<Vec<_>>().join(", ").replace("GET", "GET, HEAD");
         let resource = of_path.iter().fold(web::resource(&of_path[0].path), |resource, endpoint| {
-            resource.route(handler(&endpoint.id).method(endpoint.method.parse().expect("a method")))
+            let route = handler(&endpoint.id).method(endpoint.method.parse().expect("a method"));
+            resource.route(catch_up::guard(endpoint, route))
         });
         let others = move |request: HttpRequest| std::future::ready(other_method(&request, &allow));
         config.service(resource.default_service(web::to(others)));

@@ -175,3 +175,49 @@ fn decision_arrives_within_three_latencies_of_a_private_record() {
     });
     assert!(decided <= 3 * note * tolerance(), "{decided:?} against {note:?}");
 }
+
+/// Waits without the usual limit of time, which is too short for these sizes.
+fn time_until_ready(cluster: &mut Cluster, node: usize) -> Duration {
+    let began = Instant::now();
+    cluster.start_node(node);
+    while !cluster.is_ready(node) {
+        assert!(began.elapsed() < 20 * PATIENCE, "{:?}", cluster.ask_health(node, "/readyz"));
+        thread::sleep(Duration::from_millis(50));
+    }
+    began.elapsed()
+}
+
+/// The aim is a rate of at least 100%. The time includes the blocks and the index.
+#[test]
+fn wiped_node_fetches_its_private_records() {
+    let mut cluster = start(4, &["/seller", "/buyer"]);
+    let loaded = load(&cluster, 0..100_000);
+    cluster.wait_agreed();
+    cluster.kill_node(0);
+    // Only the vote log stays: without it, the node would wait for two more blocks.
+    for entry in fs::read_dir(cluster.node(0).join("data")).expect("a directory").map(|entry| entry.expect("an entry"))
+    {
+        if !entry.file_name().to_string_lossy().starts_with("signer-") {
+            fs::remove_dir_all(entry.path()).or_else(|_| fs::remove_file(entry.path())).expect("removed");
+        }
+    }
+    let fetched = time_until_ready(&mut cluster, 0);
+    expect(&cluster, "admin", "private missing", 0, &["lacks nothing"]);
+    figures::time("recovery_load", loaded);
+    figures::time("recovery_fetch", fetched);
+    figures::count("recovery_rate_percent", (100.0 * loaded.div_duration_f64(fetched)).round());
+    figures::count("recovery_peak_mib", cluster.peak_memory(0));
+}
+
+/// The aim is 10 s and 500 MiB.
+#[test]
+fn node_with_a_million_private_records_restarts() {
+    let mut cluster = start(1, &["/seller"]);
+    for sheet in 0..10 {
+        load(&cluster, sheet * 100_000..(sheet + 1) * 100_000);
+    }
+    cluster.kill_node(0);
+    figures::time("private_restart", time_until_ready(&mut cluster, 0));
+    expect(&cluster, "trader", "record show invoice INV-999999", 0, &["999999.50"]);
+    figures::count("private_restart_peak_mib", cluster.peak_memory(0));
+}

@@ -6,8 +6,12 @@ use minidlt_protocol::{
     private::{PrivateContent, check_root},
     types::{Hash, Height},
 };
+use minidlt_wire::{InventoryPage, InventoryQuery};
 
-use crate::{error::ClientError, transport::node::NodeClient};
+use crate::{
+    error::ClientError,
+    transport::{node::NodeClient, url::with_query},
+};
 
 /// Limit: the time for a node to give one content, or its status.
 #[doc(hidden)]
@@ -26,6 +30,26 @@ impl NodeClient {
             has if has < height => Err(self.unreachable(format_args!("it does not have block {height} yet"))),
             has => Ok(has),
         }
+    }
+
+    /// A page of the private contents and documents that this node lacks. `after` is `next` of the previous page.
+    pub async fn missing_contents(&self, after: Option<String>) -> Result<InventoryPage, ClientError> {
+        self.inventory("/v1/private/missing", after).await
+    }
+
+    /// The same for the private contents on its disk. For admins of its organisation.
+    pub async fn stored_contents(&self, after: Option<String>) -> Result<InventoryPage, ClientError> {
+        self.inventory("/v1/private/stored", after).await
+    }
+
+    async fn inventory(&self, path: &str, after: Option<String>) -> Result<InventoryPage, ClientError> {
+        let mut query = InventoryQuery::default();
+        query.after = after;
+        let page: InventoryPage = self.within(ANSWER_TIME, self.get(&with_query(path, &query))).await?;
+        if page.next.is_some() && page.next <= query.after {
+            return Err(self.unexpected("pages of private contents that do not end"));
+        }
+        Ok(page)
     }
 
     /// The content of a private record, which must have the root that the ledger has.

@@ -1,0 +1,124 @@
+//! Lists the private contents that this node lacks, and those that it has. Neither list shows a key or a field.
+
+use std::time::{Duration, Instant};
+
+use actix_web::{HttpResponse, web};
+use minidlt_protocol::{
+    private::ContentId,
+    registry::Role,
+    types::{Identity, Name},
+};
+use minidlt_services::{private_records::Sources, recovery::RecoveryStage};
+use minidlt_wire::{InventoryItem, InventoryPage, InventoryQuery, limits::PAGE_CONTENTS};
+
+use crate::{
+    State,
+    server::{
+        auth::By,
+        json::encode,
+        parameters::{Query, wrong},
+        problem::Problem,
+        turns::in_turn,
+    },
+};
+
+/// Limit: a page of a node's private contents ends after this time, because large attachments take long to check.
+const PAGE_TIME: Duration = Duration::from_secs(2);
+
+pub async fn missing(
+    state: web::Data<State>,
+    By(caller): By,
+    Query(query): Query<InventoryQuery>,
+) -> Result<HttpResponse, Problem> {
+    let only: Option<Name> = match is_own_admin(&state, &caller.identity) {
+        true => None,
+        false => Some(state.private.access(&caller.identity)?.view().organisation.clone()),
+    };
+    let (node, after) = (state.clone(), cursor(&query)?);
+    in_turn(&state.pages, &caller.identity, move || {
+        let ids = || Ok(node.api.vault.lacking(after.as_ref(), PAGE_CONTENTS)?);
+        page(&node, ids, |item| {
+            item.organisations.retain(|one| only.as_ref().is_none_or(|only| one == only));
+            Ok(item.kind.is_none() || !item.organisations.is_empty())
+        })
+    })
+    .await
+}
+
+pub async fn stored(
+    state: web::Data<State>,
+    By(caller): By,
+    Query(query): Query<InventoryQuery>,
+) -> Result<HttpResponse, Problem> {
+    if !is_own_admin(&state, &caller.identity) {
+        let own = &state.api.me.organisation;
+        return Err(Problem::forbidden(format!("this node lists its private contents only to admins of {own}")));
+    }
+    let (node, after) = (state.clone(), cursor(&query)?);
+    in_turn(&state.pages, &caller.identity, move || {
+        let vault = &node.api.vault;
+        let ids = || Ok(vault.held(after.as_ref(), PAGE_CONTENTS)?);
+        page(&node, ids, |item| {
+            Ok(item.kind.is_some() && vault.is_intact(&ContentId { record: item.id, root: item.leaf })?)
+        })
+    })
+    .await
+}
+
+fn is_own_admin(state: &State, caller: &Identity) -> bool {
+    let (own, registry) = (&state.api.me.organisation, state.api.members.registry());
+    caller.organisation == *own && registry.reader_at(caller, own).is_some_and(|user| user.roles.contains(&Role::Admin))
+}
+
+fn cursor(query: &InventoryQuery) -> Result<Option<ContentId>, Problem> {
+    let Some(text) = &query.after else { return Ok(None) };
+    let parse =
+        |(record, root): (&str, &str)| Some(ContentId { record: record.parse().ok()?, root: root.parse().ok()? });
+    text.split_once('.')
+        .and_then(parse)
+        .map(Some)
+        .ok_or_else(|| wrong("after", text, "give `next` of the previous page"))
+}
+
+fn page(
+    state: &State,
+    ids: impl FnOnce() -> Result<Vec<ContentId>, Problem>,
+    is_listed: impl Fn(&mut InventoryItem) -> Result<bool, Problem>,
+) -> Result<String, Problem> {
+    // Read before the ids, so that those are at least as recent.
+    let mut page = InventoryPage::default();
+    let stage = state.api.members.recovery();
+    page.recovering = (stage != RecoveryStage::Done).then(|| stage.to_string());
+    page.height = *state.api.vault.searched().borrow();
+    let mut sources = Sources::new(&*state.api.ledger, state.api.members.registry());
+    let began = Instant::now();
+    for (id, count) in ids()?.iter().zip(1..) {
+        if let Some(mut item) = describe(state, id, &mut sources)?
+            && is_listed(&mut item)?
+        {
+            page.items.push(item);
+        }
+        if count == PAGE_CONTENTS || began.elapsed() > PAGE_TIME {
+            page.next = Some(format!("{}.{}", id.record, id.root));
+            break;
+        }
+    }
+    encode(&page)
+}
+
+/// `None` if it is of a block that a restored ledger does not have.
+fn describe(state: &State, id: &ContentId, sources: &mut Sources<'_>) -> Result<Option<InventoryItem>, Problem> {
+    let (ledger, own) = (&state.api.ledger, &state.api.me.organisation);
+    let private = ledger.private_record(&id.record)?;
+    let transaction = private.as_ref().map_or(id.record, |private| private.transaction);
+    let Some(inclusion) = ledger.locate(&transaction)? else { return Ok(None) };
+    let mut item = InventoryItem::new(id.record, id.root, inclusion.height);
+    let Some(private) = private else { return Ok(Some(item)) };
+    let recipients = state.api.vault.recipients(&id.record, &private.record)?;
+    item.kind = Some(private.kind);
+    item.attachment = id.root != private.record.root;
+    item.record_type = private.record.record_type;
+    item.sources = sources.of(&recipients)?.into_iter().filter(|source| source != own).collect();
+    item.organisations = recipients.into_iter().filter(|one| state.api.serves(one)).collect();
+    Ok(Some(item))
+}

@@ -1,0 +1,223 @@
+//! `minidlt private missing` and `check-copies`: what a node lacks, and what only that node has.
+
+use std::{collections::VecDeque, io::Write as _};
+
+use minidlt_client::{ClientError, NodeClient, Progress as _, counted};
+use minidlt_protocol::{
+    inventory::ContentKind,
+    private::ContentId,
+    types::{Height, Identity, Name},
+};
+use minidlt_wire::InventoryItem;
+use thiserror::Error;
+
+use crate::{failure::Failure, flags::connect::ConnectNode, progress::Meter, say};
+
+/// How many single copies are listed. The rest are counted.
+const LISTED: usize = 20;
+
+#[derive(Debug, Error)]
+enum Finding {
+    #[error("{node} is still {stage}, so the list is not final; run this again when it is ready")]
+    Recovering { node: Identity, stage: String },
+    #[error(
+        "{node} lacks {}; start the nodes that are named above, or restore an archive with --private-key",
+        counted(*count, "item")
+    )]
+    Missing { node: Identity, count: usize },
+    #[error(
+        "do not wipe {node}: it has the only safe copy of {}; run minidlt archive --private, and name that archive with \
+         --archive, or another of your nodes with --other-node",
+        counted(*count, "item")
+    )]
+    SingleCopies { node: Identity, count: usize },
+}
+
+/// List the private records and files that a node lacks, and who should have them; exits with 1 if there are any
+#[derive(Debug, clap::Args)]
+pub struct Missing {
+    #[command(flatten)]
+    connect: ConnectNode,
+    /// Print each as one line of JSON
+    #[arg(long)]
+    json: bool,
+}
+
+impl Missing {
+    pub async fn run(self) -> Result<(), Failure> {
+        let client = one_node(&self.connect).await?;
+        let node = client.status().await?.node;
+        let mut page = client.missing_contents(None).await?;
+        let (height, recovering) = (page.height, page.recovering.take());
+        let mut count = 0;
+        loop {
+            for item in &page.items {
+                match self.json {
+                    true => writeln!(say::out(), "{}", serde_json::json!(item))?,
+                    false => writeln!(say::out(), "{}", line(item))?,
+                }
+            }
+            count += page.items.len();
+            let Some(next) = page.next else { break };
+            page = client.missing_contents(Some(next)).await?;
+        }
+        match recovering {
+            Some(stage) => Err(Failure::failed(Finding::Recovering { node, stage })),
+            None if count > 0 => Err(Failure::failed(Finding::Missing { node, count })),
+            None => {
+                say::note(format_args!("{node} lacks nothing up to block {height}"));
+                Ok(())
+            }
+        }
+    }
+}
+
+/// Check that a node can be wiped without losing a private record; exits with 1 if not
+///
+/// Each record and attachment on it must also be on another node of your organisation, or in a verified archive. Other
+/// members' copies do not count, because you cannot check them. Needs an admin of the node's organisation.
+#[derive(Debug, clap::Args)]
+pub struct CheckCopies {
+    #[command(flatten)]
+    connect: ConnectNode,
+    /// Look for copies at this node; can be repeated [default: your organisation's nodes in user.yaml]
+    #[arg(long, value_name = "URL")]
+    other_node: Vec<String>,
+}
+
+impl CheckCopies {
+    pub async fn run(self) -> Result<(), Failure> {
+        let client = one_node(&self.connect).await?;
+        let node = client.status().await?.node;
+        let mut others = self.other_nodes(&node).await?;
+        let mut stored = StoredContents::open(client).await?;
+        // A ledger that is behind does not name all that is on the disk.
+        if let Some(stage) = stored.recovering.take() {
+            return Err(Failure::failed(Finding::Recovering { node, stage }));
+        }
+        let (mut safe, mut single, mut of_former_members) = (0_usize, 0, 0_usize);
+        let mut meter = Meter::new("parts");
+        while let Some(item) = stored.next().await? {
+            // Ids are hashes, so the first byte tells how far the list has come.
+            meter.update(item.id.as_bytes()[0].into(), u8::MAX.into(), "compared");
+            if is_at_any(&mut others, &item).await? {
+                safe += 1;
+            } else if item.organisations.is_empty() {
+                of_former_members += 1;
+            } else {
+                single += 1;
+                if single <= LISTED {
+                    writeln!(say::out(), "{}", line(&item))?;
+                }
+            }
+        }
+        meter.finish();
+        if of_former_members > 0 {
+            say::warn(format_args!(
+                "{node} also has {} of members that have moved away; ask them to run minidlt private missing first",
+                counted(of_former_members, "item")
+            ));
+        }
+        if single > 0 {
+            return Err(Failure::failed(Finding::SingleCopies { node, count: single }));
+        }
+        let (safe, height) = (counted(safe, "private item"), stored.height);
+        Ok(writeln!(say::out(), "ok: {node} can be wiped as of block {height}: {safe}, each with another safe copy")?)
+    }
+
+    async fn other_nodes(&self, checked: &Identity) -> Result<Vec<StoredContents>, ClientError> {
+        let mut all = Vec::new();
+        for client in self.connect.connect.session(&self.other_node)?.nodes {
+            let open = async {
+                // The checked node may also be known under another address.
+                let is_other = client.is_own().await? && client.status().await?.node != *checked;
+                if is_other { StoredContents::open(client.clone()).await.map(Some) } else { Ok(None) }
+            };
+            match open.await {
+                Ok(other) => all.extend(other),
+                Err(error) => say::warn(format_args!("copies at {} do not count: {error}", client.url())),
+            }
+        }
+        Ok(all)
+    }
+}
+
+/// A client that never switches to another node, because the answer is about this one.
+async fn one_node(connect: &ConnectNode) -> Result<NodeClient, ClientError> {
+    let url = connect.session()?.own_node().await?.url().to_string();
+    connect.connect.session(&[url])?.own_node().await
+}
+
+async fn is_at_any(nodes: &mut [StoredContents], item: &InventoryItem) -> Result<bool, ClientError> {
+    for node in nodes {
+        if node.skip_to(content_id(item)).await? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// A node's contents in order, a page at a time.
+struct StoredContents {
+    client: NodeClient,
+    height: Height,
+    recovering: Option<String>,
+    items: VecDeque<InventoryItem>,
+    next_page: Option<String>,
+}
+
+impl StoredContents {
+    async fn open(client: NodeClient) -> Result<Self, ClientError> {
+        let page = client.stored_contents(None).await?;
+        Ok(Self {
+            client,
+            height: page.height,
+            recovering: page.recovering,
+            items: page.items.into(),
+            next_page: page.next,
+        })
+    }
+
+    async fn next(&mut self) -> Result<Option<InventoryItem>, ClientError> {
+        while self.items.is_empty() && self.next_page.is_some() {
+            let page = self.client.stored_contents(self.next_page.take()).await?;
+            self.items = page.items.into();
+            self.next_page = page.next;
+        }
+        Ok(self.items.pop_front())
+    }
+
+    /// Drops all before this content, and returns whether the node has it.
+    async fn skip_to(&mut self, id: ContentId) -> Result<bool, ClientError> {
+        while let Some(item) = self.next().await? {
+            let found = content_id(&item);
+            if found >= id {
+                self.items.push_front(item);
+                return Ok(found == id);
+            }
+        }
+        Ok(false)
+    }
+}
+
+fn content_id(item: &InventoryItem) -> ContentId {
+    ContentId { record: item.id, root: item.leaf }
+}
+
+fn line(item: &InventoryItem) -> String {
+    let InventoryItem { id, height, .. } = item;
+    let names = |names: &[Name]| Vec::from_iter(names.iter().map(Name::as_str)).join(", ");
+    let what = match item.kind {
+        None => return format!("{id}  block {height}  public document; every node should have it"),
+        Some(_) if item.attachment => "attachment",
+        Some(ContentKind::Secret) => "secret",
+        Some(ContentKind::Extract) => "extract",
+        Some(_) => "record",
+    };
+    let of_type = item.record_type.as_ref().map(|name| format!(" of type {name}")).unwrap_or_default();
+    let sources = match item.sources.as_slice() {
+        [] => "no other organisation's node has had it".into(),
+        sources => format!("nodes of {} should have it", names(sources)),
+    };
+    format!("{id}  block {height}  {what}{of_type}, for {}; {sources}", names(&item.organisations))
+}

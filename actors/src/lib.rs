@@ -24,7 +24,7 @@ mod fair_queue;
 pub mod frame;
 pub mod listen;
 pub mod listener;
-mod logins;
+pub mod logins;
 mod mailbox;
 pub mod mempool;
 pub mod progress;

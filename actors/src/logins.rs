@@ -11,9 +11,9 @@ use minidlt_protocol::{
     message::{Content, LoginMessage, Recipient as To},
     types::{Hash, Identity, RulesVersion},
 };
+pub use minidlt_services::logins::{LoginError, LoginStore, Logins};
 use minidlt_services::{
     blocking,
-    logins::{LoginStore, Logins},
     members::Members,
     messages::{
         network::{Class, FromPeer, PeerChanged},

@@ -148,8 +148,8 @@ pub struct RawPrivate {
     pub readers: RawReaders,
     /// Whether to log who reads which private record.
     pub log_reads: RawFlag,
-    /// The certificate passed to `minidlt archive --private`. The secrets that hide the keys of private records leave
-    /// the node only encrypted to it.
+    /// The certificate passed to `minidlt archive --private`. Logins, the records of hosted members, and the secrets
+    /// that hide the keys of private records are archived only encrypted to it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub archive_to: Option<String>,
     /// A file outside `data_dir` with 64 random hexadecimal digits. It encrypts the keys of private records.

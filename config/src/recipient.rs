@@ -24,6 +24,7 @@ use crate::{
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Recipient {
     certificate: X509,
+    pem: String,
     /// The SHA-256 of the public key in DER.
     pub fingerprint: Hash,
 }
@@ -44,13 +45,21 @@ impl Recipient {
     }
 
     pub(crate) fn read(path: &Path) -> Result<Self, Problem> {
-        let of = |pem: &[u8]| {
-            let certificate = X509::from_pem(pem)?;
-            let recipient = Self { fingerprint: fingerprint(&*certificate.public_key()?)?, certificate };
-            // Some kinds of keys can only sign.
-            recipient.encrypt(b"trial").map(|_| recipient)
-        };
-        of(&read(path, MAX_FILE_BYTES)?).map_err(|_| Problem::Recipient("certificate"))
+        Self::from_pem(&read(path, MAX_FILE_BYTES)?).ok_or(Problem::Recipient("certificate"))
+    }
+
+    /// `None` unless it is a certificate with a key that can encrypt.
+    pub fn from_pem(text: &[u8]) -> Option<Self> {
+        let certificate = X509::from_pem(text).ok()?;
+        let pem = String::from_utf8(certificate.to_pem().ok()?).ok()?;
+        let fingerprint = fingerprint(&*certificate.public_key().ok()?).ok()?;
+        let recipient = Self { certificate, pem, fingerprint };
+        recipient.encrypt(b"trial").ok().map(|_| recipient)
+    }
+
+    /// The certificate alone, even if its file also has the private key.
+    pub fn pem(&self) -> &str {
+        &self.pem
     }
 
     pub fn encrypt(&self, plain: &[u8]) -> Result<Vec<u8>, ErrorStack> {

@@ -20,7 +20,7 @@ use crate::{
     block::{CertifiedBlock, CompactBlock},
     codec::{self, CodecError},
     consensus::{self, ConsensusMessage, ConsensusMessageError},
-    crypto::{CryptoError, Domain, NotSigned, SecretKey, Signature, Statement},
+    crypto::{CryptoError, Domain, NotSigned, PublicKey, SecretKey, Signature, Statement},
     display_names::NameMessage,
     endorsement::{EndorsementContent, EndorsementError},
     limits::{CLOCK_WINDOW_MILLIS, MAX_BLOCK_TRANSACTIONS, MAX_FRAME_BYTES},
@@ -315,6 +315,13 @@ impl UnsignedMessage {
 }
 
 impl Message {
+    /// Checks only the signature, for a message that was stored.
+    pub fn is_signed_by(&self, network: &Hash, key: &PublicKey) -> bool {
+        let Payload { timestamp, signature, content, .. } = &self.payload;
+        let statement = statement(network, &self.sender, &self.recipient, *timestamp, content);
+        signature.as_ref().is_some_and(|signature| key.verify(&statement, signature).is_ok())
+    }
+
     fn new(
         sender: Identity,
         recipient: Recipient,

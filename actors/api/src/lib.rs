@@ -50,7 +50,7 @@ use minidlt_services::{
         mempool::{FindPending, GetMempoolStatus, Submit},
         network::GetPeers,
         proposals::Propose,
-        signer::SignMessage,
+        signer::{SignFrame, SignMessage},
         sync::{GetSyncStatus, Progress},
     },
     metrics::Metrics,
@@ -152,6 +152,8 @@ pub struct SignInAddress {
     /// Already bound.
     pub listener: TcpListener,
     pub logins: Arc<LoginStore>,
+    /// Signs the logins for an archive.
+    pub signer: Recipient<SignFrame>,
 }
 
 /// The state that all handlers share.
@@ -345,8 +347,8 @@ pub fn start(
     SockRef::from(&listener).listen(BACKLOG)?;
     let (closing, closed) = watch::channel(false);
     let limits = api.limits;
-    let second = second.map(|SignInAddress { settings, listener, logins }| {
-        (Arc::new(SignIn::new(settings, api.me.organisation.clone(), logins)), listener)
+    let second = second.map(|SignInAddress { settings, listener, logins, signer }| {
+        (Arc::new(SignIn::new(settings, api.me.organisation.clone(), logins, signer)), listener)
     });
     let state = web::Data::new(State::new(api, second.as_ref().map(|(sign_in, _)| sign_in.clone()), closed));
 

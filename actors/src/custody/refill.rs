@@ -25,10 +25,14 @@ impl Refill {
         let worker = Worker { members: Members::of(&reader), reader, vault, organisation };
         let mut reached = worker.begin()?;
         let mut written = reached;
-        while reached < head.height {
+        // At least once: a member may have moved here, which restarts the search.
+        loop {
             let progress = worker.search(reached, written, &head)?;
             (reached, written) = (progress.reached, progress.written);
             searched(reached);
+            if progress.is_at_head {
+                break;
+            }
         }
         // Terms have gone on while there were no blocks.
         worker.vault.forget_expired(head.created, clock::now())?;

@@ -97,7 +97,8 @@ pub fn start(node: &Node, network: &Network, blocks: &Blocks, settings: Settings
         display_names,
         console,
     };
-    let sign_in = sign_in.map(|(settings, listener)| SignInAddress { settings, listener, logins });
+    let signer = network.signer.clone().recipient();
+    let sign_in = sign_in.map(|(settings, listener)| SignInAddress { settings, listener, logins, signer });
     let server = api::start(api, socket, acceptor, sign_in).map_err(|error| StartError::Serve("the API", error))?;
     let index = follower.start().map_err(StartError::Indexer)?;
     let readiness = Readiness {

@@ -19,6 +19,7 @@
 #![forbid(unsafe_code)]
 
 mod admin;
+mod archive;
 mod blocks;
 mod books;
 pub mod conditions;
@@ -45,9 +46,9 @@ mod transactions;
 pub use minidlt_protocol::view::{BlockView as Block, TransactionView as Transaction};
 
 pub use self::{
-    admin::*, blocks::*, books::*, contracts::*, display_names::*, endpoint::*, events::*, history::*, inventory::*,
-    node::*, problem::*, problem_kind::*, proposals::*, query::*, record_lists::*, records::*, registry::*, sign_in::*,
-    statements::*, submission::*, transactions::*,
+    admin::*, archive::*, blocks::*, books::*, contracts::*, display_names::*, endpoint::*, events::*, history::*,
+    inventory::*, node::*, problem::*, problem_kind::*, proposals::*, query::*, record_lists::*, records::*,
+    registry::*, sign_in::*, statements::*, submission::*, transactions::*,
 };
 
 /// The description of the API that a node serves, which is generated from this crate.
@@ -63,6 +64,7 @@ pub fn endpoints() -> Vec<Endpoint> {
         submission::endpoints,
         query::endpoints,
         transactions::endpoints,
+        archive::endpoints,
         records::endpoints,
         record_lists::endpoints,
         books::endpoints,

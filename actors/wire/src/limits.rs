@@ -116,6 +116,10 @@ pub const PAGE_BLOCKS: u64 = 100;
 pub const DEFAULT_PAGE_BLOCKS: u64 = 20;
 /// A page of blocks, transactions or keys ends when it reaches this size.
 pub const PAGE_BYTES: usize = 8 << 20;
+/// Most private contents that an archive asks for at once. Beyond it: 400.
+pub const ARCHIVED_CONTENTS: usize = 500;
+/// The part of an attachment that a node encrypts for an archive at once.
+pub const ARCHIVED_PART_BYTES: u64 = 4 << 20;
 /// Most changes in a page of an entry's history. A larger `limit` gets 400.
 pub const PAGE_CHANGES: usize = 20;
 /// Transactions and private records that are shown at the same time, each by itself. Shared. Others wait for their

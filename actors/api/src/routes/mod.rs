@@ -2,6 +2,7 @@
 
 pub mod activity;
 mod admin;
+mod archive;
 mod attachments;
 mod backup;
 mod blocks;
@@ -129,6 +130,9 @@ fn handler(id: &str) -> Route {
         "setLogLevel" => web::to(admin::set_log_level),
         "verifyChain" => web::to(admin::verify),
         "compare" => web::to(admin::compare),
+        "getArchivedContents" => web::to(archive::contents),
+        "getArchivedAttachment" => web::to(archive::attachment),
+        "getArchivedLogins" => web::to(archive::logins),
         "backup" => web::to(backup::post),
         _ => unreachable!("the endpoint {id} has no handler"),
     }

@@ -50,9 +50,7 @@ pub async fn secret(
     let id = part("id", &path)?;
     let access = wait::access(&state, &caller.identity, id).await?;
     let Some(recipient) = state.private.reading.archive_to.clone().filter(|one| one.fingerprint == to) else {
-        let what = "this node gives secrets only for the certificate in its setting private.archive_to, and that is not \
-                    the archive's; have its operator set it";
-        return Err(Problem::forbidden(what));
+        return Err(super::archive::other_certificate());
     };
     let (node, turn) = (state.clone(), state.shown.wait(&caller.identity).await?);
     let message = blocking(move || {

@@ -3,7 +3,10 @@
 
 use std::collections::BTreeMap;
 
-use minidlt_protocol::{merkle, types::Timestamp};
+use minidlt_protocol::{
+    merkle,
+    types::{Hash, Timestamp},
+};
 use serde::{Deserialize, Serialize};
 
 use super::{INVITATIONS, Invitation, LOGINS, Login, Logins, UserName};
@@ -76,21 +79,45 @@ impl Logins {
         buckets.iter().map(json).collect()
     }
 
+    /// Those that are not empty.
+    pub fn buckets_by_hash(&self) -> BTreeMap<Hash, Vec<u8>> {
+        let empty = json(&Items::new());
+        let filled = self.buckets().into_iter().filter(|bucket| *bucket != empty);
+        filled.map(|bucket| (merkle::leaf_hash(&bucket), bucket)).collect()
+    }
+
+    /// Merges buckets of any age, in any order.
+    pub fn from_buckets<E>(buckets: impl Iterator<Item = Result<Vec<u8>, E>>) -> Result<Self, E> {
+        let mut all = Items::new();
+        for bucket in buckets {
+            merge(&mut all, &bucket?);
+        }
+        Ok(Self::of(all))
+    }
+
     /// `None` if the buckets have nothing new, or more than two nodes can have.
     pub(super) fn merged(&self, buckets: &[Vec<u8>]) -> Option<Self> {
         let (mut all, mut is_changed) = (self.items(), false);
-        for (key, theirs) in buckets.iter().filter_map(|bucket| serde_json::from_slice::<Items>(bucket).ok()).flatten()
-        {
-            let rank = |(time, item): &(Timestamp, Option<Item>)| (*time, item.is_none(), json(item));
-            if all.get(&key).is_none_or(|own| rank(own) < rank(&theirs)) {
-                all.insert(key, theirs);
-                is_changed = true;
-            }
+        for bucket in buckets {
+            is_changed |= merge(&mut all, bucket);
         }
         is_changed
             .then(|| Self::of(all))
             .filter(|all| all.logins.len() <= 2 * LOGINS && all.invitations.len() <= 2 * INVITATIONS)
     }
+}
+
+/// Returns whether the bucket had anything new.
+fn merge(all: &mut Items, bucket: &[u8]) -> bool {
+    let rank = |(time, item): &(Timestamp, Option<Item>)| (*time, item.is_none(), json(item));
+    let mut is_changed = false;
+    for (key, theirs) in serde_json::from_slice::<Items>(bucket).unwrap_or_default() {
+        if all.get(&key).is_none_or(|own| rank(own) < rank(&theirs)) {
+            all.insert(key, theirs);
+            is_changed = true;
+        }
+    }
+    is_changed
 }
 
 fn json(value: &impl Serialize) -> Vec<u8> {

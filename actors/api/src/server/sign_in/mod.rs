@@ -20,6 +20,7 @@ pub mod sessions;
 
 use std::sync::{Arc, Mutex, PoisonError};
 
+use actix::Recipient;
 use actix_web::{HttpRequest, HttpResponse, ResponseError as _, http::header};
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use minidlt_protocol::{
@@ -31,6 +32,7 @@ use minidlt_services::{
     clock,
     log_limit::LogLimit,
     logins::{Credential, LoginError, LoginStore, UserName},
+    messages::signer::SignFrame,
 };
 use minidlt_wire::{self as wire, CONFIRMATION_HEADER, ProblemKind, SessionState};
 use openssl::{rand::rand_bytes, sha::sha256};
@@ -47,6 +49,7 @@ pub struct SignIn {
     pub organisation: Name,
     pub challenges: Challenges,
     pub logins: Arc<LoginStore>,
+    pub signer: Recipient<SignFrame>,
     pub sessions: Sessions,
     pub provider: Option<Provider>,
     log: Mutex<LogLimit>,
@@ -62,10 +65,16 @@ pub enum Ticket {
 }
 
 impl SignIn {
-    pub fn new(settings: minidlt_config::SignIn, organisation: Name, logins: Arc<LoginStore>) -> Self {
+    pub fn new(
+        settings: minidlt_config::SignIn,
+        organisation: Name,
+        logins: Arc<LoginStore>,
+        signer: Recipient<SignFrame>,
+    ) -> Self {
         Self {
             challenges: Challenges::new(random()),
             logins,
+            signer,
             sessions: Sessions::default(),
             provider: settings.provider.clone().map(|provider| Provider::new(provider, &settings.url)),
             log: Mutex::default(),

@@ -1,0 +1,67 @@
+//! What an archive asks of a node besides blocks. Each `certificate` is the archive's, in PEM.
+
+use minidlt_protocol::{codec, types::Hash};
+use minidlt_wire::{ArchivedContents, ArchivedLogins};
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+
+use super::custody::ANSWER_TIME;
+use crate::{
+    error::ClientError,
+    transport::{node::NodeClient, url::with_query},
+};
+
+impl NodeClient {
+    /// The first of these contents, at least one. `None` from a node of release 0.4.0 or earlier.
+    #[doc(hidden)]
+    pub async fn archived_contents(
+        &self,
+        certificate: &str,
+        ids: &[Hash],
+    ) -> Result<Option<ArchivedContents>, ClientError> {
+        let listed = Vec::from_iter(ids.iter().map(Hash::to_string)).join(",");
+        let query = json!({"certificate": certificate, "ids": listed});
+        match self.archived::<ArchivedContents>("contents", &query).await? {
+            Some(page) if !(1..=ids.len()).contains(&page.contents.len()) => {
+                Err(self.unexpected("a wrong number of private records"))
+            }
+            page => Ok(page),
+        }
+    }
+
+    #[doc(hidden)]
+    pub async fn archived_attachment(
+        &self,
+        certificate: &str,
+        record: &Hash,
+        index: usize,
+        part: u64,
+    ) -> Result<Vec<u8>, ClientError> {
+        let query = json!({"certificate": certificate, "index": index, "part": part});
+        self.archived_bytes(&format!("attachments/{record}"), &query).await
+    }
+
+    /// `None` from a node of release 0.4.0 or earlier.
+    #[doc(hidden)]
+    pub async fn archived_logins(
+        &self,
+        certificate: &str,
+        known: Option<Hash>,
+    ) -> Result<Option<ArchivedLogins>, ClientError> {
+        self.archived("logins", &json!({"certificate": certificate, "known": known})).await
+    }
+
+    async fn archived<T: DeserializeOwned>(&self, what: &str, query: &Value) -> Result<Option<T>, ClientError> {
+        let body = match self.archived_bytes(what, query).await {
+            Err(ClientError::Refused { problem, .. }) if problem.status == 404 => return Ok(None),
+            body => body?,
+        };
+        // The reason could quote private content.
+        codec::decode(&body, body.len()).map(Some).map_err(|_| self.unexpected(&format!("malformed {what}")))
+    }
+
+    async fn archived_bytes(&self, what: &str, query: &Value) -> Result<Vec<u8>, ClientError> {
+        let request = self.http()?.get(self.address(&with_query(&format!("/v1/archive/{what}"), query)));
+        self.within(ANSWER_TIME, self.answer(request, Vec::new())).await
+    }
+}

@@ -109,8 +109,7 @@ impl DocumentWriter {
 
     fn want(&mut self, id: Hash, documents: Vec<Attachment>) {
         for document in documents {
-            let path = path_of(&self.archive, &document);
-            if !path.exists() && !path.with_extension(LOST).exists() {
+            if !path_of(&self.archive, &document).exists() {
                 self.wanted.insert(document.sha256, (id, document));
             }
         }
@@ -146,8 +145,22 @@ impl DocumentWriter {
                 node.within(NodeClient::TRANSFER, node.write_attachment(id, document, &mut file)).await?;
                 file.finish().map_err(failed)
             };
+            if path.with_extension(LOST).exists() {
+                // Each run asks once whether a skipped document is back, and does not wait for it.
+                for node in &self.session.nodes {
+                    if download(node).await.is_ok() {
+                        break;
+                    }
+                }
+                self.wanted.remove(&document.sha256);
+                continue;
+            }
             match from_any(&self.session.nodes, download).await {
                 Ok(()) => {}
+                Err(error @ ClientError::Unexpected { .. }) => {
+                    saved = Err(error.into());
+                    continue;
+                }
                 Err(error) if !error.is(ProblemKind::NotReady) => return Err(error.into()),
                 Err(_) if self.without_lost => {
                     file::write_once(&path.with_extension(LOST), &[])?;

@@ -66,7 +66,7 @@ pub fn write_once(path: &Path, bytes: &[u8]) -> Result<(), ArchiveError> {
     written.map_err(ArchiveError::io(path))
 }
 
-fn make_directory(path: &Path) -> io::Result<()> {
+pub fn make_directory(path: &Path) -> io::Result<()> {
     if path.as_os_str().is_empty() || path.is_dir() {
         return Ok(());
     }

@@ -27,7 +27,7 @@ mod writer;
 
 pub use self::{
     error::ArchiveError,
-    private::PrivateReader,
+    private::{Comparison, Inventory, LoginList, MissingObject, PrivateReader},
     reader::{Archive, Blocks},
     run::{Coverage, Run},
     writer::Writer,

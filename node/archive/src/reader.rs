@@ -134,6 +134,17 @@ pub struct Blocks {
 }
 
 impl Blocks {
+    /// Continues at this block. Its file is not read again if it is in memory.
+    pub(super) fn skip_to(&mut self, height: Height) {
+        match height.get().checked_sub(self.next.get()) {
+            Some(0) => return,
+            Some(count) => drop(self.loaded.nth(count as usize - 1)),
+            None => self.loaded = Vec::new().into_iter(),
+        }
+        self.next = height;
+        self.previous = None;
+    }
+
     fn load(&self) -> Result<vec::IntoIter<Entry>, ArchiveError> {
         let directory = &self.archive.directory;
         let missing = || ArchiveError::Missing { directory: directory.clone(), first: self.next, last: self.last };

@@ -58,7 +58,8 @@ impl Run {
         })
     }
 
-    /// Also saves the private records of the user's organisation. `without_lost` leaves out those that all its nodes lack.
+    /// Also saves the private records of the user's organisation and its hosted members, and the logins.
+    /// `without_lost` accepts the loss of what all its nodes lack; later runs still ask for it.
     pub fn with_private(
         self,
         session: Session,
@@ -72,6 +73,11 @@ impl Run {
     /// Leaves out the documents that all nodes lack.
     pub fn without_lost_documents(&mut self) {
         self.documents.without_lost = true;
+    }
+
+    /// How many private contents and attachments are not saved. `None` until all blocks were searched for them.
+    pub fn private_missing(&self) -> Option<usize> {
+        self.private.as_ref()?.missing()
     }
 
     pub fn saved(&self) -> Coverage {
@@ -110,12 +116,14 @@ impl Run {
         }
         self.save()?;
         if self.current_at.is_some() {
-            let (last, unseen) = (self.writer.saved(), &mut ());
+            let unseen = &mut ();
             let progress: &mut dyn Progress = if self.complete_at.is_none() { progress } else { unseen };
-            if let Some(private) = &mut self.private {
-                private.save(&mut self.writer.archive, last, progress).await?;
-            }
-            self.documents.save(progress).await?;
+            let private = match &mut self.private {
+                Some(private) => private.save(&mut self.writer.archive, progress).await,
+                None => Ok(()),
+            };
+            let documents = self.documents.save(progress).await;
+            private.and(documents)?;
         }
         self.complete_at = self.current_at;
         Ok(())

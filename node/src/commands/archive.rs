@@ -2,22 +2,17 @@
 
 use std::{io::Write as _, net::SocketAddr, path::PathBuf, time::Duration};
 
-use minidlt_client::{
-    Progress as _,
-    archive::{Coverage, Run},
-    block_on,
-    time::parse_duration,
-};
+use minidlt_client::{Progress as _, archive::Run, block_on, time::parse_duration};
 use minidlt_config::Recipient;
 use minidlt_networks::interrupt::{Interrupts, Signal};
-use minidlt_protocol::types::Height;
+use minidlt_protocol::types::{Height, Name};
 use thiserror::Error;
 use tokio::sync::watch;
 
 use crate::{
     failure::Failure,
     flags::connect::Connect,
-    health::{self, Report, gauge},
+    health::{self, Report, gauge, gauges},
     output::write_file,
     progress::PacedMeter,
     say,
@@ -46,12 +41,12 @@ pub struct ArchiveCommand {
     /// Collect new blocks for this long before writing them as one file
     #[arg(long, value_name = "TIME", default_value = "1m", value_parser = every)]
     every: Duration,
-    /// Also archive your organisation's private records, encrypted to the key in this certificate
+    /// Also archive your organisation's private records and logins, encrypted to the key in this certificate
     ///
-    /// Purging a record does not remove it from the archive.
+    /// A host's archive includes its hosted members. Purging a record does not remove it from the archive.
     #[arg(long, value_name = "CERTIFICATE")]
     private: Option<PathBuf>,
-    /// Skip and report documents and private records that no node has; they may be permanently lost
+    /// Skip and report documents and private records that no node has; later runs save them if they return
     #[arg(long = "skip-missing", alias = "without-lost", conflicts_with = "follow")]
     without_lost: bool,
     /// Serve /metrics and /readyz at this loopback address, such as 127.0.0.1:3404
@@ -76,6 +71,7 @@ impl ArchiveCommand {
         block_on(async {
             let mut interrupts = Interrupts::listen()?;
             let session = self.connect.session(&self.node)?;
+            let own = session.user.identity.organisation.clone();
             let recipient = self.private.as_deref().map(Recipient::load).transpose()?;
             let mut run = Run::open(&self.directory, session.clone(), self.every)?;
             if self.without_lost {
@@ -84,7 +80,7 @@ impl ArchiveCommand {
             if let Some(recipient) = recipient {
                 run = run.with_private(session, recipient, self.without_lost)?;
             }
-            let ended = interrupts.unless_told(self.keep_up(&mut run)).await;
+            let ended = interrupts.unless_told(self.keep_up(&mut run, &own)).await;
             // What was checked is kept, however it ended.
             let saved = run.save();
             match ended {
@@ -97,12 +93,13 @@ impl ArchiveCommand {
         })
     }
 
-    async fn keep_up(&self, run: &mut Run) -> Result<(), Failure> {
-        let (mut told, shown) = (run.saved(), watch::Sender::new((run.saved(), None)));
+    async fn keep_up(&self, run: &mut Run, own: &Name) -> Result<(), Failure> {
+        let mut told = run.saved();
+        let shown = watch::Sender::new((metrics(run, own), None));
         let seen = shown.subscribe();
         health::serve(self.health_listen, move || {
-            let (saved, trouble) = seen.borrow().clone();
-            Report { metrics: metrics(saved), trouble }
+            let (metrics, trouble) = seen.borrow().clone();
+            Report { metrics, trouble }
         })?;
         let (mut progress, mut trouble) = (PacedMeter::new("blocks"), None);
         loop {
@@ -116,12 +113,12 @@ impl ArchiveCommand {
             }
             let saved = run.saved();
             let is_incomplete = saved.complete_at == told.complete_at;
-            shown.send_replace((saved, trouble.clone().filter(|_| is_incomplete)));
+            shown.send_replace((metrics(run, own), trouble.clone().filter(|_| is_incomplete)));
             if is_incomplete {
                 continue;
             }
             if let Some(path) = &self.metrics_file {
-                write_file(path, metrics(saved))?;
+                write_file(path, metrics(run, own))?;
             }
             if trouble.take().is_some() || told.complete_at.is_none() {
                 progress.finish();
@@ -136,7 +133,12 @@ impl ArchiveCommand {
     }
 }
 
-fn metrics(saved: Coverage) -> String {
+fn metrics(run: &Run, own: &Name) -> String {
+    let saved = run.saved();
+    let missing = run.private_missing().map(|count| {
+        let help = "Private contents and attachments that the archive lacks, including those of hosted members.";
+        gauges("archive_private_missing", help, [(format!("{{organisation=\"{own}\"}}"), count as u64)])
+    });
     let seconds = saved.complete_at.map_or(0, |time| time.millis() / 1_000);
     gauge("archive_height", "The last block in the archive.", saved.height.get())
         + &gauge(
@@ -144,4 +146,5 @@ fn metrics(saved: Coverage) -> String {
             "When the archive last had all that the network had.",
             seconds,
         )
+        + &missing.unwrap_or_default()
 }

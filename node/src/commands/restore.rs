@@ -3,6 +3,7 @@
 use std::{
     io::Write,
     path::{Path, PathBuf},
+    sync::Arc,
 };
 
 use clap::Args;
@@ -13,7 +14,7 @@ use minidlt_actors::{
 };
 use minidlt_client::archive::Archive;
 use minidlt_config::{Flags, RecipientKey, Settings, typed};
-use minidlt_protocol::types::Height;
+use minidlt_protocol::{registry::Registry, types::Height};
 use thiserror::Error;
 
 use crate::{
@@ -21,7 +22,7 @@ use crate::{
     failure::Failure,
     from_archive::{
         Source, documents,
-        private::{self, NoArchive},
+        private::{NoArchive, PrivateBackup},
     },
     say,
 };
@@ -41,11 +42,14 @@ pub struct Restore {
     /// Use this genesis file [default: from the node's config.yaml]
     #[arg(long, value_name = "FILE")]
     genesis: Option<String>,
-    /// Also restore the organisation's private records from the archive, decrypting them with this key
+    /// Also restore private records and logins from the archive, including those of hosted members, with this key
     ///
     /// The node keeps its ledger if that already has all the archive's blocks.
     #[arg(long, value_name = "FILE")]
     private_key: Option<PathBuf>,
+    /// Report damaged files of private records or logins, and restore the rest
+    #[arg(long, requires = "private_key")]
+    skip_damaged: bool,
 }
 
 /// The copy is in use, so nothing was tried. Nothing is known to be wrong with it.
@@ -80,20 +84,17 @@ impl Restore {
     fn restore_archive(&self, settings: &Settings) -> Result<(), Failure> {
         let (source, own) = (Source::open(&self.from)?, &settings.identity.organisation);
         let key = self.private_key.as_deref().map(RecipientKey::load).transpose()?;
-        let records = key.as_ref().map(|key| private::open(&self.from, own, key)).transpose()?;
-        // A shorter ledger would not know of the last purges.
-        let has_ledger = || match open_ledger(settings) {
-            Ok(ledger) => Ok(ledger.head().height >= source.0.height()),
-            Err(OpenError::Missing(_) | OpenError::Locked(_)) => Ok(false),
-            Err(error) => Err(Failure::failed(error)),
-        };
+        source.0.check_network(&settings.genesis)?;
         let has_documents = source.0.has_documents();
-        if (records.is_none() && !has_documents) || !has_ledger()? {
+        let kept = if key.is_some() || has_documents { kept_registry(settings, &source.0)? } else { None };
+        let open = |key| PrivateBackup::open(&self.from, &source.0, key, own, kept.as_deref(), self.skip_damaged);
+        let records = key.as_ref().map(open).transpose()?;
+        if kept.is_none() {
             self.report(settings, source.restore(settings, failure)?)?;
         }
         let ledger = || open_ledger(settings).map_err(Failure::failed);
         let documents = if has_documents { documents::restore(&source.0, settings, ledger()?) } else { Ok(()) };
-        records.map_or(Ok(()), |records| private::restore(&records, settings, ledger()?)).and(documents)
+        records.map_or(Ok(()), |records| records.restore(settings, &ledger()?)).and(documents)
     }
 
     fn report(&self, settings: &Settings, restoration: Restoration) -> Result<(), Failure> {
@@ -124,6 +125,15 @@ impl Restore {
         writeln!(out, "where no node is left, and nobody has a block after {head}:")?;
         writeln!(out, "  minidlt start {node} --vote-from {}", head.next())?;
         Ok(())
+    }
+}
+
+/// The registry of the node's ledger, if it keeps that. A shorter ledger would not know of the last purges.
+fn kept_registry(settings: &Settings, archive: &Archive) -> Result<Option<Arc<Registry>>, Failure> {
+    match open_ledger(settings) {
+        Ok(ledger) => Ok((ledger.head().height >= archive.height()).then(|| ledger.registry())),
+        Err(OpenError::Missing(_) | OpenError::Locked(_)) => Ok(None),
+        Err(error) => Err(Failure::failed(error)),
     }
 }
 

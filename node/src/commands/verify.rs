@@ -48,7 +48,7 @@ pub struct Verify {
     /// Save progress in this directory and resume from it; blocks verified by an earlier run are trusted
     #[arg(long, value_name = "DIR")]
     checkpoint: Option<PathBuf>,
-    /// Also check that this key decrypts the private records in the archive
+    /// Also decrypt the archive's private records with this key, check them against the chain, and list missing ones
     #[arg(long, value_name = "FILE")]
     private_key: Option<PathBuf>,
 }
@@ -100,8 +100,8 @@ impl Verify {
         let summary = source.verify(genesis, scratch, failure)?;
         writeln!(say::out(), "ok: {summary}; an archive of network {}", genesis.id())?;
         warn_if_short(&Lineage::of(genesis), summary.head.height);
-        documents::verify(&source.0)?;
-        key.map_or(Ok(()), |key| private::verify(archive, &source.0, &key))
+        let documents = documents::verify(&source.0);
+        key.map_or(Ok(()), |key| private::verify(archive, &source.0, &key)).and(documents)
     }
 
     /// The genesis file and the ledger. The node's `config.yaml` is read only if one of the two flags is missing.

@@ -46,6 +46,15 @@ impl Write for EncryptedFile<'_> {
     }
 }
 
+/// Writes a file that ends with messages which a node has encrypted.
+pub fn write(path: &Path, recipient: &Recipient, plain: &[u8], encrypted: &[u8]) -> io::Result<()> {
+    let mut file = EncryptedFile::create(path, recipient)?;
+    file.write_all(plain)?;
+    file.flush()?;
+    file.file.append(encrypted)?;
+    file.finish()
+}
+
 /// The pieces of a file, decrypted.
 pub fn pieces(
     path: &Path,

@@ -1,120 +1,237 @@
-//! Fetches a private record from the nodes of its holder, and saves its secret or attachments.
+//! Fetches contents and attachments from the organisation's nodes, and writes their files. A missing or false one does
+//! not hold up the others.
 
-use minidlt_client_base::{ClientError, NodeClient, Session, api::custody::ANSWER_TIME};
+use std::{collections::BTreeSet, path::Path};
+
+use minidlt_client_base::{ClientError, NodeClient, api::custody::ANSWER_TIME, follower::FollowError};
 use minidlt_config::Recipient;
-use minidlt_protocol::{codec, private::PrivateContent, types::Hash};
-use minidlt_wire::ProblemKind;
+use minidlt_protocol::{
+    codec,
+    inventory::ContentKind,
+    limits::MAX_ATTACHMENTS,
+    private::{Attachment, check_root},
+    types::{Hash, Name},
+};
+use minidlt_wire::{
+    ArchivedContent, ArchivedContents, ProblemKind,
+    limits::{ARCHIVED_CONTENTS, ARCHIVED_PART_BYTES, PAGE_BYTES},
+};
 
-use super::{Folder, Place, attachment_name, cipher::EncryptedFile, secret_name};
-use crate::{ArchiveError, file};
+use super::{
+    VERSION,
+    cipher::{self, EncryptedFile},
+    folder::{ENDING, Folder, Span, SpanFile},
+    index::SavedObjects,
+    inventory::Object,
+    nodes::OwnNodes,
+};
+use crate::{
+    ArchiveError,
+    file::{self, NewFile},
+};
 
-pub(super) struct Fetcher {
-    pub session: Session,
+pub struct Fetcher {
+    pub own: Name,
     pub recipient: Recipient,
-    pub without_lost: bool,
     pub folder: Folder,
 }
 
-/// What goes into a file of records, and into its list.
+/// What nodes said of the contents that they did not provide.
 #[derive(Default)]
-pub struct Batch {
-    pub contents: Vec<u8>,
-    pub list: Vec<String>,
-    /// Whether the organisation has any record there, also one that is gone.
-    pub has_records: bool,
+pub struct Denials {
+    /// Only the chain can confirm this.
+    pub not_held: BTreeSet<Hash>,
+    /// Those of hosted members, at nodes that are not set up to archive them.
+    pub refused: BTreeSet<Hash>,
 }
 
-/// A private record that the ledger gives to the organisation.
-pub struct Holding {
-    /// Of the transaction that does so.
-    pub place: Place,
-    pub record: Hash,
-    pub root: Hash,
-    pub is_secret: bool,
+/// An attachment, as far as the user may know it.
+enum Download<'a> {
+    Plain(&'a Attachment),
+    Encrypted { bytes: u64 },
 }
 
 impl Fetcher {
-    /// A content, unless it is gone. A secret is saved at once: the node has encrypted it.
-    pub async fn fetch(&self, node: &NodeClient, holding: &Holding) -> Result<Option<PrivateContent>, ArchiveError> {
-        let Holding { record, root, .. } = holding;
-        if holding.is_secret {
-            let to = self.recipient.fingerprint;
-            let secret = async |node: &NodeClient| node.within(ANSWER_TIME, node.encrypted_secret(record, to)).await;
-            let saved = self
-                .ask(node, holding, secret)
-                .await?
-                .map(|secret| file::write_once(&self.folder.secret(record), &secret));
-            return saved.transpose().map(|_| None);
-        }
-        let content = async |node: &NodeClient| node.checked_private(record, root).await;
-        Ok(self.ask(node, holding, content).await?)
-    }
-
-    /// Adds what was fetched to a batch, and saves its attachments.
-    pub async fn add(
+    /// Asks one node after another for what is still missing.
+    pub async fn fetch(
         &self,
-        node: &NodeClient,
-        holding: &Holding,
-        content: Option<PrivateContent>,
-        batch: &mut Batch,
-    ) -> Result<(), ArchiveError> {
-        let record = &holding.record;
-        batch.has_records = true;
-        // Also one that was left out: it is never purged, and its keys are of no use without it.
-        batch.list.extend(holding.is_secret.then(|| secret_name(record)));
-        let Some(content) = content else { return Ok(()) };
-        for (index, attachment) in content.attachments.iter().enumerate() {
-            let path = self.folder.attachment(record, index);
-            let download = async |node: &NodeClient| {
-                let failed = |reason| ClientError::File { path: path.clone(), action: "be written", reason };
-                let mut file = EncryptedFile::create(&path, &self.recipient).map_err(failed)?;
-                node.within(NodeClient::TRANSFER, node.write_attachment(record, attachment, &mut file)).await?;
-                Ok(file)
-            };
-            if !path.exists() {
-                let Some(file) = self.ask(node, holding, download).await? else { continue };
-                file.finish().map_err(ArchiveError::io(&path))?;
+        nodes: &mut OwnNodes,
+        objects: &[Object],
+        saved: &mut SavedObjects,
+    ) -> Result<Denials, ArchiveError> {
+        let mut denials = Denials::default();
+        for node in nodes.nodes.clone() {
+            let wanted = Vec::from_iter(objects.iter().filter(|object| saved.count_missing(object) > 0));
+            let mut transfer =
+                Transfer { fetcher: self, node: &node, saved, denials: &mut denials, failure: &mut nodes.failure };
+            match transfer.run(&wanted).await {
+                Err(ArchiveError::Follow(FollowError::Client(error))) => {
+                    nodes.leave_out(&node, error)?;
+                }
+                ended => ended?,
             }
-            batch.list.push(attachment_name(record, index));
         }
-        batch.contents.extend([codec::encode(record), codec::encode(&content)].concat());
+        Ok(denials)
+    }
+}
+
+/// The work with one node.
+struct Transfer<'a> {
+    fetcher: &'a Fetcher,
+    node: &'a NodeClient,
+    saved: &'a mut SavedObjects,
+    denials: &'a mut Denials,
+    failure: &'a mut Option<ClientError>,
+}
+
+impl Transfer<'_> {
+    async fn run(&mut self, mut wanted: &[&Object]) -> Result<(), ArchiveError> {
+        while !wanted.is_empty() {
+            let asked = &wanted[..wanted.len().min(ARCHIVED_CONTENTS)];
+            let ids = Vec::from_iter(asked.iter().map(|object| object.id()));
+            let mut page = match self.node.archived_contents(self.fetcher.recipient.pem(), &ids).await {
+                Ok(Some(page)) => page,
+                Ok(None) => self.page_of_old_node(asked).await?,
+                Err(error) if error.is(ProblemKind::NotReady) => return Ok(()),
+                Err(error) => return Err(error.into()),
+            };
+            self.discard_false(asked, &mut page);
+            self.save_records(asked, &page)?;
+            for (object, content) in asked.iter().zip(&page.contents) {
+                self.save_files(object.id(), content).await?;
+            }
+            wanted = &wanted[page.contents.len()..];
+        }
         Ok(())
     }
 
-    /// Asks this node and, if it lacks the thing, the organisation's others. `None` for what was purged or is past its
-    /// term and, if the user says so, for what each of them says that it lacks.
-    async fn ask<T>(
-        &self,
-        node: &NodeClient,
-        Holding { place, record, .. }: &Holding,
-        request: impl AsyncFn(&NodeClient) -> Result<T, ClientError>,
-    ) -> Result<Option<T>, ClientError> {
-        let is_lacking = |error: &ClientError| error.is(ProblemKind::NotReady);
-        let (mut answer, mut failure) = (request(node).await, None);
-        for other in self.session.nodes.iter().filter(|other| other.url() != node.url()) {
-            if !answer.as_ref().is_err_and(is_lacking) {
+    /// Up to release 0.4.0, a node provides one content at a time, and none of hosted members.
+    async fn page_of_old_node(&self, objects: &[&Object]) -> Result<ArchivedContents, ClientError> {
+        let mut page = ArchivedContents::default();
+        let mut bytes = 0;
+        for object in objects {
+            let request = async {
+                if !object.recipients.contains(&self.fetcher.own) {
+                    return Ok(ArchivedContent::Refused);
+                }
+                if object.holding.kind == ContentKind::Secret {
+                    let secret = self.node.encrypted_secret(&object.id(), self.fetcher.recipient.fingerprint).await?;
+                    bytes += secret.len();
+                    return Ok(ArchivedContent::Secret(secret.into()));
+                }
+                let content = self.node.private(&object.id()).await?.content;
+                bytes += content.size();
+                Ok(ArchivedContent::Plain(content.into()))
+            };
+            page.contents.push(match self.node.within(ANSWER_TIME, request).await {
+                Err(error) if error.is(ProblemKind::NotFound) => ArchivedContent::NotHeld,
+                Err(error) if error.is(ProblemKind::NotReady) => ArchivedContent::Missing,
+                content => content?,
+            });
+            if bytes >= PAGE_BYTES {
                 break;
             }
-            let can_tell = async {
-                Ok::<_, ClientError>(other.is_own().await? && other.height_from(place.0).await.map(|_| true)?)
+        }
+        Ok(page)
+    }
+
+    /// Only `verify` can check what the node has encrypted.
+    fn discard_false(&mut self, objects: &[&Object], page: &mut ArchivedContents) {
+        for (object, content) in objects.iter().zip(&mut page.contents) {
+            let is_possible = match content {
+                ArchivedContent::Plain(content) => check_root(&object.holding.id.root, content).is_ok(),
+                ArchivedContent::Secret(_) => object.holding.kind == ContentKind::Secret,
+                ArchivedContent::Encrypted(_) | ArchivedContent::Refused => {
+                    object.recipients.iter().any(|recipient| *recipient != self.fetcher.own)
+                }
+                _ => true,
             };
-            match can_tell.await {
-                Ok(false) => {}
-                Ok(true) => match request(other).await {
-                    Err(error) if !is_lacking(&error) && !error.is(ProblemKind::NotFound) => failure = Some(error),
-                    given => answer = given,
-                },
-                Err(error) => failure = Some(error),
+            if !is_possible {
+                let what = format!("content that does not match private record {}", object.id());
+                *self.failure = Some(self.node.unexpected(&what));
+                *content = ArchivedContent::Missing;
             }
         }
-        match (answer, failure) {
-            (Err(error), _) if error.is(ProblemKind::NotFound) => Ok(None),
-            (Err(_), Some(failure)) if self.without_lost => Err(failure),
-            (Err(error), None) if self.without_lost && is_lacking(&error) => {
-                self.session.notices.warn(format_args!("part of private record {record} is skipped: {error}"));
-                Ok(None)
+    }
+
+    fn save_records(&mut self, objects: &[&Object], page: &ArchivedContents) -> Result<(), ArchiveError> {
+        let mut plain = codec::encode(&VERSION);
+        let mut encrypted: &[u8] = &[];
+        let mut new = Vec::new();
+        for (object, content) in objects.iter().zip(&page.contents) {
+            match content {
+                _ if self.saved.file_of(object).is_some() => continue,
+                ArchivedContent::Plain(content) => {
+                    plain.extend(codec::encode(&object.id()));
+                    plain.extend(codec::encode(content));
+                    self.saved.expect_attachments(object.id(), content.attachments.len());
+                }
+                ArchivedContent::Encrypted(attachments) => {
+                    encrypted = &page.encrypted;
+                    self.saved.expect_attachments(object.id(), attachments.len());
+                }
+                _ => continue,
             }
-            (answer, _) => answer.map(Some),
+            new.push(object);
+        }
+        let Some((first, last)) = new.first().zip(new.last()) else { return Ok(()) };
+        let ids = Vec::from_iter(new.iter().map(|object| object.id()));
+        let file = SpanFile::new(Span { first: first.height, last: last.height }, &codec::encode(&ids), ENDING);
+        let path = self.fetcher.folder.records(&file.name);
+        cipher::write(&path, &self.fetcher.recipient, &plain, encrypted).map_err(ArchiveError::io(&path))?;
+        ids.into_iter().for_each(|id| self.saved.add_content(id, &file));
+        Ok(())
+    }
+
+    /// Saves a secret, or the attachments of a record.
+    async fn save_files(&mut self, id: Hash, content: &ArchivedContent) -> Result<(), ArchiveError> {
+        let mut downloads = Vec::new();
+        match content {
+            ArchivedContent::Plain(content) => downloads.extend(content.attachments.iter().map(Download::Plain)),
+            ArchivedContent::Encrypted(sizes) => {
+                downloads.extend(sizes.iter().take(MAX_ATTACHMENTS).map(|bytes| Download::Encrypted { bytes: *bytes }));
+            }
+            ArchivedContent::Secret(message) => file::write_once(&self.fetcher.folder.secret(&id), message)?,
+            ArchivedContent::NotHeld => self.denials.not_held.extend([id]),
+            ArchivedContent::Refused => self.denials.refused.extend([id]),
+            _ => {}
+        }
+        for (index, download) in downloads.into_iter().enumerate() {
+            let path = self.fetcher.folder.attachment(&id, index);
+            if path.exists() {
+                continue;
+            }
+            match self.node.within(NodeClient::TRANSFER, self.download(&id, index, download, &path)).await {
+                Ok(()) => {}
+                Err(ClientError::File { reason, .. }) => return Err(ArchiveError::Io { path, reason }),
+                Err(error) if error.is(ProblemKind::NotReady) || error.is(ProblemKind::NotFound) => {}
+                Err(error) => {
+                    // A damaged file breaks the connection, too. Only a node that is down is left out.
+                    self.node.within(ANSWER_TIME, self.node.status()).await?;
+                    *self.failure = Some(error);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    async fn download(&self, id: &Hash, index: usize, download: Download<'_>, path: &Path) -> Result<(), ClientError> {
+        let failed = |reason| ClientError::File { path: path.into(), action: "be written", reason };
+        let recipient = &self.fetcher.recipient;
+        match download {
+            Download::Plain(attachment) => {
+                let mut file = EncryptedFile::create(path, recipient).map_err(failed)?;
+                self.node.write_attachment(id, attachment, &mut file).await?;
+                file.finish().map_err(failed)
+            }
+            Download::Encrypted { bytes } => {
+                let mut file = NewFile::create(path).map_err(failed)?;
+                for part in 0..bytes.div_ceil(ARCHIVED_PART_BYTES) {
+                    let message = self.node.archived_attachment(recipient.pem(), id, index, part).await?;
+                    file.append(&message).map_err(failed)?;
+                }
+                file.finish().map_err(failed)
+            }
         }
     }
 }

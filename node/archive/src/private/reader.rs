@@ -1,6 +1,9 @@
 //! Decrypts the private records of an archive. Whoever takes them checks them against the ledger: anybody can encrypt.
 
-use std::path::Path;
+use std::{
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+};
 
 use minidlt_config::RecipientKey;
 use minidlt_protocol::{
@@ -11,14 +14,21 @@ use minidlt_protocol::{
 use openssl::sha::Sha256;
 use serde::de::DeserializeOwned;
 
-use super::{ENDING, FIRST, Folder, PIECE_BYTES, SECRETS, VERSION, cipher::pieces, writer::holdings};
+use super::{
+    PIECE_BYTES, VERSION,
+    cipher::pieces,
+    folder::{ENDING, Folder, RECORDS, SECRETS, Span, SpanFile},
+    index::Index,
+    inventory::Object,
+};
 use crate::{Archive, ArchiveError, file};
 
 /// Contents, each with its private id.
 type Contents = Vec<(Hash, PrivateContent)>;
 
 pub struct PrivateReader<'a> {
-    folder: Folder,
+    pub(super) folder: Folder,
+    organisation: Name,
     key: &'a RecipientKey,
 }
 
@@ -26,7 +36,11 @@ impl<'a> PrivateReader<'a> {
     /// `None` if the archive has nothing of this organisation for this key.
     pub fn open(archive: &Path, organisation: &Name, key: &'a RecipientKey) -> Option<Self> {
         let folder = Folder::of(archive, organisation, &key.fingerprint);
-        folder.0.is_dir().then_some(Self { folder, key })
+        folder.0.is_dir().then(|| Self { folder, organisation: organisation.clone(), key })
+    }
+
+    pub fn organisation(&self) -> &Name {
+        &self.organisation
     }
 
     /// The organisations of which the archive has something for this key.
@@ -38,27 +52,47 @@ impl<'a> PrivateReader<'a> {
         Ok(file::names(&archive.join("private"))?.iter().filter_map(is_ours).collect())
     }
 
-    /// Checks that no file of records is missing before the last one, and no secret or attachment of one.
-    pub fn check_whole(&self) -> Result<(), ArchiveError> {
-        if let Some(&(from, Some(to))) = self.folder.gaps()?.first() {
-            return Err(ArchiveError::MissingPrivate(self.folder.records((from, to))));
-        }
-        for range in self.folder.ranges()? {
-            if let Some(path) = self.folder.missing(range)?.pop() {
-                return Err(ArchiveError::MissingPrivate(path));
-            }
-        }
-        Ok(())
+    /// The last block whose private records a run has tried to save.
+    pub fn last_searched(&self) -> Result<Height, ArchiveError> {
+        let files = [Index::files(&self.folder)?, self.folder.legacy_files()?].concat();
+        Ok(files.iter().map(|file| file.span.last).max().unwrap_or_default())
     }
 
-    /// The first block that gives the organisation a record after those of the last file.
+    /// The records whose loss the user has accepted.
+    pub fn skipped(&self) -> Result<BTreeSet<Hash>, ArchiveError> {
+        let files = Index::files(&self.folder)?;
+        Ok(files.iter().filter_map(|file| Index::read(&self.folder, file)).flat_map(|index| index.skipped).collect())
+    }
+
+    /// Checks that no file is gone that a run has written. [`super::Inventory::compare`] also finds what was never saved.
+    pub fn check_whole(&self) -> Result<(), ArchiveError> {
+        let mut spans = Vec::new();
+        for file in Index::files(&self.folder)? {
+            spans.extend(Index::read(&self.folder, &file).map(|index| (file.span, index.absent_file(&self.folder))));
+        }
+        for file in self.folder.legacy_files()? {
+            spans.push((file.span, self.absent_of_legacy(&file)?));
+        }
+        let intact = spans.iter().filter(|(_, absent)| absent.is_none()).map(|(span, _)| *span).collect();
+        let Some(&gap) = Span::up_to(self.last_searched()?).without(intact).first() else { return Ok(()) };
+        let absent = spans.into_iter().filter(|(span, _)| span.overlaps(gap)).find_map(|(_, absent)| absent);
+        let unnamed = || self.folder.records(&format!("{:012}*", gap.first.get()));
+        Err(ArchiveError::MissingPrivate(absent.unwrap_or_else(unnamed)))
+    }
+
+    /// Earlier releases listed the secrets and attachments beside each file of records.
+    fn absent_of_legacy(&self, records: &SpanFile) -> Result<Option<PathBuf>, ArchiveError> {
+        let list = self.folder.records(&records.name).with_extension("list");
+        let names = if list.exists() { file::read(&list)? } else { Vec::new() };
+        Ok(String::from_utf8_lossy(&names).lines().map(|name| self.folder.0.join(name)).find(|path| !path.exists()))
+    }
+
+    /// The first block that gives the organisation a record after [`Self::last_searched`].
     pub fn first_unsaved(&self, archive: &Archive, organisation: &Name) -> Result<Option<Height>, ArchiveError> {
-        let (from, _) = self.folder.gaps()?.pop().unwrap_or((FIRST, None));
-        for entry in archive.blocks(from.0) {
-            let entry = entry?;
-            let height = entry.0.block.header.height;
-            if holdings(&entry, &archive.lineage.network_at(height), organisation).iter().any(|one| one.place >= from) {
-                return Ok(Some(height));
+        let organisations = [organisation.clone()].into();
+        for entry in archive.blocks(self.last_searched()?.next()) {
+            if let Some(object) = Object::of_block(&entry?, &organisations).first() {
+                return Ok(Some(object.height));
             }
         }
         Ok(None)
@@ -68,16 +102,17 @@ impl<'a> PrivateReader<'a> {
     pub fn contents(&self) -> Result<impl Iterator<Item = Result<Contents, ArchiveError>>, ArchiveError> {
         let names = file::names(&self.folder.0.join(SECRETS))?;
         let secrets = names.into_iter().filter_map(|name| name.strip_suffix(ENDING)?.parse().ok());
-        let records = self.folder.ranges()?.into_iter().map(|range| self.records(&self.folder.records(range)));
-        Ok(secrets.map(|id| self.secret(id)).chain(records))
+        let files = self.folder.files(RECORDS, ENDING)?;
+        let records = files.into_iter().map(|file| self.records(&self.folder.records(&file.name)));
+        Ok(secrets.map(|id| Ok(vec![(id, self.secret(&id)?)])).chain(records))
     }
 
-    fn secret(&self, id: Hash) -> Result<Contents, ArchiveError> {
-        let path = self.folder.secret(&id);
-        Ok(vec![(id, item(&path, &mut self.plain(&path)?.as_slice())?)])
+    pub(super) fn secret(&self, id: &Hash) -> Result<PrivateContent, ArchiveError> {
+        let path = self.folder.secret(id);
+        item(&path, &mut self.plain(&path)?.as_slice())
     }
 
-    fn records(&self, path: &Path) -> Result<Contents, ArchiveError> {
+    pub(super) fn records(&self, path: &Path) -> Result<Contents, ArchiveError> {
         let plain = self.plain(path)?;
         let (rest, mut contents) = (&mut plain.as_slice(), Vec::new());
         match item(path, rest)? {
@@ -90,7 +125,7 @@ impl<'a> PrivateReader<'a> {
         Ok(contents)
     }
 
-    fn plain(&self, path: &Path) -> Result<Vec<u8>, ArchiveError> {
+    pub(super) fn plain(&self, path: &Path) -> Result<Vec<u8>, ArchiveError> {
         let mut plain = Vec::new();
         for piece in pieces(path, self.key)? {
             plain.extend(piece?);

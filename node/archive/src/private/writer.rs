@@ -1,36 +1,78 @@
-//! Finds an organisation's private records in the blocks of an archive, and saves those that it lacks.
+//! Saves what the inventory has and the archive lacks, for a few blocks at a time. Each run searches the blocks that have
+//! no complete index, so it fills earlier gaps.
 
-use std::{collections::BTreeSet, io::Write as _, path::Path, pin::pin};
-
-use futures_util::{StreamExt as _, stream};
-use minidlt_client_base::{ClientError, NodeClient, Progress, Session, follower::FollowError};
-use minidlt_config::Recipient;
-use minidlt_protocol::{
-    codec,
-    private::CustodyChange,
-    transaction::{Operation, id_of, open},
-    types::{Hash, Height, Name},
+use std::{
+    collections::{BTreeSet, VecDeque},
+    io,
+    path::Path,
+    time::Duration,
 };
-use tokio::task::yield_now;
+
+use minidlt_client_base::{ClientError, Progress, Session, counted};
+use minidlt_config::Recipient;
+use minidlt_protocol::types::{Hash, Height};
+use tokio::{task::yield_now, time::Instant};
 
 use super::{
-    ATTACHMENTS, FIRST, Folder, PIECE_BYTES, Place, RECORDS, SECRETS, VERSION,
-    cipher::EncryptedFile,
-    fetcher::{Batch, Fetcher, Holding},
+    fetcher::{Denials, Fetcher},
+    folder::{ATTACHMENTS, Folder, INDEXES, LOGINS, RECORDS, SECRETS, Span, SpanFile},
+    index::{Index, SavedObjects},
+    inventory::{Inventory, Object},
+    logins::LoginWriter,
+    nodes::OwnNodes,
 };
-use crate::{Archive, ArchiveError, file, part::Entry};
+use crate::{Archive, ArchiveError, Blocks, file};
 
-/// Limit: contents that are asked for at the same time.
-const AT_ONCE: usize = 4;
+/// Limit: an index of an archive ends with the block by which it has so many private records.
+const INDEX_OBJECTS: usize = 8_192;
+/// Gaps are tried again after a pause that is so many times as long as the last attempt.
+const RETRY_PAUSE_FACTOR: u32 = 10;
 
 pub struct PrivateWriter {
+    session: Session,
     fetcher: Fetcher,
-    /// What is still to be saved, the earliest last. The first one has no end.
-    gaps: Vec<(Place, Option<Place>)>,
-    /// From the beginning of the earliest gap up to here, the organisation has no records.
-    searched: Place,
-    /// The files of records whose secrets and attachments this run has not looked for yet.
-    unchecked: Vec<(Place, Place)>,
+    logins: LoginWriter,
+    skips_missing: bool,
+    indexes: Vec<SpanFile>,
+    legacy: Vec<SpanFile>,
+    plan: Plan,
+    missing: Option<usize>,
+    /// The last ones, which are not repeated.
+    warnings: BTreeSet<String>,
+}
+
+/// The work that is left. It is made again when a member moves to the host.
+#[derive(Default)]
+struct Plan {
+    arrivals: Option<u64>,
+    unsearched: VecDeque<Span>,
+    /// The last block that was added to those.
+    end: Height,
+    /// The last blocks, if they have no records and no index.
+    empty_tail: Option<Span>,
+    gaps: Vec<Gap>,
+    retry_at: Option<Instant>,
+}
+
+/// Blocks of which something is not saved, with the numbers of contents and attachments.
+struct Gap {
+    span: Span,
+    /// Only these make the run fail.
+    lacking: usize,
+    first_lacking: Option<Hash>,
+    skipped: usize,
+    refused: usize,
+    /// A file of an earlier release may have them.
+    unknown: usize,
+}
+
+/// What one call of [`PrivateWriter::save`] works with.
+struct Pass<'a> {
+    archive: &'a Archive,
+    blocks: Blocks,
+    nodes: OwnNodes,
+    /// Read when a node first claims a purge.
+    inventory: Option<Inventory>,
 }
 
 impl PrivateWriter {
@@ -38,182 +80,188 @@ impl PrivateWriter {
         archive: &Path,
         session: Session,
         recipient: Recipient,
-        without_lost: bool,
+        skips_missing: bool,
     ) -> Result<Self, ArchiveError> {
-        let folder = Folder::of(archive, &session.user.identity.organisation, &recipient.fingerprint);
-        [RECORDS, SECRETS, ATTACHMENTS].iter().for_each(|name| file::tidy(&folder.0.join(name), |_| false));
-        let gaps = folder.gaps()?.into_iter().rev().collect();
-        let unchecked = folder.ranges()?;
+        let own = session.user.identity.organisation.clone();
+        let folder = Folder::of(archive, &own, &recipient.fingerprint);
+        for name in [RECORDS, INDEXES, SECRETS, ATTACHMENTS, LOGINS] {
+            file::tidy(&folder.0.join(name), |_| false);
+        }
         Ok(Self {
-            fetcher: Fetcher { session, recipient, without_lost, folder },
-            gaps,
-            searched: Place::default(),
-            unchecked,
+            session,
+            logins: LoginWriter::default(),
+            skips_missing,
+            indexes: Index::files(&folder)?,
+            legacy: folder.legacy_files()?,
+            fetcher: Fetcher { own, recipient, folder },
+            plan: Plan::default(),
+            missing: None,
+            warnings: BTreeSet::new(),
         })
     }
 
-    /// Saves the records of the blocks up to this one, at the first of the organisation's nodes that gives them.
-    pub async fn save(
-        &mut self,
-        archive: &mut Archive,
-        last: Height,
-        progress: &mut dyn Progress,
-    ) -> Result<(), ArchiveError> {
-        if self.gaps.len() == 1 && self.searched.0 > last {
-            return Ok(());
-        }
+    pub fn missing(&self) -> Option<usize> {
+        self.missing
+    }
+
+    /// Saves all that the nodes provide, and then fails if something is missing.
+    pub async fn save(&mut self, archive: &mut Archive, progress: &mut dyn Progress) -> Result<(), ArchiveError> {
         archive.list()?;
-        let own = &self.fetcher.session.user.identity.organisation;
-        let mut failure = ClientError::Usage(format!(
-            "--private: only nodes of {own} can provide private records; specify one with --node"
-        ));
-        for node in self.fetcher.session.nodes.clone() {
-            let saved = match node.is_own().await {
-                Ok(true) => self.fill_gaps(&node, archive, progress).await,
-                Ok(false) => continue,
-                Err(error) => Err(error.into()),
+        let nodes = OwnNodes::find(&self.session, archive.height()).await?;
+        let folder = &self.fetcher.folder.0;
+        file::make_directory(folder).map_err(ArchiveError::io(folder))?;
+        let logins = self.logins.save(&self.fetcher, &nodes).await;
+
+        let began = Instant::now();
+        let is_retry = self.plan.retry_at.is_some_and(|time| time <= began);
+        self.update_plan(nodes.arrivals, archive.height(), is_retry);
+        let mut pass = Pass { archive, blocks: archive.blocks(Height::GENESIS), nodes, inventory: None };
+        while let Some(span) = self.plan.unsearched.front().copied() {
+            let (searched, objects) = pass.search(span, progress).await?;
+            self.save_span(&mut pass, searched, objects).await?;
+            self.plan.unsearched.pop_front();
+            if searched != span {
+                self.plan.unsearched.push_front(Span { first: searched.last.next(), ..span });
+            }
+        }
+        let pause = if is_retry { began.elapsed() * RETRY_PAUSE_FACTOR } else { Duration::ZERO };
+        self.plan.retry_at.get_or_insert(began + pause);
+        self.report(pass.nodes.failure).and(logins)
+    }
+
+    fn indexed_end(&self) -> Height {
+        self.indexes.iter().map(|index| index.span.last).max().unwrap_or_default()
+    }
+
+    fn update_plan(&mut self, arrivals: u64, head: Height, is_retry: bool) {
+        if self.plan.arrivals != Some(arrivals) {
+            let folder = &self.fetcher.folder;
+            let is_complete = |index: Index| {
+                index.arrivals == arrivals && index.missing.is_empty() && index.absent_file(folder).is_none()
             };
-            match saved {
-                Err(ArchiveError::Follow(FollowError::Client(error))) => failure = error,
-                saved => return saved,
-            }
+            let complete = self.indexes.iter().filter(|file| Index::read(folder, file).is_some_and(is_complete));
+            let end = self.indexed_end().min(head);
+            let unsearched = Span::up_to(end).without(complete.map(|file| file.span).collect()).into();
+            self.plan = Plan { arrivals: Some(arrivals), unsearched, end, ..Plan::default() };
         }
-        Err(failure.into())
+        let plan = &mut self.plan;
+        if is_retry {
+            plan.retry_at = None;
+            plan.unsearched.extend(plan.gaps.drain(..).map(|gap| gap.span));
+            plan.unsearched.make_contiguous().sort_unstable();
+        }
+        if plan.end < head {
+            plan.unsearched.push_back(Span { first: plan.end.next(), last: head });
+            plan.end = head;
+        }
     }
 
-    async fn fill_gaps(
+    async fn save_span(
         &mut self,
-        node: &NodeClient,
-        archive: &Archive,
-        progress: &mut dyn Progress,
+        pass: &mut Pass<'_>,
+        span: Span,
+        mut objects: Vec<Object>,
     ) -> Result<(), ArchiveError> {
-        while let Some(range) = self.unchecked.last().copied() {
-            self.fetch_missing(node, archive, range).await?;
-            self.unchecked.pop();
+        let has_objects = !objects.is_empty();
+        objects.retain(|object| !object.has_expired());
+        let mut saved = SavedObjects::read(&self.fetcher.folder, &self.indexes, span);
+        let denials = self.fetcher.fetch(&mut pass.nodes, &objects, &mut saved).await?;
+        if !denials.not_held.is_empty() && pass.inventory.is_none() {
+            pass.inventory = Some(Inventory::read(pass.archive)?);
         }
-        let head = (archive.height().next(), 0);
-        while let Some((from, end)) = self.gaps.last().copied() {
-            let goal = end.map_or(head, |end| end.min(head));
-            if from.max(self.searched) >= goal {
-                break;
-            }
-            let (to, Batch { contents, list, has_records }) =
-                self.gather(node, archive, (from.max(self.searched), goal), progress).await?;
-            self.searched = to;
-            // A file without records spares the next run the search, which is worth it once for each segment.
-            if has_records || end.is_some() || from == FIRST || from.0 <= archive.segments_end() {
-                if !list.is_empty() {
-                    file::write_once(&self.fetcher.folder.list((from, to)), (list.join("\n") + "\n").as_bytes())?;
+        if let Some(inventory) = &pass.inventory {
+            objects.retain(|object| !inventory.is_erased(object));
+        }
+        // A node that has failed may have what the others lack.
+        if self.skips_missing && pass.nodes.failure.is_none() {
+            for object in objects.iter().filter(|object| !denials.refused.contains(&object.id())) {
+                if saved.count_missing(object) > 0 && saved.skip(object.id()) {
+                    self.session.notices.warn(format_args!("part of private record {} is skipped", object.id()));
                 }
-                let path = self.fetcher.folder.records((from, to));
-                let write = |mut file: EncryptedFile<'_>| {
-                    file.write_all(&[codec::encode(&VERSION), contents].concat())?;
-                    file.finish()
-                };
-                EncryptedFile::create(&path, &self.fetcher.recipient)
-                    .and_then(write)
-                    .map_err(ArchiveError::io(&path))?;
-                self.gaps.pop();
-                self.gaps.extend((Some(to) != end).then_some((to, end)));
             }
+        }
+        let mut index = Index::new(pass.nodes.arrivals);
+        objects.iter().for_each(|object| saved.enter(object, &mut index));
+
+        let is_new = span.last > self.indexed_end();
+        let tail = self.plan.empty_tail.take_if(|tail| tail.last.next() == span.first);
+        let indexed = Span { first: tail.unwrap_or(span).first, ..span };
+        // An empty index spares the next run the search, which is worth a file once for each segment.
+        if is_new && !has_objects && indexed.first > pass.archive.segments_end() {
+            self.plan.empty_tail = Some(indexed);
+        } else if is_new || index.missing.is_empty() || saved.is_changed() {
+            self.indexes.push(index.write(&self.fetcher.folder, indexed)?);
+        }
+        if !index.missing.is_empty() {
+            self.plan.gaps.push(self.gap(indexed, &objects, &saved, &denials));
         }
         Ok(())
     }
 
-    /// Fetches the secrets and attachments again that a file of records has lost. If that fails, it only warns: the new
-    /// records must still be saved.
-    async fn fetch_missing(
-        &self,
-        node: &NodeClient,
-        archive: &Archive,
-        (from, to): (Place, Place),
-    ) -> Result<(), ArchiveError> {
-        let fetcher @ Fetcher { session, folder, .. } = &self.fetcher;
-        let record_of = |path: &Path| path.file_name()?.to_str()?.split(['-', '.']).next()?.parse().ok();
-        let records: BTreeSet<Hash> = folder.missing((from, to))?.iter().filter_map(|path| record_of(path)).collect();
-        if records.is_empty() {
-            return Ok(());
-        }
-        for (entry, height) in archive.blocks(from.0).zip((from.0.get()..=to.0.get()).map(Height::new)) {
-            yield_now().await;
-            let held = holdings(&entry?, &archive.lineage.network_at(height), &session.user.identity.organisation);
-            for holding in held.iter().filter(|one| records.contains(&one.record)) {
-                let again = async {
-                    fetcher.add(node, holding, fetcher.fetch(node, holding).await?, &mut Batch::default()).await
-                };
-                match again.await {
-                    Err(ArchiveError::Follow(error)) => session.notices.warn(format_args!("{error}")),
-                    saved => saved?,
-                }
+    fn gap(&self, span: Span, objects: &[Object], saved: &SavedObjects, denials: &Denials) -> Gap {
+        let mut gap = Gap { span, lacking: 0, first_lacking: None, skipped: 0, refused: 0, unknown: 0 };
+        let legacy = Vec::from_iter(self.legacy.iter().filter(|file| file.span.overlaps(span)));
+        for object in objects {
+            let count = saved.count_missing(object);
+            if denials.refused.contains(&object.id()) {
+                gap.refused += count;
+            } else if saved.is_skipped(&object.id()) {
+                gap.skipped += count;
+            } else if legacy.iter().any(|file| file.span.contains(object.height)) {
+                gap.unknown += count;
+            } else if count > 0 {
+                gap.lacking += count;
+                gap.first_lacking.get_or_insert(object.id());
             }
         }
-        for path in folder.missing((from, to))? {
-            session
-                .notices
-                .warn(format_args!("{} is missing, and no node provided it; restore a copy", path.display()));
-        }
-        Ok(())
+        gap
     }
 
-    /// Fetches the records between two places, or as many as fill a file. Also returns where it ended.
-    async fn gather(
-        &self,
-        node: &NodeClient,
-        archive: &Archive,
-        (from, to): (Place, Place),
-        progress: &mut dyn Progress,
-    ) -> Result<(Place, Batch), ArchiveError> {
-        let (mut batch, mut has) = (Batch::default(), Height::GENESIS);
-        for (entry, height) in archive.blocks(from.0).zip((from.0.get()..=to.0.get()).map(Height::new)) {
-            progress.update(height.get(), archive.height().get(), "searched for private records");
-            yield_now().await;
-            let mut held = holdings(
-                &entry?,
-                &archive.lineage.network_at(height),
-                &self.fetcher.session.user.identity.organisation,
-            );
-            held.retain(|one| (from..to).contains(&one.place));
-            if !held.is_empty() && has < height {
-                has = node.height_from(height).await?;
-            }
-            let mut fetched = pin!(
-                stream::iter(&held).map(|one| self.fetcher.fetch(node, one)).buffered(AT_ONCE).zip(stream::iter(&held))
-            );
-            while let Some((content, holding)) = fetched.next().await {
-                self.fetcher.add(node, holding, content?, &mut batch).await?;
-                // A file ends only between transactions: all records of one have the same place.
-                let is_last = || {
-                    held.iter()
-                        .rfind(|one| one.place == holding.place)
-                        .is_some_and(|last| last.record == holding.record)
-                };
-                if batch.contents.len() >= PIECE_BYTES && is_last() {
-                    return Ok(((height, holding.place.1 + 1), batch));
-                }
-            }
+    fn report(&mut self, failure: Option<ClientError>) -> Result<(), ArchiveError> {
+        let total = |count: fn(&Gap) -> usize| self.plan.gaps.iter().map(count).sum::<usize>();
+        let objects = |count: usize| counted(count, "private object");
+        self.missing = Some(total(|gap| gap.lacking + gap.skipped + gap.refused + gap.unknown));
+
+        let mut warnings = BTreeSet::from_iter(self.logins.warning.clone());
+        for (count, reason) in [
+            (total(|gap| gap.skipped), "that no node has; minidlt verify --private-key lists them"),
+            (total(|gap| gap.unknown), "that no node has; minidlt verify --private-key tells if older files have them"),
+            (total(|gap| gap.refused), "of hosted members; upgrade your nodes, and set their private.archive_to"),
+        ] {
+            warnings.extend((count > 0).then(|| format!("skipped {} {reason}", objects(count))));
         }
-        Ok((to, batch))
+        for warning in warnings.difference(&self.warnings) {
+            self.session.notices.warn(format_args!("{warning}"));
+        }
+        self.warnings = warnings;
+
+        let Some(first) = self.plan.gaps.iter().find_map(|gap| gap.first_lacking) else { return Ok(()) };
+        let advice = "try again later or, if the loss is permanent, run this once with --skip-missing";
+        let reason = io::Error::other(format!(
+            "no node provided {}, beginning with record {first}; the rest is saved; {}",
+            objects(total(|gap| gap.lacking)),
+            failure.map_or_else(|| advice.into(), |failure| failure.to_string())
+        ));
+        Err(ClientError::File { path: self.fetcher.folder.0.clone(), action: "be completed", reason }.into())
     }
 }
 
-pub(super) fn holdings((certified, results): &Entry, network: &Hash, own: &Name) -> Vec<Holding> {
-    let block = &certified.block;
-    let done = block.transactions.iter().zip(results).enumerate().filter(|(_, (_, result))| result.is_ok());
-    let mut held = Vec::new();
-    for (position, (bytes, _)) in done {
-        let Ok((signed, body)) = open(bytes.as_slice()) else { continue };
-        let place = (block.header.height, position);
-        for (record, private) in body.stored(id_of(network, &signed.body)) {
-            if private.recipients().any(|one| one == own) {
-                held.push(Holding { place, record, root: private.root, is_secret: private.is_secret() });
+impl Pass<'_> {
+    /// The objects in the first blocks of a span, as many as belong into one index.
+    async fn search(&mut self, span: Span, progress: &mut dyn Progress) -> Result<(Span, Vec<Object>), ArchiveError> {
+        let mut objects = Vec::new();
+        self.blocks.skip_to(span.first);
+        for entry in self.blocks.by_ref() {
+            let entry = entry?;
+            let last = entry.0.block.header.height;
+            progress.update(last.get(), self.archive.height().get(), "searched for private records");
+            yield_now().await;
+            objects.extend(Object::of_block(&entry, &self.nodes.tenants));
+            if last >= span.last || objects.len() >= INDEX_OBJECTS {
+                return Ok((Span { last, ..span }, objects));
             }
         }
-        if let Operation::Custody(change) = &body.operation
-            && let CustodyChange::Share(share) = &**change
-            && share.with == *own
-        {
-            held.push(Holding { place, record: share.record, root: share.root, is_secret: false });
-        }
+        let directory = self.archive.directory.clone();
+        Err(ArchiveError::Missing { directory, first: self.archive.height().next(), last: span.last })
     }
-    held
 }

@@ -1,0 +1,154 @@
+//! What is saved of some blocks, and what is missing. It is not encrypted, because the writer has no key to decrypt.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::PathBuf,
+};
+
+use minidlt_protocol::{inventory::ContentKind, limits::MAX_ATTACHMENTS, types::Hash};
+use serde::{Deserialize, Serialize};
+
+use super::{
+    folder::{ENDING, Folder, INDEXES, Span, SpanFile},
+    inventory::Object,
+};
+use crate::{ArchiveError, file};
+
+const JSON: &str = ".json";
+
+#[derive(Default, Serialize, Deserialize)]
+pub struct Index {
+    /// How many members had moved to the host. The next one brings records of earlier blocks.
+    pub arrivals: u64,
+    /// The ids in each file of records.
+    records: BTreeMap<String, BTreeSet<Hash>>,
+    secrets: BTreeSet<Hash>,
+    /// How many each record has, if it has any.
+    attachments: BTreeMap<Hash, usize>,
+    /// The records whose content, or one of whose attachments, is not saved.
+    pub missing: BTreeSet<Hash>,
+    /// Those of them whose loss the user has accepted.
+    pub skipped: BTreeSet<Hash>,
+}
+
+impl Index {
+    pub fn new(arrivals: u64) -> Self {
+        Self { arrivals, ..Self::default() }
+    }
+
+    pub fn files(folder: &Folder) -> Result<Vec<SpanFile>, ArchiveError> {
+        folder.files(INDEXES, JSON)
+    }
+
+    /// `None` if it cannot be read. Then its blocks are searched again.
+    pub fn read(folder: &Folder, index: &SpanFile) -> Option<Self> {
+        let bytes = file::read(&folder.0.join(INDEXES).join(&index.name)).ok()?;
+        serde_json::from_slice(&bytes).ok().filter(|_| SpanFile::new(index.span, &bytes, JSON) == *index)
+    }
+
+    pub fn write(&self, folder: &Folder, span: Span) -> Result<SpanFile, ArchiveError> {
+        let text = serde_json::json!(self).to_string();
+        let index = SpanFile::new(span, text.as_bytes(), JSON);
+        file::write_once(&folder.0.join(INDEXES).join(&index.name), text.as_bytes())?;
+        Ok(index)
+    }
+
+    /// A file that it names, and that is not there.
+    pub fn absent_file(&self, folder: &Folder) -> Option<PathBuf> {
+        let records = self.records.keys().map(|name| folder.records(name));
+        let secrets = self.secrets.iter().map(|id| folder.secret(id));
+        let attachments =
+            self.attachments.iter().flat_map(|(id, count)| (0..*count).map(|index| folder.attachment(id, index)));
+        records.chain(secrets).chain(attachments).find(|path| !path.exists())
+    }
+}
+
+/// What is on disk of some blocks: by all their indexes, and by this run.
+pub struct SavedObjects {
+    folder: Folder,
+    files: BTreeMap<Hash, BTreeSet<SpanFile>>,
+    attachments: BTreeMap<Hash, usize>,
+    skipped: BTreeSet<Hash>,
+    is_changed: bool,
+}
+
+impl SavedObjects {
+    pub fn read(folder: &Folder, indexes: &[SpanFile], span: Span) -> Self {
+        let mut saved = Self {
+            folder: folder.clone(),
+            files: BTreeMap::new(),
+            attachments: BTreeMap::new(),
+            skipped: BTreeSet::new(),
+            is_changed: false,
+        };
+        let overlapping = indexes.iter().filter(|index| index.span.overlaps(span));
+        for index in overlapping.filter_map(|index| Index::read(folder, index)) {
+            for (name, ids) in index.records {
+                if let Some(file) = SpanFile::named(&name, ENDING).filter(|_| folder.records(&name).exists()) {
+                    ids.into_iter().for_each(|id| saved.add_content(id, &file));
+                }
+            }
+            index.attachments.into_iter().for_each(|(id, count)| saved.expect_attachments(id, count));
+            saved.skipped.extend(index.skipped);
+        }
+        Self { is_changed: false, ..saved }
+    }
+
+    /// Whether it has something that no index has.
+    pub fn is_changed(&self) -> bool {
+        self.is_changed
+    }
+
+    pub fn is_skipped(&self, id: &Hash) -> bool {
+        self.skipped.contains(id)
+    }
+
+    /// Returns whether that is new.
+    pub fn skip(&mut self, id: Hash) -> bool {
+        let is_new = self.skipped.insert(id);
+        self.is_changed |= is_new;
+        is_new
+    }
+
+    pub fn add_content(&mut self, id: Hash, file: &SpanFile) {
+        self.is_changed |= self.files.entry(id).or_default().insert(file.clone());
+    }
+
+    pub fn expect_attachments(&mut self, id: Hash, count: usize) {
+        if count > 0 {
+            self.attachments.insert(id, count.min(MAX_ATTACHMENTS));
+        }
+    }
+
+    /// Readers look for a content only in the files of its block.
+    pub fn file_of(&self, object: &Object) -> Option<&SpanFile> {
+        self.files.get(&object.id())?.iter().find(|file| file.span.contains(object.height))
+    }
+
+    /// 1 if its content is missing, or else the number of its missing attachments.
+    pub fn count_missing(&self, object: &Object) -> usize {
+        let id = object.id();
+        if object.holding.kind == ContentKind::Secret {
+            return usize::from(!self.folder.secret(&id).exists());
+        }
+        if self.file_of(object).is_none() {
+            return 1;
+        }
+        let attachments = self.attachments.get(&id).copied().unwrap_or_default();
+        (0..attachments).filter(|index| !self.folder.attachment(&id, *index).exists()).count()
+    }
+
+    pub fn enter(&self, object: &Object, index: &mut Index) {
+        let id = object.id();
+        if let Some(file) = self.file_of(object) {
+            index.records.entry(file.name.clone()).or_default().insert(id);
+            index.attachments.extend(self.attachments.get_key_value(&id));
+        }
+        if self.count_missing(object) > 0 {
+            index.missing.insert(id);
+            index.skipped.extend(self.skipped.get(&id));
+        } else if object.holding.kind == ContentKind::Secret {
+            index.secrets.insert(id);
+        }
+    }
+}

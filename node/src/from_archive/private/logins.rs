@@ -1,0 +1,99 @@
+//! Restores logins as if they came from another node of the organisation, so a removal wins over an older login.
+//!
+//! It is all or nothing: any file that cannot be used may be the one with a removal.
+
+use std::{
+    collections::BTreeSet,
+    io::{self, Write as _},
+    path::PathBuf,
+};
+
+use minidlt_actors::{
+    logins::{LoginError, LoginStore, Logins},
+    store::reader::Reader,
+};
+use minidlt_client::{
+    archive::{ArchiveError, PrivateReader},
+    counted,
+    time::rfc3339,
+};
+use minidlt_config::Settings;
+use minidlt_protocol::{message::Message, types::Height};
+use thiserror::Error;
+
+use crate::say;
+
+#[derive(Debug, Error)]
+pub enum LoginsError {
+    #[error("the logins cannot be restored: {0}")]
+    Archive(#[from] ArchiveError),
+    #[error("the logins cannot be restored: {0}")]
+    Io(#[from] io::Error),
+    #[error("the logins cannot be restored: logins.json cannot be written; check the disk and its permissions")]
+    Store(#[from] LoginError),
+    #[error(
+        "the logins cannot be restored: {} is not signed by a node of this organisation; remove it if it is forged, or \
+         invite the users again",
+        .0.display()
+    )]
+    Unsigned(PathBuf),
+}
+
+/// Checks that the buckets of all lists are there.
+pub fn verify(reader: &PrivateReader<'_>) -> Result<(), LoginsError> {
+    let mut hashes = BTreeSet::new();
+    for list in reader.login_lists()? {
+        hashes.extend(list?.buckets);
+    }
+    for hash in &hashes {
+        reader.login_bucket(hash)?;
+    }
+    if !hashes.is_empty() {
+        writeln!(say::out(), "ok: the logins of {} can be decrypted", reader.organisation())?;
+    }
+    Ok(())
+}
+
+pub fn restore(reader: &PrivateReader<'_>, settings: &Settings, ledger: &Reader) -> Result<(), LoginsError> {
+    let mut hashes = BTreeSet::new();
+    let mut newest = None;
+    let mut newest_unsigned = None;
+    for list in reader.login_lists()? {
+        let list = list?;
+        let time = list.message.payload.timestamp;
+        if is_of_own_node(&list.message, settings, ledger) {
+            hashes.extend(list.buckets);
+            newest = newest.max(Some(time));
+        } else {
+            newest_unsigned = newest_unsigned.max(Some((time, list.path)));
+        }
+    }
+    // Older lists may be signed with a key that was replaced since.
+    if let Some((_, path)) = newest_unsigned.filter(|(time, _)| Some(*time) >= newest) {
+        return Err(LoginsError::Unsigned(path));
+    }
+    let Some(newest) = newest.filter(|_| !hashes.is_empty()) else { return Ok(()) };
+
+    let archived = Logins::from_buckets(hashes.iter().map(|hash| reader.login_bucket(hash)))?;
+    let store = LoginStore::open(&settings.data_dir)?;
+    let known = BTreeSet::from_iter(store.now().logins.iter().map(|login| login.id.clone()));
+    store.merge(&archived.buckets())?;
+    let count = store.now().logins.iter().filter(|login| !known.contains(&login.id)).count();
+    writeln!(
+        say::out(),
+        "restored {}; their last change was archived at {}",
+        counted(count, "login"),
+        rfc3339(newest)
+    )?;
+    Ok(())
+}
+
+fn is_of_own_node(list: &Message, settings: &Settings, ledger: &Reader) -> bool {
+    let lineage = ledger.lineage();
+    let later = lineage.recoveries().iter().map(|recovery| recovery.after);
+    let networks = Vec::from_iter(later.chain([lineage.network_at(Height::GENESIS)]));
+    let on_ledger = ledger.registry().active_node(&list.sender).map(|node| node.public_key);
+    let mut keys = on_ledger.into_iter().chain([settings.key.public_key()]);
+    list.sender.organisation == settings.identity.organisation
+        && keys.any(|key| networks.iter().any(|network| list.is_signed_by(network, &key)))
+}

@@ -1,0 +1,165 @@
+//! Puts back what a node's ledger gives to its organisation and its hosted members. Nothing is overwritten.
+
+use std::{
+    io::Write as _,
+    path::{Path, PathBuf},
+};
+
+use minidlt_actors::{custody::Refill, store::reader::Reader};
+use minidlt_client::{
+    Progress as _,
+    archive::{Archive, Inventory, PrivateReader},
+    counted,
+};
+use minidlt_config::{RecipientKey, Settings};
+use minidlt_protocol::{
+    private::{ContentId, PrivateContent},
+    registry::Registry,
+    types::{Hash, Name},
+};
+use thiserror::Error;
+
+use super::{amounts, logins, readers, verify::warn_of_files};
+use crate::{failure::Failure, progress::Meter, say};
+
+#[derive(Debug, Error)]
+enum PrivateRestoreError {
+    #[error(
+        "{} has no private records of {} or its hosted members for this --private-key; if a member has moved here, let \
+         the node fetch that block first",
+        .0.display(), .1
+    )]
+    Foreign(PathBuf, Name),
+    #[error("the archive has {0}, so nothing was restored; use intact copies, or restore the rest with --skip-damaged")]
+    Damaged(String),
+    #[error("skipped {0} that the ledger does not have: the archive is forged, or has lost its last blocks")]
+    Forged(String),
+}
+
+/// What an archive has for one node.
+pub struct PrivateBackup<'a> {
+    readers: Vec<PrivateReader<'a>>,
+    skips_damaged: bool,
+}
+
+impl<'a> PrivateBackup<'a> {
+    /// Reads all files, and writes nothing. `registry` is that of the node's ledger, if it keeps that.
+    pub fn open(
+        directory: &Path,
+        archive: &Archive,
+        key: &'a RecipientKey,
+        own: &Name,
+        registry: Option<&Registry>,
+        skips_damaged: bool,
+    ) -> Result<Self, Failure> {
+        let mut readers = readers(directory, key)?;
+        let inventory = Inventory::read(archive)?;
+        let tenants = match registry {
+            Some(registry) => registry.tenants(own).hosted().map(|hosted| &hosted.name).chain([own]).cloned().collect(),
+            None => inventory.tenants(own),
+        };
+        readers.retain(|reader| inventory.has_served(reader.organisation(), &tenants));
+        if readers.is_empty() {
+            return Err(Failure::usage(PrivateRestoreError::Foreign(directory.into(), own.clone())));
+        }
+        let found = inventory.compare(archive, &readers, &tenants, &mut Meter::new("blocks"), drop)?;
+        warn_of_files(&found);
+        if !found.damaged.is_empty() && !skips_damaged {
+            return Err(Failure::failed(PrivateRestoreError::Damaged(counted(found.damaged.len(), "damaged file"))));
+        }
+        Ok(Self { readers, skips_damaged })
+    }
+
+    /// It can be repeated. A bad file does not hold up the others.
+    pub fn restore(&self, settings: &Settings, ledger: &Reader) -> Result<(), Failure> {
+        let records = self.restore_records(settings, ledger);
+        let own = self.readers.iter().find(|reader| *reader.organisation() == settings.identity.organisation);
+        match own.map_or(Ok(()), |reader| logins::restore(reader, settings, ledger)) {
+            Err(error) if self.skips_damaged || records.is_err() => say::warn(error),
+            restored => restored.map_err(Failure::failed)?,
+        }
+        records
+    }
+
+    fn restore_records(&self, settings: &Settings, ledger: &Reader) -> Result<(), Failure> {
+        let head = ledger.head().height;
+        let mut meter = Meter::new("blocks");
+        let refill = Refill::open(settings, ledger.clone(), |height| {
+            meter.update(height.get(), head.get(), "searched for private records");
+        });
+        let refill = refill.map_err(Failure::failed)?;
+        meter.finish();
+
+        let mut restorer =
+            Restorer { refill, readers: &self.readers, records: 0, attachments: 0, forged: 0, damage: None };
+        self.readers.iter().try_for_each(|reader| restorer.take_files(reader))?;
+        writeln!(say::out(), "restored {}", amounts(restorer.records, restorer.attachments))?;
+        match restorer.refill.lacking().map_err(Failure::failed)? {
+            0 => {}
+            lacking => say::warn(format_args!(
+                "{lacking} private records or attachments are not in the archive, or the disk is full; the node asks \
+                 other holders, and minidlt private missing lists what it still lacks"
+            )),
+        }
+        if restorer.forged > 0 {
+            return Err(Failure::failed(PrivateRestoreError::Forged(counted(restorer.forged, "private record"))));
+        }
+        restorer.damage.filter(|_| !self.skips_damaged).map_or(Ok(()), Err)
+    }
+}
+
+struct Restorer<'a> {
+    refill: Refill,
+    readers: &'a [PrivateReader<'a>],
+    records: usize,
+    attachments: usize,
+    forged: usize,
+    /// The last file that was not restored.
+    damage: Option<Failure>,
+}
+
+impl Restorer<'_> {
+    fn take_files(&mut self, reader: &PrivateReader<'_>) -> Result<(), Failure> {
+        let files = reader.contents()?;
+        let count = files.size_hint().1.unwrap_or_default() as u64;
+        let mut meter = Meter::new("files of private records");
+        for (contents, done) in files.zip(1..) {
+            match contents {
+                Ok(contents) => self.take_contents(contents)?,
+                Err(error) => self.damage = Some(error.into()),
+            }
+            meter.update(done, count, "restored");
+        }
+        meter.finish();
+        Ok(())
+    }
+
+    fn take_contents(&mut self, contents: Vec<(Hash, PrivateContent)>) -> Result<(), Failure> {
+        let with_files =
+            Vec::from_iter(contents.iter().filter(|(_, content)| !content.attachments.is_empty()).cloned());
+        let (kept, forged) = self.refill.keep(contents).map_err(Failure::failed)?;
+        self.records += kept;
+        self.forged += forged;
+        with_files.iter().try_for_each(|(id, content)| self.take_attachments(id, content))
+    }
+
+    fn take_attachments(&mut self, id: &Hash, content: &PrivateContent) -> Result<(), Failure> {
+        let Ok(root) = content.root() else { return Ok(()) };
+        for (index, (leaf, attachment)) in content.attached().unwrap_or_default().into_iter().enumerate() {
+            for reader in self.readers {
+                let incoming = self.refill.receive(&ContentId { record: *id, root }, &leaf).map_err(Failure::failed)?;
+                let Some(mut incoming) = incoming else { break };
+                match reader.attachment((id, index), attachment, |piece| incoming.write(piece).map_err(Failure::failed))
+                {
+                    Ok(true) => {
+                        incoming.finish().map_err(Failure::failed)?;
+                        self.attachments += 1;
+                    }
+                    Ok(false) => {}
+                    Err(failure) => self.damage = Some(failure),
+                }
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,112 @@
+//! Names what an archive lacks of the inventory.
+
+use std::{collections::BTreeSet, io::Write as _, path::Path, slice};
+
+use minidlt_actors::store::verify::Options;
+use minidlt_client::{
+    archive::{Archive, Comparison, Inventory, MissingObject, PrivateReader},
+    counted,
+};
+use minidlt_config::RecipientKey;
+use minidlt_protocol::{
+    genesis::Genesis,
+    types::{Height, Name},
+};
+use thiserror::Error;
+
+use super::{amounts, logins, readers};
+use crate::{failure::Failure, from_archive::Source, progress::Meter, say};
+
+#[derive(Debug, Error)]
+#[error(
+    "the archive's private records are incomplete or damaged; remove any damaged files, and run minidlt archive \
+     --private, with --skip-missing if a loss is permanent"
+)]
+struct IncompleteArchive;
+
+pub struct ArchiveReport {
+    pub height: Height,
+    /// Up to that height, including what was skipped, is damaged, or is not saved yet.
+    pub missing: Vec<MissingObject>,
+}
+
+/// Verifies an archive's chain, and finds what it lacks of the inventory of these organisations.
+pub fn check(
+    directory: &Path,
+    genesis: &Genesis,
+    key: &RecipientKey,
+    organisations: &BTreeSet<Name>,
+) -> Result<ArchiveReport, Failure> {
+    let source = Source::open(directory)?;
+    let mut readers = readers(directory, key)?;
+    let summary = source.verify(genesis, Options::default().scratch, Failure::failed)?;
+    let inventory = Inventory::read(&source.0)?;
+    readers.retain(|reader| inventory.has_served(reader.organisation(), organisations));
+    let mut missing = Vec::new();
+    let report = |object| missing.push(object);
+    warn_of_files(&inventory.compare(&source.0, &readers, organisations, &mut Meter::new("blocks"), report)?);
+    Ok(ArchiveReport { height: summary.head.height, missing })
+}
+
+/// Reads all that an archive has for a key, and prints a line for each organisation and for each gap.
+pub fn verify(directory: &Path, archive: &Archive, key: &RecipientKey) -> Result<(), Failure> {
+    let readers = readers(directory, key)?;
+    let inventory = Inventory::read(archive)?;
+    let mut is_sound = true;
+    for reader in &readers {
+        is_sound &= verify_records(archive, &inventory, reader)?;
+        if let Err(error) = logins::verify(reader) {
+            say::warn(error);
+            is_sound = false;
+        }
+    }
+    if is_sound { Ok(()) } else { Err(Failure::failed(IncompleteArchive)) }
+}
+
+/// Returns whether all is there, except for what the user has skipped, and what no run has come to yet.
+fn verify_records(archive: &Archive, inventory: &Inventory, reader: &PrivateReader<'_>) -> Result<bool, Failure> {
+    let organisation = reader.organisation();
+    let tenants = inventory.tenants(organisation);
+    let end = reader.last_searched()?;
+    let skipped = reader.skipped()?;
+    let mut first_unsaved = None;
+    let mut gaps = 0_usize;
+    let mut are_all_skipped = true;
+    let report = |object: MissingObject| {
+        if object.height > end {
+            first_unsaved.get_or_insert(object.height);
+            return;
+        }
+        say::warn(format_args!("the archive lacks {object}"));
+        gaps += 1;
+        are_all_skipped &= skipped.contains(&object.id.record);
+    };
+    let found = inventory.compare(archive, slice::from_ref(reader), &tenants, &mut Meter::new("blocks"), report)?;
+    warn_of_files(&found);
+    if !are_all_skipped && let Err(cause) = reader.check_whole() {
+        say::warn(cause);
+    }
+
+    let whose = match tenants.len() - 1 {
+        0 => organisation.to_string(),
+        hosted => format!("{organisation} and {}", counted(hosted, "hosted member")),
+    };
+    let summary = format!("{} of {whose} can be decrypted", amounts(found.records, found.attachments));
+    match gaps {
+        0 => writeln!(say::out(), "ok: {summary}")?,
+        gaps => writeln!(say::out(), "incomplete: {summary}; {gaps} missing")?,
+    }
+    if let Some(height) = first_unsaved {
+        say::warn(format_args!(
+            "the private records of {organisation} from block {height} on are not saved; run minidlt archive --private"
+        ));
+    }
+    Ok(are_all_skipped && found.damaged.is_empty() && found.forged.is_empty())
+}
+
+pub fn warn_of_files(comparison: &Comparison) {
+    comparison.damaged.iter().for_each(say::warn);
+    for path in &comparison.forged {
+        say::warn(format_args!("{}: it has content that does not match the ledger", path.display()));
+    }
+}

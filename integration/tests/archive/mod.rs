@@ -2,7 +2,9 @@
 
 pub mod follower;
 mod format;
+mod gaps;
 pub mod private;
+mod procedure;
 
 use std::{fs, path::Path, process::Command};
 

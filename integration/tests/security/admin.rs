@@ -60,6 +60,25 @@ fn external_cas_of_the_usual_kinds_approve_an_admin() {
     }
 }
 
+#[test]
+fn admin_that_an_external_ca_approves_needs_a_new_certificate() {
+    let cluster = Cluster::start(1, Mode::Bft);
+    for (n, key, hash) in [(1, "rsa:2048", "-sha512"), (2, "ec -pkeyopt ec_paramgen_curve:P-384", "-sha384")] {
+        let script = format!(
+            r#"ca ca{n} -newkey {key}; minidlt organisation change-ca Org01 --ca ca{n}/ca.crt $A
+            rm users/admin/user.key; minidlt keygen --out users/admin/user.key
+            request="minidlt organisation request-admin admin@Org01 --key users/admin/user.key $T"
+            $request --csr csr; sign ca{n} "{hash} -days 0" <csr >expired; sign ca{n} {hash} <csr >crt
+            $request --issued expired 2>&1 | grep 'has expired' >expired.log || test -s expired.log
+            $request --issued crt; minidlt organisation replace-admin admin-request.json $T
+            minidlt user list $A 2>&1 | tee refused.log || true; grep -q 'is revoked\|was revoked' refused.log
+            minidlt renew users/admin --ca organisations/Org01
+            minidlt organisation change-ca Org01 --ca organisations/Org01/ca.crt $A"#
+        );
+        sh(&cluster, &script, 0, "made the only admin in block");
+    }
+}
+
 /// OpenSSL's options for a CA's key, and for its signature.
 const KINDS_OF_VERSION_5: [(&str, &str); 6] = [
     ("rsa:2048", "-sigopt rsa_padding_mode:pss -sigopt rsa_pss_saltlen:digest"),
@@ -99,7 +118,8 @@ fn further_kinds_of_cas_approve_an_admin_from_version_5() {
             } else {
                 sh(&cluster, &submit("forger.crt"), 1, "did not issue the approval");
                 let script = format!(
-                    "{request} --issued company.crt; {}; mv new.key users/admin/user.key",
+                    "{request} --issued company.crt; {}; mv new.key users/admin/user.key
+                    minidlt renew users/admin --ca organisations/Org01",
                     submit("company.crt")
                 );
                 sh(&cluster, &script, 0, "made the only admin in block");

@@ -101,6 +101,14 @@ test("an invited supplier signs a private invoice, replaces its admin, and outla
   await admit(admin, cat, "cat");
   await isIn(cat, "cat");
 
+  await goTo(cat, "organisations/Farm");
+  await Promise.all([cat.waitForEvent("download"), button(cat, "Replace the recovery key").click()]);
+  await cat.getByRole("dialog").getByText("its owner controls Farm").waitFor();
+  await signDialog(cat);
+  await until("the others are asked", async () =>
+    (await minidlt("proposals", "list", "--as", ADMIN)).includes("new recovery key"),
+  );
+
   // A newcomer with a node of its own sends a file instead.
   const flags = ["--organisation", "Mill", "--dial-out", "--vote", "false", "--dir", `${place}/mill`];
   const asked = await minidlt("join", `${place}/network/genesis.yaml`, ...flags);

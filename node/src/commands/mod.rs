@@ -37,6 +37,7 @@ mod receipt;
 mod record;
 mod record_type;
 mod recover;
+mod recovery_key;
 mod renew;
 mod restore;
 mod rules;

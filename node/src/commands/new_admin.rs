@@ -13,7 +13,7 @@ use minidlt_config::{
     typed,
 };
 use minidlt_protocol::{
-    governance::{AdminRequest, ApprovalRefusal, Change, ReplaceAdmin},
+    governance::{AdminRequest, ApprovalRefusal, Change, JoinRequest, ReplaceAdmin},
     limits::MAX_TRANSACTION_BYTES,
     types::Identity,
 };
@@ -121,6 +121,11 @@ impl RequestAdmin {
             "one of their admins runs: minidlt organisation replace-admin {} --out FILE",
             typed(&self.out)
         ));
+        say::note(if rules >= JoinRequest::REPLACEMENT_SINCE {
+            "that revokes your admins' certificates; afterwards, get a new one with minidlt renew"
+        } else {
+            "afterwards, revoke your admins' certificates with minidlt user revoke-certificates, and renew yours"
+        });
         Ok(())
     }
 }

@@ -12,7 +12,10 @@ use minidlt_protocol::{
     types::{Identity, Name},
 };
 
-use super::new_admin::{RequestAdmin, SubmitRequest};
+use super::{
+    new_admin::{RequestAdmin, SubmitRequest},
+    recovery_key::ReplaceRecoveryKey,
+};
 use crate::{
     change::author::Author,
     entries::{EntryAction, Kind},
@@ -39,6 +42,7 @@ enum Action {
     ChangeCa(ChangeCa),
     RequestAdmin(RequestAdmin),
     ReplaceAdmin(SubmitRequest),
+    ReplaceRecoveryKey(ReplaceRecoveryKey),
     /// Stop trusting an organisation's former CA
     DropFormerCa(OfOne),
     /// Remove an organisation permanently, revoke all its members and freeze its balances
@@ -149,6 +153,7 @@ impl OrganisationCommand {
             Action::RevokeVote(of) => of.set_vote(false),
             Action::RequestAdmin(request) => request.run(),
             Action::ReplaceAdmin(replace) => replace.run(),
+            Action::ReplaceRecoveryKey(replace) => replace.run(),
             Action::Add(add) => add.run(),
             Action::ChangeCa(change) => change.run(),
             Action::DropFormerCa(of) => of.change(|organisation, revision| {

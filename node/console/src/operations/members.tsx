@@ -8,6 +8,7 @@ import { KeyView, Roles } from "../registry/members.js";
 import { type Registry, lostMembers } from "../registry/registry.js";
 import { Fingerprint } from "../ui/key-code.js";
 import type { FieldComparison } from "./rows.js";
+import { replacesRecoveryKey } from "./titles.js";
 
 /** What a user or a node has. */
 type Members = Partial<
@@ -47,10 +48,15 @@ export function gatewaysText(gateways: readonly Identity[]): string {
 
 export function requestRows(request: api.JoinRequest): readonly FieldComparison[] {
   const { admin, host, first_node: node, votes, moves } = request;
+  const fingerprint = { what: "Fingerprint, which it must have told you", then: <Fingerprint of={request} /> };
+  if (replacesRecoveryKey(request)) {
+    return [fingerprint, { what: "Recovery key", then: `replaced; its owner controls ${request.organisation}` }];
+  }
   return [
-    { what: "Fingerprint, which it must have told you", then: <Fingerprint of={request} /> },
+    fingerprint,
     { what: "Admin", then: admin },
     moves ? { what: "Other users", then: "suspended" } : { what: "Vote", then: votes ? "yes" : "no" },
+    ...(moves ? [{ what: "Admins' certificates", then: "revoked, from rules version 5 on" }] : []),
     ...(host ? [{ what: "Hosted by", then: host }] : []),
     ...(node
       ? [

@@ -28,6 +28,11 @@ export const KINDS: readonly (readonly [operation: string, words: string])[] = [
   ["evidence", "Evidence against validators"],
 ];
 
+/** Such a request has the form of a move, and the new key signs it. */
+export function replacesRecoveryKey({ moves, recovery_key, next_recovery_key }: api.JoinRequest): boolean {
+  return moves === true && recovery_key === next_recovery_key;
+}
+
 /** Names a kind of operation, such as `custody`. */
 export function kindInWords(operation: string): string {
   return KINDS.find(([kind]) => kind === operation)?.[1] ?? `Operation ${operation}`;
@@ -128,6 +133,8 @@ function changeTitle(change: api.Change): string {
     const { admin } = change.replace_admin.request;
     return `Replace the admins of ${admin.organisation} with ${nameOf(admin)}`;
   }
+  if (change.join && replacesRecoveryKey(change.join.request))
+    return `Replace the recovery key of ${change.join.request.organisation}`;
   if (change.join)
     return `Let organisation ${change.join.request.organisation} ${change.join.request.moves ? "move" : "join"}`;
   if (change.set_vote)

@@ -72,6 +72,29 @@ export async function signRequest(
     recovery_key: parseKey(old ?? next).publicKey,
     ...(moves && { moves, next_recovery_key: parseKey(next).publicKey }),
   };
-  const signature = await parseKey(old ?? admin).sign(messageOf("join", network, JSON.stringify(request)));
+  return signed(request, old ?? admin);
+}
+
+/** Saves a new recovery key, and makes the request with which an admin replaces a lost one. */
+export async function replaceRecoveryKey(network: string, admin: api.User, host: string): Promise<api.Join> {
+  const pem = await generateKey();
+  const { publicKey } = parseKey(pem);
+  save(`${admin.organisation}-recovery.key`, pem);
+  const request: api.JoinRequest = {
+    network,
+    created: Date.now(),
+    organisation: admin.organisation,
+    admin: admin.name,
+    admin_key: admin.public_key,
+    host,
+    recovery_key: publicKey,
+    moves: true,
+    next_recovery_key: publicKey,
+  };
+  return signed(request, pem);
+}
+
+async function signed(request: api.JoinRequest, pem: string): Promise<api.Join> {
+  const signature = await parseKey(pem).sign(messageOf("join", request.network, JSON.stringify(request)));
   return { request, signature: Array.from(signature, (byte) => byte.toString(16).padStart(2, "0")).join("") };
 }

@@ -204,7 +204,8 @@ fn replace_admin(replace: &ReplaceAdmin, registry: &Registry, now: Timestamp) ->
         others.map(|user| User { standing: MemberStatus::Suspended, revision: user.revision + 1, ..user.clone() });
     // So the approval is used once, and shows in the organisation's history.
     let organisation = Entry::Organisation(Organisation { revision: before.revision + 1, ..before.clone() });
-    Ok([organisation].into_iter().chain(others.chain([admin]).map(Entry::User)).collect())
+    let users = others.chain([admin]).map(|user| Entry::User(joining::end_access(user, now, registry)));
+    Ok([organisation].into_iter().chain(users).collect())
 }
 
 fn add_organisation(add: &AddOrganisation, registry: &Registry) -> Result<Vec<Entry>, ChangeRefused> {

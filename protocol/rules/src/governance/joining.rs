@@ -19,6 +19,9 @@ const ADMIN_ROLES: [Role; 6] =
 pub fn entries(join: &Join, registry: &Registry, now: Timestamp) -> Result<Vec<Entry>, ChangeRefused> {
     join.check(now)?;
     let request = &join.request;
+    if request.replaces_recovery_key(registry.rules) {
+        return Ok(vec![Entry::Organisation(with_recovery_key(request, registry)?)]);
+    }
     let mut organisation = if request.moves { moved(request, registry)? } else { admitted(request, registry)? };
     if let Some(host) = &request.host
         && (registry.host_of(host) != host || registry.holders(host, NodeRole::Peer.into()) == 0)
@@ -27,7 +30,9 @@ pub fn entries(join: &Join, registry: &Registry, now: Timestamp) -> Result<Vec<E
     }
     let node = request.first_node.as_ref().map(|first| node(first, &request.organisation, registry)).transpose()?;
     organisation.ca = request.first_node.iter().map(|first| first.ca.as_str()).collect();
-    let users = users(request, &node.iter().map(Node::identity).collect(), registry)?.into_iter().map(Entry::User);
+    let users = users(request, &node.iter().map(Node::identity).collect(), registry)?;
+    // The new admin may get its certificate before the request is approved.
+    let users = users.into_iter().map(|user| Entry::User(end_access(user, request.created.min(now), registry)));
     let new_host =
         request.host.as_ref().filter(|host| request.moves && *host != registry.host_of(&request.organisation));
     let new_host = new_host
@@ -74,7 +79,7 @@ fn admitted(request: &JoinRequest, registry: &Registry) -> Result<Organisation, 
 
 /// A move names a time instead of a revision, because the member may have no node left to ask for that. Nor does it
 /// change an organisation's revision, or it could outdate each proposal to remove that.
-fn moved(request: &JoinRequest, registry: &Registry) -> Result<Organisation, ChangeRefused> {
+fn hosted<'a>(request: &JoinRequest, registry: &'a Registry) -> Result<(&'a Organisation, Hosting), ChangeRefused> {
     let name = || request.organisation.clone();
     let before = registry.organisations.get(&request.organisation).filter(|one| one.standing.is_active());
     let before = before.ok_or_else(|| ChangeRefused::Organisation(name()))?;
@@ -83,8 +88,23 @@ fn moved(request: &JoinRequest, registry: &Registry) -> Result<Organisation, Cha
     if request.created <= old.requested {
         return Err(JoinRefusal::Superseded(name()).into());
     }
+    Ok((before, old))
+}
+
+fn with_recovery_key(request: &JoinRequest, registry: &Registry) -> Result<Organisation, ChangeRefused> {
+    let (before, old) = hosted(request, registry)?;
+    if request.host != old.host || registry.key_of(&request.admin()) != Some(request.admin_key) {
+        return Err(JoinRefusal::Superseded(before.name.clone()).into());
+    }
+    check_key_is_free(&request.signer(), registry)?;
+    let hosting = Hosting { recovery_key: request.signer(), requested: request.created, ..old };
+    Ok(Organisation { hosting: Some(hosting), ..before.clone() })
+}
+
+fn moved(request: &JoinRequest, registry: &Registry) -> Result<Organisation, ChangeRefused> {
+    let (before, old) = hosted(request, registry)?;
     if request.signer() != old.recovery_key {
-        return Err(JoinRefusal::RecoveryKey(name()).into());
+        return Err(JoinRefusal::RecoveryKey(before.name.clone()).into());
     }
     let former_host = if request.host == old.host { old.former_host } else { old.host };
     let hosting = Hosting {
@@ -124,6 +144,17 @@ fn users(
     let suspended =
         |user: &User| User { standing, revision: user.revision + 1, gateways: gateways.clone(), ..user.clone() };
     Ok(others.map(suspended).chain([admin]).collect())
+}
+
+/// Revokes the earlier certificates of an admin who is replaced, or whose name the new one takes. They name no signing
+/// key, so they would go on reading.
+pub fn end_access(mut user: User, issued_before: Timestamp, registry: &Registry) -> User {
+    let is_replaced = user.roles.contains(&Role::Admin) && registry.users.contains_key(&user.identity());
+    if is_replaced && registry.rules >= JoinRequest::REPLACEMENT_SINCE {
+        let revoked = &mut user.revoked_certificates;
+        revoked.issued_before = revoked.issued_before.max(Some(issued_before));
+    }
+    user
 }
 
 /// An admin whom no other admin enrols. It may have been revoked with a stolen key, so its name can be used again.

@@ -47,7 +47,8 @@ pub struct JoinRequest {
     /// Whether it is a hosted member already. Its other users are then suspended, because the host may have their keys.
     #[serde(default, skip_serializing_if = "is_false")]
     pub moves: bool,
-    /// For a move: replaces the recovery key, which the old host's console may have seen.
+    /// For a move: replaces the recovery key, which the old host's console may have seen. From version 5 of the
+    /// rules on, if it equals `recovery_key`, the request only replaces a lost key, and names the current host and admin.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_recovery_key: Option<PublicKey>,
 }
@@ -68,6 +69,14 @@ pub struct FirstNode {
 
 impl JoinRequest {
     pub const SINCE: RulesVersion = RulesVersion::FOURTH;
+
+    /// From this version on, a replaced admin's certificates are revoked, and a lost recovery key can be replaced.
+    pub const REPLACEMENT_SINCE: RulesVersion = RulesVersion::FIFTH;
+
+    /// Whether it only replaces a lost recovery key. It then has the form of a move, and the new key signs it.
+    pub fn replaces_recovery_key(&self, rules: RulesVersion) -> bool {
+        rules >= Self::REPLACEMENT_SINCE && self.moves && self.next_recovery_key == self.recovery_key
+    }
 
     /// It covers compact JSON with the fields in this order, so that a browser can sign it before it knows the ledger.
     pub fn statement(&self) -> Statement<'static> {

@@ -53,13 +53,15 @@ const HOLDERS: &str =
 const BATCH: &str = "as for `private` and `revise`, for each of its records";
 const BOOKS: &str = "policy `policies`; for an existing book, also its `issue`";
 const JOINS: &str = "policy `organisations`, or `hosted-members` if it is set and the member is hosted without a vote; nobody for a \
-                     move; also `orderers` for a validator. If it names a host, its author is of the host";
+                     move; also `orderers` for a validator. If it names a host, its author is of the host. A lost recovery key: \
+                     policy `organisations`, and its author is of the member";
 const MEMBERS: &[Role] = &[Role::UserInvoker, Role::NodeInvoker, Role::Admin];
 const AS_FOR_MEMBER: &str = "nobody; its author needs the role for changing that user or node";
 const NEW_ADMIN: &str = "the organisation's CA, which counts as all its users, and policy `organisations`. Its author is of another \
                          organisation with a vote; if there is none, any user";
 const NEW_HOLDER: &str = "a peer of the new holder";
-const PURGE: &str = "a peer of each holder; and policy `private.purge`, or an admin of each holder where there is none";
+const PURGE: &str = "a peer of each holder; policy `private.purge`, if it is set; and an admin of each holder that has not \
+                     accepted it. Up to version 4 of the rules, that policy replaces all admins";
 const OR_MANY_KEYS: &str = "policy `orderers`, where the node becomes or ceases to be an active orderer. From version 2 of the rules on, also where an \
                             orderer gets another key, and at least 32 of the last 63 changes of the validators were in its organisation";
 const ORDERERS: &str = "policy `orderers`, where the node becomes or ceases to be an active orderer";
@@ -173,7 +175,7 @@ impl Change {
     }
 
     /// The organisation whose members alone may make this change. `None` if members of all may.
-    fn organisation(&self) -> Option<&Name> {
+    fn organisation(&self, rules: RulesVersion) -> Option<&Name> {
         match self {
             Self::EnrolUser(EnrolUser { user, .. }) | Self::ChangeUser(ChangeUser { user, .. }) => {
                 Some(&user.organisation)
@@ -183,6 +185,7 @@ impl Change {
             }
             Self::ChangeOrganisation(change) => Some(&change.organisation),
             Self::AcceptRecordType(accept) => Some(&accept.organisation),
+            Self::Join(join) if join.request.replaces_recovery_key(rules) => Some(&join.request.organisation),
             Self::Join(join) => join.request.host.as_ref(),
             Self::RevokeCertificates(revoke) => Some(&revoke.member.organisation),
             Self::ReplaceAdmin(_)
@@ -235,6 +238,8 @@ impl Change {
                     || !has_replaced_many_keys(&change.node.organisation, registry);
                 if votes == would && is_free { vec![] } else { vec![policies::ORDERERS] }
             }
+            // An admin's key is not enough, because the host may have stolen it.
+            Self::Join(join) if join.request.replaces_recovery_key(registry.rules) => vec![policies::ORGANISATIONS],
             Self::Join(join) => {
                 let JoinRequest { host, first_node, votes, moves, .. } = &join.request;
                 let is_delegated = host.is_some() && !votes && registry.policy(policies::HOSTED_MEMBERS).is_some();
@@ -287,7 +292,7 @@ pub fn permit(change: &Change, signers: &[Identity], registry: &Registry) -> Res
     if !roles.is_empty() && !roles.iter().any(|role| author.roles.contains(role)) {
         return Err(ChangeRefused::Role { author: author.identity(), roles });
     }
-    if let Some(organisation) = change.organisation().filter(|name| **name != author.organisation) {
+    if let Some(organisation) = change.organisation(registry.rules).filter(|name| **name != author.organisation) {
         return Err(ChangeRefused::OtherOrganisation { author: author.identity(), organisation: organisation.clone() });
     }
     // The policy may need only this organisation's admins, and the CA's key must not be enough.

@@ -7,6 +7,7 @@ import { History } from "../../operations/history.js";
 import { CertificateView } from "../../registry/certificate-view.js";
 import { StatusMark } from "../../registry/members.js";
 import { activeMembers, isActive, lostMembers, useRegistry } from "../../registry/registry.js";
+import { replaceRecoveryKey } from "../../sign-in/recovery-key.js";
 import { Form } from "../../signing/form.js";
 import { useSigning } from "../../signing/provider.js";
 import { useEditor } from "../../ui/editor.js";
@@ -27,6 +28,12 @@ export function OrganisationEntry({ name }: { readonly name: string }) {
   const members = lostMembers(registry, name);
   const isAdmin = hasRole(session, "admin") && isActive(entry);
   const isOwn = session.me.identity.organisation === name;
+  const me = users.find((user) => nameOf(user) === nameOf(session.me.identity));
+  const host = hosting?.host;
+  const replaceKey = async (admin: api.User, at: string) => {
+    const join = await replaceRecoveryKey(session.ledger.user.network, admin, at);
+    await sign({ warning: "Keep the saved key offline. This needs rules version 5.", what: { change: { join } } });
+  };
   return (
     <>
       <section class="card" aria-label="Organisation">
@@ -60,6 +67,7 @@ export function OrganisationEntry({ name }: { readonly name: string }) {
         {isAdmin && !edited && (
           <div class="row">
             {isOwn && ca && <button {...edit(entry)}>Replace the CA</button>}
+            {me && host && <button onClick={() => void replaceKey(me, host)}>Replace the recovery key</button>}
             {isOwn && former_ca && (
               <button
                 onClick={() =>

@@ -221,14 +221,15 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
     }
 
     /// Checks a change of who holds a private record against that record. The ledger shows this change; the state has
-    /// nothing of it, except that a purge ends a record with a key, and is noted for statements.
+    /// nothing of it, except that a purge ends a record with a key, and is noted with its signers.
     fn custody(&mut self, change: &CustodyChange, transaction: &Transaction) -> Result<ExecutionResult, StateError> {
         // When a ledger is checked, the reader also has blocks that come later.
         let found = self.reader.private_record(change.record())?;
         let private = found.filter(|(_, found)| found.height <= self.head.height).map(|(private, _)| private);
         let origin = origin(transaction, self.head, self.created, self.before);
-        let table = TagTable::at(&**self.reader, origin.head).with(&self.writes);
-        let holders = private.as_ref().map(|private| table.holders_of(private)).transpose()?.unwrap_or_default();
+        let table = TagTable::at(&**self.reader, origin.head).in_version(self.head.state_version).with(&self.writes);
+        let holders = private.as_ref().map(|private| table.holders_for(change, private));
+        let holders = holders.transpose()?.unwrap_or_default();
         let checked = match self.signers(transaction) {
             None => Err("its author may not sign any more"),
             Some(_) => change.check_record(private.as_ref(), &holders, &transaction.author),
@@ -237,6 +238,8 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
             (Ok(()), CustodyChange::Purge(purge), Some(private)) => {
                 let written = table.purge((&purge.record, private), &origin)?;
                 if written.is_ok() {
+                    let signers = table.note_signers(purge, private, self.before)?;
+                    self.writes.extend(signers);
                     self.note_purge((&purge.record, private), transaction.id)?;
                 }
                 written

@@ -2,12 +2,12 @@
 
 use minidlt_protocol::{
     block::Head,
-    inventory::InventoryChange,
+    inventory::{InventoryChange, Purges},
     keyed::Moment,
-    private::{ContentId, PrivateRecord, Purge, Share},
-    tagged::TagTable,
+    private::{ContentId, PrivateEdit, PrivateRecord, Purge, Share},
+    tagged::{Scope, TagTable},
     transaction::open,
-    types::{Hash, Height, Timestamp},
+    types::{Hash, Height, Name, Timestamp},
 };
 use minidlt_services::{clock, private_records::Sources};
 use minidlt_storage::{
@@ -96,7 +96,7 @@ impl Worker {
             for change in &update.changes {
                 events.extend(match change {
                     InventoryChange::Store(new) if change.recipients().any(|one| self.serves(one)) => {
-                        self.held(new.id, &new.record, head)
+                        self.held(new.id, &new.record, head)?
                     }
                     InventoryChange::Discard(failed) if failed.record.recipients().any(|one| self.serves(one)) => {
                         vec![Event::Purged(failed.id)]
@@ -112,22 +112,46 @@ impl Worker {
         Ok(events)
     }
 
-    fn held(&self, record: Hash, private: &PrivateRecord, head: &Head) -> Vec<Event> {
+    fn held(&self, record: Hash, private: &PrivateRecord, head: &Head) -> Result<Vec<Event>, DiskError> {
         if private.until.is_some_and(|until| until < head.created) {
-            return vec![];
+            return Ok(vec![]);
         }
         let hosted = private.recipients().filter(|one| **one != self.organisation && self.serves(one));
         let held = Event::Held { id: ContentId { record, root: private.root }, until: private.until };
-        hosted.map(|to| Event::Granted { record, to: to.clone() }).chain([held]).collect()
+        let mut events = Vec::from_iter(hosted.map(|to| Event::Granted { record, to: to.clone() }).chain([held]));
+        // When old blocks are searched, nothing that was purged since may come back meanwhile.
+        let purges = TagTable::at(&self.reader.state(), Moment::LATEST).partial_purges_of(private);
+        if let Some(purges) = purges.map_err(ReadError::from)? {
+            events.extend(self.erased(record, &private.holders, &private.readers, &purges));
+        }
+        Ok(events)
     }
 
     fn purged(&self, purge: &Purge) -> Result<Vec<Event>, DiskError> {
         let Some(named) = self.reader.private_record(&purge.record)? else { return Ok(vec![]) };
-        if named.record.keyed.is_none() {
+        let tag = named.record.keyed.as_ref().and_then(PrivateEdit::tag);
+        let Some((scope, tag)) = Scope::of(&named.record).zip(tag) else {
             return Ok(vec![Event::Purged(purge.record)]);
+        };
+        let state = self.reader.state();
+        let table = TagTable::at(&state, Moment::LATEST);
+        let purges = table.purges(&scope, tag).map_err(ReadError::from)?;
+        let mut events = Vec::new();
+        for revision in table.revisions_from(&scope, tag, 1) {
+            let (entry, holders) = revision.map_err(ReadError::from)?;
+            events.extend(self.erased(entry.content().record, &holders, &entry.readers, &purges));
         }
-        let revisions = TagTable::at(&self.reader.state(), Moment::LATEST).revisions_of(&named.record);
-        Ok(revisions.map_err(ReadError::from)?.into_iter().map(Event::Purged).collect())
+        Ok(events)
+    }
+
+    /// What follows for one revision of a purged record.
+    fn erased(&self, record: Hash, holders: &[Name], readers: &[Name], purges: &Purges) -> Vec<Event> {
+        if purges.erases_everywhere(holders) {
+            return vec![Event::Purged(record)];
+        }
+        let keeping = holders.iter().chain(readers).filter(|name| self.serves(name) && !purges.binds(name));
+        let grants = keeping.map(|to| Event::Granted { record, to: to.clone() });
+        grants.chain([Event::PurgedBy { record, signers: purges.signers().cloned().collect() }]).collect()
     }
 
     fn shared(&self, transaction: &Hash, share: &Share, head: &Head) -> Result<Vec<Event>, DiskError> {
@@ -135,7 +159,7 @@ impl Worker {
         let Some(named) = self.reader.private_record(&record)? else { return Ok(vec![]) };
         let mut events = Vec::new();
         if self.serves(&with) {
-            events = self.held(record, &named.record, head);
+            events = self.held(record, &named.record, head)?;
             events.push(Event::Granted { record, to: with.clone() });
         }
         events.push(if self.is_countersigned(transaction)? {

@@ -155,8 +155,16 @@ impl Worker {
         let registry = self.reader.registry();
         let tenants = registry.tenants(organisation);
         // Nodes of this organisation may have what it holds, however it came to hold it.
-        let is_named = *organisation == self.organisation || tenants.contains_any(committed.private.recipients());
-        Ok(committed.is_public || is_named || tenants.contains_any(&self.vault.shared_with(record)?))
+        if committed.is_public || *organisation == self.organisation {
+            return Ok(true);
+        }
+        let shared = self.vault.shared_with(record)?;
+        for recipient in committed.private.recipients().chain(&shared) {
+            if tenants.contains(recipient) && !self.vault.is_purged_for(record, recipient)? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// The contents that nodes of this organisation may have, as many as fit into a message.

@@ -61,7 +61,8 @@ impl ContentStore {
     pub fn check_custody(&self, transaction: &Transaction) -> Result<(), Refusal> {
         let Effect::Custody(change) = &transaction.effect else { return Ok(()) };
         let record = (self.find_record)(change.record()).unwrap_or_else(|error| fatal::stop(error));
-        let current = record.as_ref().map(|record| TagTable::at(&self.state, Moment::LATEST).holders_of(record));
+        let current =
+            record.as_ref().map(|record| TagTable::at(&self.state, Moment::LATEST).holders_for(change, record));
         let current = current.transpose().unwrap_or_else(|error| fatal::stop(error)).unwrap_or_default();
         Ok(change.check_record(record.as_ref(), &current, &transaction.author).map_err(PrivateRefused::Custody)?)
     }

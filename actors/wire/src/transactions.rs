@@ -40,6 +40,11 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         .query::<ContentsQuery>()
         .answers::<HeldContents>(200, "A page of contents.")
         .problems([ProblemKind::Forbidden]),
+        Endpoint::new("getKeptRevisions", "GET /v1/transactions/{id}/kept", "The revisions that a purge leaves you")
+            .variable::<Hash>("The id of the purge's transaction.")
+            .query::<KeptQuery>()
+            .answers::<KeptRevisions>(200, "A page of revisions.")
+            .problems([ProblemKind::NotFound]),
         of_one("getEncryptedSecret", "GET /v1/transactions/{id}/secret", "Its secret for private keys, for an archive")
             .details("It is encrypted to the certificate that the node's setting `private.archive_to` names.")
             .query::<SecretQuery>()
@@ -215,6 +220,24 @@ pub struct HeldContents {
     pub lacking: usize,
     /// Where the next page begins.
     pub next: Option<usize>,
+}
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct KeptQuery {
+    /// The first revision to look at: `next` of the previous page.
+    pub from: Option<u64>,
+}
+
+/// What your organisation need not erase of a record, as of the block of a purge.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct KeptRevisions {
+    /// The private ids of those revisions, whether or not you have received them.
+    pub keep: Vec<Hash>,
+    /// Where the next page begins.
+    pub next: Option<u64>,
 }
 
 /// One private record of a transaction.

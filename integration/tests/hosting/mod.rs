@@ -1,5 +1,6 @@
 //! Hosted members: Farm and Dairy have no node, and share the host Org01. Org02 buys from them, and Org03 keeps a book.
 
+mod access;
 mod isolation;
 
 use std::fs;

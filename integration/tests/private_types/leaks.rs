@@ -105,6 +105,19 @@ impl Model {
         invoice.revisions.iter_mut().for_each(|one| one.recipients.clear());
     }
 
+    /// The same, where former holders keep their revisions, and so does the reader.
+    fn purge_without_former_holders(&mut self, at: usize) {
+        let before = Vec::from_iter(self.invoices[at].revisions.iter().map(|revision| revision.recipients.clone()));
+        self.purge_while_a_node_is_down(at);
+        let Invoice { parties, revisions, .. } = &mut self.invoices[at];
+        for (revision, mut keeping) in revisions.iter_mut().zip(before) {
+            keeping.retain(|who| *who != SELLER && !parties.contains(who));
+            if keeping != BTreeSet::from([READER]) {
+                revision.recipients = keeping;
+            }
+        }
+    }
+
     fn choose(&mut self) -> usize {
         let left = (0..self.invoices.len()).filter(|at| !self.invoices[*at].seen_by(SELLER).is_empty());
         let left = Vec::from_iter(left);
@@ -160,12 +173,21 @@ impl Model {
 
 #[test]
 fn organisations_find_exactly_their_own_marks() {
+    compare_marks(Model::purge_while_a_node_is_down);
+}
+
+#[test]
+fn organisations_find_exactly_the_marks_that_they_keep() {
+    compare_marks(Model::purge_without_former_holders);
+}
+
+fn compare_marks(purge: fn(&mut Model, usize)) {
     let mut model = Model { market: Market::start(), random: Random::seeded(), invoices: vec![], marks: 0 };
     for _ in 0..figures::knob("TEST_PRIVATE_ROUNDS", 1) {
         model.load_while_a_node_is_killed();
         let purged = model.choose();
         (0..2).for_each(|_| model.change_a_party(purged));
-        model.purge_while_a_node_is_down(purged);
+        purge(&mut model, purged);
         let kept = model.choose();
         (0..4).for_each(|_| model.change_a_party(kept));
     }

@@ -3,6 +3,7 @@
 mod bad_input;
 mod holders;
 mod leaks;
+mod purges;
 mod queries;
 mod readers;
 

@@ -35,6 +35,7 @@ mod mirror;
 mod postings;
 mod private;
 mod private_keys;
+mod purges;
 mod query;
 mod registry;
 mod row;

@@ -23,6 +23,7 @@ use crate::{
     holding::{Holding, PAGE, PrivateStorage},
     layout::{EXTRACTS, HOLDERS, PRIVATE, PRIVATE_EXTRACTS, PRIVATE_KEYS_STEP, PRIVATE_POSTINGS, PRIVATE_STEP, PURGES},
     private_keys::{KeyedType, TYPE_COLUMNS, backfill},
+    purges,
     row::{Cells, Place, SqlRow, cells_at, time_text},
     table::Table,
 };
@@ -39,10 +40,8 @@ const EXTRACT_WAITS: (usize, Duration) = (10, Duration::from_millis(200));
 /// Limit: how often terms are looked at.
 const EXPIRE_EVERY: Duration = Duration::from_secs(1);
 
-/// Whether the purge `p` is of a revision of the same record as the commitment `c`.
-const IS_OF_SERIES: &str = "p.tag = c.tag and p.type = c.type and p.holders = c.holders";
-
 pub struct Contents {
+    own: Name,
     keeping: PrivateStorage,
     fetches: bool,
     records: Search,
@@ -117,11 +116,7 @@ impl Contents {
         wanted: Option<PrivateStorage>,
     ) -> Result<Option<Self>, MirrorError> {
         let keeping = match (database.has(PRIVATE.name).await?, wanted) {
-            (true, _) => {
-                // Release 0.3.0 missed purges under a role that did not own the table.
-                database.delete(&format!("delete from ledger_private where {}", is_purged_from(0, 0))).await?;
-                PrivateStorage::Database
-            }
+            (true, _) => PrivateStorage::Database,
             (false, None) => return Ok(None),
             (false, Some(keeping)) => {
                 if keeping == PrivateStorage::Database {
@@ -131,6 +126,10 @@ impl Contents {
                 keeping
             }
         };
+        // Earlier runs may have had no private records. Release 0.3.0 missed purges under a role that did not own the table.
+        database.begin().await?;
+        purges::apply(database, keeping, own, Place::default()).await?;
+        database.execute("commit").await?;
         if !database.has("ledger_private_by_key").await? {
             database.begin().await?;
             database.execute(&keeping.of(&database.dialect().of(PRIVATE_KEYS_STEP))).await?;
@@ -143,6 +142,7 @@ impl Contents {
         let fetches = wanted.is_some();
         // A run that was killed may have left remains.
         Ok(Some(Self {
+            own: own.clone(),
             keeping,
             fetches,
             records: Search::new(fetches),
@@ -179,7 +179,8 @@ impl Contents {
             self.movements.due.get_or_insert_with(Instant::now);
         }
         if let Some(first) = rows.first().filter(|_| table == PURGES) {
-            self.delete(database, &is_purged_from(database.cell(first, 0)?, database.cell(first, 1)?)).await?;
+            let from = (Height::new(database.cell(first, 0)?), database.cell(first, 1)?);
+            self.has_remains |= purges::apply(database, self.keeping, &self.own, from).await?;
         }
         Ok(())
     }
@@ -283,16 +284,6 @@ impl Contents {
     }
 }
 
-/// Whether a row of `ledger_private` is purged by this transaction or a later one.
-fn is_purged_from(height: u64, position: u64) -> String {
-    let new = format!("ledger_purges where (height, position) >= ({height}, {position})");
-    format!(
-        "id in (select record from {new} union all
-         select c.id from (select distinct tag, type, holders from {new}) p cross join ledger_commitments c
-         where {IS_OF_SERIES})"
-    )
-}
-
 /// The rows of `ledger_purges`. The database must have the commitments that they name.
 pub async fn purges(database: &Database, purges: &[(Place, Hash)]) -> Result<Vec<SqlRow>, MirrorError> {
     let records: BTreeSet<&Hash> = purges.iter().map(|(_, record)| record).collect();
@@ -308,14 +299,13 @@ pub async fn purges(database: &Database, purges: &[(Place, Hash)]) -> Result<Vec
 }
 
 /// Whether an organisation holds the commitment `c` at a time, if the row `h` of `ledger_holders` is about it.
-pub fn is_held(organisation: &Name, time: Timestamp) -> String {
-    format!(
-        "h.organisation = {} and (c.until is null or c.until > {})
-         and not exists (select 1 from ledger_purges p where p.record = c.id)
-         and not exists (select 1 from ledger_purges p where {IS_OF_SERIES})",
+pub async fn is_held(database: &Database, organisation: &Name, time: Timestamp) -> Result<String, MirrorError> {
+    Ok(format!(
+        "h.organisation = {} and (c.until is null or c.until > {}) and {}",
         literal(organisation.as_str()),
-        literal(&time_text(time))
-    )
+        literal(&time_text(time)),
+        purges::is_spared(database).await?
+    ))
 }
 
 /// The next page of what an organisation holds, as far as it meets a condition. It ends with a whole transaction.
@@ -328,7 +318,7 @@ pub async fn holdings(
     let from = format!(
         "from ledger_holders h cross join ledger_commitments c
          where c.id = h.record and (h.height, h.position) > ({height}, {position}) and {} and {condition}",
-        is_held(&session.user.identity.organisation, now())
+        is_held(database, &session.user.identity.organisation, now()).await?
     );
     let places = database.query(&format!("select h.height, h.position {from} order by 1, 2 limit {PAGE}")).await?;
     let Some(end) = places.last() else { return Ok(Vec::new()) };

@@ -16,6 +16,7 @@ use crate::{
     feed::{Delivery, Feed, FeedEvent},
     layout::{self, BLOCKS, CHAIN, PRIVATE, PRIVATE_POSTINGS},
     private::{contents, holdings, is_held, rows},
+    purges::{KEPT, kept},
     row::{Place, SqlRow},
     table::Table,
 };
@@ -122,7 +123,11 @@ impl Check<'_> {
 
     async fn contents(&mut self, session: &Session) -> Result<(), MirrorError> {
         let (database, own, mut after) = (self.database, &session.user.identity.organisation, Place::default());
-        let is_held = is_held(own, Timestamp::from_millis(self.began.millis().saturating_sub(GRACE_MILLIS)));
+        if database.has(KEPT.name).await? {
+            self.compare(KEPT, kept(database, own, Place::default()).await?, "true").await?;
+        }
+        let is_held =
+            is_held(database, own, Timestamp::from_millis(self.began.millis().saturating_sub(GRACE_MILLIS))).await?;
         let held =
             format!("select c.id from ledger_holders h join ledger_commitments c on c.id = h.record where {is_held}");
         self.compare(PRIVATE, Vec::new(), &format!("id in (select id from ledger_private except {held})")).await?;

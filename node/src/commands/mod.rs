@@ -33,6 +33,7 @@ mod private;
 mod private_copies;
 mod production;
 mod proposals;
+mod purge_policy;
 mod receipt;
 mod record;
 mod record_type;

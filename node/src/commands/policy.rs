@@ -17,6 +17,7 @@ use minidlt_protocol::{
 use minidlt_wire::{Explanation, NeededPolicy};
 use thiserror::Error;
 
+use super::purge_policy::Accept;
 use crate::{
     change::{author::Author, comparison},
     entries::{EntryAction, Kind},
@@ -35,6 +36,7 @@ pub struct PolicyCommand {
 #[derive(Debug, clap::Subcommand)]
 enum Action {
     Set(Set),
+    Accept(Accept),
     Explain(Explain),
     #[command(flatten)]
     Entry(EntryAction),
@@ -76,6 +78,7 @@ impl PolicyCommand {
     pub fn run(self) -> Result<(), Failure> {
         match self.action {
             Action::Set(set) => set.run(),
+            Action::Accept(accept) => accept.run(),
             Action::Explain(explain) => explain.run(),
             Action::Entry(action) => action.run(Kind::Policy),
         }
@@ -91,6 +94,11 @@ impl Set {
             say::warn(format_args!(
                 "nothing uses a policy '{name}', so it has no effect; the policies in use are {known} and {}",
                 policies::PURGE
+            ));
+        }
+        if name.as_str() == policies::PURGE {
+            say::note(format_args!(
+                "from rules version 5 on, it replaces a holder's admin only after that has run: minidlt policy accept {name}"
             ));
         }
         self.author.make(async |node| {

@@ -61,12 +61,12 @@ impl Target {
     fn change(
         &self,
         author: Author,
-        make: impl AsyncFnOnce(&NodeClient, Hash, PrivateRecord) -> CustodyChange,
+        make: impl AsyncFnOnce(&NodeClient, &Name, Hash, PrivateRecord) -> CustodyChange,
     ) -> Result<(), Failure> {
         block_on(async {
             let mut session = author.connect.session()?;
             let (id, (node, _)) = (self.id(&mut session).await?, session.first_to_sign_for().await?);
-            let change = make(&node, id, node.private_record(&id).await?).await;
+            let change = make(&node, &session.user.identity.organisation, id, node.private_record(&id).await?).await;
             author.how.carry_out(session, &node, change.operation()).await
         })
     }
@@ -94,10 +94,11 @@ struct ShareCommand {
     with: Name,
 }
 
-/// Delete a private record from the nodes of all holders
+/// Delete a private record from the nodes of its holders
 ///
-/// An admin of each holder must sign. The ledger still shows that the record existed, its author and its holders. For a
-/// keyed record, all revisions are deleted and the key cannot be reused.
+/// An admin of each current holder must sign. The ledger still shows that the record existed, its author and its holders.
+/// For a keyed record, they delete all revisions and the key cannot be reused. From rules version 5 on, a former holder
+/// keeps its revisions until it runs this, too.
 #[derive(Debug, clap::Args)]
 struct PurgeCommand {
     #[command(flatten)]
@@ -132,17 +133,24 @@ impl PrivateCommand {
                 let shown = Interrupts::listen()?.unless_told(show.show()).await;
                 shown.unwrap_or_else(|signal| Err(Failure::interrupted(signal, Interruption(signal))))
             }),
-            What::Share(ShareCommand { author, target, with }) => target.change(author, async |_, record, private| {
-                CustodyChange::Share(Share { record, root: private.root, with })
-            }),
-            What::Purge(PurgeCommand { author, target }) => target.change(author, async |node, record, private| {
-                let latest = latest(node, &record, &private).await;
-                // The holders must see that the current revision reserves nothing.
-                let current =
-                    latest.as_ref().and_then(|latest| latest.private_id).filter(|_| private.consent.is_some());
-                let (record, holders) = (current.unwrap_or(record), latest.map(|latest| latest.holders));
-                CustodyChange::Purge(Purge { record, holders: holders.unwrap_or_else(|| private.holders_after()) })
-            }),
+            What::Share(ShareCommand { author, target, with }) => target
+                .change(author, async |_, _, record, private| {
+                    CustodyChange::Share(Share { record, root: private.root, with })
+                }),
+            What::Purge(PurgeCommand { author, target }) => {
+                target.change(author, async |node, own, record, private| {
+                    let latest = latest(node, &record, &private).await;
+                    let holders =
+                        latest.as_ref().map_or_else(|| private.holders_after(), |latest| latest.holders.clone());
+                    if !holders.contains(own) {
+                        say::note(format_args!("{own} is no current holder; a former one can purge after those have"));
+                        return CustodyChange::Purge(Purge { record, holders: vec![own.clone()] });
+                    }
+                    // The holders must see that the current revision reserves nothing.
+                    let current = latest.and_then(|latest| latest.private_id).filter(|_| private.consent.is_some());
+                    CustodyChange::Purge(Purge { record: current.unwrap_or(record), holders })
+                })
+            }
         }
     }
 }

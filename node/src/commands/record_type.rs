@@ -12,6 +12,7 @@ use minidlt_config::{SchemaFile, TypeFile};
 use minidlt_import::{Fields, Type};
 use minidlt_protocol::{
     governance::{AcceptRecordType, Change, SetRecordType},
+    inventory::Purges,
     record_type::Schema,
     registry::{Check, KeyRules, MemberStatus, Policy, Privacy, SignerRole, States},
     types::Name,
@@ -172,7 +173,9 @@ impl Set {
             }
             note_added_parties(&set, listed.as_ref());
             warn_of_removed_checks(&set, listed.as_ref());
-            warn_of_removable_holders(&set);
+            if rules < Purges::CONSENT_SINCE {
+                warn_of_removable_holders(&set);
+            }
             warn_of_compound_holders(&set);
             warn_of_new_references(&set, listed);
             // A new schema can break the checks that are kept.
@@ -308,7 +311,7 @@ fn warn_of_compound_holders(set: &SetRecordType) {
     }
 }
 
-/// A purge needs only the current holders, and reaches former ones.
+/// Up to version 4 of the rules, a purge needs only the current holders, and reaches former ones.
 fn warn_of_removable_holders(set: &SetRecordType) {
     let Some((rules, privacy)) = set.keyed.as_ref().zip(privacy(&set.keyed)) else { return };
     for pointer in privacy.pointers() {
@@ -320,7 +323,8 @@ fn warn_of_removable_holders(set: &SetRecordType) {
         if !signs && !rules.key.iter().chain(&rules.fixed).any(covers) {
             say::warn(format_args!(
                 "others can remove the holder in {pointer} without its signature, and then purge its copy; add the \
-                 field to `fixed`, or require that holder in `amend` and in each step that changes the field"
+                 field to `fixed`, require that holder in `amend` and in each step that changes the field, or adopt \
+                 version 5 of the rules"
             ));
         }
     }

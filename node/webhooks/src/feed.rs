@@ -30,6 +30,7 @@ use tokio::time::{Instant, timeout_at};
 use super::{
     event::{Event, Fact},
     positions::{Cursor, Positions},
+    purges,
     receiver::Receiver,
     status::{TransientError, Work},
     transfers,
@@ -164,7 +165,14 @@ impl<'a> Feed<'a> {
                 if receiver.skips(&id) {
                     continue;
                 }
-                let Some(data) = self.data(fact, &body.author.organisation).await else { continue };
+                let Some(mut data) = self.data(fact, &body.author.organisation).await else { continue };
+                if let Fact::Purge(purge) = fact {
+                    let rules = block.certified.block.header.rules;
+                    let kept = purges::kept((transaction, purge), rules, session, &receiver.reporter).await;
+                    if !kept.is_empty() {
+                        data["keep"] = json!(kept);
+                    }
+                }
                 if receiver.settings.receipt && receipt.is_none() {
                     receipt = Some(self.receipt(transaction).await);
                 }

@@ -13,6 +13,7 @@ mod feed;
 mod headers;
 mod positions;
 mod proposals;
+mod purges;
 mod receiver;
 mod secrets;
 mod settings;

@@ -4,6 +4,7 @@
 //! content has this root and fits the record type. This is a rule of blocks. So no private record is on the ledger whose
 //! holders lack it.
 
+mod purge_consent;
 mod refusal;
 
 use schemars::JsonSchema;
@@ -13,7 +14,7 @@ pub use self::refusal::PrivateRefused;
 use crate::{
     keyed::{self, EditRefusal, RecordConsent},
     record_type::{self, TypeRefused},
-    registry::{Check, NodeRole, Policy, Privacy, RecordType, Registry, Role, SignerRole, policies},
+    registry::{Check, NodeRole, Policy, Privacy, RecordType, Registry, Role, SignerRole},
 };
 use minidlt_core::{
     limits::MAX_HOLDERS,
@@ -153,14 +154,15 @@ pub struct Share {
     pub with: Name,
 }
 
-/// Has all who hold the content destroy it, with all revisions if it has a key. A peer of each holder endorses this, and promises to do so.
+/// Has its holders destroy the content, with all revisions if it has a key. A peer of each endorses this, and promises to do
+/// so. From version 5 of the rules on, a former holder keeps its revisions until it signs a purge, too.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(inline)]
 pub struct Purge {
     /// The record's id: that of its transaction, or its `private_id` in a batch.
     pub record: Hash,
-    /// The record's current holders.
+    /// The record's current holders. Once they have purged it, any holders of the named revision.
     pub holders: Vec<Name>,
 }
 
@@ -454,15 +456,7 @@ impl CustodyChange {
                 let all = each(std::slice::from_ref(with), NodeRole::Peer.into());
                 vec![("the new holder".into(), Policy::All { all })]
             }
-            Self::Purge(Purge { holders, .. }) => {
-                let active: Vec<Name> = holders.iter().filter(|holder| registry.is_active(holder)).cloned().collect();
-                let with_peers = active.iter().filter(|holder| registry.holders(holder, NodeRole::Peer.into()) > 0);
-                let with_peers: Vec<Name> = with_peers.cloned().collect();
-                let consent = registry.policy(policies::PURGE);
-                let consent = consent.unwrap_or_else(|| Policy::All { all: each(&active, Role::Admin.into()) });
-                let holders = Policy::All { all: each(&with_peers, NodeRole::Peer.into()) };
-                vec![("holders".into(), holders), (format!("policy '{}'", policies::PURGE), consent)]
-            }
+            Self::Purge(purge) => purge.policies(registry),
         }
     }
 

@@ -78,6 +78,7 @@ pub fn read(
         && let Some(PrivateEdit::Amend { replaces, .. }) = private.keyed
         && let Some((scope, replaced)) = entry(state, private, replaces)?
         && (replaced.holders_in(&scope).contains(own) || replaced.readers.contains(own))
+        && !state.api.vault.is_purged_for(&replaced.content().record, own)?
     {
         before = state.api.vault.get(&replaced.content())?.map(|earlier| earlier.record);
         // A reader that joins does not wait for what the holders may have withheld from it.

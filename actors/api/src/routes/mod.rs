@@ -21,6 +21,7 @@ pub mod prepare;
 mod private;
 mod private_books;
 mod proposals;
+mod purges;
 mod query;
 mod records;
 mod registry;
@@ -67,6 +68,7 @@ fn handler(id: &str) -> Route {
         "getTransaction" => web::to(transactions::get),
         "getReceipt" => web::to(transactions::receipt),
         "getPrivateRecord" => web::to(private::get),
+        "getKeptRevisions" => web::to(purges::kept),
         "getPrivateContents" => web::to(contents::get),
         "getEncryptedSecret" => web::to(private::secret),
         "getAttachment" => web::to(attachments::get),

@@ -100,7 +100,7 @@ impl Access {
             return Ok(Absence::Secret(id));
         }
         let is_over = record.until.is_some_and(|until| until < self.records.members.ledger_clock().now);
-        if is_over || vault.is_purged(&id)? {
+        if is_over || vault.is_purged_for(&id, &own)? {
             return Ok(Absence::Destroyed(id));
         }
         if !self.view().receives(&id, &record)? {

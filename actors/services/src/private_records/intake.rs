@@ -169,13 +169,27 @@ impl PrivateRecords {
     ) -> Result<Result<(), Refusal>, ServiceError> {
         let private = self.ledger.private_record(change.record())?.map(|found| found.record);
         let state = self.ledger.state();
-        let current = private.as_ref().map(|private| TagTable::at(&state, Moment::LATEST).holders_of(private));
+        let table = TagTable::at(&state, Moment::LATEST);
+        let current = private.as_ref().map(|private| table.holders_for(change, private));
         let current = current.transpose().map_err(ReadError::from)?.unwrap_or_default();
         let refused = |reason| Ok(Err(PrivateRefused::Custody(reason).into()));
         if let Err(reason) = change.check_record(private.as_ref(), &current, &transaction.author) {
             return refused(self.batch_hint(change.record())?.unwrap_or(reason));
         }
-        if self.vault.is_purged(change.record())? {
+        let purges = private.as_ref().map(|private| table.partial_purges_of(private));
+        let is_destroyed = match (purges.transpose().map_err(ReadError::from)?.flatten(), change) {
+            (None, _) => self.vault.is_purged(change.record())?,
+            (Some(purges), CustodyChange::Share(share)) if purges.binds(&share.with) => {
+                return refused("that organisation has purged the record");
+            }
+            (Some(purges), CustodyChange::Share(_)) => purges.binds(&transaction.author.organisation),
+            (Some(before), CustodyChange::Purge(purge)) => {
+                let mut after = before.clone();
+                after.add(purge, &self.members.registry());
+                after == before
+            }
+        };
+        if is_destroyed {
             return refused("the record was destroyed");
         }
         if let (CustodyChange::Purge(purge), Some(private)) = (change, &private) {

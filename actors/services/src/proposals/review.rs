@@ -127,7 +127,7 @@ impl Inbox {
             transaction.private_records().iter().filter_map(|private| private.until).any(|until| until < time);
         self.contents_of(transaction).iter().any(|id| match proposal.outcome() {
             None => !sure(self.vault.holds(id)) || !sure(self.vault.missing(id)).is_empty(),
-            Some(Outcome::Committed) => is_over || sure(self.vault.is_purged(&id.record)),
+            Some(Outcome::Committed) => is_over || sure(self.vault.is_purged_for_any(&id.record)),
             Some(_) => false,
         })
     }

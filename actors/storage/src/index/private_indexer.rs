@@ -20,7 +20,8 @@ use minidlt_protocol::{
     private::{ContentId, PrivateRecord, Purge},
     registry::{RecordType, Registry},
     state::StateError,
-    tagged::{Location, Scope, Standing, TagTable},
+    tagged::{Location, Scope, TagTable},
+    transaction::Content,
     types::{Hash, Height, Name},
 };
 use thiserror::Error;
@@ -119,8 +120,15 @@ fn awaited_as(organisation: &Name, readers: &[Name]) -> &'static [u8] {
     if readers.contains(organisation) { AWAITED_AS_READER } else { AWAITED_AS_HOLDER }
 }
 
-fn belongs_to(entry: &[u8], traces: &BTreeSet<Trace>) -> bool {
-    entry.last_chunk().is_some_and(|trace: &Trace| traces.contains(trace))
+/// The notes of earlier releases have no location. Their purges leave nothing.
+type PurgedRecords = BTreeMap<Trace, Option<Location>>;
+
+fn belongs_to(entry: &[u8], records: &PurgedRecords) -> bool {
+    entry.last_chunk().is_some_and(|trace: &Trace| records.contains_key(trace))
+}
+
+fn scope_of(partition: &Partition, location: &Location) -> Scope {
+    Scope { record_type: partition.record_type.clone(), holders: location.first_holders.clone() }
 }
 
 /// The entries which say that all indexes of a type are complete.
@@ -146,11 +154,11 @@ struct Writer<'a> {
     /// The partitions with a new index, each with the entry of the next record to add to it.
     backlog: BTreeMap<Partition, Vec<u8>>,
     /// The partitions that may have entries of purged records: those being removed, and the next entry to check.
-    sweeps: BTreeMap<Partition, (BTreeSet<Trace>, Vec<u8>)>,
+    sweeps: BTreeMap<Partition, (PurgedRecords, Vec<u8>)>,
     /// What is not written yet.
     entries: Vec<Vec<u8>>,
     bytes: usize,
-    purged: BTreeMap<Name, BTreeSet<Trace>>,
+    purged: BTreeMap<Name, BTreeMap<Trace, Location>>,
 }
 
 impl<'a> Writer<'a> {
@@ -299,8 +307,10 @@ impl<'a> Writer<'a> {
         if let Some(named) = self.ledger.private_record(&purge.record)?
             && let Some(scope) = Scope::of(&named.record)
             && let Some(tag) = named.record.keyed.as_ref().and_then(|keyed| keyed.tag())
+            && let Some(first) = TagTable::at(&self.state, Moment::LATEST).get(&scope, Some(tag), 1)?
         {
-            self.purged.entry(scope.record_type.clone()).or_default().insert(trace(&scope, tag));
+            let location = Location { owner: first.owner, first_holders: scope.holders.clone(), tag: *tag };
+            self.purged.entry(scope.record_type.clone()).or_default().insert(trace(&scope, tag), location);
         }
         Ok(())
     }
@@ -329,34 +339,57 @@ impl<'a> Writer<'a> {
         id: &ContentId,
         awaited: &[u8],
     ) -> Result<bool, Failure> {
-        let registry = self.registry.clone();
-        let Some(record_type @ RecordType { keyed: Some(rules), .. }) =
-            registry.record_types.get(&partition.record_type)
-        else {
-            return Ok(true);
-        };
-        let scope = Scope { record_type: partition.record_type.clone(), holders: location.first_holders.clone() };
         // The vault may not have seen the purge yet, and a sweep would miss new entries.
-        let last = TagTable::at(&self.state, Moment::LATEST).last(&scope, Some(&location.tag))?;
-        if last.is_some_and(|last| last.standing == Standing::Purged) {
+        if self.is_erased(partition, location, id)? {
             return Ok(true);
         }
         let content = self.vault.get(id)?.map(|content| content.record);
         if content.is_none() && self.vault.is_purged(&id.record)? {
             return Ok(true);
         }
-        let trace = trace(&scope, &location.tag);
-        let mut new = vec![partition.prefix(&[PRESENT, &trace])];
-        let fields = self.partitions.entry(partition.clone()).or_insert_with(|| {
-            new.extend(completions(partition, record_type));
+        let Some(record_type) = self.registry.record_types.get(&partition.record_type) else { return Ok(true) };
+        self.partitions.entry(partition.clone()).or_insert_with(|| {
+            self.entries.extend(completions(partition, record_type));
             fields_of(record_type).cloned().collect()
         });
         if content.is_none() {
             self.awaiting.insert(partition.clone());
+        }
+        let mut new = self.entries_of(partition, location, (id, awaited), content.as_ref());
+        self.bytes += new.iter().map(Vec::len).sum::<usize>();
+        self.entries.append(&mut new);
+        if self.bytes > BATCH_BYTES {
+            self.write()?;
+        }
+        Ok(content.is_some())
+    }
+
+    fn is_erased(&self, partition: &Partition, location: &Location, id: &ContentId) -> Result<bool, Failure> {
+        let purges = TagTable::at(&self.state, Moment::LATEST).purges(&scope_of(partition, location), &location.tag)?;
+        let own = partition.hosted.as_ref().unwrap_or(&self.vault.own);
+        if purges.is_empty() || purges.binds(own) {
+            return Ok(purges.binds(own));
+        }
+        Ok(self.ledger.private_record(&id.record)?.is_none_or(|revision| purges.erases(&revision.record, own)))
+    }
+
+    /// The entries of a revision. Without its content, it is awaited in this list.
+    fn entries_of(
+        &self,
+        partition: &Partition,
+        location: &Location,
+        (id, awaited): (&ContentId, &[u8]),
+        content: Option<&Content>,
+    ) -> Vec<Vec<u8>> {
+        let rules = self.registry.record_types.get(&partition.record_type).and_then(|found| found.keyed.as_ref());
+        let Some((rules, fields)) = rules.zip(self.partitions.get(partition)) else { return vec![] };
+        let trace = trace(&scope_of(partition, location), &location.tag);
+        let mut new = vec![partition.prefix(&[PRESENT, &trace])];
+        if content.is_none() {
             new.push(entry(&partition.prefix(&[awaited, &id.to_bytes()]), &[0], Some(location), &trace));
         }
         // Dishonest holders can give a reader anything. A content without a key cannot be found.
-        if let Some(content) = &content
+        if let Some(content) = content
             && let Ok(record) = Edit::create(partition.record_type.clone(), content.clone()).id(rules, &location.owner)
             && let Ok(json) = content.in_place()
         {
@@ -364,7 +397,7 @@ impl<'a> Writer<'a> {
             let under =
                 |subject: &[u8], value: &[u8]| entry(&partition.prefix(&[subject, value]), &record, None, &trace);
             new.push(entry(&partition.prefix(&[KEYS]), &record, Some(location), &trace));
-            for field in &*fields {
+            for field in fields {
                 new.extend(keys(json, field).iter().map(|value| under(&subject(VALUES, field), value)));
             }
             for (field, _, named) in references(rules, content).unwrap_or_default() {
@@ -372,12 +405,43 @@ impl<'a> Writer<'a> {
             }
         }
         new.retain(|entry| entry.len() <= MAX_ENTRY_BYTES);
-        self.bytes += new.iter().map(Vec::len).sum::<usize>();
-        self.entries.append(&mut new);
-        if self.bytes > BATCH_BYTES {
-            self.write()?;
+        new
+    }
+
+    /// The entries that a sweep must leave: those of the revisions that a purge does not erase for this partition.
+    fn spared(&self, partition: &Partition, location: &Location) -> Result<Vec<Vec<u8>>, Failure> {
+        let table = TagTable::at(&self.state, Moment::LATEST);
+        let scope = scope_of(partition, location);
+        let purges = table.purges(&scope, &location.tag)?;
+        let own = partition.hosted.as_ref().unwrap_or(&self.vault.own);
+        let mut spared = Vec::new();
+        for revision in table.revisions_from(&scope, &location.tag, 1).take_while(|_| !purges.binds(own)) {
+            let (made, holders) = revision?;
+            if !purges.erases_held_by(&holders, own) {
+                let awaited = (&made.content(), awaited_as(own, &made.readers));
+                let content = self.vault.get(awaited.0)?.map(|content| content.record);
+                // It may have arrived, and not be indexed yet.
+                spared.extend(self.entries_of(partition, location, awaited, None));
+                spared.extend(self.entries_of(partition, location, awaited, content.as_ref()));
+            }
         }
-        Ok(content.is_some())
+        Ok(spared)
+    }
+
+    /// Adds the revisions of a record that the partition's organisation has received.
+    fn add_record(&mut self, partition: &Partition, location: &Location) -> Result<(), Failure> {
+        let vault = self.vault;
+        let own = partition.hosted.as_ref().unwrap_or(&vault.own);
+        let state = self.state.clone();
+        let scope = scope_of(partition, location);
+        for revision in TagTable::at(&state, Moment::LATEST).revisions_from(&scope, &location.tag, 1) {
+            let (made, holders) = revision?;
+            let id = made.content();
+            if holders.contains(own) || made.readers.contains(own) || vault.is_shared(&id, own)? {
+                self.add(partition, location, &id, awaited_as(own, &made.readers))?;
+            }
+        }
+        Ok(())
     }
 
     /// Indexes those of these contents that are awaited. `None` stands for all.
@@ -422,25 +486,11 @@ impl<'a> Writer<'a> {
     /// Adds some records to the new indexes of their type. Its other indexes stay in use meanwhile.
     fn add_backlog(&mut self) -> Result<(), Failure> {
         let Some((partition, from)) = self.backlog.pop_first() else { return Ok(()) };
-        let (vault, state) = (self.vault, self.state.clone());
-        let table = TagTable::at(&state, Moment::LATEST);
+        let vault = self.vault;
         let mut records = vault.index.set.scan(&partition.prefix(&[KEYS]), &from);
         for entry in records.by_ref().take(AT_ONCE) {
             let Some(location) = location(&entry?) else { continue };
-            let scope = Scope { record_type: partition.record_type.clone(), holders: location.first_holders.clone() };
-            let (own, mut held_before) = (partition.hosted.as_ref().unwrap_or(&vault.own), false);
-            for made in (1..=u64::MAX).map_while(|number| table.get(&scope, Some(&location.tag), number).transpose()) {
-                let made = made?;
-                let id = made.content();
-                let holds = made.holders_in(&scope).contains(own);
-                if mem::replace(&mut held_before, holds)
-                    || holds
-                    || made.readers.contains(own)
-                    || vault.is_shared(&id, own)?
-                {
-                    self.add(&partition, &location, &id, awaited_as(own, &made.readers))?;
-                }
-            }
+            self.add_record(&partition, &location)?;
         }
         if let Some(next) = records.next().transpose()? {
             self.backlog.insert(partition, next);
@@ -458,8 +508,8 @@ impl<'a> Writer<'a> {
             let notes = partition.prefix(&[PURGED]);
             if traces.is_empty() {
                 for note in set.scan(&notes, &[]).take(SWEPT_AT_ONCE) {
-                    let trace: Option<Trace> = note?.last_chunk().copied();
-                    traces.extend(trace);
+                    let note = note?;
+                    traces.extend(note.last_chunk().map(|trace: &Trace| (*trace, location(&note))));
                 }
             }
             if traces.is_empty() {
@@ -469,11 +519,20 @@ impl<'a> Writer<'a> {
             let mut found = entries.by_ref().take(SWEPT_AT_ONCE).collect::<Result<Vec<_>, _>>()?;
             found.retain(|entry| belongs_to(entry, &traces) && !entry.starts_with(&notes));
             let next = entries.next().transpose()?;
+            let mut spared = BTreeSet::new();
+            let affected: BTreeSet<&Trace> = found.iter().filter_map(|entry| entry.last_chunk()).collect();
+            for location in affected.into_iter().filter_map(|trace| traces.get(trace)?.as_ref()) {
+                spared.extend(self.spared(&partition, location)?);
+            }
+            found.retain(|entry| !spared.contains(entry));
             if !found.is_empty() {
                 set.remove(found)?;
             }
             // The notes go last, so that the sweep is repeated after a crash.
             if next.is_none() {
+                // A kept revision whose content is damaged has lost its entries, and must be awaited.
+                traces.values().flatten().try_for_each(|location| self.add_record(&partition, location))?;
+                self.write()?;
                 set.remove_where(&notes, |note| belongs_to(note, &traces))?;
             }
             self.sweeps.insert(partition, next.map(|next| (traces, next)).unwrap_or_default());
@@ -484,12 +543,15 @@ impl<'a> Writer<'a> {
     fn write(&mut self) -> Result<(), Failure> {
         let set = &self.vault.index.set;
         for (name, traces) in mem::take(&mut self.purged) {
-            self.entries.retain(|entry| !belongs_to(entry, &traces));
             let of_type = self.partitions.keys().filter(|one| one.record_type == name);
-            for (partition, trace) in of_type.flat_map(|one| traces.iter().map(move |trace| (one, trace))) {
+            for (partition, (trace, location)) in of_type.flat_map(|one| traces.iter().map(move |trace| (one, trace))) {
                 if self.has(&partition.prefix(&[PRESENT, trace]))? {
-                    self.entries.push(partition.prefix(&[PURGED, trace]));
-                    self.sweeps.entry(partition.clone()).or_default();
+                    self.entries.push(entry(&partition.prefix(&[PURGED]), &[0], Some(location), trace));
+                    // A further purge may erase what a running sweep has spared.
+                    let (running, from) = self.sweeps.entry(partition.clone()).or_default();
+                    if running.contains_key(trace) {
+                        from.clear();
+                    }
                 }
             }
         }

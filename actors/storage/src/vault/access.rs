@@ -46,12 +46,13 @@ impl MemberView<'_> {
         if private.is_secret()
             || private.until.is_some_and(|until| until < self.now)
             || !self.receives(record, private)?
+            || vault.is_purged_for(record, self.organisation)?
         {
             return Ok(Visibility::Nothing);
         }
         Ok(match vault.get(&id)? {
             Some(content) => Visibility::Content(content.into()),
-            None if vault.is_purged(record)? => Visibility::Nothing,
+            None if vault.is_purged_for(record, self.organisation)? => Visibility::Nothing,
             None => Visibility::NotHere,
         })
     }
@@ -64,7 +65,7 @@ impl Vault {
         Ok((self.is_lacking(id)? || self.is_held(id)?) && self.is_granted(&id.record, with)?)
     }
 
-    /// All who got a committed record: its holders, those with whom it was shared, and its readers.
+    /// All who got a committed record and have not purged it: its holders, those with whom it was shared, and its readers.
     pub fn recipients(&self, record: &Hash, private: &PrivateRecord) -> Result<Vec<Name>, VaultError> {
         let mut all = private.holders.clone();
         for other in [self.shared_with(record)?, self.claimed_by(record)?, private.readers.clone()].concat() {
@@ -72,6 +73,8 @@ impl Vault {
                 all.push(other);
             }
         }
+        let signers = self.purged_by(record)?;
+        all.retain(|recipient| !signers.contains(recipient));
         Ok(all)
     }
 

@@ -8,10 +8,10 @@
 //! | `l`, field, key | name | some revision names this key |
 //! | `wh` or `wr`, [`ContentId`] | [`Location`] | this revision is still to come, for a holder or a reader |
 //! | `r` | | the record has entries |
-//! | `p` | | the record was purged, and its entries are being removed |
+//! | `p` | [`Location`] | the record was purged, and the entries of erased revisions are being removed |
 //! | `c`, `v` or `l`, field | | this field's entries are complete |
 //!
-//! All but `c` end with the record's [`Trace`], so a purge needs no content. Readers check each candidate against the
+//! All but `c` end with the record's [`Trace`], so a purge needs no erased content. Readers check each candidate against the
 //! ledger.
 
 use std::{

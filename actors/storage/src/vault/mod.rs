@@ -22,6 +22,7 @@ mod database;
 mod disk_space;
 pub(crate) mod index;
 mod keys;
+mod purges;
 mod rewrap;
 mod rows;
 pub(crate) mod sealer;
@@ -123,7 +124,7 @@ pub struct FetchedContent {
 pub enum Event {
     /// This node's organisation holds it, to the end of its term if it has one.
     Held { id: ContentId, until: Option<Timestamp> },
-    /// The node has it for this hosted member, or by a share with this organisation.
+    /// The node has it for this hosted member, or for this organisation by a share or despite a purge.
     Granted { record: Hash, to: Name },
     /// Another organisation holds it, too.
     Shared { record: Hash, with: Name },
@@ -132,6 +133,8 @@ pub enum Event {
     Claimed { record: Hash, by: Name },
     /// Nobody may hold it any more.
     Purged(Hash),
+    /// These may not hold it any more. It stays only if it is granted to another.
+    PurgedBy { record: Hash, signers: Vec<Name> },
 }
 
 pub struct Vault {
@@ -532,11 +535,13 @@ impl Vault {
         let mut room = self.change();
         // A purge is final, so it may come before the other events.
         self.purge(&mut room, events)?;
+        let destroyed = self.purge_for_signers(&mut room, events)?;
         let (mut batch, mut seen) = (WriteBatch::default(), BTreeSet::new());
         for event in events {
             match event {
                 // Its blocks are searched again.
                 Event::Held { id, .. } if !seen.insert(*id) || self.is_purged(&id.record)? => {}
+                Event::Held { id, .. } if destroyed.contains(&id.record) => {}
                 Event::Held { id, until } => {
                     self.put_committed(&mut room, &mut batch, id, *until)?;
                     for attachment in self.attached(id)? {
@@ -546,7 +551,7 @@ impl Vault {
                 Event::Shared { record, with } => batch.put(rows::shared(record, with.as_str()), []),
                 Event::Claimed { record, by } => batch.put(rows::claimed(record, by.as_str()), []),
                 Event::Granted { record, to } => batch.put(rows::granted(record, to.as_str()), []),
-                Event::Purged(_) => {}
+                Event::Purged(_) | Event::PurgedBy { .. } => {}
             }
         }
         // If a height without events is lost, its block is searched again.
@@ -571,7 +576,7 @@ impl Vault {
         if batch.is_empty() { Ok(()) } else { self.forget(room, batch, doomed) }
     }
 
-    /// Whether its holders have destroyed a record, or are about to.
+    /// Whether all its holders have destroyed a record, or are about to.
     pub fn is_purged(&self, record: &Hash) -> Result<bool, VaultError> {
         self.there(&rows::purged(record))
     }

@@ -14,6 +14,7 @@
 //! | `g`, id of the record, organisation | nothing; the node has it for this hosted member, or by a share |
 //! | `f`, id of the record, organisation | until when it may fetch the attachments, although the ledger does not say so yet |
 //! | `p`, id of the record | nothing; the record was purged |
+//! | `p`, id of the record, organisation | nothing; the organisation has purged it, and others keep it |
 //! | `d`, place of a key (4 bytes) | nothing; the key is to be destroyed |
 //! | `arrivals` | how many members had moved to this host when the search began |
 //! | `reached` | the network, and the height and hash of the last block that was searched for private records |
@@ -97,6 +98,10 @@ pub fn granted(record: &Hash, to: &str) -> Vec<u8> {
 
 pub fn purged(record: &Hash) -> Vec<u8> {
     [&[PURGED], record.as_bytes().as_slice()].concat()
+}
+
+pub fn purged_by(record: &Hash, signer: &str) -> Vec<u8> {
+    [purged(record).as_slice(), signer.as_bytes()].concat()
 }
 
 pub fn doomed(slot: Slot) -> Vec<u8> {
@@ -216,7 +221,7 @@ impl Vault {
     }
 
     /// The names that follow `from` in keys.
-    fn organisations_in(&self, from: Vec<u8>) -> Result<Vec<Name>, VaultError> {
+    pub(super) fn organisations_in(&self, from: Vec<u8>) -> Result<Vec<Name>, VaultError> {
         let names = self.rows_in(PrefixRange(from.clone())).map(|row| row.map(|(key, _)| key));
         let name = |key: &[u8]| std::str::from_utf8(key.get(from.len()..)?).ok()?.parse().ok();
         names.filter_map(|key| key.map(|key| name(&key)).transpose()).collect()

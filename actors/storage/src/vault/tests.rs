@@ -131,6 +131,31 @@ fn purged_content_is_gone_for_good() {
 }
 
 #[test]
+fn host_keeps_a_purged_content_only_while_a_member_may() {
+    let (_directory, vault) = vault();
+    let invoice = new(1, 100);
+    let record = invoice.id.record;
+    let [farm, dairy, mill] = ["Farm", "Dairy", "Mill"].map(|name| name.parse::<Name>().unwrap());
+    let granted = |to: &Name| Event::Granted { record, to: to.clone() };
+    let follow = |events: &[Event]| vault.follow(Height::new(1), &Hash::ZERO, events).unwrap();
+    vault.keep(&[new(1, 100)]).unwrap();
+    let place = slot(&vault, &invoice);
+    follow(&[held(&invoice, None), granted(&farm), granted(&dairy)]);
+    follow(&[Event::PurgedBy { record, signers: vec![farm.clone()] }]);
+    assert!(vault.is_held(&invoice.id).unwrap());
+    assert_eq!([&farm, &dairy].map(|member| vault.is_purged_for(&record, member).unwrap()), [true, false]);
+
+    let by_both = Event::PurgedBy { record, signers: vec![dairy.clone(), farm] };
+    follow(&[held(&invoice, None), granted(&dairy), by_both.clone()]);
+    assert_eq!(vault.keys.get(place).unwrap(), None);
+    assert_eq!(vault.keep_fetched(&[fetched(&invoice)]).unwrap(), 0, "no other node brings it back");
+
+    // A former holder moves here.
+    follow(&[held(&invoice, None), granted(&mill), by_both]);
+    assert_eq!(vault.keep_fetched(&[fetched(&invoice)]).unwrap(), 1);
+}
+
+#[test]
 fn vault_remembers_with_whom_a_record_was_shared() {
     let (_directory, vault) = vault();
     let records = [1, 2].map(|n| new(n, 0).id.record);

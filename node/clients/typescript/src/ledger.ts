@@ -589,10 +589,15 @@ export class Ledger {
     return submission.committed();
   }
 
-  /** Has all holders destroy a private record. An admin of each current holder must agree. */
+  /**
+   * Has the current holders destroy a private record. An admin of each must agree. From rules version 5 on, a former
+   * holder keeps its revisions until it calls this, too.
+   */
   async purge(transaction: string, options: EndorseOptions = {}): Promise<Committed> {
     known(options, ENDORSE_OPTIONS);
-    const holders = await this.#currentHolders(transaction);
+    const own = this.user.identity.organisation;
+    const current = await this.#currentHolders(transaction);
+    const holders = current.includes(own) ? current : [own];
     return (await this.send({ custody: { purge: { record: transaction, holders } } }, options)).committed();
   }
 

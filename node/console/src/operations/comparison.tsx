@@ -98,7 +98,9 @@ function compare(operation: DraftOperation, registry: Registry): Difference {
     const note = "This is final, and all members see it. An admin withdraws all signatures of the organisation.";
     return { note, rows: [{ what: "Whose signature", then: nameOf(withdraw.user) }] };
   }
-  const note = custody?.purge && "If the record has a key, all its revisions are destroyed.";
+  const note =
+    custody?.purge &&
+    "If the record has a key, all its revisions are destroyed. From rules version 5 on, former holders keep theirs until they sign, too.";
   return { note, rows: custody ? custodyRows(custody) : [] };
 }
 
@@ -185,6 +187,7 @@ function adminReplacement({ request, certificate }: api.ReplaceAdmin, { users, o
       { what: "Admin", then: nameOf(admin) },
       ...memberRows({ public_key }, memberOf(users, admin)),
       { what: "Other admins", now: enumerate(others.map(nameOf)) || undefined, then: "suspended" },
+      { what: "Admins' certificates", then: "revoked, from rules version 5 on" },
       { what: "Approval", then: <CertificateView pem={certificate} /> },
     ],
     revisions: [revision, organisations.find(({ name }) => name === organisation)?.revision ?? 0],

@@ -162,7 +162,10 @@ const PURPOSES = new Map([
     "Defines who must approve when an organisation joins, leaves or replaces its CA, and who can disable any contract.",
   ],
   ["policies", "Defines who must approve changes to policies and record types."],
-  ["private.purge", "Defines who must approve destroying a private record."],
+  [
+    "private.purge",
+    "Defines who must approve destroying a private record. From rules version 5 on, each holder's admin must also sign, unless it has accepted this policy.",
+  ],
 ]);
 
 /** Whether the network does anything by it. */

@@ -7,6 +7,7 @@ use minidlt_protocol::{genesis::Lineage, types::Height};
 use crate::{
     database::{Database, Dialect},
     error::{Fault, MirrorError},
+    purges::KEPT,
     table::Table,
 };
 
@@ -159,7 +160,7 @@ pub async fn delete_from(database: &Database, height: Height) -> Result<(), Mirr
         _ => format!("height >= {height}"),
     };
     let mut script: String = CHAIN.iter().map(|table| format!("delete from {} where {later};", table.name)).collect();
-    for Table { name, .. } in [PRIVATE, PRIVATE_EXTRACTS, PRIVATE_POSTINGS] {
+    for Table { name, .. } in [PRIVATE, PRIVATE_EXTRACTS, PRIVATE_POSTINGS, KEPT] {
         if database.has(name).await? {
             script += &format!("delete from {name};");
         }

@@ -101,7 +101,7 @@ pub struct Privacy {
     pub joining: Vec<Name>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub leaving: Vec<Name>,
-    /// Whether it is proven that its holders had to destroy it: it was purged, or its term is over.
+    /// Whether it is proven that its last holders had to destroy it: it was purged, or its term is over.
     pub destroyed: bool,
     /// The fields that the statement discloses, and does not show of this record. It may not have them.
     pub lacks: Vec<String>,

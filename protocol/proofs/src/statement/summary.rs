@@ -138,9 +138,11 @@ impl Counts {
                 Action::Create => self.records += 1,
                 Action::Amend => self.amendments += 1,
                 Action::Cancel => self.cancellations += 1,
-                // A purge is the last entry, and covers all before it.
+                // A purge is the last entry, and covers all before it, except what a former holder still shows.
                 Action::Purge => {
-                    (self.destroyed, self.lacking, self.without_content) = (self.private, 0, 0);
+                    self.destroyed = if disclosed == 0 { self.private } else { self.without_content };
+                    self.lacking -= self.without_content;
+                    self.without_content = 0;
                     return;
                 }
             }
@@ -182,7 +184,10 @@ impl Summary {
             (private, format!("{} private: {shown}.", are(private))),
             (
                 destroyed,
-                format!("of these {} purged, or past the term: the content had to be destroyed.", are(destroyed)),
+                format!(
+                    "of these {} purged, or past the term: the content had to be destroyed by its last holders.",
+                    are(destroyed)
+                ),
             ),
             (lacking, format!("of these {} without some of those fields: absent, or withheld.", are(lacking))),
             (

@@ -311,8 +311,12 @@ impl Writer {
         private: &PrivateRecord,
     ) -> Result<(Vec<DisclosedField>, Option<ProvenEntry>), WriteError> {
         let (reader, key) = (source.state(), purge_key(id, private));
-        if state::value(reader, u64::MAX, key.as_bytes())?.is_none() {
-            return Ok((self.fields(source, id, private)?, None));
+        // A former holder can still show its revisions of a purged record.
+        let fields = self.fields(source, id, private)?;
+        let is_purged = state::value(reader, u64::MAX, key.as_bytes())?.is_some();
+        let table = TagTable::at(reader, Moment::LATEST);
+        if !is_purged || (!fields.is_empty() && table.partial_purges_of(private)?.is_some()) {
+            return Ok((fields, None));
         }
         // A purge after the anchor cannot be proven by it.
         let proven = self.prove(source, |version| ProvenEntry::of(reader, version, &key))?;

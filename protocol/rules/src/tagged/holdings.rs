@@ -7,6 +7,7 @@ use sha2::Sha256;
 
 use super::table::{Scope, Standing, TagEntry, TagTable};
 use crate::{
+    inventory::Purges,
     keyed::{EditRefusal, Lookup, Moment, RecordId, keyed_type, split_name},
     private::{ContentId, PrivateRefused, without},
     registry::Registry,
@@ -142,7 +143,7 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
     }
 
     /// The records of all owners with this key. Unless `holders` is empty, only those with these first or current
-    /// holders, among whom this organisation may be added. Only that finds purged records.
+    /// holders, among whom this organisation may be added. Only that finds a purged record of which it keeps nothing.
     pub fn namesakes(
         &self,
         (record_type, key): (&Name, &str),
@@ -160,15 +161,47 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
         }
         let others = without(holders, std::slice::from_ref(self.own));
         let is_wanted = |held: &HeldRecord| match holders {
-            [] => held.last.standing != Standing::Purged,
-            _ => [&held.scope.holders, held.holders()].into_iter().any(|these| these == holders || these == others),
+            [] => Ok::<_, StateError>(held.last.standing != Standing::Purged || self.keeps_some(held)?),
+            _ => Ok([&held.scope.holders, held.holders()].into_iter().any(|these| these == holders || these == others)),
         };
         let mut all = BTreeMap::new();
         for location in locations {
-            let found = self.located((record_type, key), location, moment)?.filter(is_wanted);
-            all.extend(found.map(|held| ((held.id.clone(), held.scope.clone(), held.tag), held)));
+            if let Some(held) = self.located((record_type, key), location, moment)?
+                && is_wanted(&held)?
+            {
+                all.insert((held.id.clone(), held.scope.clone(), held.tag), held);
+            }
         }
         Ok(all.into_values().collect())
+    }
+
+    fn partial_purges(&self, held: &HeldRecord) -> Result<Option<Purges>, StateError> {
+        if self.registry.rules < Purges::CONSENT_SINCE {
+            return Ok(None);
+        }
+        self.table().partial_purges(&held.scope.record(&held.tag))
+    }
+
+    /// Whether this organisation keeps a revision of a purged record.
+    fn keeps_some(&self, held: &HeldRecord) -> Result<bool, StateError> {
+        let Some(purges) = self.partial_purges(held)?.filter(|purges| !purges.binds(self.own)) else {
+            return Ok(false);
+        };
+        for revision in last_and_first(held.last.revision) {
+            if self.kept(held, revision, &purges)?.is_some() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// A revision of a purged record, if this organisation got it and keeps it.
+    fn kept(&self, held: &HeldRecord, revision: u64, purges: &Purges) -> Result<Option<TagEntry>, StateError> {
+        let found = self.table().with_holders(&held.scope, &held.tag, revision)?;
+        let found = found.filter(|(_, holders)| !purges.erases_held_by(holders, self.own));
+        let Some((entry, holders)) = found else { return Ok(None) };
+        let is_named = holders.contains(self.own) || entry.readers.contains(self.own);
+        Ok((is_named || self.contents.is_shared(&entry.content())?).then_some(entry))
     }
 
     /// The records that a name means to `owner`, by the rules for public ones. They differ only in their holders.
@@ -198,6 +231,9 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
     /// Of records with one name, the one that is meant.
     pub(super) fn choose(&self, mut all: Vec<HeldRecord>) -> Result<Option<HeldRecord>, PrivateRefused> {
         prefer(&mut all, |held| held.holders().contains(self.own));
+        if self.registry.rules >= Purges::CONSENT_SINCE {
+            prefer(&mut all, |held| held.last.standing != Standing::Purged);
+        }
         if all.len() <= 1 {
             return Ok(all.pop());
         }
@@ -215,6 +251,15 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
         let entry =
             if revision == held.last.revision { Some(held.last.clone()) } else { table.get(scope, tag, revision)? };
         let Some(entry) = entry.filter(|_| revision <= held.last.revision) else { return Ok(None) };
+        // A host may have the content for another of its members.
+        if let Some(purges) = self.partial_purges(held)? {
+            if purges.binds(self.own) {
+                return Err(EditRefusal::Purged.into());
+            }
+            let Some(entry) = self.kept(held, revision, &purges)? else { return Ok(None) };
+            let content = self.contents.content(&entry.content())?.ok_or(PrivateRefused::NotHere)?;
+            return Ok(Some((entry, content)));
+        }
         let holds = |entry: &TagEntry| entry.holders_in(scope).contains(self.own);
         let is_named = holds(&entry)
             || entry.readers.contains(self.own)
@@ -234,6 +279,11 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
 /// The numbers of the revisions that are read, from this one back.
 pub(super) fn back_from(revision: u64) -> impl Iterator<Item = u64> {
     (1..=revision).rev().take(MAX_LOOKBACK as usize)
+}
+
+/// The same, and then the first ones: a former holder keeps its early revisions, however many the others add.
+pub(super) fn last_and_first(last: u64) -> impl Iterator<Item = u64> {
+    back_from(last).chain(back_from(last.saturating_sub(MAX_LOOKBACK).min(MAX_LOOKBACK)))
 }
 
 /// Keeps only the preferred records, if there are any. Returns whether there are.

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::{
     holdings::{HeldRecord, Holdings, HoldingsError, back_from},
-    table::Scope,
+    table::{Scope, Standing},
 };
 use crate::{
     keyed::{EditRefusal, Moment, RecordId, RecordTable},
@@ -57,7 +57,8 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         let is_other = |held: &HeldRecord| held.id == *id && (held.scope != *scope || Some(&held.tag) != tag);
         // Otherwise an author could ask which keys this organisation shares with others.
         let is_known = |held: &&HeldRecord| {
-            self.own == author || held.scope.holders.contains(author) || held.holders().contains(author)
+            held.last.standing != Standing::Purged
+                && (self.own == author || held.scope.holders.contains(author) || held.holders().contains(author))
         };
         let is_taken = RecordTable::at(self.reader, Moment::LATEST).standing(id)?.is_some()
             || self.namesakes((&id.record_type, &id.key), &[], Moment::LATEST)?.iter().filter(is_known).any(is_other);

@@ -1,12 +1,16 @@
 //! What the state has of private records with a key: one entry for each revision, which never changes. The current
 //! revision is the last one. So an earlier moment needs no earlier version of the tree.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
 use crate::{
+    inventory::Purges,
     keyed::{EditRefusal, Moment, Origin, RecordConsent, TAGS},
-    private::{ContentId, PrivateEdit, PrivateRecord, PrivateRefused, private_id},
+    private::{ContentId, CustodyChange, PrivateEdit, PrivateRecord, PrivateRefused, Purge, private_id},
+    registry::Registry,
 };
 use minidlt_core::{
     codec,
@@ -170,11 +174,18 @@ pub struct TagTable<'a, R: ?Sized> {
     moment: Moment,
     /// What the block that is being executed has written.
     pending: Option<&'a Writes>,
+    /// The version of the state in which the signers of purges are read.
+    version: u64,
 }
 
 impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
     pub fn at(reader: &'a R, moment: Moment) -> Self {
-        Self { reader, moment, pending: None }
+        Self { reader, moment, pending: None, version: u64::MAX }
+    }
+
+    /// Without the signers of purges after this version of the state.
+    pub fn in_version(self, version: u64) -> Self {
+        Self { version, ..self }
     }
 
     /// With these writes on top.
@@ -208,6 +219,83 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
     pub fn holders_of(&self, private: &PrivateRecord) -> Result<Vec<Name>, StateError> {
         let Some((scope, keyed)) = Scope::of(private).zip(private.keyed) else { return Ok(private.holders.clone()) };
         Ok(self.last(&scope, keyed.tag())?.map_or_else(|| private.holders.clone(), |it| it.holders_in(&scope).to_vec()))
+    }
+
+    /// The holders against whom a change is [checked](CustodyChange::check_record): the current ones. Once these have
+    /// purged the record, any holders of the named revision can follow.
+    pub fn holders_for(&self, change: &CustodyChange, private: &PrivateRecord) -> Result<Vec<Name>, StateError> {
+        if let CustodyChange::Purge(purge) = change
+            && purge.holders.iter().all(|holder| private.holders.contains(holder))
+            && self.partial_purges_of(private)?.is_some()
+        {
+            return Ok(purge.holders.clone());
+        }
+        self.holders_of(private)
+    }
+
+    /// The purges of a record, if former holders may have kept revisions. They count at any moment.
+    pub fn partial_purges(&self, subject: &Hash) -> Result<Option<Purges>, StateError> {
+        let key = Purges::state_key(subject);
+        let value = match self.pending.and_then(|pending| pending.get(&key)) {
+            Some(written) => written.clone(),
+            None => state::value(self.reader, self.version, &key)?,
+        };
+        value.as_deref().map(Purges::decode).transpose()
+    }
+
+    /// The same for the record that this is a revision of.
+    pub fn partial_purges_of(&self, private: &PrivateRecord) -> Result<Option<Purges>, StateError> {
+        Scope::record_of(private).map_or(Ok(None), |subject| self.partial_purges(&subject))
+    }
+
+    /// The purges of the record with this tag.
+    pub fn purges(&self, scope: &Scope, tag: &Hash) -> Result<Purges, StateError> {
+        if self.last(scope, Some(tag))?.is_none_or(|last| last.standing != Standing::Purged) {
+            return Ok(Purges::default());
+        }
+        Ok(self.partial_purges(&scope.record(tag))?.unwrap_or_else(Purges::complete))
+    }
+
+    /// The row that notes who has signed a purge. Only an amended record of a private type can have former holders.
+    pub fn note_signers(
+        &self,
+        purge: &Purge,
+        private: &PrivateRecord,
+        registry: &Registry,
+    ) -> Result<Option<StateRow>, StateError> {
+        let tag = private.keyed.as_ref().and_then(PrivateEdit::tag);
+        let Some((scope, tag)) = Scope::of(private).zip(tag) else { return Ok(None) };
+        if registry.privacy(&scope.record_type).is_none() || self.get(&scope, Some(tag), 2)?.is_none() {
+            return Ok(None);
+        }
+        let mut purges = self.purges(&scope, tag)?;
+        purges.add(purge, registry);
+        Ok((purges != Purges::complete()).then(|| purges.row(&scope.record(tag))))
+    }
+
+    /// One revision with all its holders, including those that join or leave with it. `None` after the last.
+    pub fn with_holders(
+        &self,
+        scope: &Scope,
+        tag: &Hash,
+        revision: u64,
+    ) -> Result<Option<(TagEntry, Vec<Name>)>, StateError> {
+        let entry = self.get(scope, Some(tag), revision)?.filter(|entry| entry.standing != Standing::Purged);
+        let Some(entry) = entry else { return Ok(None) };
+        let before = self.get(scope, Some(tag), revision - 1)?;
+        let holders = BTreeSet::from_iter(before.iter().chain([&entry]).flat_map(|entry| entry.holders_in(scope)));
+        let holders = holders.into_iter().cloned().collect();
+        Ok(Some((entry, holders)))
+    }
+
+    /// The same for all revisions from this one on.
+    pub fn revisions_from(
+        &self,
+        scope: &Scope,
+        tag: &Hash,
+        first: u64,
+    ) -> impl Iterator<Item = Result<(TagEntry, Vec<Name>), StateError>> {
+        (first..=u64::MAX).map_while(move |revision| self.with_holders(scope, tag, revision).transpose())
     }
 
     /// What a private record writes, or why it fails. Nothing if it has no key.

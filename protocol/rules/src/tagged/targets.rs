@@ -91,7 +91,9 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
 
     /// Only records that the author holds count. Otherwise it could probe those that this organisation has with others.
     fn is_shared(&self, held: &HeldRecord, from: &Referrer<'_>) -> bool {
-        self.own == from.author || held.holders().contains(from.author)
+        // What a former holder keeps of a purged record is no target.
+        let is_remnant = held.last.standing == Standing::Purged && self.target_holders(from).is_empty();
+        !is_remnant && (self.own == from.author || held.holders().contains(from.author))
     }
 
     /// The record that a reference meant at a moment. `None` if this organisation does not have it.

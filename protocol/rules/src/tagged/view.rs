@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
-    holdings::{HeldRecord, Holdings, HoldingsError, MAX_LOOKBACK, back_from},
+    holdings::{HeldRecord, Holdings, HoldingsError, MAX_LOOKBACK, back_from, last_and_first},
     table::{Standing, TagEntry},
     targets::Referrer,
 };
@@ -57,7 +57,9 @@ impl ViewedRecord {
 
     fn private(held: &HeldRecord, (entry, content): (TagEntry, PrivateContent), is_latest: bool) -> Self {
         let TagEntry { revision, owner, standing, author, transaction, height, created, consent, .. } = entry.clone();
-        let superseded_by = Some(held.last.revision).filter(|last| is_latest && *last > revision);
+        // A purge has a number, but is no revision.
+        let last = held.last.revision - u64::from(held.last.standing == Standing::Purged);
+        let superseded_by = Some(last).filter(|last| is_latest && *last > revision);
         let (cancelled, content) = (standing == Standing::Cancelled, content.record);
         let (links, documents, previous) = Default::default();
         let revision = Revision {
@@ -105,14 +107,12 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
     /// Only the last and the first [`MAX_LOOKBACK`] are searched.
     pub fn latest(&self, held: &HeldRecord) -> Result<Option<ViewedRecord>, HoldingsError> {
         let Some(holdings) = self.private else { return Ok(None) };
-        let older = held.last.revision.saturating_sub(MAX_LOOKBACK);
-        // A former holder keeps its early revisions, however many the others add.
-        for revision in back_from(held.last.revision).chain(back_from(older.min(MAX_LOOKBACK))) {
+        for revision in last_and_first(held.last.revision) {
             if let Some(found) = holdings.revision(held, revision)? {
                 return Ok(Some(ViewedRecord::private(held, found, true)));
             }
         }
-        if older > MAX_LOOKBACK { Err(PrivateRefused::NotHere.into()) } else { Ok(None) }
+        if held.last.revision > 2 * MAX_LOOKBACK { Err(PrivateRefused::NotHere.into()) } else { Ok(None) }
     }
 
     pub fn get(&self, id: &RecordId) -> Result<Option<ViewedRecord>, HoldingsError> {

@@ -62,6 +62,10 @@ impl Contents for Store {
         Ok(self.contents.get(id).cloned())
     }
 
+    fn is_shared(&self, id: &ContentId) -> Result<bool, StateError> {
+        Ok(self.contents.contains_key(id))
+    }
+
     fn locate(&self, _: &Name, key: &str) -> Result<Vec<Location>, HoldingsError> {
         Ok(self.index.iter().filter(|(known, _)| known == key).map(|(_, location)| location.clone()).collect())
     }
@@ -75,10 +79,14 @@ pub struct Consortium {
 impl Consortium {
     /// With secrets of Org01 and Org02, and of Org01 and Org03.
     pub fn new(readers: &[usize]) -> Self {
+        Self::under(RulesVersion::FOURTH, readers)
+    }
+
+    pub fn under(rules: RulesVersion, readers: &[usize]) -> Self {
         let private = json!({"holders": ["/seller", "/buyer", "/bank"], "readers": orgs(readers)});
         let keyed = json!({"key": ["number"], "references": {"lot": "lot", "follows": "order"}, "private": private});
         let schema = json!({"properties": {"kg": {"type": "number"}}});
-        let mut genesis = with_orders(RulesVersion::FOURTH, json!({"schema": schema, "keyed": keyed}));
+        let mut genesis = with_orders(rules, json!({"schema": schema, "keyed": keyed}));
         genesis.users.iter_mut().for_each(|user| user.roles.extend([Role::Submitter, Role::PolicyInvoker]));
         let mut all = Self { food: Food::of(genesis), stores: (1..=4).map(|n| (org(n), Store::default())).collect() };
         for pair in [[1, 2], [1, 3]] {

@@ -10,6 +10,7 @@ mod private;
 mod private_checks;
 mod private_types;
 mod proofs;
+mod purges;
 mod sheets;
 mod steps;
 

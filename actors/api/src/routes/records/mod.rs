@@ -12,10 +12,10 @@ use actix_web::{HttpResponse, http::header, web};
 use minidlt_protocol::{
     keyed::{Lookup, Moment, RecordId, Revisions as _, check_key, check_spelling, keyed_type, split_name},
     private::PrivateRefused,
-    record_proof::{MAX_PROVEN_OWNERS, RecordProof},
+    record_proof::{MAX_PROVEN_OWNERS, ProveError, RecordProof},
     registry::{KeyRules, RecordType, Registry},
     statement::RecordName,
-    tagged::{HeldRecord, HoldingsError, Scope, ViewedRecord},
+    tagged::{HeldRecord, HoldingsError, Scope, Standing, ViewedRecord},
     transaction::Refusal,
     types::{Height, Identity, Name},
 };
@@ -203,8 +203,13 @@ impl Target {
             let (_, rules) = type_named(&self.record_type, view.registry)?;
             let ids = match (self.identify(view, contents)?, contents) {
                 (Some((_, Some(held))), Some(contents)) => {
-                    view.latest(&held)?;
-                    let head = ledger.certified_head()?.ok_or_else(Problem::nothing_certified)?;
+                    // A host may have the current revision for another of its members.
+                    let latest = view.latest(&held)?.map(|found| found.revision.revision);
+                    if latest != Some(held.last.revision) && held.last.standing != Standing::Purged {
+                        return Err(ProveError::NotHeld(held.last.revision).into());
+                    }
+                    let head = ledger.certified_at(head.height, head.certified_version)?;
+                    let head = head.ok_or_else(Problem::nothing_certified)?;
                     let disclose = minidlt_parse::names::of_parameter(disclose);
                     let (proof, id) = RecordProof::of_private(&**view.reader, head, &held, contents, &disclose)?;
                     self.selection.access.iter().for_each(|access| access.log(&id));

@@ -41,6 +41,8 @@ export function Actions({ record, type, title, again }: ActionsProps) {
   const { isAtHome } = useKeyring();
   const { name, holders, revision, cancelled, private_id, superseded_by } = record;
   const isHeld = !holders || (holders.includes(session.me.identity.organisation) && !superseded_by);
+  const own = session.me.identity.organisation;
+  const hasLeft = holders && !holders.includes(own) && !record.readers?.includes(own);
   const mayEdit = isHeld && hasRole(session, "submitter") && isActive(type) && !cancelled;
   const [advice, askAgain] = useResource(
     async () => (mayEdit ? adviceFor(record, type) : undefined),
@@ -95,6 +97,19 @@ export function Actions({ record, type, title, again }: ActionsProps) {
             onClick={() => void sign({ what: { custody: { purge: { record: private_id, holders: [...holders] } } } })}
           >
             Destroy
+          </button>
+        )}
+        {private_id && hasLeft && hasRole(session, "submitter", "admin") && (
+          <button
+            class="danger"
+            onClick={() =>
+              void sign({
+                warning: "A former holder can do this once the current holders have destroyed the record.",
+                what: { custody: { purge: { record: private_id, holders: [own] } } },
+              })
+            }
+          >
+            Delete your revisions
           </button>
         )}
         <Proofs record={record} type={type} title={title} />

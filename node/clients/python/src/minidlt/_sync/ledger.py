@@ -633,8 +633,13 @@ class Ledger:
         return (self.send({"custody": what})).committed()
 
     def purge(self, transaction: str, *, endorsers: Sequence[User] = ()) -> Committed:
-        """Have all holders destroy a private record. An admin of each current holder must agree."""
-        what = {"purge": {"record": transaction, "holders": self._current_holders(transaction)}}
+        """Have the current holders destroy a private record. An admin of each must agree.
+
+        From rules version 5 on, a former holder keeps its revisions until it calls this, too.
+        """
+        own = self.user.identity.organisation
+        current = self._current_holders(transaction)
+        what = {"purge": {"record": transaction, "holders": current if own in current else [own]}}
         return (self.send({"custody": what}, endorsers=endorsers)).committed()
 
     def disclose(self, transaction: str, fields: Sequence[str]) -> Proof:

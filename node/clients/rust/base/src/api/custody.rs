@@ -6,7 +6,7 @@ use minidlt_protocol::{
     private::{PrivateContent, check_root},
     types::{Hash, Height},
 };
-use minidlt_wire::{InventoryPage, InventoryQuery};
+use minidlt_wire::{InventoryPage, InventoryQuery, KeptRevisions};
 
 use crate::{
     error::ClientError,
@@ -50,6 +50,21 @@ impl NodeClient {
             return Err(self.unexpected("pages of private contents that do not end"));
         }
         Ok(page)
+    }
+
+    /// The private ids of the revisions that the user's organisation need not erase after this purge.
+    pub async fn kept_revisions(&self, purge: &Hash) -> Result<Vec<Hash>, ClientError> {
+        let pages = async {
+            let mut all = Vec::new();
+            let mut next = Some(1);
+            while let Some(from) = next {
+                let page: KeptRevisions = self.get(&format!("/v1/transactions/{purge}/kept?from={from}")).await?;
+                all.extend(page.keep);
+                next = page.next;
+            }
+            Ok(all)
+        };
+        self.within(ANSWER_TIME, pages).await
     }
 
     /// The content of a private record, which must have the root that the ledger has.

@@ -27,6 +27,9 @@ impl fmt::Display for Summary {
     }
 }
 
+const OLD_CERTIFICATES: &str = "From rules version 5 on, this revokes the admins' earlier certificates; before that, they \
+                                still read until the new admin runs minidlt user revoke-certificates";
+
 /// What its signers should know before they sign, and the JSON of the operation does not tell.
 pub fn advice(operation: &Operation) -> Option<String> {
     match operation {
@@ -36,13 +39,27 @@ pub fn advice(operation: &Operation) -> Option<String> {
             }
             _ => None,
         },
+        Operation::Custody(change) => match &**change {
+            CustodyChange::Purge(purge) => Some(format!(
+                "this destroys the copies of {}; former holders keep theirs only from rules version 5 on",
+                Vec::from_iter(purge.holders.iter().map(ToString::to_string)).join(", ")
+            )),
+            CustodyChange::Share(_) => None,
+        },
         Operation::Change(change) => match &**change {
+            Change::Join(join) if join.request.replaces_recovery_key(JoinRequest::REPLACEMENT_SINCE) => Some(format!(
+                "whoever has this new recovery key controls {}; sign only if it has itself, not through its host, told you \
+                 the fingerprint {}",
+                join.request.organisation,
+                join.request.fingerprint()
+            )),
+            Change::Join(join) if join.request.moves => Some(format!("{}. {OLD_CERTIFICATES}", terms(&join.request))),
             Change::Join(join) => Some(terms(&join.request)),
             Change::ReplaceAdmin(replace) => {
                 let (admin, key) = (&replace.request.admin, replace.request.public_key);
                 Some(format!(
                     "this gives {admin} control of its organisation, and suspends its other admins; sign only if {} has confirmed \
-                     the key {key}, for example by phone",
+                     the key {key}, for example by phone. {OLD_CERTIFICATES}",
                     admin.organisation
                 ))
             }
@@ -152,6 +169,9 @@ impl From<&Change> for Summary {
             Change::EnrolNode(enrol) => (format!("node {}", enrol.node), "enrolled"),
             Change::ChangeNode(change @ ChangeNode { node, public_key, .. }) => {
                 (format!("node {node}"), changed(change.standing, public_key.is_some()))
+            }
+            Change::Join(join) if join.request.replaces_recovery_key(JoinRequest::REPLACEMENT_SINCE) => {
+                (format!("organisation {}", join.request.organisation), "given a new recovery key")
             }
             Change::Join(join) => (
                 format!("organisation {}", join.request.organisation),

@@ -6,6 +6,7 @@ use minidlt_protocol::{
     genesis::Genesis,
     keyed::{Edit, Moment, RecordId},
     private::{ContentId, CustodyChange, PrivateContent, PrivateEdit, PrivateRecord, Purge},
+    registry::{Organisation, Role, User},
     tagged::{Contents as _, Holdings, RecordView},
     transaction::{Content, Operation},
     types::{Hash, Name, RulesVersion},
@@ -192,4 +193,63 @@ fn purge_continues_over_several_steps() {
     drop((indexer, vault));
     let left: Vec<_> = SortedSet::open(directory.path()).unwrap().scan(&[], &[]).flat_map(Result::unwrap).collect();
     assert_eq!([1, 2].map(|number| String::from_utf8_lossy(&left).matches(&key(number)).count()), [0, 101]);
+}
+
+#[test]
+fn purge_leaves_a_reader_only_the_values_that_a_former_holder_keeps() {
+    let [seller, buyer, reader] = ["Org01", "Org02", "Org03"].map(|name| name.parse::<Name>().unwrap());
+    let keyed = json!({"key": ["n"], "private": {"holders": ["Org01", "/buyer"], "readers": [reader]}});
+    let types = json!({"deal": {"schema": true, "keyed": keyed, "indexes": ["note"]}});
+    let record_types = serde_json::from_value(types).unwrap();
+    let mut genesis = Genesis { rules: RulesVersion::FIFTH, record_types, ..support::genesis("test") };
+    for (name, seed) in [(&buyer, 90), (&reader, 91)] {
+        let key = support::key(seed).public_key();
+        let hosting = serde_json::from_value(json!({"host": seller, "recovery_key": key, "requested": 0})).unwrap();
+        genesis.organisations.push(Organisation { hosting, ..Organisation::new(name.clone(), String::new()) });
+        genesis.users.push(User::new(format!("admin@{name}").parse().unwrap(), key, [Role::Admin].into(), [].into()));
+    }
+    let mut world = World::of(Network::of(Arc::new(genesis)));
+    let directory = tempdir().unwrap();
+    let both = vec![seller.clone(), buyer.clone()];
+    let tag = Hash::from_bytes([1; 32]);
+    let revision = |keyed, holders: &[Name]| PrivateRecord {
+        record_type: Some(deal()),
+        keyed: Some(keyed),
+        readers: vec![reader.clone()],
+        ..PrivateRecord::new(Hash::ZERO, holders.to_vec())
+    };
+    let amendment = |replaces, holders| revision(PrivateEdit::Amend { tag, replaces }, holders);
+    let notes = ["agreed", "removed", "alone"];
+    let revisions = [
+        revision(PrivateEdit::Create { tag }, &both),
+        PrivateRecord { leaving: vec![buyer], ..amendment(1, &both) },
+        PrivateRecord { first_holders: both.clone(), ..amendment(2, &both[..1]) },
+    ];
+    revise(&mut world, vec![(PrivateEdit::Secret, content(0, 0))]);
+    let mut all = Vec::new();
+    for (private, note) in revisions.into_iter().zip(notes) {
+        let record = Content::from_json(&json!({"n": key(1), "note": note}));
+        let content = PrivateContent::new(TRADER.0.parse().unwrap(), [7; 32], record);
+        let root = content.root().unwrap();
+        let record = commit(&mut world, Operation::Private(PrivateRecord { root, ..private }.into()));
+        all.push(New {
+            id: ContentId { record, root },
+            by: seller.clone(),
+            expires: world.reader.head().created,
+            content,
+        });
+    }
+    // One host has an entry for each of the three organisations that has the revision.
+    let entries = |world: &World| {
+        let (vault, indexer) = start(world, directory.path());
+        vault.keep(&all).unwrap();
+        assert!((0..30).any(|_| vault.contents(&reader, &world.reader.state()).locate(&deal(), &key(1)).is_ok()));
+        drop((indexer, vault));
+        let left: Vec<_> = SortedSet::open(directory.path()).unwrap().scan(&[], &[]).flat_map(Result::unwrap).collect();
+        notes.map(|note| String::from_utf8_lossy(&left).matches(note).count())
+    };
+    assert_eq!(entries(&world), [3, 3, 2]);
+    let purge = Purge { record: all[0].id.record, holders: vec![seller] };
+    commit(&mut world, Operation::Custody(CustodyChange::Purge(purge).into()));
+    assert_eq!(entries(&world), [2, 2, 0]);
 }

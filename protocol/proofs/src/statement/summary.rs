@@ -132,7 +132,7 @@ fn is_zero(count: &u64) -> bool {
 }
 
 impl Counts {
-    pub(super) fn add(&mut self, entry: &Entry, disclosed: usize) {
+    pub(super) fn add(&mut self, entry: &Entry, disclosed: usize, has_former_holder: bool) {
         for record in &entry.records {
             match record.action {
                 Action::Create => self.records += 1,
@@ -140,8 +140,9 @@ impl Counts {
                 Action::Cancel => self.cancellations += 1,
                 // A purge is the last entry, and covers all before it, except what a former holder still shows.
                 Action::Purge => {
-                    self.destroyed = if disclosed == 0 { self.private } else { self.without_content };
-                    self.lacking -= self.without_content;
+                    let may_show = has_former_holder && disclosed > 0;
+                    self.destroyed = if may_show { self.without_content } else { self.private };
+                    self.lacking = if may_show { self.lacking - self.without_content } else { 0 };
                     self.without_content = 0;
                     return;
                 }

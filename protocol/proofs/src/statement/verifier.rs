@@ -25,6 +25,8 @@ struct Body {
     record_type: Name,
     disclosed: Vec<String>,
     counts: Counts,
+    /// Whether a holder has left in the entries so far.
+    has_former_holder: bool,
     check: Check,
 }
 
@@ -135,7 +137,15 @@ impl Body {
         };
         let is_listed = may_disclose(&disclosed) && disclosed.is_sorted_by(|one, next| one < next);
         ensure(is_listed, "disclosed: too many names, or not in order")?;
-        Ok(Self { first: roots, last: roots, record_type, disclosed, counts: Counts::default(), check })
+        Ok(Self {
+            first: roots,
+            last: roots,
+            record_type,
+            disclosed,
+            counts: Counts::default(),
+            has_former_holder: false,
+            check,
+        })
     }
 
     fn add(&mut self, part: Part, take: &mut impl FnMut(Line)) -> Result<(), StatementError> {
@@ -145,7 +155,9 @@ impl Body {
             Check::History(check) => Some(check.add(part, &self.disclosed, &self.last)?),
             Check::Balance(check) => return check.add(part, |movement| take(Line::Movement(movement))),
         };
-        entry.iter().for_each(|entry| self.counts.add(entry, self.disclosed.len()));
+        self.has_former_holder |=
+            entry.iter().flat_map(|entry| &entry.private).any(|private| !private.leaving.is_empty());
+        entry.iter().for_each(|entry| self.counts.add(entry, self.disclosed.len(), self.has_former_holder));
         entry.map(Line::Entry).into_iter().for_each(take);
         Ok(())
     }

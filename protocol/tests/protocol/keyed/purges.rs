@@ -74,6 +74,7 @@ fn purge_of_version_4_binds_all_for_ever() {
     let mut followed = Purges::default();
     for rules in [RulesVersion::FOURTH, RulesVersion::FIFTH] {
         Arc::make_mut(&mut all.food.ledger.registry).rules = rules;
+        all.food.network.genesis.rules = rules;
         followed.add(&repeated, &all.food.ledger.registry);
         assert_eq!(all.purge(&[1], ids[0]), "ok");
         assert_eq!(seen(&all), [""; 4]);

@@ -31,7 +31,7 @@ export function OrganisationEntry({ name }: { readonly name: string }) {
   const me = users.find((user) => nameOf(user) === nameOf(session.me.identity));
   const host = hosting?.host;
   const replaceKey = async (admin: api.User, at: string) => {
-    const join = await replaceRecoveryKey(session.ledger.user.network, admin, at);
+    const join = await replaceRecoveryKey(session.initialStatus.network.id, admin, at);
     await sign({ warning: "Keep the saved key offline. This needs rules version 5.", what: { change: { join } } });
   };
   return (

@@ -56,7 +56,7 @@ export function requestRows(request: api.JoinRequest): readonly FieldComparison[
     fingerprint,
     { what: "Admin", then: admin },
     moves ? { what: "Other users", then: "suspended" } : { what: "Vote", then: votes ? "yes" : "no" },
-    ...(moves ? [{ what: "Admins' certificates", then: "revoked, from rules version 5 on" }] : []),
+    ...(moves && host ? [{ what: "Admins' certificates", then: "revoked, from rules version 5 on" }] : []),
     ...(host ? [{ what: "Hosted by", then: host }] : []),
     ...(node
       ? [

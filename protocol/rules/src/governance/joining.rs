@@ -31,8 +31,11 @@ pub fn entries(join: &Join, registry: &Registry, now: Timestamp) -> Result<Vec<E
     let node = request.first_node.as_ref().map(|first| node(first, &request.organisation, registry)).transpose()?;
     organisation.ca = request.first_node.iter().map(|first| first.ca.as_str()).collect();
     let users = users(request, &node.iter().map(Node::identity).collect(), registry)?;
-    // The new admin may get its certificate before the request is approved.
-    let users = users.into_iter().map(|user| Entry::User(end_access(user, request.created.min(now), registry)));
+    // The new admin may get its certificate before the request is approved. A member with its own node has it even
+    // earlier, and from then on no host's certificate counts for it.
+    let revoke =
+        |user| if request.host.is_some() { end_access(user, request.created.min(now), registry) } else { user };
+    let users = users.into_iter().map(revoke).map(Entry::User);
     let new_host =
         request.host.as_ref().filter(|host| request.moves && *host != registry.host_of(&request.organisation));
     let new_host = new_host

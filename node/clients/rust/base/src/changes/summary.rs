@@ -53,7 +53,9 @@ pub fn advice(operation: &Operation) -> Option<String> {
                 join.request.organisation,
                 join.request.fingerprint()
             )),
-            Change::Join(join) if join.request.moves => Some(format!("{}. {OLD_CERTIFICATES}", terms(&join.request))),
+            Change::Join(join) if join.request.moves && join.request.host.is_some() => {
+                Some(format!("{}. {OLD_CERTIFICATES}", terms(&join.request)))
+            }
             Change::Join(join) => Some(terms(&join.request)),
             Change::ReplaceAdmin(replace) => {
                 let (admin, key) = (&replace.request.admin, replace.request.public_key);

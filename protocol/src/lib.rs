@@ -26,7 +26,7 @@ pub use minidlt_core::{
 pub use minidlt_proofs::{membership, receipt, record_proof, state_proof, statement, validator_history};
 pub use minidlt_rules::{
     block, books, decision, detail, draft, evidence, failure, governance, inventory, keyed, load, record_type,
-    registry, rows, tagged, tally, transaction, values, withdrawal,
+    registry, restatement, rows, tagged, tally, transaction, values, withdrawal,
 };
 
 /// Private records: their content, what the ledger holds of it, and the proof of single fields.

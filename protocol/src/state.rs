@@ -31,6 +31,7 @@ use minidlt_rules::{
     keyed::{EditRefusal, Moment, Origin},
     private::{CustodyChange, PrivateRecord},
     registry::{EntryKey, Registry},
+    restatement::{Release, Restatement},
     tagged::TagTable,
     tally::{self, Journal, PurgeEntry, purge_key},
     transaction::{Effect, Transaction},
@@ -211,8 +212,35 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
         let keeper = &transaction.author.organisation;
         let entry =
             DecisionEntry { transaction: transaction.id, height: self.head.height.next(), created: self.created };
+        if let Some(restatement) = decision.restatement() {
+            return self.restate(&restatement, keeper, entry);
+        }
         decision.execute(keeper, self.keeper(keeper)?, entry, &mut self.writes);
         self.refused.extend(decision.refused.iter().map(|id| (*id, keeper.clone())));
+        Ok(ExecutionResult::Ok)
+    }
+
+    fn restate(
+        &mut self,
+        restatement: &Restatement<'_>,
+        keeper: &Name,
+        entry: DecisionEntry,
+    ) -> Result<ExecutionResult, StateError> {
+        if let Some(record) = restatement.released() {
+            // When a ledger is checked, the reader also has blocks that come later.
+            let table = TagTable::at(&**self.reader, Moment { created: self.head.created, height: self.head.height });
+            let release =
+                self.reader.private_record(&record)?.map(|(private, _)| Release::of(&record, &private, &table));
+            let Some(release) = release.transpose()?.flatten() else {
+                return Ok(self.failed([Failure::Custody(Release::NOT_PURGED).detail()]));
+            };
+            let key = Release::key(restatement.book, restatement.organisation, &record);
+            if self.get(&key)?.is_some() {
+                return Ok(self.failed([Failure::Custody(Release::REPEATED).detail()]));
+            }
+            self.writes.insert(key, Some(codec::encode(&release)));
+        }
+        restatement.execute(keeper, self.keeper(keeper)?, entry, &mut self.writes);
         Ok(ExecutionResult::Ok)
     }
 

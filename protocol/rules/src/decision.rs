@@ -25,7 +25,8 @@ pub const MAX_DECIDED: usize = 1_000;
 /// Limit: most extracts of one decision: one for each book and holder of the transactions that it accepts.
 pub const MAX_EXTRACTS: usize = 1_000;
 
-/// A keeper's verdict on the transactions that follow it in its block. Its author is a peer of the keeper.
+/// A keeper's verdict on the transactions that follow it in its block. Its author is a peer of the keeper. Without
+/// transactions it is a restatement, by an admin of the keeper.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Decision {
@@ -57,14 +58,15 @@ impl Decision {
     pub(crate) fn check_form(&self) -> Result<(), String> {
         let Self { transactions, refused, extracts, .. } = self;
         let (all, failing) = (BTreeSet::from_iter(transactions), BTreeSet::from_iter(refused));
-        if !(1..=MAX_DECIDED).contains(&transactions.len()) || all.len() < transactions.len() {
+        let least = usize::from(self.restatement().is_none());
+        if !(least..=MAX_DECIDED).contains(&transactions.len()) || all.len() < transactions.len() {
             Err(format!("a decision names 1 to {MAX_DECIDED} different transactions"))
         } else if failing.len() < refused.len() || !failing.is_subset(&all) {
             Err("a decision refuses only transactions that it names, each once".into())
         } else if extracts.len() > MAX_EXTRACTS || extracts.iter().any(|one| one.readers.len() > MAX_HOLDERS) {
             Err(format!("a decision has at most {MAX_EXTRACTS} extracts, each with at most {MAX_HOLDERS} readers"))
         } else {
-            Ok(())
+            self.restatement().map_or(Ok(()), |restatement| restatement.check_form())
         }
     }
 

@@ -120,9 +120,10 @@ impl Draft {
     /// Checks that the content is what the author signed.
     fn check_content(&self) -> Result<(), Refusal> {
         let Some(contents) = &self.sent_contents() else { return Ok(()) };
-        let (edits, records) = (self.body.operation.edits().len(), self.body.operation.private_records());
+        let edits = self.body.operation.edits().len();
+        let records = self.body.stored(self.id);
         check_count(records.len(), contents)?;
-        records.iter().zip(contents.iter()).zip(edits..).try_for_each(|((private, content), row)| {
+        records.iter().zip(contents.iter()).zip(edits..).try_for_each(|(((_, private), content), row)| {
             let checked = private.check_content(&self.body.author, content);
             Ok(checked.map_err(|refused| refused.in_row((edits + records.len() > 1).then_some(row)))?)
         })

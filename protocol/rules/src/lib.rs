@@ -27,6 +27,7 @@ mod postings;
 pub mod private;
 pub mod record_type;
 pub mod registry;
+pub mod restatement;
 pub mod result;
 pub mod rows;
 pub mod schema;

@@ -71,6 +71,10 @@ impl Proposal {
         if private.is_some() && registry.rules < SINCE {
             return Err(NotKept::Private);
         }
+        if transaction.restatement().is_some() {
+            let what = "a proposal would not show the extracts of a restatement; pass its file to the signers";
+            return Err(Refusal::Malformed(what.into()).into());
+        }
         // A share never waits for people, not even where the new holder has no peer now. Nobody may see a secret.
         let is_for_nodes = transaction.is_share() || private.is_some_and(PrivateRecord::is_secret);
         if is_for_nodes || lacks_only_peers(&transaction, registry) {

@@ -5,6 +5,7 @@ use crate::{
     keyed::{Moment, books::Moves, keyed_type},
     private::{PrivateRecord, PrivateRefused},
     registry::{Phase, Registry},
+    restatement::Restatement,
 };
 use minidlt_core::private::PrivateContent;
 use minidlt_state::{StateError, StateReader};
@@ -28,6 +29,8 @@ pub fn check_purge(
         (_, Some(Phase::Pending)) => {
             Err(PrivateRefused::Custody("the record reserves an amount; settle or cancel it first"))
         }
+        // Any holder that has the record refuses. If none has, a restatement releases what it reserves.
+        (_, None) if content.is_none() && registry.rules >= Restatement::SINCE => Ok(()),
         (_, None) => Err(PrivateRefused::NotHere),
     })
 }

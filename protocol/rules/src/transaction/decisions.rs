@@ -12,6 +12,7 @@ use crate::{
     keyed::EditRefusal,
     private::{PrivateRefused, without},
     registry::{Book, NodeRole, Registry},
+    restatement::Restatement,
 };
 use minidlt_core::types::Name;
 use minidlt_state::{StateError, StateReader};
@@ -20,8 +21,17 @@ use minidlt_state::{StateError, StateReader};
 pub type ExtractReaders<'a> = BTreeMap<(&'a Name, &'a Name), Vec<&'a Name>>;
 
 impl Transaction {
+    /// `None` for a restatement, which stands in a block like any other transaction.
     pub fn decision(&self) -> Option<&Decision> {
-        if let Effect::Decide(decision) = &self.effect { Some(decision) } else { None }
+        if let Effect::Decide(decision) = &self.effect {
+            decision.restatement().is_none().then_some(decision)
+        } else {
+            None
+        }
+    }
+
+    pub fn restatement(&self) -> Option<Restatement<'_>> {
+        if let Effect::Decide(decision) = &self.effect { decision.restatement() } else { None }
     }
 
     /// Whether it is valid only with a keeper's decision.
@@ -70,6 +80,9 @@ impl Transaction {
     }
 
     pub(super) fn permit_decision(&self, registry: &Registry) -> Result<(), Refusal> {
+        if let Some(restatement) = self.restatement() {
+            return restatement.permit(&self.author, registry).map_err(Refusal::Malformed);
+        }
         let is_peer = registry.active_node(&self.author).is_some_and(|node| node.roles.contains(&NodeRole::Peer));
         let keeps = registry.books.values().any(|book| book.keeper.as_ref() == Some(&self.author.organisation));
         match registry.rules >= Book::SINCE && is_peer && keeps {

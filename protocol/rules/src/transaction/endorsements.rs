@@ -31,7 +31,7 @@ impl Transaction {
                     None => Ok(()),
                 }
             }
-            Effect::Revise { .. } | Effect::Custody(_) => {
+            Effect::Revise { .. } | Effect::Custody(_) | Effect::Decide(_) => {
                 self.check_consent(registry)?;
                 let explained = self.explain_private(registry);
                 let lacking = explained.into_iter().map(|(_, explained)| explained).filter(|explained| !explained.met);
@@ -40,10 +40,7 @@ impl Transaction {
                     missing => Err(PrivateRefused::NotHeld { missing: missing.join(", ") }.into()),
                 }
             }
-            Effect::Records { record_type: None, .. }
-            | Effect::Evidence(_)
-            | Effect::Withdraw(_)
-            | Effect::Decide(_) => Ok(()),
+            Effect::Records { record_type: None, .. } | Effect::Evidence(_) | Effect::Withdraw(_) => Ok(()),
             Effect::Change(change) => Ok(governance::permit(change, &self.signers(registry), registry)?),
             Effect::Contract(change) => Ok(contract::permit(change, &self.signers(registry), registry)?),
             Effect::Invoke(invoke) => Ok(contract::permit_call(invoke, &self.signers(registry), registry).map(drop)?),
@@ -80,13 +77,13 @@ impl Transaction {
                 let of_type = name.map(|name| format!("record type '{name}'"));
                 of_type.zip(explained).into_iter().collect()
             }
-            Effect::Revise { .. } | Effect::Custody(_) => {
+            Effect::Revise { .. } | Effect::Custody(_) | Effect::Decide(_) => {
                 let (consent, signers) = (self.consent(registry).ok().flatten(), self.signers(registry));
                 let demands = consent.iter().flat_map(|consent| &consent.demands);
                 let public = demands.map(|demand| (demand.name(), demand.explain(&signers, registry)));
                 public.chain(self.explain_private(registry)).collect()
             }
-            Effect::Evidence(_) | Effect::Withdraw(_) | Effect::Decide(_) => vec![],
+            Effect::Evidence(_) | Effect::Withdraw(_) => vec![],
             Effect::Change(change) => {
                 let explained = governance::explain(change, &self.signers(registry), registry);
                 explained.into_iter().map(|(name, explanation)| (name.to_owned(), explanation)).collect()
@@ -145,7 +142,8 @@ impl Transaction {
                 edits.types().any(of_type) || before.books != now.books
             }
             Effect::Invoke(invoke) => of_contract(&invoke.contract),
-            Effect::Withdraw(_) | Effect::Decide(_) => false,
+            Effect::Withdraw(_) => false,
+            Effect::Decide(decision) => decision.restatement().is_some(),
             // The holders are organisations, whose standing and nodes count.
             Effect::Revise { .. }
             | Effect::Custody(_)
@@ -162,6 +160,10 @@ impl Transaction {
     fn explain_private(&self, registry: &Registry) -> Vec<(String, Explanation)> {
         if let Effect::Custody(change) = &self.effect {
             return explain_each(change.policies(registry), &self.signers(registry), registry);
+        }
+        if let Some(restatement) = self.restatement() {
+            let policies = restatement.policies(&self.author.organisation, registry);
+            return explain_each(policies, &self.signers(registry), registry);
         }
         let Some(holders) = self.holders() else { return vec![] };
         let (mut signers, mut seen) = (self.signers(registry), BTreeSet::new());

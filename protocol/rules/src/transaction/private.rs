@@ -124,7 +124,7 @@ impl Transaction {
     }
 
     /// The contents that a peer of these organisations must hold to endorse this: those of its private records in their
-    /// order, the one that is shared, or that of its documents.
+    /// order, the one that is shared, the extracts of a restatement, or that of its documents.
     pub fn contents_for<'a>(&self, tenants: impl Into<Tenants<'a>>) -> Vec<ContentId> {
         let tenants = tenants.into();
         match &self.effect {
@@ -137,6 +137,12 @@ impl Transaction {
                 }
                 CustodyChange::Share(_) | CustodyChange::Purge(_) => vec![],
             },
+            Effect::Decide(decision)
+                if decision.restatement().is_some() && tenants.contains(&self.author.organisation) =>
+            {
+                let extracts = decision.records(self.id, &self.author.organisation);
+                extracts.map(|(record, private)| ContentId { record, root: private.root }).collect()
+            }
             _ => Vec::from_iter(
                 self.documents().and_then(|it| Some(ContentId { record: self.id, root: it.root().ok()? })),
             ),

@@ -137,6 +137,11 @@ impl<R: StateReader + ?Sized> BalanceTree<'_, R> {
         Ok(blinded(&row.salt(BLIND), &top))
     }
 
+    /// `None` before its first extract.
+    pub fn root(&self) -> Result<Option<Hash>, StateError> {
+        self.row()?.map(|row| Ok(blinded(&row.salt(BLIND), &self.node(row.levels(), 0)?))).transpose()
+    }
+
     /// The way to a balance, and the number of the decision whose root it leads to. `None` if it never had a movement.
     pub fn open(&self, id: &BalanceId) -> Result<Option<(BalanceOpening, u64)>, StateError> {
         let Some((row, (index, leaf))) = self.row()?.zip(self.leaf(id)?) else { return Ok(None) };

@@ -12,18 +12,33 @@
 //! | `extract` | what a decision does to one organisation's accounts in one book |
 //! | `keeper` | makes a decision |
 //! | `audit` | follows a committed one, and compares it with the records |
+//! | `pass`, `recount` | its work on each extract, and on the records |
+//! | `gaps`, `rows` | what is missing, and where to continue when it arrives |
+//! | `worksheet`, `restating` | prepare a restatement, and follow one |
+//! | `charges` | whose quota extracts count against |
 //!
 //! The copy has the keys of public books, so the same tables read it.
 
 mod audit;
+mod charges;
 mod entry;
 mod extract;
+mod gaps;
 mod keeper;
+mod pass;
+mod recount;
+mod restating;
+mod rows;
 mod view;
+mod worksheet;
 
 pub use self::{
-    audit::{BookUpdate, CommittedDecision},
+    audit::{BookUpdate, CommittedDecision, Erased, Visit},
+    charges::CONTENT_OVERHEAD_BYTES,
     extract::{Extract, ExtractLine},
+    gaps::{BlockedAccounts, MAX_LISTED_GAPS, UncheckedDecision},
     keeper::{DecisionDraft, Round},
+    restating::RestatedAccounts,
     view::{BookAudit, BookView, Bookkeeping, Difference, DifferenceKind, Position},
+    worksheet::{StatedExtract, StatedRecord, Worksheet},
 };

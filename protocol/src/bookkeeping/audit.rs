@@ -1,22 +1,24 @@
 //! Follows a committed decision: recomputes its extracts from the records, and compares them and the balances with the
 //! keeper's roots. A party does so for its own accounts, a reader of all records and the keeper's nodes for all.
+//!
+//! A missing content never stops this. The decision stays open, and is visited again when the content arrives.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use super::{
-    entry::{Obstacle, PurgedRecords},
-    extract::{Drafts, Extract, ExtractLine},
-    view::{BookAudit, Bookkeeping, Difference, DifferenceKind, Position, audit_key, position_key},
+    gaps::note_progress,
+    pass::Pass,
+    restating::{begun_key, note_restatement},
+    rows::{DecisionProgress, Evidence, Rows, Stage},
+    view::{BookAudit, BookView, Bookkeeping, Difference, DifferenceKind, Position, audit_key, position_key},
 };
 use crate::{
-    books::{BalanceId, OUTSTANDING},
-    codec,
-    decimal::Decimal,
-    decision::{Decision, DecisionEntry, ExtractRoots},
+    books::BalanceId,
+    decision::{Decision, DecisionEntry, ExtractRoots, KeeperEntry},
     private::{ContentId, PrivateContent},
     state::{StateError, Writes},
-    transaction::{ExtractReaders, Transaction},
-    types::{Identity, Name},
+    transaction::Transaction,
+    types::{Hash, Identity, Name},
 };
 
 pub struct CommittedDecision<'a> {
@@ -39,12 +41,24 @@ pub struct BookUpdate {
     pub differences: Vec<(Name, Difference)>,
 }
 
-type Audits<'a> = BTreeMap<&'a Name, BookAudit>;
+#[non_exhaustive]
+pub struct Visit {
+    pub update: BookUpdate,
+    /// Whether a record or an extract of this decision is missing.
+    pub lacks_contents: bool,
+}
+
+/// Whether the node has destroyed a record for good. After a restore, its ledger may not show the purge.
+pub type Erased<'a> = &'a dyn Fn(&Hash) -> Result<bool, StateError>;
+
+pub(super) type Audits<'a> = BTreeMap<&'a Name, BookAudit>;
 
 impl<'a> Bookkeeping<'a> {
-    /// Whether it has one of this organisation's extracts, or one of a book that this has whole.
+    /// Whether it has an extract that this node gets, or one of a book that this has whole.
     pub fn concerns(&self, decision: &Decision) -> Result<bool, StateError> {
-        let is_own = decision.extracts.iter().any(|extract| self.tenants().contains(&extract.organisation));
+        let is_own = self.tenants().contains_any(
+            decision.extracts.iter().flat_map(|extract| extract.readers.iter().chain([&extract.organisation])),
+        );
         Ok(is_own || self.audits(decision)?.values().any(|audit| !audit.is_partial))
     }
 
@@ -60,126 +74,96 @@ impl<'a> Bookkeeping<'a> {
         books.collect()
     }
 
-    /// Follows the next decision of its keeper. `None` while a content is still to come.
+    /// [Visits](Self::visit) the next decision of its keeper. `None` while a content is missing.
     pub fn follow(&self, committed: &CommittedDecision<'a>) -> Result<Option<BookUpdate>, StateError> {
-        let CommittedDecision { entry, author, decision, .. } = committed;
-        let (keeper, mut audits) = (&author.organisation, self.audits(decision)?);
-        let Some(Recount { mut drafts, purged, invalid }) = self.recount(committed, &audits)? else { return Ok(None) };
-        let number = self.position(keeper)?.decisions + 1;
-        let (mut update, mut followed, mut sums) = (BookUpdate::default(), BTreeSet::new(), Sums::default());
-        let mut faults = Vec::new();
-        for (roots, (record, _)) in decision.extracts.iter().zip(decision.records(entry.transaction, keeper)) {
-            let ExtractRoots { book, organisation, root, balances, .. } = roots;
-            let is_whole = audits.get(book).is_some_and(|audit| !audit.is_partial);
-            if !is_whole && !self.tenants().contains(organisation) {
-                continue;
-            }
-            let (id, key) = (ContentId { record, root: *root }, (book, organisation));
-            let draft = drafts.0.remove(&(book.clone(), organisation.clone())).unwrap_or_default();
-            let (extract, secret, is_same) = if purged.is_empty() {
-                let content = draft.content(author, key);
-                let (secret, is_same) = (content.secret(), content.root().is_ok_and(|own| own == *root));
-                update.extracts.extend(is_same.then_some((id, content)));
-                (draft.extract, secret, is_same)
-            } else {
-                let Some(content) = (self.contents)(&id)? else { return Ok(None) };
-                match Extract::of(&content).filter(|stored| completes(stored, &draft.extract, &purged, (key, keeper))) {
-                    Some(stored) => (stored, content.secret(), true),
-                    None => (draft.extract, content.secret(), false),
-                }
-            };
-            if is_whole && !purged.is_empty() {
-                sums.add(book, &extract);
-            }
-            let outcome = self.post(key, (extract, secret), (number, entry.moment()), &mut update.writes)?;
-            let found = [
-                (outcome.breaks_rules || invalid.contains_key(&key), DifferenceKind::Rules),
-                (!is_same, DifferenceKind::Movements),
-                (outcome.root != *balances, DifferenceKind::Balances),
-            ];
-            faults.extend(found.into_iter().find_map(|(is_found, kind)| is_found.then_some((key, kind))));
-            update.opened.extend(outcome.opened);
-            followed.insert(book);
-        }
-        faults.extend(sums.unbalanced().map(|book| ((book, keeper), DifferenceKind::Rules)));
-        for (book, audit) in &mut audits {
-            let count = if purged.is_empty() { &mut audit.checked } else { &mut audit.from_extracts };
-            *count += u64::from(followed.contains(book));
-            let first = faults.iter().find(|((of, _), _)| of == book).filter(|_| audit.difference.is_none());
-            if let Some(&((_, organisation), kind)) = first {
-                let (decision, height, organisation) = (entry.transaction, entry.height, organisation.clone());
-                let difference = audit.difference.insert(Difference { decision, height, organisation, kind });
-                update.differences.push(((*book).clone(), difference.clone()));
-            }
-            update.writes.insert(audit_key(book), Some(codec::encode(audit)));
-        }
-        let position = Position { decisions: number, last: Some(*entry), arrivals: self.tenants().arrivals() };
-        update.writes.insert(position_key(keeper), Some(codec::encode(&position)));
-        Ok(Some(update))
+        let number = self.position(&committed.author.organisation)?.decisions + 1;
+        let Visit { update, lacks_contents } = self.visit(committed, number, &|_| Ok(false))?;
+        Ok((!lacks_contents).then_some(update))
     }
 
-    /// `None` while a content is still to come.
-    fn recount(
+    /// Posts and checks as much as possible of a decision: the next of its keeper, or an [open](Self::next_open) one.
+    pub fn visit(
         &self,
         committed: &CommittedDecision<'a>,
-        audits: &Audits<'_>,
-    ) -> Result<Option<Recount<'a>>, StateError> {
-        let (mut recount, is_whole) =
-            (Recount::default(), |book: &Name| audits.get(book).is_some_and(|it| !it.is_partial));
-        for transaction in &committed.accepted {
-            match self.entries(transaction, is_whole, &mut recount.purged) {
-                Ok(entries) => self.add(&mut recount.drafts, (transaction.id, &committed.author.organisation), entries),
-                Err(Obstacle::State(error)) => return Err(error),
-                Err(Obstacle::Lacking | Obstacle::Purged) => return Ok(None),
-                Err(Obstacle::Invalid) => transaction.add_extracts(&mut recount.invalid, self.registry),
+        number: u64,
+        is_erased: Erased<'_>,
+    ) -> Result<Visit, StateError> {
+        let keeper = &committed.author.organisation;
+        let audits = self.audits(committed.decision)?;
+        let mut rows = Rows::new(self.books);
+        let mut update = BookUpdate::default();
+        let mut before = DecisionProgress::default();
+        if number > self.position(keeper)?.decisions {
+            update.differences.extend(self.advance(committed, number, &audits, &mut rows)?);
+        } else {
+            before = rows.get(&DecisionProgress::key(keeper, number))?;
+        }
+        let mut after = DecisionProgress::default();
+        // A replacement is posted with the decision whose extract it replaces.
+        if committed.decision.restatement().is_none_or(|restatement| restatement.released().is_some()) {
+            let pass = Pass {
+                books: self,
+                committed,
+                number,
+                is_erased,
+                audits: &audits,
+                before: &before,
+                after,
+                rows: &mut rows,
+                update: &mut update,
+            };
+            after = pass.run()?;
+            note_progress(&mut rows, keeper, number, &before, &after)?;
+        }
+        let found = std::mem::take(&mut update.differences);
+        for (book, mut audit) in audits {
+            if let Some(evidence) = before.counted.get(book) {
+                *audit.count(*evidence) -= 1;
             }
+            if let Some(evidence) = after.counted.get(book) {
+                *audit.count(*evidence) += 1;
+            }
+            // The kinds are ordered from cause to consequence.
+            let cause = found.iter().filter(|(of, _)| of == book).min_by_key(|(_, difference)| difference.kind as u8);
+            if let Some((_, difference)) = cause.filter(|_| audit.difference.is_none()) {
+                audit.difference = Some(difference.clone());
+                update.differences.push((book.clone(), difference.clone()));
+            }
+            rows.put(audit_key(book), &audit);
         }
-        Ok(Some(recount))
+        let lacks_contents =
+            after.extracts.values().any(|extract| extract.stage == Stage::Missing || !extract.missing.is_empty());
+        Ok(Visit { update: BookUpdate { writes: rows.writes, ..update }, lacks_contents })
+    }
+
+    /// Moves the position to a new decision. Returns a difference if that is a restatement hidden from this reader.
+    fn advance(
+        &self,
+        &CommittedDecision { entry, author, decision, .. }: &CommittedDecision<'_>,
+        number: u64,
+        audits: &Audits<'_>,
+        rows: &mut Rows<'_>,
+    ) -> Result<Option<(Name, Difference)>, StateError> {
+        let keeper = &author.organisation;
+        let position = Position { decisions: number, last: Some(entry), arrivals: self.tenants().arrivals() };
+        rows.put(position_key(keeper), &position);
+        if number == 1 {
+            rows.put(begun_key(keeper), &KeeperEntry::read(self.ledger, keeper)?.decisions);
+        }
+        let Some(restatement) = decision.restatement() else { return Ok(None) };
+        note_restatement(rows, &restatement, entry)?;
+        let is_hidden =
+            self.view(restatement.book)? == BookView::Whole && audits.values().any(|audit| audit.is_partial);
+        let difference = Difference::new(entry, restatement.organisation, DifferenceKind::Rules);
+        Ok(is_hidden.then(|| (restatement.book.clone(), difference)))
     }
 }
 
-/// What the records of a decision say.
-#[derive(Default)]
-struct Recount<'a> {
-    drafts: Drafts,
-    purged: PurgedRecords<'a>,
-    /// The extracts of the transactions that no keeper may accept.
-    invalid: ExtractReaders<'a>,
-}
-
-/// Whether a stored extract is the recomputed one, plus lines that purged records of its organisation can have made.
-/// Otherwise one purge would hide a whole decision.
-fn completes(
-    stored: &Extract,
-    recomputed: &Extract,
-    purged: &PurgedRecords<'_>,
-    ((book, organisation), keeper): ((&Name, &Name), &Name),
-) -> bool {
-    let is_purged = |line: &&ExtractLine| {
-        let id = BalanceId::new(book, &line.account, &line.asset);
-        purged.get(&line.movement.key).is_some_and(|private| private.holders.contains(organisation))
-            && id.organisation(keeper) == *organisation
-            && BalanceId::of_key(&id.key()) == Some(id)
-    };
-    let assets = BTreeSet::from_iter(&stored.assets);
-    stored.lines.iter().filter(|line| !is_purged(line)).eq(&recomputed.lines)
-        && recomputed.assets.iter().all(|asset| assets.contains(asset))
-}
-
-/// For each book and asset, what the accounts gain less what is issued. `None` after an overflow.
-#[derive(Default)]
-struct Sums<'a>(BTreeMap<(&'a Name, String), Option<Decimal>>);
-
-impl<'a> Sums<'a> {
-    fn add(&mut self, book: &'a Name, extract: &Extract) {
-        for ExtractLine { account, asset, movement } in &extract.lines {
-            let amount = if account == OUTSTANDING { -movement.amount } else { movement.amount };
-            let sum = self.0.entry((book, asset.clone())).or_insert(Some(Decimal::ZERO));
-            *sum = sum.and_then(|sum| sum.checked_add(amount).ok());
+impl BookAudit {
+    fn count(&mut self, evidence: Evidence) -> &mut u64 {
+        match evidence {
+            Evidence::Records => &mut self.checked,
+            Evidence::Extracts => &mut self.from_extracts,
         }
-    }
-
-    fn unbalanced(&self) -> impl Iterator<Item = &'a Name> {
-        self.0.iter().filter(|(_, sum)| **sum != Some(Decimal::ZERO)).map(|((book, _), _)| *book)
     }
 }

@@ -1,6 +1,6 @@
 //! What the private records of a transaction move, as far as one organisation has them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use super::view::Bookkeeping;
 use crate::{
@@ -25,15 +25,25 @@ pub(super) struct Entry<'a> {
     pub secret: Hash,
 }
 
-/// By their private ids, as movements name them.
-pub(super) type PurgedRecords<'a> = BTreeMap<String, &'a PrivateRecord>;
+/// A revision whose moves are unknown, because its content or the one that it replaces is not here.
+pub(super) struct AbsentRecord<'a> {
+    pub id: Hash,
+    /// `None` if the record is purged.
+    pub awaited: Option<ContentId>,
+    holders: &'a [Name],
+    books: BTreeSet<&'a Name>,
+}
+
+impl AbsentRecord<'_> {
+    /// Whether the extract of these accounts depends on it.
+    pub fn concerns(&self, book: &Name, organisation: &Name) -> bool {
+        self.books.contains(book) && self.holders.contains(organisation)
+    }
+}
 
 /// Why a transaction has no entries.
 pub(super) enum Obstacle {
     State(StateError),
-    /// A content is not here yet.
-    Lacking,
-    Purged,
     /// No honest holder would have endorsed it.
     Invalid,
 }
@@ -51,21 +61,21 @@ impl From<EditRefusal> for Obstacle {
 }
 
 impl<'a> Bookkeeping<'a> {
-    /// Those of the records that it holds, or that move a book which it has whole. Purged ones have none: their ids are
-    /// added to `purged`.
+    /// Those of the records that it holds, or that move a book which it has whole. Those that are not here are added
+    /// to `absent`.
     pub(super) fn entries(
         &self,
         transaction: &'a Transaction,
         is_whole: impl Fn(&Name) -> bool,
-        purged: &mut PurgedRecords<'a>,
+        absent: &mut Vec<AbsentRecord<'a>>,
     ) -> Result<Vec<Entry<'a>>, Obstacle> {
         let mut entries = Vec::new();
-        for (index, record @ (id, private)) in transaction.private_ids().enumerate() {
+        for (index, record @ (_, private)) in transaction.private_ids().enumerate() {
             let is_whole = self.books_of(private).into_iter().any(&is_whole);
             if is_whole || self.tenants().contains_any(&private.holders) {
-                match self.entry(index, record, (&transaction.author.organisation, is_whole)) {
-                    Err(Obstacle::Purged) => drop(purged.insert(id.to_string(), private)),
-                    entry => entries.push(entry?),
+                match self.entry(index, record, (&transaction.author.organisation, is_whole))? {
+                    Ok(entry) => entries.push(entry),
+                    Err(record) => absent.push(record),
                 }
             }
         }
@@ -73,7 +83,7 @@ impl<'a> Bookkeeping<'a> {
         if made_of_itself(&moved, self.registry).is_some() { Err(Obstacle::Invalid) } else { Ok(entries) }
     }
 
-    fn books_of(&self, private: &PrivateRecord) -> BTreeSet<&'a Name> {
+    pub(super) fn books_of(&self, private: &PrivateRecord) -> BTreeSet<&'a Name> {
         let found = private.record_type.as_ref().and_then(|name| self.registry.record_types.get(name));
         found.iter().flat_map(|found| found.moves()).map(|one| &one.book).collect()
     }
@@ -83,25 +93,30 @@ impl<'a> Bookkeeping<'a> {
         index: usize,
         (id, private): (Hash, &'a PrivateRecord),
         (author, is_whole): (&Name, bool),
-    ) -> Result<Entry<'a>, Obstacle> {
+    ) -> Result<Result<Entry<'a>, AbsentRecord<'a>>, Obstacle> {
         let (scope, keyed) = Scope::of(private).zip(private.keyed).ok_or(Obstacle::Invalid)?;
         let (_, rules) = keyed_type(&scope.record_type, self.registry).map_err(|_| Obstacle::Invalid)?;
         let table = TagTable::at(self.ledger, Moment::LATEST);
-        let read = |id: &ContentId| -> Result<PrivateContent, Obstacle> {
-            match (self.contents)(id)? {
-                Some(content) => Ok(content),
-                None if table.last(&scope, keyed.tag())?.is_some_and(|last| last.standing == Standing::Purged) => {
-                    Err(Obstacle::Purged)
-                }
-                None => Err(Obstacle::Lacking),
+        let read = |content: ContentId| -> Result<Result<PrivateContent, AbsentRecord<'a>>, StateError> {
+            if let Some(found) = (self.contents)(&content)? {
+                return Ok(Ok(found));
             }
+            let is_purged = table.last(&scope, keyed.tag())?.is_some_and(|last| last.standing == Standing::Purged);
+            let awaited = (!is_purged).then_some(content);
+            Ok(Err(AbsentRecord { id, awaited, holders: &private.holders, books: self.books_of(private) }))
         };
-        let content = read(&ContentId { record: id, root: private.root })?;
+        let content = match read(ContentId { record: id, root: private.root })? {
+            Ok(content) => content,
+            Err(absent) => return Ok(Err(absent)),
+        };
         let replaced = keyed.replaces().map(|revision| table.get(&scope, keyed.tag(), revision)).transpose()?;
         let replaced: Option<TagEntry> = replaced.map(|found| found.ok_or(Obstacle::Invalid)).transpose()?;
         // A joining holder lacks the old content, which moves none of its accounts.
         let before = replaced.as_ref().filter(|_| is_whole || self.tenants().contains_any(&private.holders_before()));
-        let before = before.map(|entry| read(&entry.content())).transpose()?.map(|content| content.record);
+        let before = match before.map(|entry| read(entry.content())).transpose()?.transpose() {
+            Ok(before) => before.map(|content| content.record),
+            Err(absent) => return Ok(Err(absent)),
+        };
         let (secret, owner) = (content.secret(), replaced.map(|entry| entry.owner));
         let content = Some(content.record).filter(|_| !matches!(keyed, PrivateEdit::Cancel { .. }));
         let (record_type, replaces) = (scope.record_type.clone(), keyed.replaces());
@@ -112,6 +127,6 @@ impl<'a> Bookkeeping<'a> {
         let created = replaces.is_none().then(|| record.name());
         let record = RecordId { key: id.to_string(), owner: None, ..record };
         let moved = RecordTransfers { index, record, revision: keyed.revision(), transfers: new.since(&old)? };
-        Ok(Entry { private, books: self.books_of(private), moved, created, secret })
+        Ok(Ok(Entry { private, books: self.books_of(private), moved, created, secret }))
     }
 }

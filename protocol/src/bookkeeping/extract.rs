@@ -12,6 +12,7 @@ use super::{entry::Entry, view::Bookkeeping};
 use crate::{
     books::{BalanceId, BalanceTree, BookTable, Journal, Movement, latest, movements},
     codec,
+    decimal::Decimal,
     keyed::Moment,
     merkle::inner_hash,
     private::PrivateContent,
@@ -72,7 +73,7 @@ pub(super) struct Drafts(pub BTreeMap<(Name, Name), Draft>);
 /// What an extract does to a node's copy.
 pub(super) struct Outcome {
     pub root: Hash,
-    /// Whether it overdraws an account, or repeats an asset.
+    /// Whether it overdraws an account, releases more than was reserved, or repeats an asset.
     pub breaks_rules: bool,
     /// The balances that it opens.
     pub opened: Vec<BalanceId>,
@@ -119,10 +120,13 @@ impl Bookkeeping<'_> {
     ) -> Result<Outcome, StateError> {
         let (table, mut journal) = (BookTable::at(self.books, Moment::LATEST), Journal::default());
         let mut breaks_rules = BTreeSet::from_iter(&assets).len() < assets.len();
+        let mut released = Vec::new();
         for ExtractLine { account, asset, movement } in lines {
             let id = BalanceId { book: book.clone(), account, asset };
+            released.extend((movement.reserved < Decimal::ZERO).then(|| id.clone()));
             breaks_rules |= journal.add(&id, movement, &table, self.registry)?.is_err();
         }
+        breaks_rules |= released.iter().filter_map(|id| journal.balance(id)).any(|left| left.reserved < Decimal::ZERO);
         for asset in assets {
             breaks_rules |= self.has_asset(book, &asset)?;
             writes.insert(asset_key(book, &asset), Some(codec::encode(&true)));

@@ -1,6 +1,9 @@
 //! Makes a keeper's decision. It depends only on the ledger and the contents, so two nodes of a keeper judge alike.
+//!
+//! A transaction waits if it moves accounts whose extract the node lacks. If their owner only holds its records, as the
+//! keeper always does, the decision *marks* the accounts: it repeats their last root, which otherwise always changes.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
     entry::{Entry, Obstacle},
@@ -8,11 +11,12 @@ use super::{
     view::Bookkeeping,
 };
 use crate::{
-    books::{BookTable, ExtractSizes, Journal},
-    decision::{Decision, ExtractRoots, KeeperEntry, MAX_DECIDED, MAX_EXTRACTS},
+    books::{BookTable, ExtractSizes, Journal, Transfer, latest},
+    decision::{Decision, ExtractRoots, KeeperEntry, MAX_DECIDED, MAX_EXTRACTS, balances_key},
     keyed::{Moment, Origin},
     load::{BLOCK, BlockUsage},
     private::PrivateContent,
+    restatement::Restatement,
     state::{StateError, Writes},
     transaction::{ExtractReaders, Transaction},
     types::{Hash, Identity, Name, Timestamp},
@@ -46,7 +50,11 @@ struct Progress<'a> {
     sizes: ExtractSizes,
     extracts: ExtractReaders<'a>,
     drafts: Drafts,
+    blocked: Blocked<'a>,
 }
+
+/// The organisations whose accounts are blocked, for each book that has some.
+type Blocked<'a> = BTreeMap<&'a Name, BTreeSet<Name>>;
 
 enum Verdict {
     Accept,
@@ -71,7 +79,8 @@ impl<'a> Bookkeeping<'a> {
             return Ok(Round::default());
         }
         let (mut transactions, mut refused, mut lacking) = (Vec::new(), Vec::new(), Vec::new());
-        let (mut progress, mut usage) = (Progress::default(), BlockUsage::default());
+        let mut progress = Progress { blocked: self.all_blocked()?, ..Progress::default() };
+        let mut usage = BlockUsage::default();
         for transaction in waiting.into_iter().filter(|one| one.keeper(self.registry) == Some(self.own)) {
             let more = usage.plus(BlockUsage::of(transaction, self.registry));
             let is_first = transactions.is_empty();
@@ -110,13 +119,16 @@ impl<'a> Bookkeeping<'a> {
         let Ok(rows) = transaction.private_rows(&origin, self.ledger, &so_far.records)? else {
             return Ok(Verdict::Refuse);
         };
-        // A purged record has failed above.
-        let entries = match self.entries(transaction, |_| true, &mut Default::default()) {
+        let mut absent = Vec::new();
+        let entries = match self.entries(transaction, |_| true, &mut absent) {
             Ok(entries) => entries,
             Err(Obstacle::State(error)) => return Err(error),
-            Err(Obstacle::Lacking) => return Ok(Verdict::Wait),
-            Err(Obstacle::Purged | Obstacle::Invalid) => return Ok(Verdict::Refuse),
+            Err(Obstacle::Invalid) => return Ok(Verdict::Refuse),
         };
+        // A purged record has failed above.
+        if !absent.is_empty() || entries.iter().any(|entry| self.needs_blocked(entry, &so_far.blocked)) {
+            return Ok(Verdict::Wait);
+        }
         let (mut sizes, mut extracts) = (so_far.sizes.clone(), ExtractReaders::new());
         transaction.add_extracts(&mut extracts, registry);
         extracts.retain(|key, _| !so_far.extracts.contains_key(key));
@@ -139,6 +151,40 @@ impl<'a> Bookkeeping<'a> {
         Ok(Verdict::Accept)
     }
 
+    fn all_blocked(&self) -> Result<Blocked<'a>, StateError> {
+        let mut blocked = Blocked::new();
+        for book in self.registry.books.keys().filter(|book| self.keeps(book)) {
+            blocked.insert(book, self.blocked_organisations(book)?);
+        }
+        blocked.retain(|_, organisations| !organisations.is_empty());
+        Ok(blocked)
+    }
+
+    fn needs_blocked(&self, entry: &Entry<'_>, blocked: &Blocked<'_>) -> bool {
+        blocked.iter().filter(|(book, _)| entry.books.contains(*book)).any(|(book, organisations)| {
+            if self.registry.rules < Restatement::SINCE {
+                return entry.private.holders.iter().any(|holder| organisations.contains(holder));
+            }
+            let mut sides = entry.moved.transfers.iter().flat_map(Transfer::sides);
+            sides.any(|(id, ..)| id.book == **book && organisations.contains(&id.organisation(self.own)))
+                || (self.asset(book, entry).is_some() && organisations.contains(self.own))
+        })
+    }
+
+    /// Whether this organisation is the keeper of a transaction, and cannot decide it for lack of an extract.
+    pub fn is_blocked(&self, transaction: &'a Transaction) -> Result<bool, StateError> {
+        let is_keeper = transaction.keeper(self.registry) == Some(self.own);
+        let blocked = if is_keeper { self.all_blocked()? } else { Blocked::new() };
+        if blocked.is_empty() {
+            return Ok(false);
+        }
+        match self.entries(transaction, |_| true, &mut Vec::new()) {
+            Ok(entries) => Ok(entries.iter().any(|entry| self.needs_blocked(entry, &blocked))),
+            Err(Obstacle::State(error)) => Err(error),
+            Err(Obstacle::Invalid) => Ok(false),
+        }
+    }
+
     /// `None` if one exists already.
     fn new_assets(
         &self,
@@ -157,7 +203,7 @@ impl<'a> Bookkeeping<'a> {
 
     fn seal(
         &self,
-        Progress { drafts: Drafts(drafts), extracts, .. }: Progress<'_>,
+        Progress { drafts: Drafts(drafts), extracts, blocked, .. }: Progress<'_>,
         author: &Identity,
         number: u64,
     ) -> Result<(Vec<ExtractRoots>, Vec<PrivateContent>), StateError> {
@@ -165,7 +211,12 @@ impl<'a> Bookkeeping<'a> {
             let content = draft.content(author, (&book, &organisation));
             let root = content.root().map_err(|_| StateError("an extract has no root".into()))?;
             let (extract, when) = ((draft.extract, content.secret()), (number, Moment::LATEST));
-            let balances = self.post((&book, &organisation), extract, when, &mut Writes::new())?.root;
+            let balances = if blocked.get(&book).is_some_and(|organisations| organisations.contains(&organisation)) {
+                let last = latest(self.ledger, balances_key(&book, &organisation).as_bytes())?;
+                last.ok_or_else(|| StateError("blocked accounts have no root".into()))?
+            } else {
+                self.post((&book, &organisation), extract, when, &mut Writes::new())?.root
+            };
             Ok((
                 ExtractRoots { book, organisation, root, balances, readers: readers.into_iter().cloned().collect() },
                 content,

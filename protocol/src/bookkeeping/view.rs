@@ -85,6 +85,12 @@ pub enum DifferenceKind {
     Balances,
 }
 
+impl Difference {
+    pub(super) fn new(entry: DecisionEntry, organisation: &Name, kind: DifferenceKind) -> Self {
+        Self { decision: entry.transaction, height: entry.height, organisation: organisation.clone(), kind }
+    }
+}
+
 impl std::fmt::Display for Difference {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let Self { decision, height, organisation, kind } = self;
@@ -134,6 +140,11 @@ impl Bookkeeping<'_> {
             }
         }
         Ok(self.tenants().hosted().next().is_some())
+    }
+
+    pub(super) fn keeper_of(&self, book: &Name) -> Result<&Name, StateError> {
+        let keeper = self.registry.books.get(book).and_then(|book| book.keeper.as_ref());
+        keeper.ok_or_else(|| StateError(format!("book '{book}' has no keeper")))
     }
 
     pub(super) fn keeps(&self, book: &Name) -> bool {

@@ -82,8 +82,9 @@ impl StateReader for Node {
         Ok(self.books.get(key).map(|value| encode_row(key, 0, value.as_deref())))
     }
 
-    fn range(&self, _: Table, _: &[u8], _: &[u8], _: usize) -> Result<Vec<Entry>, StateError> {
-        unreachable!("no test lists balances")
+    fn range(&self, _: Table, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<Entry>, StateError> {
+        let rows = self.books.range(from.to_vec()..to.to_vec()).take(limit);
+        Ok(rows.map(|(key, value)| (key.clone(), encode_row(key, 0, value.as_deref()))).collect())
     }
 }
 
@@ -97,14 +98,19 @@ pub struct Depot {
     pub food: Food,
     pub nodes: [Node; 4],
     /// The decisions so far, each with the transactions that took effect.
-    decisions: Vec<(SharedTransaction, Vec<SharedTransaction>)>,
+    pub decisions: Vec<(SharedTransaction, Vec<SharedTransaction>)>,
     seed: u8,
 }
 
 impl Depot {
     /// The seller has 100 euros.
     pub fn new() -> Self {
-        let mut depot = Self { food: Food::of(depot_genesis()), nodes: Default::default(), decisions: vec![], seed: 0 };
+        Self::with_rules(RulesVersion::FOURTH)
+    }
+
+    pub fn with_rules(rules: RulesVersion) -> Self {
+        let food = Food::of(Genesis { rules, ..depot_genesis() });
+        let mut depot = Self { food, nodes: Default::default(), decisions: vec![], seed: 0 };
         minidlt_protocol::genesis::check(&depot.food.network.genesis).unwrap();
         let deposit = depot.waiting(SELLER, "deposit", json!({"id": "D", "to": "Org01", "amount": 100}));
         assert_eq!(depot.settle(&[deposit]), ["ok"]);
@@ -249,7 +255,7 @@ impl Depot {
         results
     }
 
-    fn index(&mut self, transaction: &SharedTransaction) {
+    pub fn index(&mut self, transaction: &SharedTransaction) {
         let private = &transaction.private_records()[0];
         let (Scope { record_type, holders }, Some(PrivateEdit::Create { tag })) =
             (Scope::of(private).unwrap(), private.keyed)

@@ -1,6 +1,8 @@
 //! Private books: what a keeper decides, and what a dishonest keeper, member or proposer can do.
 
 mod depot;
+mod losses;
+mod lossy;
 
 use minidlt_protocol::{
     block::{CertifiedBlock, SharedTransaction},

@@ -1,0 +1,119 @@
+//! What the records of a decision say, as far as a node has them, and whether an extract agrees with that.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{
+    audit::CommittedDecision,
+    entry::{AbsentRecord, Obstacle},
+    extract::{Drafts, Extract, ExtractLine},
+    view::Bookkeeping,
+};
+use crate::{
+    books::{Balance, BalanceId, OUTSTANDING},
+    decimal::Decimal,
+    state::StateError,
+    transaction::ExtractReaders,
+    types::Name,
+};
+
+#[derive(Default)]
+pub(super) struct Recount<'a> {
+    pub drafts: Drafts,
+    pub absent: Vec<AbsentRecord<'a>>,
+    /// The extracts of the transactions that no keeper may accept.
+    pub invalid: ExtractReaders<'a>,
+}
+
+impl<'a> Bookkeeping<'a> {
+    pub(super) fn recount(
+        &self,
+        committed: &CommittedDecision<'a>,
+        is_whole: impl Fn(&Name) -> bool,
+    ) -> Result<Recount<'a>, StateError> {
+        let mut recount = Recount::default();
+        for transaction in &committed.accepted {
+            match self.entries(transaction, &is_whole, &mut recount.absent) {
+                Ok(entries) => self.add(&mut recount.drafts, (transaction.id, &committed.author.organisation), entries),
+                Err(Obstacle::State(error)) => return Err(error),
+                Err(Obstacle::Invalid) => transaction.add_extracts(&mut recount.invalid, self.registry),
+            }
+        }
+        Ok(recount)
+    }
+}
+
+/// What a node knows of an extract from the records.
+pub(super) struct Expectation<'a> {
+    pub book: &'a Name,
+    pub organisation: &'a Name,
+    pub keeper: &'a Name,
+    pub recomputed: &'a Extract,
+    /// The private ids of its other records, as movements name them.
+    pub absent: BTreeSet<String>,
+}
+
+impl Expectation<'_> {
+    /// Whether an extract is the recomputed one, plus lines that the absent records can have made. Otherwise one absent
+    /// record would hide a whole decision.
+    pub fn admits(&self, stored: &Extract) -> bool {
+        let known = stored.lines.iter().filter(|line| !self.is_of_absent(line));
+        known.eq(&self.recomputed.lines) && self.admits_assets(stored)
+    }
+
+    /// The same for a restated extract, whose lines need only have the same effect.
+    pub fn admits_restated(&self, stored: &Extract) -> bool {
+        let known = stored.lines.iter().filter(|line| !self.is_of_absent(line));
+        effect(known) == effect(&self.recomputed.lines) && self.admits_assets(stored)
+    }
+
+    /// Whether a line is for an account of the extract's organisation.
+    pub fn is_own(&self, line: &ExtractLine) -> bool {
+        let id = BalanceId::new(self.book, &line.account, &line.asset);
+        id.organisation(self.keeper) == *self.organisation && BalanceId::of_key(&id.key()) == Some(id)
+    }
+
+    fn is_of_absent(&self, line: &ExtractLine) -> bool {
+        self.absent.contains(&line.movement.key) && self.is_own(line)
+    }
+
+    fn admits_assets(&self, stored: &Extract) -> bool {
+        let assets = BTreeSet::from_iter(&stored.assets);
+        let unknown = if self.organisation == self.keeper { self.absent.len() } else { 0 };
+        self.recomputed.assets.iter().all(|asset| assets.contains(asset))
+            && assets.len() <= self.recomputed.assets.len() + unknown
+    }
+}
+
+pub(super) fn have_same_effect(first: &Extract, second: &Extract) -> bool {
+    effect(&first.lines) == effect(&second.lines)
+        && BTreeSet::from_iter(&first.assets) == BTreeSet::from_iter(&second.assets)
+}
+
+/// What each record does to each account and asset. `None` after an overflow.
+fn effect<'a>(lines: impl IntoIterator<Item = &'a ExtractLine>) -> Option<BTreeMap<[&'a str; 3], Balance>> {
+    let mut sums = BTreeMap::<_, Balance>::new();
+    for ExtractLine { account, asset, movement } in lines {
+        let sum = sums.entry([movement.key.as_str(), account, asset]).or_default();
+        *sum = sum.plus(movement.change())?;
+    }
+    sums.retain(|_, sum| *sum != Balance::default());
+    Some(sums)
+}
+
+/// For each asset of a book, what the accounts gain less what is issued. `None` after an overflow.
+#[derive(Default)]
+pub(super) struct Sums(BTreeMap<String, Option<Decimal>>);
+
+impl Sums {
+    pub fn add(&mut self, extract: &Extract) {
+        for ExtractLine { account, asset, movement } in &extract.lines {
+            let amount = if account == OUTSTANDING { -movement.amount } else { movement.amount };
+            let sum = self.0.entry(asset.clone()).or_insert(Some(Decimal::ZERO));
+            *sum = sum.and_then(|sum| sum.checked_add(amount).ok());
+        }
+    }
+
+    pub fn is_balanced(&self) -> bool {
+        self.0.values().all(|sum| *sum == Some(Decimal::ZERO))
+    }
+}

@@ -1,0 +1,170 @@
+//! What a committed [restatement](crate::restatement) means for a node's books.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{
+    audit::BookUpdate,
+    gaps::MAX_LISTED_GAPS,
+    rows::{AccountsRow, Rows, Source, key},
+    view::{BookAudit, BookView, Bookkeeping, audit_key},
+    worksheet::{StatedExtract, StatedRecord},
+};
+use crate::{
+    books::{BalanceId, BookTable, Movement, Transfer, latest},
+    decimal::Decimal,
+    decision::DecisionEntry,
+    keyed::Moment,
+    restatement::{Release, Restatement},
+    state::StateError,
+    tagged::{Standing, TagEntry, TagTable},
+    tally::PostingLog,
+    types::{Hash, Height, Name},
+};
+
+const BALANCES_AT_ONCE: usize = 256;
+
+/// A restatement of an organisation's accounts.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct RestatedAccounts {
+    pub organisation: Name,
+    pub transaction: Hash,
+    pub height: Height,
+}
+
+/// The row with the number of decisions that the ledger had when the node began to follow a keeper.
+pub(super) fn begun_key(keeper: &Name) -> Vec<u8> {
+    key("begun", keeper)
+}
+
+pub(super) fn note_restatement(
+    rows: &mut Rows<'_>,
+    Restatement { book, organisation, .. }: &Restatement<'_>,
+    DecisionEntry { transaction, height, .. }: DecisionEntry,
+) -> Result<(), StateError> {
+    rows.change(AccountsRow::key(book, organisation), |accounts: &mut AccountsRow| accounts.root = Some(transaction))?;
+    rows.change(key("restatements", book), |all: &mut Vec<RestatedAccounts>| {
+        all.insert(0, RestatedAccounts { organisation: (*organisation).clone(), transaction, height });
+        all.truncate(MAX_LISTED_GAPS);
+    })
+}
+
+impl Bookkeeping<'_> {
+    /// The latest first.
+    pub fn restatements(&self, book: &Name, view: &BookView) -> Result<Vec<RestatedAccounts>, StateError> {
+        let all: Vec<RestatedAccounts> = Rows::new(self.books).get(&key("restatements", book))?;
+        Ok(all.into_iter().filter(|restated| view.includes(&restated.organisation)).collect())
+    }
+
+    /// Whether the keeper has committed no root for these accounts since they were restated.
+    pub fn awaits_root(&self, book: &Name, organisation: &Name) -> Result<bool, StateError> {
+        let AccountsRow { root, .. } = Rows::new(self.books).get(&AccountsRow::key(book, organisation))?;
+        Ok(self.restatements(book, &BookView::Whole)?.iter().any(|restated| Some(restated.transaction) == root))
+    }
+
+    /// Whether this node has posted something that the restatement with this number replaces. It must then rebuild its
+    /// books before it goes on.
+    pub fn is_superseded(&self, restatement: &Restatement<'_>, number: u64) -> Result<bool, StateError> {
+        let Restatement { book, organisation, .. } = *restatement;
+        let rows = Rows::new(self.books);
+        let is_followed = self.tenants().contains(organisation) || !self.audit(book)?.is_partial;
+        if !is_followed || number <= rows.get::<u64>(&begun_key(self.keeper_of(book)?))?.max(1) {
+            return Ok(false);
+        }
+        for lost in restatement.replaced() {
+            match rows.get(&Source::key(&lost))? {
+                Source::Nothing => {}
+                Source::Replacement(posted) if posted >= number => {}
+                Source::Original | Source::Replacement(_) => return Ok(true),
+            }
+        }
+        Ok(false)
+    }
+
+    /// What rebuilt books begin with: the differences that were found, because their evidence may be gone. Those of
+    /// restatements are left out, so that a later one can correct them.
+    pub fn findings(&self) -> Result<BookUpdate, StateError> {
+        let mut rows = Rows::new(self.books);
+        for book in self.registry.books.keys() {
+            let Some(difference) = self.audit(book)?.difference else { continue };
+            let restatements = self.restatements(book, &BookView::Whole)?;
+            if restatements.iter().all(|restated| restated.transaction != difference.decision) {
+                rows.put(audit_key(book), &BookAudit { difference: Some(difference), ..BookAudit::default() });
+            }
+        }
+        Ok(BookUpdate { writes: rows.writes, ..BookUpdate::default() })
+    }
+
+    /// What a committed release must say.
+    pub(super) fn released_by(&self, restatement: &Restatement<'_>) -> Result<StatedExtract, StateError> {
+        let Restatement { book, organisation, .. } = *restatement;
+        let key = Release::key(book, organisation, &restatement.released().unwrap_or(Hash::ZERO));
+        let release = latest(self.ledger, &key)?.ok_or_else(|| StateError("a release has no entry".into()))?;
+        self.release(book, organisation, &release)
+    }
+
+    /// The extract that releases what a record reserves in an organisation's accounts, by their postings.
+    pub(super) fn release(
+        &self,
+        book: &Name,
+        organisation: &Name,
+        release: &Release,
+    ) -> Result<StatedExtract, StateError> {
+        let scope = release.scope();
+        let tags = TagTable::at(self.ledger, Moment::LATEST);
+        let mut revisions = Vec::new();
+        while let Some(entry) = tags.get(&scope, Some(&release.tag), revisions.len() as u64 + 1)?
+            && entry.standing != Standing::Purged
+        {
+            revisions.push(entry);
+        }
+        let table = BookTable::at(self.books, Moment::LATEST);
+        let mut moves = Vec::new();
+        let mut after = None;
+        loop {
+            let page = table.list(book, Some(organisation.as_str()), after.as_ref(), BALANCES_AT_ONCE)?;
+            let Some((last, _)) = page.last() else { break };
+            after = Some(last.clone());
+            for (id, entry) in page {
+                moves.extend(self.releasing_moves(&id, entry.map_or(0, |entry| entry.count), &revisions)?);
+            }
+        }
+        let record = revisions.last().map(|last| StatedRecord {
+            id: last.content().record,
+            record_type: scope.record_type,
+            revision: last.revision,
+            transaction: last.transaction,
+            lost: false,
+            asset: None,
+            moves,
+        });
+        Ok(StatedExtract { replaces: None, readers: vec![], records: Vec::from_iter(record) })
+    }
+
+    /// `count` is the number of the balance's postings.
+    fn releasing_moves(&self, id: &BalanceId, count: u64, revisions: &[TagEntry]) -> Result<Vec<Transfer>, StateError> {
+        let mut sums = BTreeMap::new();
+        for revision in revisions {
+            let record = revision.content().record.to_string();
+            let first = id.count_while(self.books, count, |posting| posting.height < revision.height)?;
+            for number in first..id.count_while(self.books, count, |posting| posting.height <= revision.height)? {
+                let (_, movements) = id.movements(self.books, number)?;
+                for Movement { counterparty, reserved, .. } in
+                    movements.into_iter().filter(|movement| movement.key == record)
+                {
+                    let sum = sums.entry(counterparty).or_insert(Decimal::ZERO);
+                    *sum = sum.checked_add(-reserved).unwrap_or(*sum);
+                }
+            }
+        }
+        sums.retain(|_, sum| *sum != Decimal::ZERO);
+        let transfer = |(to, reserved)| {
+            let BalanceId { book, account, asset } = id.clone();
+            Transfer { book, asset, from: Some(account), to, amount: Decimal::ZERO, reserved }
+        };
+        Ok(sums.into_iter().map(transfer).collect())
+    }
+}

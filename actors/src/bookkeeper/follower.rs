@@ -1,18 +1,21 @@
 //! Brings committed decisions into the node's books. This reads and writes, so it runs on a blocking thread.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     io,
     sync::Arc,
     time::{Duration, Instant},
 };
 
 use minidlt_protocol::{
-    bookkeeping::{BookUpdate, Bookkeeping, CommittedDecision},
+    bookkeeping::{BookUpdate, BookView, Bookkeeping, Visit},
     decision::{DecisionEntry, KeeperEntry},
     state::StateError,
-    transaction::Transaction,
     types::{Hash, Height, Name},
+};
+use minidlt_services::{
+    decisions::{DecisionReader, StoredDecision},
+    members::Members,
 };
 use minidlt_storage::{
     fatal,
@@ -24,6 +27,11 @@ use thiserror::Error;
 /// The time after which a step ends, so that the node can stop.
 const STEP: Duration = Duration::from_millis(200);
 const REPORT_EVERY: Duration = Duration::from_secs(5);
+/// Limit: how long a node waits for the contents of new decisions. Then it follows them without, and comes back later.
+const CONTENTS_WAIT: Duration = Duration::from_secs(1);
+/// The pause after a sweep, as a multiple of its duration. So gaps that never close cost little.
+const SWEEP_PAUSE: u32 = 10;
+const LONGEST_SWEEP_PAUSE: Duration = Duration::from_secs(30);
 
 #[derive(Debug, Error)]
 enum Failure {
@@ -40,16 +48,50 @@ enum Failure {
 pub struct Follower {
     reader: Reader,
     vault: Arc<Vault>,
+    members: Members,
     /// Those whose books it follows.
     pub keepers: BTreeSet<Name>,
     /// The number of books in which it has found a difference.
     pub differences: usize,
+    /// The organisations whose extracts have taken them beyond their quota.
+    pub over_quota: BTreeSet<Name>,
+    /// Whether the vault has the charges of all organisations.
+    has_charges: bool,
+    /// The missing extracts that were logged.
+    logged: BTreeSet<Hash>,
+    waits: BTreeMap<Name, ContentsWait>,
+    sweeps: BTreeMap<Name, Sweep>,
     reported: Instant,
 }
 
+/// One wait serves all decisions that were committed when it began.
+struct ContentsWait {
+    began: Instant,
+    last: u64,
+}
+
+/// A walk through the open decisions of a keeper.
+#[derive(Clone, Copy)]
+struct Sweep {
+    begins: Instant,
+    after: u64,
+}
+
 impl Follower {
-    pub fn new(reader: Reader, vault: Arc<Vault>) -> Self {
-        Self { reader, vault, keepers: BTreeSet::new(), differences: 0, reported: Instant::now() }
+    pub fn new(reader: Reader, vault: Arc<Vault>, members: Members) -> Self {
+        Self {
+            reader,
+            vault,
+            members,
+            keepers: BTreeSet::new(),
+            differences: 0,
+            over_quota: BTreeSet::new(),
+            has_charges: false,
+            logged: BTreeSet::new(),
+            waits: BTreeMap::new(),
+            sweeps: BTreeMap::new(),
+            reported: Instant::now(),
+        }
     }
 
     /// Follows some decisions of the blocks that the vault has searched. Returns whether more can be followed at once.
@@ -62,10 +104,19 @@ impl Follower {
         }
     }
 
-    fn rebuild(&self, error: &str) -> bool {
+    fn rebuild(&mut self, error: &str) -> bool {
+        self.has_charges = false;
         log::warn!(error; "private books are rebuilt: {error}");
         self.vault.books.clear().unwrap_or_else(|error| fatal::stop(Failure::Write(error)));
         true
+    }
+
+    /// Rebuilds books that are sound, and keeps the differences that were found.
+    fn replay(&mut self, books: &Bookkeeping<'_>, reason: &str) -> Result<bool, Failure> {
+        let findings = books.findings()?;
+        self.rebuild(reason);
+        self.vault.books.write(&findings)?;
+        Ok(true)
     }
 
     fn follow_all(&mut self, books: &Bookkeeping<'_>, searched: Height) -> Result<bool, Failure> {
@@ -73,7 +124,7 @@ impl Follower {
         for keeper in BTreeSet::from_iter(books.registry.books.values().flat_map(|book| &book.keeper)) {
             let position = books.position(keeper)?;
             if books.is_outdated(&position) {
-                return Ok(self.rebuild("hosted members have moved"));
+                return self.replay(books, "hosted members have moved");
             }
             if !self.keepers.contains(keeper) {
                 if position.last != DecisionEntry::read(books.ledger, keeper, position.decisions)? {
@@ -86,7 +137,34 @@ impl Follower {
         let private = books.registry.books.iter().filter(|(_, book)| book.keeper.is_some());
         let audits = private.map(|(name, _)| books.audit(name)).collect::<Result<Vec<_>, _>>()?;
         self.differences = audits.iter().filter(|audit| audit.difference.is_some()).count();
+        if !has_more && !self.has_charges {
+            self.charge(books, books.registry.organisations.keys())?;
+            self.has_charges = true;
+        }
+        self.report(books)?;
         Ok(has_more)
+    }
+
+    /// Logs what has newly stopped accounts or members.
+    fn report(&mut self, books: &Bookkeeping<'_>) -> Result<(), Failure> {
+        let logged = std::mem::take(&mut self.logged);
+        for (name, book) in &books.registry.books {
+            let Some(keeper) = &book.keeper else { continue };
+            for blocked in books.blocked(name, &BookView::Whole)? {
+                self.logged.insert(blocked.extract);
+                if !logged.contains(&blocked.extract) {
+                    log::warn!("in book '{name}', {blocked}; {}", blocked.remedy(name, keeper, books.registry.rules));
+                }
+            }
+        }
+        let over_quota = self.vault.over_quota();
+        for name in over_quota.difference(&self.over_quota) {
+            log::warn!(
+                "the records and extracts of {name} exceed limits.private.organisation_bytes; raise it to take more"
+            );
+        }
+        self.over_quota = over_quota;
+        Ok(())
     }
 
     fn follow(&mut self, books: &Bookkeeping<'_>, keeper: &Name, searched: Height) -> Result<bool, Failure> {
@@ -100,38 +178,91 @@ impl Follower {
                 return Ok(true);
             }
             let entry = DecisionEntry::read(books.ledger, keeper, number)?.filter(|entry| entry.height <= searched);
-            let Some(update) = entry.map(|entry| self.update(books, entry)).transpose()?.flatten() else { break };
-            self.vault.books.write(&update)?;
-            for (book, difference) in &update.differences {
-                log::error!(transaction:% = difference.decision; "book '{book}' differs from its keeper's: {difference}");
+            let Some(entry) = entry else { return Ok(false) };
+            let stored = self.decisions().read(entry, books)?;
+            if let Some(restatement) = stored.decision.restatement()
+                && books.is_superseded(&restatement, number)?
+            {
+                return self.replay(books, "an extract was restated");
             }
-            // They are fetched, too, but the node that has them may be lost.
-            let extracts =
-                update.extracts.into_iter().map(|(id, content)| FetchedContent { id, by: keeper.clone(), content });
-            self.vault.keep_fetched(&Vec::from_iter(extracts))?;
+            let Visit { update, lacks_contents, .. } =
+                books.visit(&stored.committed(), number, &|id| self.is_erased(id))?;
+            if lacks_contents && self.waits_for(keeper, number, last) {
+                break;
+            }
+            self.store(books, &stored, update)?;
         }
+        self.sweep(books, keeper)
+    }
+
+    /// Contents usually arrive in a moment, and a second visit would double the work.
+    fn waits_for(&mut self, keeper: &Name, number: u64, last: u64) -> bool {
+        if self.waits.get(keeper).is_none_or(|wait| wait.last < number) {
+            self.waits.insert(keeper.clone(), ContentsWait { began: Instant::now(), last });
+        }
+        self.members.recovery().is_fetching()
+            || self.waits.get(keeper).is_some_and(|wait| wait.began.elapsed() < CONTENTS_WAIT)
+    }
+
+    /// Visits the open decisions whose contents have arrived. Returns whether it must go on at once.
+    fn sweep(&mut self, books: &Bookkeeping<'_>, keeper: &Name) -> Result<bool, Failure> {
+        let now = Instant::now();
+        let mut sweep = self.sweeps.get(keeper).copied().unwrap_or(Sweep { begins: now, after: 0 });
+        if sweep.begins > now {
+            return Ok(false);
+        }
+        if sweep.after == 0 {
+            sweep.begins = now;
+        }
+        while let Some(number) = books.next_open(keeper, sweep.after)? {
+            if books.is_due(keeper, number, &|id| self.is_erased(id))?
+                && let Some(entry) = DecisionEntry::read(books.ledger, keeper, number)?
+            {
+                let stored = self.decisions().read(entry, books)?;
+                let visit = books.visit(&stored.committed(), number, &|id| self.is_erased(id))?;
+                self.store(books, &stored, visit.update)?;
+            }
+            sweep.after = number;
+            if now.elapsed() > STEP {
+                self.sweeps.insert(keeper.clone(), sweep);
+                return Ok(true);
+            }
+        }
+        let pause = (sweep.begins.elapsed() * SWEEP_PAUSE).min(LONGEST_SWEEP_PAUSE);
+        self.sweeps.insert(keeper.clone(), Sweep { begins: Instant::now() + pause, after: 0 });
         Ok(false)
     }
 
-    fn update(&self, books: &Bookkeeping<'_>, entry: DecisionEntry) -> Result<Option<BookUpdate>, Failure> {
-        let missing = || ReadError(format!("decision {} is missing", entry.transaction));
-        let by = self.transaction(&entry.transaction)?.ok_or_else(missing)?;
-        let (decision, mut accepted) = (by.decision().ok_or_else(missing)?, Vec::new());
-        if books.concerns(decision)? {
-            for id in &decision.transactions {
-                accepted.extend(self.transaction(id)?);
-            }
-        }
-        let committed = CommittedDecision { entry, author: &by.author, decision, accepted: accepted.iter().collect() };
-        Ok(books.follow(&committed)?)
+    fn decisions(&self) -> DecisionReader<'_> {
+        DecisionReader { ledger: &self.reader, lineage: self.reader.lineage() }
     }
 
-    /// `None` unless it took effect.
-    fn transaction(&self, id: &Hash) -> Result<Option<Transaction>, ReadError> {
-        let Some((place, bytes)) = self.reader.transaction(id)?.filter(|(place, _)| place.outcome.is_ok()) else {
-            return Ok(None);
-        };
-        let parsed = Transaction::parse(bytes, &self.reader.lineage().network_at(place.height));
-        parsed.map(Some).map_err(|error| ReadError(format!("transaction {id}: {error}")))
+    fn is_erased(&self, record: &Hash) -> Result<bool, StateError> {
+        self.vault.is_purged(record).map_err(|error| StateError(error.to_string()))
+    }
+
+    fn store(&self, books: &Bookkeeping<'_>, stored: &StoredDecision, update: BookUpdate) -> Result<(), Failure> {
+        self.vault.books.write(&update)?;
+        for (book, difference) in &update.differences {
+            log::error!(transaction:% = difference.decision; "book '{book}' differs from its keeper's: {difference}");
+        }
+        let committed = stored.committed();
+        let keeper = &committed.author.organisation;
+        // They are fetched, too, but the node that has them may be lost.
+        let extracts =
+            update.extracts.into_iter().map(|(id, content)| FetchedContent { id, by: keeper.clone(), content });
+        self.vault.keep_fetched(&Vec::from_iter(extracts))?;
+        let authors = committed.accepted.iter().map(|transaction| &transaction.author.organisation);
+        self.charge(books, BTreeSet::from_iter(authors.chain([keeper])))
+    }
+
+    fn charge<'n>(
+        &self,
+        books: &Bookkeeping<'_>,
+        organisations: impl IntoIterator<Item = &'n Name>,
+    ) -> Result<(), Failure> {
+        let charges = organisations.into_iter().map(|name| Ok((name.clone(), books.charge(name)?)));
+        self.vault.set_charges(charges.collect::<Result<_, StateError>>()?);
+        Ok(())
     }
 }

@@ -118,15 +118,14 @@ impl Bookkeeper {
 
     async fn work(&mut self) -> Result<(), MailboxError> {
         let (mut searched, mut tick) = (self.links.vault.searched(), tokio::time::Instant::now());
-        let mut follower = Follower::new(self.links.reader.clone(), self.links.vault.clone());
+        let mut follower =
+            Follower::new(self.links.reader.clone(), self.links.vault.clone(), self.links.members.clone());
         loop {
             let height = *searched.borrow_and_update();
             let has_more;
             (has_more, follower) = blocking::or_stop(move || (follower.step(height), follower)).await;
             self.links.arrivals.borrow_and_update();
-            if !has_more {
-                self.decide().await?;
-            }
+            self.decide(&follower.over_quota).await?;
             if tick <= tokio::time::Instant::now() {
                 self.look_around(&follower).await?;
                 tick = tokio::time::Instant::now() + TICK;
@@ -145,7 +144,8 @@ impl Bookkeeper {
         self.links.undecided.send(ListUndecided { holder: self.me.organisation.clone() }).await
     }
 
-    async fn decide(&mut self) -> Result<(), MailboxError> {
+    /// A small record can cause a large extract, so what was endorsed within a quota waits once that is exceeded.
+    async fn decide(&mut self, over_quota: &BTreeSet<Name>) -> Result<(), MailboxError> {
         let (registry, own) = (self.links.reader.registry(), &self.me.organisation);
         let is_peer = registry.active_node(&self.me).is_some_and(|node| node.roles.contains(&NodeRole::Peer));
         if !is_peer || registry.books.values().all(|book| book.keeper.as_ref() != Some(own)) {
@@ -153,7 +153,9 @@ impl Bookkeeper {
         }
         let (mut waiting, now) = (self.waiting().await?, self.links.members.ledger_clock().now);
         waiting.retain(|one| one.check_time(now).is_ok() && one.keeper(&registry) == Some(own));
-        if self.is_under_way(&waiting) || waiting.is_empty() {
+        let is_under_way = self.is_under_way(&waiting);
+        waiting.retain(|transaction| !over_quota.contains(&transaction.author.organisation));
+        if is_under_way || waiting.is_empty() {
             return Ok(());
         }
         let ready = authors(waiting.iter().filter(|one| !self.lacking.contains(&one.id)));
@@ -219,17 +221,14 @@ impl Bookkeeper {
             content,
         }));
         let vault = self.links.vault.clone();
-        let failure = if blocking::or_stop(move || vault.keep(&new))
-            .await
-            .unwrap_or_else(|error| fatal::stop(error))
-            .is_empty()
-        {
-            let submit = Submit { caller: self.me.clone(), transactions: vec![TransactionBytes::from(&signed)] };
-            let answer = self.links.submit.send(submit).await?.pop();
-            answer.and_then(|answer| answer.and_then(Admission::admitted).err()).map(|refusal| refusal.to_string())
-        } else {
-            Some("there is no room for its extracts; free the disk, or raise limits.private.organisation_bytes".into())
-        };
+        let failure =
+            if blocking::or_stop(move || vault.keep_extracts(&new)).await.unwrap_or_else(|error| fatal::stop(error)) {
+                let submit = Submit { caller: self.me.clone(), transactions: vec![TransactionBytes::from(&signed)] };
+                let answer = self.links.submit.send(submit).await?.pop();
+                answer.and_then(|answer| answer.and_then(Admission::admitted).err()).map(|refusal| refusal.to_string())
+            } else {
+                Some("the disk has no room for its extracts; free some".into())
+            };
         if let Some((error, more)) = failure.and_then(|error| Some((error, self.warnings.allow()?))) {
             log::warn!(error, held_back = more; "a decision on private books cannot be sent: {error}{more}");
         }

@@ -196,6 +196,12 @@ fn may_endorse(
     let about = match &transaction.effect {
         // People of the holders decide on this. A node that refused would keep what they agreed to destroy.
         Effect::Custody(change) if matches!(**change, CustodyChange::Purge(_)) => return Ok(()),
+        // An admin of this keeper has written it. The node confirms only that it has the extracts.
+        Effect::Decide(_)
+            if transaction.restatement().is_some() && transaction.author.organisation == me.organisation =>
+        {
+            return Ok(());
+        }
         // The same policy decides on calls and on changes of a contract. If nodes signed changes, too, whoever can have
         // a call signed could also have new rules signed.
         Effect::Contract(_) => {

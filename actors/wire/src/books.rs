@@ -2,11 +2,12 @@
 
 pub use minidlt_protocol::statement::AccountMovement;
 use minidlt_protocol::{
+    bookkeeping::{BlockedAccounts, RestatedAccounts, UncheckedDecision, Worksheet},
     books::{Balance, BalanceId},
     decimal::Decimal,
     private::is_false,
     registry::Book,
-    types::{Height, Name},
+    types::{Hash, Height, Name},
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -30,6 +31,11 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         of_book("listMovements", "movements", "The statement of an account, for one asset")
             .query::<MovementsQuery>()
             .answers::<Movements>(200, "The oldest first. Within a transaction, credits come first."),
+        of_book("getBookGaps", "gaps", "What this node lacks of a private book")
+            .answers::<BookGaps>(200, "For the accounts that the caller's organisation sees."),
+        of_book("getWorksheet", "worksheet", "What the keeper still knows of lost extracts, for a restatement")
+            .query::<WorksheetQuery>()
+            .answers::<Worksheet>(200, "The oldest extracts, as many as one restatement holds."),
     ];
     tagged(
         "books",
@@ -127,4 +133,31 @@ pub struct Movements {
     pub movements: Vec<AccountMovement>,
     /// Null on the last page.
     pub next: Option<String>,
+}
+
+/// What a node lacks of a private book, and what was restated.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct BookGaps {
+    pub blocked: Vec<BlockedAccounts>,
+    /// The first 100.
+    pub unchecked: Vec<UncheckedDecision>,
+    /// The last 100, the latest first.
+    pub restatements: Vec<RestatedAccounts>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct WorksheetQuery {
+    /// Whose accounts are restated.
+    pub organisation: Name,
+    /// Instead of replacing extracts, release what this purged record reserves: the private id of its last revision.
+    pub release: Option<Hash>,
+}
+
+impl WorksheetQuery {
+    pub fn new(organisation: Name, release: Option<Hash>) -> Self {
+        Self { organisation, release }
+    }
 }

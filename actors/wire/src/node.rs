@@ -46,7 +46,7 @@ pub struct PrivateBook {
     pub keeper_connected: bool,
     /// Whether this node has all accounts. Otherwise it has and checks those of its organisation.
     pub whole: bool,
-    /// The keeper's decisions that this node has yet to follow.
+    /// The keeper's decisions that this node has yet to follow, or cannot check for lack of a record or an extract.
     pub behind: u64,
     /// The decisions on this book that it has checked against their records.
     pub checked: u64,

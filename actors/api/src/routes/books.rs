@@ -62,10 +62,10 @@ pub async fn balances(
         };
         let account =
             account.as_deref().or(outstanding.then_some(OUTSTANDING)).or(accounts_of.as_ref().map(Name::as_str));
-        private
-            .iter()
-            .zip(account)
-            .try_for_each(|(private, account)| private.check(&BalanceId::new(&book, account, "")))?;
+        private.iter().try_for_each(|private| match account {
+            Some(account) => private.check(&BalanceId::new(&book, account, ""), Some(height)),
+            None => private.check_known(None, Some(height)),
+        })?;
         let ledger = node.api.ledger.state();
         let reader: &dyn StateReader = if private.is_some() { &node.api.vault.books } else { &ledger };
         let (mut balances, mut after) = (Vec::new(), pages.begin.clone());
@@ -86,6 +86,7 @@ pub async fn balances(
                 break;
             }
         }
+        private.iter().try_for_each(|private| private.check_unchanged(&node))?;
         encode(&Balances { height, decimals, accounts_of, balances, next: after.map(|last| pages.cursor(last)) })
     })
     .await
@@ -121,7 +122,7 @@ pub async fn movements(
     let private = BookAccess::of(&state, &who, &book).await?;
     in_turn(&state.pages, &caller.identity, move || {
         let id = BalanceId::new(&book, &account.unwrap_or_default(), &whole_name(&node, &book, asset, &who, moment)?);
-        private.iter().try_for_each(|private| private.check(&id))?;
+        private.iter().try_for_each(|private| private.check(&id, Some(height)))?;
         let ledger = node.api.ledger.state();
         let reader: &dyn StateReader = if private.is_some() { &node.api.vault.books } else { &ledger };
         let last = BookTable::at(reader, moment).entry(&id)?;
@@ -134,11 +135,12 @@ pub async fn movements(
         let mut page = Movements { height, decimals, opening: before(first)?, closing, movements: vec![], next: None };
         let begin = pages.begin.unwrap_or((first, 0));
         let mut after = before(begin.0)?;
-        for number in begin.0..end {
+        'page: for number in begin.0..end {
             let (posting, movements) = id.movements(reader, number)?;
             for (at, mut movement) in movements.into_iter().enumerate() {
                 if page.movements.len() == limit {
-                    return encode(&Movements { next: Some(pages.cursor((number, at))), ..page });
+                    page.next = Some(pages.cursor((number, at)));
+                    break 'page;
                 }
                 after = after.plus(movement.change()).ok_or_else(|| Problem::internal(format!("{id} overflows")))?;
                 if let Some(private) = private.as_ref().filter(|_| (number, at) >= begin) {
@@ -148,6 +150,7 @@ pub async fn movements(
                 page.movements.extend(((number, at) >= begin).then_some(line));
             }
         }
+        private.iter().try_for_each(|private| private.check_unchanged(&node))?;
         encode(&page)
     })
     .await

@@ -6,6 +6,7 @@ mod archive;
 mod attachments;
 mod backup;
 mod blocks;
+mod book_gaps;
 mod books;
 mod catch_up;
 mod contents;
@@ -95,6 +96,8 @@ fn handler(id: &str) -> Route {
         "listRecordTypes" => web::to(registry::record_types),
         "listBooks" => web::to(registry::books),
         "listBalances" => web::to(books::balances),
+        "getBookGaps" => web::to(book_gaps::gaps),
+        "getWorksheet" => web::to(book_gaps::worksheet),
         "listMovements" => web::to(books::movements),
         "listContracts" => web::to(registry::contracts),
         "getUser" | "getNode" | "getOrganisation" | "getPolicy" | "getRecordType" | "getBook" | "getContract" => {

@@ -4,12 +4,12 @@ use std::{cell::RefCell, collections::BTreeMap, time::Duration};
 
 use actix_web::web;
 use minidlt_protocol::{
-    bookkeeping::{BookAudit, BookView, Bookkeeping},
-    books::{Balance, BalanceId, BookTable, OUTSTANDING},
+    bookkeeping::{BlockedAccounts, BookAudit, BookView, Bookkeeping},
+    books::{Balance, BalanceId, BookTable, OUTSTANDING, organisation_of},
     decision::KeeperEntry,
     keyed::Moment,
     state::StateError,
-    types::{Identity, Name},
+    types::{Height, Identity, Name, RulesVersion},
 };
 use minidlt_services::{
     messages::network::Peer,
@@ -22,12 +22,18 @@ use crate::{State, blocking, server::problem::Problem};
 
 /// Limit: how long a request waits until the node's private books have followed the ledger. Beyond it: 503.
 const BOOKS_WAIT: Duration = Duration::from_secs(2);
+const REBUILDING: &str = "this node is rebuilding its private books";
 
 /// The right to read a private book at this node.
 pub struct BookAccess {
     pub keeper: Name,
     pub view: BookView,
     pub records: Access,
+    book: Name,
+    blocked: Vec<BlockedAccounts>,
+    rules: RulesVersion,
+    /// That of the node's books, before they were read.
+    generation: u64,
 }
 
 impl BookAccess {
@@ -37,15 +43,33 @@ impl BookAccess {
             return Ok(None);
         };
         let records = state.private.access(caller)?;
+        let generation = state.api.vault.books.generation();
         caught_up(state, &keeper).await?;
-        let (node, book, own) = (state.clone(), book.clone(), caller.organisation.clone());
-        let view = blocking(move || read(&node, |books| books.view_for(&own, &book))).await?;
-        Ok(Some(Self { keeper, view, records }))
+        let (node, name, own) = (state.clone(), book.clone(), caller.organisation.clone());
+        let (view, blocked) = blocking(move || read(&node, |books| view_of(books, &own, &name))).await?;
+        let rules = state.api.members.registry().rules;
+        Ok(Some(Self { keeper, view, records, book: book.clone(), blocked, rules, generation }))
     }
 
-    /// Refuses another's account. It must not look empty.
-    pub fn check(&self, id: &BalanceId) -> Result<(), Problem> {
-        let (BookView::Accounts(own), false) = (&self.view, self.view.has(id)) else { return Ok(()) };
+    /// Refuses to answer about blocked accounts: those of one organisation or of all, after a block or now.
+    pub fn check_known(&self, organisation: Option<&Name>, height: Option<Height>) -> Result<(), Problem> {
+        let Self { book, keeper, blocked, rules, .. } = self;
+        let mut asked = blocked.iter().filter(|gap| organisation.is_none_or(|name| *name == gap.organisation));
+        let Some(gap) = asked.find(|gap| height.is_none_or(|height| gap.height <= height)) else { return Ok(()) };
+        let others = if organisation.is_none() { "; meanwhile, ask for other accounts by name" } else { "" };
+        Err(Problem::not_ready(format!("in book '{book}', {gap}; {}{others}", gap.remedy(book, keeper, *rules))))
+    }
+
+    /// Refuses what was read if the node has begun to rebuild its books meanwhile.
+    pub fn check_unchanged(&self, state: &State) -> Result<(), Problem> {
+        if state.api.vault.books.generation() == self.generation { Ok(()) } else { Err(Problem::not_ready(REBUILDING)) }
+    }
+
+    /// Refuses another's account, and one that is blocked after this block or now. It must not look empty.
+    pub fn check(&self, id: &BalanceId, height: Option<Height>) -> Result<(), Problem> {
+        let (BookView::Accounts(own), false) = (&self.view, self.view.has(id)) else {
+            return self.check_known(Some(&id.organisation(&self.keeper)), height);
+        };
         let what = if id.account == OUTSTANDING { "the amounts outstanding" } else { "other accounts" };
         Err(Problem::forbidden(format!(
             "book '{}' is private, and this node has only the accounts of {own}; ask its keeper {} for {what}",
@@ -54,12 +78,19 @@ impl BookAccess {
     }
 }
 
-fn read<T>(state: &State, read: impl FnOnce(&Bookkeeping<'_>) -> Result<T, StateError>) -> Result<T, Problem> {
+/// The books do not change meanwhile.
+pub fn read<T>(state: &State, read: impl FnOnce(&Bookkeeping<'_>) -> Result<T, StateError>) -> Result<T, Problem> {
     let vault = &state.api.vault;
+    let _unchanged = vault.books.hold();
     match vault.bookkeeping(&state.api.ledger.state(), &state.api.members.registry(), read) {
-        Err(_) if vault.books.is_damaged() => Err(Problem::not_ready("this node is rebuilding its private books")),
+        Err(_) if vault.books.is_damaged() => Err(Problem::not_ready(REBUILDING)),
         found => Ok(found?),
     }
+}
+
+fn view_of(books: &Bookkeeping<'_>, own: &Name, book: &Name) -> Result<(BookView, Vec<BlockedAccounts>), StateError> {
+    let view = books.view_for(own, book)?;
+    books.blocked(book, &view).map(|blocked| (view, blocked))
 }
 
 /// How many of a keeper's first decisions the node has yet to follow.
@@ -101,22 +132,30 @@ pub fn balances(
     move |id| {
         let mut views = views.borrow_mut();
         let view =
-            views.entry(id.book.clone()).or_insert_with(|| read(state, |books| books.view_for(own, &id.book)).ok());
+            views.entry(id.book.clone()).or_insert_with(|| read(state, |books| view_of(books, own, &id.book)).ok());
         let table = BookTable::at(&state.api.vault.books, moment);
-        Ok(view.as_ref().filter(|view| view.has(id)).and_then(|_| table.balance(id).ok()))
+        let is_unaffected =
+            |gap: &BlockedAccounts| organisation_of(&id.account).is_some_and(|name| name != gap.organisation);
+        let known = view.as_ref().filter(|(view, blocked)| view.has(id) && blocked.iter().all(is_unaffected));
+        Ok(known.and_then(|_| table.balance(id).ok()))
     }
 }
 
+/// Whose accounts the status tells a caller about.
+pub fn viewer<'a>(state: &'a State, caller: &'a Name) -> &'a Name {
+    if state.api.serves(caller) { caller } else { &state.api.me.organisation }
+}
+
 pub fn statuses(state: &State, caller: &Name, peers: &[Peer]) -> Result<Vec<PrivateBook>, Problem> {
-    let own = if state.api.serves(caller) { caller } else { &state.api.me.organisation };
+    let own = viewer(state, caller);
     let registry = state.api.members.registry();
     let private = registry.books.iter().filter_map(|(name, book)| Some((name.clone(), book.keeper.clone()?)));
     let status = |(name, keeper): (Name, Name)| {
         let decisions = KeeperEntry::read(&*state.api.ledger.state(), &keeper)?.decisions;
         let found = read(state, |books| {
-            // Read first, so that the rest is at least as recent.
-            let behind = behind(books, &keeper, decisions)?;
-            Ok((behind, books.view_for(own, &name)? == BookView::Whole, books.audit(&name)?))
+            let view = books.view_for(own, &name)?;
+            let behind = behind(books, &keeper, decisions)? + books.count_unchecked(&name, &view)?;
+            Ok((behind, view == BookView::Whole, books.audit(&name)?))
         });
         // The status must answer while damaged books are rebuilt. They then count as wholly behind.
         let (behind, whole, BookAudit { checked, from_extracts, difference, .. }) =

@@ -30,7 +30,7 @@ use minidlt_storage::{
 use minidlt_wire::{BalanceProofQuery, OCTETS, ProblemKind, RecordStatementQuery, StatementQuery};
 
 use super::{
-    private_books::{BookAccess, caught_up},
+    private_books::{BookAccess, caught_up, read},
     records::Target,
     wait,
 };
@@ -102,7 +102,7 @@ pub async fn of_balance(
     let Some(private) = BookAccess::of(&state, caller, &book).await? else {
         return respond(view, caller, &book, move |view| Ok(Writer::balance(&*view, span)?)).await;
     };
-    private.check(&span.id())?;
+    private.check(&span.id(), None)?;
     let (opening, head) = open(&state, &private.keeper, span.id()).await?;
     respond(View { before: Some(head), ..view }, caller, &book, move |view| {
         Ok(Writer::private_balance(&*view, span, &private.keeper, opening)?)
@@ -118,6 +118,12 @@ async fn open(state: &web::Data<State>, keeper: &Name, id: BalanceId) -> Result<
         caught_up(state, &keeper).await?;
         let (opening, decision) = blocking(move || {
             let (reader, organisation) = (&node.api.vault.books, &id.organisation(&keeper));
+            if read(&node, |books| books.awaits_root(&id.book, organisation))? {
+                return Err(Problem::busy(format!(
+                    "the accounts of {organisation} were restated; they can be proven again once {keeper} has accepted \
+                     another record that {organisation} holds in this book"
+                )));
+            }
             let _unchanged = reader.hold();
             let opened = BalanceTree { reader, book: &id.book, organisation }.open(&id)?;
             let unused = || format!("there was no movement of {id}, and a private book proves only what was moved");

@@ -62,7 +62,7 @@ impl PrivateRecords {
         for (admission, content) in admissions.iter_mut().zip(contents) {
             let Ok(Admission::LacksEndorsements { transaction, .. }) = admission else { continue };
             let checked = match (&transaction.effect, content) {
-                (_, content) if transaction.holders().is_some() => {
+                (_, content) if transaction.holders().is_some() || transaction.restatement().is_some() => {
                     self.check(caller, transaction, content, &registry)?
                 }
                 (_, Some(_)) => Err(Refusal::Malformed("it holds no private record, and came with a content".into())),

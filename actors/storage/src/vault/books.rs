@@ -9,7 +9,7 @@ use std::{
     path::{Path, PathBuf},
     sync::{
         PoisonError, RwLock, RwLockReadGuard,
-        atomic::{AtomicBool, Ordering},
+        atomic::{AtomicBool, AtomicU64, Ordering},
     },
 };
 
@@ -49,6 +49,7 @@ pub struct BookStore {
     /// Held during a write.
     writing: RwLock<()>,
     is_damaged: AtomicBool,
+    generation: AtomicU64,
     written: watch::Sender<()>,
 }
 
@@ -66,7 +67,7 @@ impl BookStore {
             opened.as_ref().inspect_err(|error| log::warn!(error:%; "{}: {error}", path.display())).is_err();
         let (files, writing, written) =
             (opened.unwrap_or_default().into(), RwLock::default(), watch::Sender::default());
-        Self { path, wrapping, files, writing, is_damaged: is_damaged.into(), written }
+        Self { path, wrapping, files, writing, is_damaged: is_damaged.into(), generation: AtomicU64::new(0), written }
     }
 
     /// Destroys books that are not open, with their keys.
@@ -87,12 +88,18 @@ impl BookStore {
 
     pub fn clear(&self) -> io::Result<()> {
         let (_writing, mut files) = (self.writing.write(), self.files.write().unwrap_or_else(PoisonError::into_inner));
+        self.generation.fetch_add(1, Ordering::SeqCst);
         *files = None;
         if self.path.exists() {
             fs::remove_dir_all(&self.path)?;
         }
         self.is_damaged.store(false, Ordering::Relaxed);
         Ok(())
+    }
+
+    /// How often it was cleared. What was read across a change of this is worthless.
+    pub fn generation(&self) -> u64 {
+        self.generation.load(Ordering::SeqCst)
     }
 
     /// Nothing changes while this is held.
@@ -218,6 +225,9 @@ impl Files {
             let sealed =
                 cipher::encrypt(&name, &secret, u64::from_be_bytes(number), value).map_err(io::Error::other)?;
             batch.put(name, [number.as_slice(), &sealed].concat());
+        }
+        for (key, _) in writes.iter().filter(|(_, value)| value.is_none()) {
+            batch.delete(self.locate(key).0);
         }
         self.db.write(batch).map_err(io::Error::other)
     }

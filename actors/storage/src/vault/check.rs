@@ -10,8 +10,9 @@ use minidlt_protocol::{
     bookkeeping::Bookkeeping,
     contract::SharedReader,
     limits::MAX_PROPOSED_BYTES,
-    private::{ContentId, PrivateContent, PrivateRecord},
+    private::{ContentId, PrivateContent, PrivateRecord, PrivateRefused},
     registry::{Registry, Tenants},
+    restatement::Restatement,
     state::StateError,
     tagged::{Holdings, check_purge},
     transaction::{Refusal, Transaction},
@@ -107,6 +108,33 @@ impl Vault {
                 return Ok(Err(refusal));
             }
         }
-        Ok(Ok(()))
+        Ok(self.check_decidable(transaction, (ids, contents), state, registry))
+    }
+
+    /// Refuses what this keeper could not decide. Its author would otherwise wait until it expires.
+    fn check_decidable(
+        &self,
+        transaction: &Transaction,
+        (ids, given): (&[ContentId], &[PrivateContent]),
+        ledger: &SharedReader,
+        registry: &Registry,
+    ) -> Result<(), Refusal> {
+        let contents = &|id: &ContentId| match ids.iter().zip(given).find(|(known, _)| *known == id) {
+            Some((_, content)) => Ok(Some(content.clone())),
+            None => self.get(id).map_err(|error| StateError(error.to_string())),
+        };
+        let books = Bookkeeping { own: &self.own, ledger, registry, books: &self.books, contents };
+        // Books that cannot be read are being rebuilt, and the decision comes after that.
+        if !books.is_blocked(transaction).unwrap_or(false) {
+            return Ok(());
+        }
+        let why = if registry.rules < Restatement::SINCE {
+            "as its keeper lacks an extract of the book; the keeper must restore it (see minidlt status there), or the \
+             members upgrade, so that only the affected accounts wait (minidlt rules adopt 5)"
+        } else {
+            "as its keeper lacks an extract of accounts that it moves; the keeper must restore or restate it (see \
+             minidlt status there)"
+        };
+        Err(PrivateRefused::Holder(self.own.clone(), why).into())
     }
 }

@@ -35,6 +35,8 @@ pub struct DiskSpace {
     pub arriving: u64,
     /// By the organisations of the authors.
     taken: BTreeMap<Name, Usage>,
+    /// What extracts add to that for those who caused them, and take off it for their keepers.
+    pub charges: BTreeMap<Name, i64>,
     /// What waits although its time is over. Only the next block tells for certain.
     pub overdue: BTreeMap<Name, u64>,
     /// Nothing expires before this. A search from here skips the deleted rows that RocksDB still has.
@@ -56,6 +58,7 @@ impl DiskSpace {
             limits,
             arriving: 0,
             taken: BTreeMap::new(),
+            charges: BTreeMap::new(),
             overdue: BTreeMap::new(),
             next_expiry: Timestamp::default(),
             warned: None,
@@ -73,12 +76,18 @@ impl DiskSpace {
 
     /// Whether there is room for something new of this organisation.
     pub fn has(&self, by: &Name, bytes: u64, is_proposed: bool) -> bool {
-        let (taken, waiting) = self.taken.get(by).map_or((0, 0), |taken| (taken.bytes, taken.waiting));
+        let waiting = self.taken.get(by).map_or(0, |taken| taken.waiting);
         // There may be no block without what is new. But what is given up again and again must not fill the disk.
         let overdue = self.overdue.get(by).copied().unwrap_or_default().min(MAX_WAITING_BYTES);
         let waiting = waiting.saturating_sub(overdue);
-        taken.saturating_add(bytes) <= self.limits.organisation_bytes
+        self.used(by).saturating_add(bytes) <= self.limits.organisation_bytes
             && waiting.saturating_add(bytes) <= if is_proposed { PROPOSALS_WAITING_BYTES } else { MAX_WAITING_BYTES }
+    }
+
+    /// What counts against an organisation's quota.
+    pub fn used(&self, by: &Name) -> u64 {
+        let taken = self.taken.get(by).map_or(0, |taken| taken.bytes);
+        taken.saturating_add_signed(self.charges.get(by).copied().unwrap_or_default())
     }
 
     pub fn take(&mut self, by: &Name, bytes: u64, waits: bool) {

@@ -20,6 +20,7 @@ mod cipher;
 mod completion;
 mod database;
 mod disk_space;
+mod extracts;
 pub(crate) mod index;
 mod keys;
 mod purges;
@@ -41,6 +42,7 @@ use std::{
 
 use minidlt_config::WrappingKeys;
 use minidlt_protocol::{
+    bookkeeping::CONTENT_OVERHEAD_BYTES as OVERHEAD_BYTES,
     private::{ContentId, PrivateContent, PrivateContents, PrivateRefused},
     transaction::Transaction,
     types::{Hash, Height, Name, Timestamp},
@@ -76,8 +78,6 @@ const KEYS_FILE: &str = "private.keys";
 const CACHE_BYTES: usize = 32 << 20;
 /// Limit: its open files.
 pub const MAX_OPEN_FILES: usize = 64;
-/// What a content takes on disk besides its record, rounded up.
-const OVERHEAD_BYTES: u64 = 1 << 10;
 /// What an attachment takes in the content of its record, besides its name.
 const ATTACHMENT_BYTES: u64 = 64;
 /// Limit: if less of the disk is free, new private records get 429, and are neither endorsed nor fetched: a full disk

@@ -177,6 +177,11 @@ impl Batch {
                 for (extract, (id, _)) in decision.extracts.iter().zip(decision.records(*id, keeper)) {
                     let cells = cells_at(place).plain(&extract.book).plain(&extract.organisation).plain(keeper);
                     let cells = cells.optional((!extract.readers.is_empty()).then(|| names(&extract.readers)));
+                    if decision.restatement().is_some_and(|restatement| restatement.released().is_none()) {
+                        // One row stands for all its replacements.
+                        self.add(EXTRACTS, cells.plain(transactions[place.1].0).plain(Hash::ZERO).row());
+                        break;
+                    }
                     self.add(EXTRACTS, cells.plain(id).plain(extract.root).row());
                 }
             }

@@ -2,13 +2,19 @@
 //!
 //! A balance is right only after all earlier extracts of its book and organisation. So those are copied in order, and
 //! the extracts of other organisations only while the copy's own gets every extract of the book.
+//!
+//! A restatement that replaces extracts has one row in `ledger_extracts`, with its transaction's id and a root of zeros.
+//! Its contents are copied under the ids of the extracts that they replace.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use minidlt_client_base::{ClientError, Session};
 use minidlt_protocol::{
     bookkeeping::Extract,
     books::{Balance, BalanceId, organisation_of},
-    private::{PrivateContent, private_id},
+    decimal::Decimal,
+    private::{ContentId, PrivateContent, private_id},
+    transaction::Operation,
     types::{Hash, Height, Name},
 };
 use serde_json::json;
@@ -19,6 +25,7 @@ use crate::{
     holding::{Holding, PAGE, PrivateStorage},
     layout::{BALANCES_VIEW, PRIVATE_BOOKS_STEP, PRIVATE_EXTRACTS, PRIVATE_POSTINGS},
     postings::{self, balances_before},
+    private::contents,
     row::{Cells, Place, SqlRow},
 };
 
@@ -33,6 +40,8 @@ pub struct Extracts {
     own: Name,
     /// The books with an extract that it does not get.
     partial: BTreeSet<String>,
+    /// The latest replacement of each restated extract.
+    replacements: BTreeMap<(Accounts, Hash), ContentId>,
 }
 
 /// Adds the tables, and extends the views of books.
@@ -49,10 +58,68 @@ pub async fn create(database: &Database, keeping: PrivateStorage) -> Result<(), 
 
 impl Extracts {
     pub async fn of(database: &Database, own: &Name) -> Result<Self, MirrorError> {
-        let mut extracts = Self { own: own.clone(), partial: BTreeSet::new() };
+        let mut extracts = Self { own: own.clone(), partial: BTreeSet::new(), replacements: BTreeMap::new() };
         let all = database.query("select distinct book, organisation, keeper, readers from ledger_extracts").await?;
         all.iter().for_each(|row| _ = extracts.note(row));
+        extracts.read_restatements(database, 0).await?;
         Ok(extracts)
+    }
+
+    /// Notes those from this block on. Returns the accounts that they restate.
+    async fn read_restatements(&mut self, database: &Database, height: u64) -> Result<BTreeSet<Accounts>, MirrorError> {
+        let select = format!(
+            "select t.id, e.keeper, cast(t.details as text) from ledger_extracts e cross join ledger_transactions t
+             where e.height >= {height} and e.root = '{}' and t.height = e.height and t.position = e.position
+             order by e.height, e.position",
+            Hash::ZERO
+        );
+        let mut restated = BTreeSet::new();
+        for row in &database.query(&select).await? {
+            let Ok(Operation::Decide(decision)) = serde_json::from_value(database.cell(row, 2)?) else { continue };
+            let Some(restatement) = decision.restatement() else { continue };
+            let accounts = (restatement.book.clone(), restatement.organisation.clone());
+            let keeper: Name = database.cell(row, 1)?;
+            for (lost, (record, private)) in
+                restatement.replaced().zip(decision.records(database.cell(row, 0)?, &keeper))
+            {
+                self.replacements.insert((accounts.clone(), lost), ContentId { record, root: private.root });
+            }
+            restated.insert(accounts);
+        }
+        Ok(restated)
+    }
+
+    /// Takes new rows of `ledger_extracts`, and deletes the movements of the accounts that they restate. Returns whether
+    /// there were any, which must be copied again.
+    pub async fn restate(&mut self, database: &Database, rows: &[SqlRow]) -> Result<bool, MirrorError> {
+        let zeros = Some(Hash::ZERO.to_string());
+        let Some(first) = rows.iter().find(|row| row.last() == Some(&zeros)) else { return Ok(false) };
+        for (book, organisation) in self.read_restatements(database, database.cell(first, 0)?).await? {
+            let [book, organisation] = [book, organisation].map(|name| literal(name.as_str()));
+            delete(database, &format!("e.book = {book} and e.organisation = {organisation}")).await?;
+        }
+        Ok(true)
+    }
+
+    /// Adds the contents of a page to those that were found: of each extract, or of its replacement.
+    pub async fn fetch(
+        &self,
+        session: &Session,
+        (page, accounts): (&[Holding], &[Accounts]),
+        found: &mut BTreeMap<Hash, PrivateContent>,
+    ) -> Result<(), ClientError> {
+        let mut ids = Vec::new();
+        let mut sources = Vec::new();
+        for (holding, accounts) in page.iter().zip(accounts).filter(|(holding, _)| !found.contains_key(&holding.id)) {
+            let original = ContentId { record: holding.id, root: holding.root };
+            let source = self.replacements.get(&(accounts.clone(), holding.id)).unwrap_or(&original);
+            ids.push(holding.id);
+            sources.push(Holding::alone(holding.place, source.record, source.root));
+        }
+        let mut fetched = BTreeMap::new();
+        contents(session, &sources, &mut fetched).await?;
+        found.extend(ids.into_iter().zip(&sources).filter_map(|(id, source)| Some((id, fetched.remove(&source.id)?))));
+        Ok(())
     }
 
     /// `cells` are book, organisation, keeper and readers. Returns whether the organisation gets that extract.
@@ -65,7 +132,8 @@ impl Extracts {
     /// Whether the extract `e` belongs in the copy.
     pub fn is_wanted(&self) -> String {
         let partial: String = self.partial.iter().map(|book| format!(", {}", literal(book))).collect();
-        format!("(e.organisation = {} or e.book not in (''{partial}))", literal(self.own.as_str()))
+        let own = literal(self.own.as_str());
+        format!("(e.root != '{}' and (e.organisation = {own} or e.book not in (''{partial})))", Hash::ZERO)
     }
 
     /// Takes new rows of `ledger_extracts`, and deletes the balances that can no longer be kept up. Returns whether
@@ -74,10 +142,7 @@ impl Extracts {
         let known = self.partial.len();
         let given = rows.iter().filter(|row| self.note(&row[2..])).count();
         if self.partial.len() > known {
-            let unwanted = format!("(select e.id from ledger_extracts e where not {})", self.is_wanted());
-            for (table, id) in [(PRIVATE_POSTINGS, "extract_id"), (PRIVATE_EXTRACTS, "id")] {
-                database.delete(&format!("delete from {} where {id} in {unwanted}", table.name)).await?;
-            }
+            delete(database, &format!("not {}", self.is_wanted())).await?;
         }
         Ok(given > 0)
     }
@@ -109,6 +174,15 @@ impl Extracts {
     }
 }
 
+/// Deletes the copies of each extract `e` that meets a condition.
+async fn delete(database: &Database, condition: &str) -> Result<(), MirrorError> {
+    let extracts = format!("(select e.id from ledger_extracts e where {condition})");
+    for (table, id) in [(PRIVATE_POSTINGS, "extract_id"), (PRIVATE_EXTRACTS, "id")] {
+        database.delete(&format!("delete from {} where {id} in {extracts}", table.name)).await?;
+    }
+    Ok(())
+}
+
 /// The postings of one extract. The database must have the earlier ones. `None` if no honest keeper wrote it.
 pub async fn rows(
     database: &Database,
@@ -134,7 +208,10 @@ pub async fn rows(
         positions.insert(database.cell(row, 0)?, database.cell(row, 1)?);
     }
     let rows = lines.iter().map(|(ordinal, id, movement)| {
-        let (record, position) = (movement.key.parse::<Hash>().ok()?, positions.get(&movement.transaction)?);
+        let record = movement.key.parse::<Hash>().ok()?;
+        // A release names a record of an earlier block.
+        let release = (movement.amount == Decimal::ZERO).then_some(&holding.place.1);
+        let position = positions.get(&movement.transaction).or(release)?;
         let is_record = |item: Option<u16>| private_id(&movement.transaction, item) == record;
         let item = if is_record(None) { 0 } else { (0..u16::MAX).find(|item| is_record(Some(*item)))? };
         let (change, after) = (

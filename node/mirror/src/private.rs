@@ -175,6 +175,10 @@ impl Contents {
         if table == HOLDERS && self.fetches {
             self.records.due.get_or_insert_with(Instant::now);
         }
+        if table == EXTRACTS && self.extracts.restate(database, rows).await? {
+            self.movements = Search::new(self.fetches);
+            self.stalled.clear();
+        }
         if table == EXTRACTS && self.extracts.heed(database, rows).await? && self.fetches {
             self.movements.due.get_or_insert_with(Instant::now);
         }
@@ -251,7 +255,10 @@ impl Contents {
         let (mut found, mut lacks) = (BTreeMap::new(), 0);
         let waits = if self.stalled.is_empty() && self.movements.lacking == 0 { EXTRACT_WAITS.0 } else { 0 };
         for left in (0..=waits).rev() {
-            contents(session, &page, &mut found).await.map_err(|error| self.movements.fail(error))?;
+            self.extracts
+                .fetch(session, (&page, &accounts), &mut found)
+                .await
+                .map_err(|error| self.movements.fail(error))?;
             if found.len() == page.len() || left == 0 {
                 break;
             }

@@ -15,7 +15,7 @@ use crate::{
     extracts::{self, Extracts, IS_COPIED},
     feed::{Delivery, Feed, FeedEvent},
     layout::{self, BLOCKS, CHAIN, PRIVATE, PRIVATE_POSTINGS},
-    private::{contents, holdings, is_held, rows},
+    private::{holdings, is_held, rows},
     purges::{KEPT, kept},
     row::{Place, SqlRow},
     table::Table,
@@ -159,7 +159,7 @@ impl Check<'_> {
             let ((page, accounts), mut found) = (extracts.page(database, after, IS_COPIED).await?, BTreeMap::new());
             let Some(last) = page.last() else { break };
             after = last.place;
-            contents(session, &page, &mut found).await?;
+            extracts.fetch(session, (&page, &accounts), &mut found).await?;
             for extract @ (holding, _) in page.iter().zip(&accounts) {
                 let Some(content) = found.get(&holding.id) else {
                     self.verdict.unchecked += 1;

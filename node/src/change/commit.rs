@@ -87,7 +87,8 @@ pub async fn submit(nodes: &[NodeClient], draft: &Draft, files: &[AttachmentFile
     let fate = match fate {
         // Unlike that of a policy, this refusal does not say how to collect signatures.
         Err(error) if error.is(ProblemKind::PrivateNotHeld) && waits_for_people(nodes, draft).await => {
-            return Err(Failure::failed(ClientError::Usage(format!("{error}; use --propose to collect signatures"))));
+            let flag = if matches!(draft.body.operation, Operation::Decide(_)) { "--out" } else { "--propose" };
+            return Err(Failure::failed(ClientError::Usage(format!("{error}; use {flag} to collect signatures"))));
         }
         fate => fate?,
     };

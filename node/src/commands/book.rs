@@ -9,7 +9,7 @@ use minidlt_protocol::{
     types::Name,
 };
 
-use super::book_check::BookCheck;
+use super::{book_check::BookCheck, book_restate::BookRestate};
 use crate::{
     change::{author::Author, commit::needs_rules},
     entries::{EntryAction, Kind},
@@ -28,6 +28,7 @@ pub struct BookCommand {
 enum Action {
     Set(Box<Set>),
     Check(BookCheck),
+    Restate(Box<BookRestate>),
     #[command(flatten)]
     Entry(EntryAction),
 }
@@ -50,6 +51,7 @@ impl BookCommand {
         let Set { author, name, from } = match self.action {
             Action::Set(set) => *set,
             Action::Check(check) => return block_on(check.run()),
+            Action::Restate(restate) => return block_on(restate.run()),
             Action::Entry(action) => return action.run(Kind::Book),
         };
         let book = minidlt_config::load_book(&from)?;

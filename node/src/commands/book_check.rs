@@ -6,8 +6,11 @@ use std::{
 };
 
 use minidlt_client::{ClientError, NodeClient, Progress as _, counted, time::parse_duration};
-use minidlt_protocol::types::Name;
-use minidlt_wire::PrivateBook;
+use minidlt_protocol::{
+    bookkeeping::{RestatedAccounts, UncheckedDecision},
+    types::{Name, RulesVersion},
+};
+use minidlt_wire::{BookGaps, PrivateBook, ProblemKind};
 use serde_json::json;
 use tokio::time::sleep;
 
@@ -18,8 +21,8 @@ const POLL_EVERY: Duration = Duration::from_millis(200);
 /// Check the keeper of a private book against your organisation's records
 ///
 /// Your node recomputes the balances after each of the keeper's decisions. This waits until it is up to date, and exits
-/// with 1 if it found a difference. The keeper and a reader of all records check the whole book; a party checks its own
-/// accounts.
+/// with 1 if it found a difference, or lists something that it could not check. The keeper and a reader of all records
+/// check the whole book; a party checks its own accounts.
 #[derive(Debug, clap::Args)]
 pub struct BookCheck {
     #[command(flatten)]
@@ -49,9 +52,26 @@ impl BookCheck {
             }
             None => say::note("there are no private books"),
         }
-        let line =
-            |book| if self.json { json!(book).to_string() } else { told(book, &session.user.identity.organisation) };
-        let printed = books.iter().try_for_each(|book| writeln!(say::out(), "{}", line(book)));
+        let rules = node.status().await?.rules.version;
+        let mut lines = Vec::new();
+        for book in &books {
+            let gaps = match node.book_gaps(&book.name).await {
+                // A node of release 0.4.0 has no such route.
+                Err(error) if error.is(ProblemKind::NotFound) => BookGaps::default(),
+                gaps => gaps?,
+            };
+            if self.json {
+                let mut line = json!(book);
+                if gaps != BookGaps::default() {
+                    line["gaps"] = json!(gaps);
+                }
+                lines.push(line.to_string());
+            } else {
+                lines.push(told(book, &session.user.identity.organisation));
+                lines.extend(gap_lines(book, &gaps, rules));
+            }
+        }
+        let printed = lines.iter().try_for_each(|line| writeln!(say::out(), "{line}"));
         let failed = |what| Err(Failure::failed(ClientError::Usage(what)));
         if let Some(PrivateBook { name, keeper, .. }) = books.iter().find(|book| book.difference.is_some()) {
             return failed(format!("book {name} differs from its records; stop using it, and ask {keeper} to explain"));
@@ -82,6 +102,25 @@ impl BookCheck {
             sleep(POLL_EVERY).await;
         }
     }
+}
+
+/// What the node lacks of a book, the most serious first, and what was restated.
+pub fn gap_lines(
+    PrivateBook { name, keeper, .. }: &PrivateBook,
+    BookGaps { blocked, unchecked, restatements, .. }: &BookGaps,
+    rules: RulesVersion,
+) -> impl Iterator<Item = String> {
+    let blocked = blocked.iter().map(move |gap| format!("{gap}; {}", gap.remedy(name, keeper, rules)));
+    let unchecked = unchecked.iter().map(|UncheckedDecision { decision, height, records, .. }| {
+        let ids = Vec::from_iter(records.iter().map(ToString::to_string)).join(", ");
+        let lack =
+            if ids.is_empty() { "an extract".into() } else { format!("{}: {ids}", counted(records.len(), "record")) };
+        format!("decision {decision} in block {height} is not checked: this node lacks {lack}")
+    });
+    let restated = restatements.iter().map(|RestatedAccounts { organisation, transaction, height, .. }| {
+        format!("the accounts of {organisation} were restated in block {height}, by transaction {transaction}")
+    });
+    blocked.chain(unchecked).chain(restated).map(move |line| format!("{name}: {line}"))
 }
 
 fn told(

@@ -8,6 +8,7 @@ mod bench;
 mod blocks;
 mod book;
 mod book_check;
+mod book_restate;
 mod check_config;
 mod compare;
 mod console;

@@ -14,12 +14,16 @@ use minidlt_wire::{
     RecordedEvidence, RenewalStatus, RulesStatus, Status, Validity,
 };
 
+use super::book_check::gap_lines;
 use crate::{
     failure::Failure,
     flags::connect::ConnectNode,
     lines::word,
     say::{self, one_line},
 };
+
+/// Most lines on what a book lacks. `book check` has more.
+const GAP_LINES: usize = 5;
 
 /// Show the status of a node and its peers
 ///
@@ -42,6 +46,13 @@ impl StatusCommand {
                 writeln!(say::lines(), "{status:#}")?;
             } else {
                 write!(say::lines(), "{}", report(&status))?;
+                for book in status.books.iter().filter(|book| book.behind > 0) {
+                    // The status must be shown even if the node cannot tell more.
+                    let gaps = node.book_gaps(&book.name).await.unwrap_or_default();
+                    for line in gap_lines(book, &gaps, status.rules.version).take(GAP_LINES) {
+                        writeln!(say::out(), "BOOK       {line}")?;
+                    }
+                }
             }
             Ok(())
         })

@@ -224,7 +224,10 @@ fn receipt(text: &str, genesis: &Genesis, show: bool, documents: &mut Documents)
         Draft::of(transaction.bytes.clone(), &receipt.network)
     {
         let (all, refused) = (counted(decision.transactions.len(), "transaction"), decision.refused.len());
-        said.push_str(&format!("; it is a keeper's decision on {all}, of which it refuses {refused}"));
+        said.push_str(&match decision.restatement() {
+            Some(restated) => format!("; it restates accounts of {} in book {}", restated.organisation, restated.book),
+            None => format!("; it is a keeper's decision on {all}, of which it refuses {refused}"),
+        });
     }
     let single = transaction.private_records().first().filter(|_| !transaction.is_batch());
     said.extend(revision_caveat(&receipt, &transaction, single));

@@ -100,7 +100,8 @@ function batchTitle({ private: records, edits }: api.PrivateBatch, keys: Keys): 
   return edits ? `${editsTitle(edits, keys)}; ${title}` : title.replace(/^./, (first) => first.toUpperCase());
 }
 
-function decisionTitle({ transactions, refused }: api.Decision): string {
+function decisionTitle({ transactions, refused, extracts: [first] }: api.Decision): string {
+  if (first && transactions.length === 0) return `Restate the accounts of ${first.organisation} in ${first.book}`;
   const counts = Object.entries({ accept: transactions.length - refused.length, refuse: refused.length });
   const deeds = counts.flatMap(([verb, count]) => (count > 0 ? `${verb} ${counted(count, "transaction")}` : []));
   return `As keeper of private books, ${enumerate(deeds)}`;

@@ -6,12 +6,14 @@ use minidlt_client_core::{error::Error, private::build, sheet::Change};
 use minidlt_config::{Problem, user::UserSettings};
 use minidlt_import::Place;
 use minidlt_protocol::{
+    bookkeeping::Worksheet,
     codec,
     crypto::{PublicKey, SecretKey, Signature},
     keyed::Edit,
     limits::MAX_BULK_TRANSACTION_BYTES,
     private::{Attachment, PrivateContent, PrivateContents, PrivateRecord, WithContent},
     record_type::RecordType,
+    registry::Book,
     tagged::needs,
     transaction::{Body, Content, Operation, Refusal, SignedTransaction, Transaction, TransactionBytes},
     types::{Hash, Identity, Name, Timestamp},
@@ -174,6 +176,13 @@ impl Signer {
             Err(Error::Refused(refusal)) => Err(refused(&refusal.detail)),
             Err(_) => Err(ClientError::Edit("the node reports another revision; try again".into())),
         }
+    }
+
+    /// Signs the restatement that a worksheet describes.
+    pub fn sign_restatement(&mut self, sheet: &Worksheet, book: &Book) -> Result<Envelope, ClientError> {
+        let sealed = sheet.seal(book, &self.author, &Hash::from_bytes(random_seed()?));
+        let (decision, contents) = sealed.map_err(|what| ClientError::Usage(format!("the worksheet: {what}")))?;
+        self.sign_with_contents(Operation::Decide(decision.into()), contents, time::now())
     }
 
     fn sign_with_contents(

@@ -60,9 +60,9 @@ function Decision({ transactions, refused, extracts }: api.Decision) {
   }));
   return (
     <section class="card" aria-labelledby="contents">
-      <h2 id="contents">Decision</h2>
+      <h2 id="contents">{rows.length > 0 ? "Decision" : "Restatement"}</h2>
       {books[0] && <p>It concerns {enumerate(books)}. Only the keeper, the parties and readers see what was moved.</p>}
-      <Table columns={["Transaction", "Verdict"]} rows={rows} />
+      {rows.length > 0 && <Table columns={["Transaction", "Verdict"]} rows={rows} />}
       {pager}
     </section>
   );

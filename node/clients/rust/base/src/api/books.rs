@@ -1,8 +1,8 @@
 //! Books and their balances.
 
 use minidlt_client_core::book_names::misspelling;
-use minidlt_protocol::{registry::Book, types::Name};
-use minidlt_wire::{AtHeight, Balances, BalancesQuery, Books, Movements, MovementsQuery};
+use minidlt_protocol::{bookkeeping::Worksheet, registry::Book, types::Name};
+use minidlt_wire::{AtHeight, Balances, BalancesQuery, BookGaps, Books, Movements, MovementsQuery, WorksheetQuery};
 
 use super::retry::patiently;
 use crate::{
@@ -33,6 +33,16 @@ impl NodeClient {
     ) -> Result<(), ClientError> {
         let found = misspelling(self, book, account, asset).await.map_err(|error| self.error_of(error))?;
         found.map_or(Ok(()), |what| Err(ClientError::Usage(what)))
+    }
+
+    /// What the node lacks of a private book.
+    pub async fn book_gaps(&self, book: &Name) -> Result<BookGaps, ClientError> {
+        self.get(&format!("/v1/books/{book}/gaps")).await
+    }
+
+    /// What a keeper's node knows for a restatement.
+    pub async fn worksheet(&self, book: &Name, query: &WorksheetQuery) -> Result<Worksheet, ClientError> {
+        patiently(async || self.get(&with_query(&format!("/v1/books/{book}/worksheet"), query)).await).await
     }
 
     /// A page of an account statement.

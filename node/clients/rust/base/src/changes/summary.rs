@@ -107,7 +107,12 @@ impl From<&Operation> for Summary {
             }
             Operation::Record { .. } => Self { whom: "the record".into(), what: "kept" },
             Operation::Revise(edits) => edits.as_slice().into(),
-            Operation::Decide(_) => Self { whom: "the decision".into(), what: "made" },
+            Operation::Decide(decision) => match decision.restatement() {
+                Some(restated) => {
+                    Self { whom: format!("book {} for {}", restated.book, restated.organisation), what: "restated" }
+                }
+                None => Self { whom: "the decision".into(), what: "made" },
+            },
             Operation::Evidence(_) => Self { whom: "the evidence".into(), what: "kept" },
             Operation::Contract(change) => change.as_ref().into(),
             Operation::Invoke(invoke) => Self { whom: format!("contract {}", invoke.contract), what: "invoked" },

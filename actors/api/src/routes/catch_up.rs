@@ -40,7 +40,7 @@ enum Basis {
 impl Basis {
     fn of(endpoint: &Endpoint) -> Option<Self> {
         match (endpoint.id.as_str(), endpoint.tag) {
-            ("listBalances" | "listMovements" | "getBalanceProof", _) => Some(Self::Balances),
+            ("listBalances" | "listMovements" | "getBalanceProof" | "getWorksheet", _) => Some(Self::Balances),
             ("listBlocks" | "getBlock" | "watch" | "getTransaction" | "getReceipt" | "findTransactions", _) => {
                 Some(Self::Chain)
             }

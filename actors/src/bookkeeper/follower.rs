@@ -238,7 +238,7 @@ impl Follower {
     }
 
     fn is_erased(&self, record: &Hash) -> Result<bool, StateError> {
-        self.vault.is_purged(record).map_err(|error| StateError(error.to_string()))
+        self.vault.is_purged_for_any(record).map_err(|error| StateError(error.to_string()))
     }
 
     fn store(&self, books: &Bookkeeping<'_>, stored: &StoredDecision, update: BookUpdate) -> Result<(), Failure> {

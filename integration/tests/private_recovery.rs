@@ -84,6 +84,12 @@ fn ready_node_has_all_that_others_offer_and_names_the_rest() {
     let copies = |node| cluster.samples(node, &["minidlt_private_copies"]).value("minidlt_private_copies");
     assert_eq!([0, 1, 2].map(copies), [0.0, 1.0, 2.0]);
 
+    let finds_single_copy = |node| {
+        let review = cluster.minidlt(&["check-config", "--production", &cluster.node(node).to_string_lossy()]);
+        String::from_utf8_lossy(&review.stdout).contains("single safe copy")
+    };
+    assert_eq!([1, 2].map(finds_single_copy), [true, false]);
+
     // The seller has lost one file, which must not hold up the others.
     let files =
         fs::read_dir(cluster.node(1).join("data/private.attachments")).unwrap().map(|file| file.unwrap().path());

@@ -162,3 +162,17 @@ tests:
         exp_samples:
           - {labels: '{alertname="MinidltMirrorOld", instance="bad"}', value: 1}
           - {labels: '{alertname="MinidltMirrorOld", instance="down"}', value: 1}
+
+  - interval: 1m
+    input_series:
+      - {series: 'minidlt_private_copies{instance="bad"}', values: 1x80}
+      - {series: 'minidlt_private_copies{instance="twin"}', values: 2x80}
+      - {series: 'minidlt_private_copies{instance="public"}', values: 0x80}
+      - {series: 'minidlt_archive_private{instance="archive"}', values: 0x70 1x9}
+      - {series: 'minidlt_archive_last_success_timestamp_seconds{instance="archive"}', values: 0+60x80}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 70m
+        exp_samples:
+          - {labels: '{alertname="MinidltPrivateSingleCopy", instance="bad"}', value: 1}
+      - {expr: *firing, eval_time: 80m, exp_samples: []}

@@ -63,7 +63,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has lacked private records for an hour, now {{ $value }}"
-          description: See with `minidlt status` whether its disk has room, and whether the other holders' nodes are connected.
+          description: Run `minidlt private missing` to see who should have them, and `minidlt status` to see whether its disk has room.
+
+      - alert: MinidltPrivateSingleCopy
+        expr: minidlt_private_copies == 1 unless on() minidlt_archive_private == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has the only safe copy of its organisation's private records"
+          description: Run the archive service with `--private`, as node/docs/operate/archive.md says, or add a second node.
 
       - alert: MinidltPanic
         expr: increase(minidlt_panics_total[1h]) > 0

@@ -146,5 +146,6 @@ fn metrics(run: &Run, own: &Name) -> String {
             "When the archive last had all that the network had.",
             seconds,
         )
+        + &gauge("archive_private", "1 once the archive has been saved with private records.", missing.is_some().into())
         + &missing.unwrap_or_default()
 }

@@ -8,7 +8,12 @@ use std::{
 };
 
 use minidlt_actors::{store::reader::Reader, vault::Vault};
-use minidlt_client::{ClientError, Session, archive::Archive, block_on, time::now};
+use minidlt_client::{
+    ClientError, Session,
+    archive::{Archive, PrivateReader},
+    block_on,
+    time::now,
+};
 use minidlt_config::{
     Administrators, Settings,
     authority::{Authority, Chain, Purpose},
@@ -62,6 +67,7 @@ impl Production {
                 "run minidlt archive DIR --follow on another machine, and check it with --archive DIR".into(),
             )
         }));
+        found.extend(self.single_copy(node, &registry));
         found.extend(settings(node));
         let printed = found.iter().try_for_each(|(what, remedy)| {
             writeln!(say::out(), "finding: {what}").and_then(|()| writeln!(say::out(), "  remedy: {remedy}"))
@@ -104,6 +110,20 @@ impl Production {
         }
         // It says nothing about a certificate that is replaced long before.
         Ok(if node.renew_command.is_some() { BTreeMap::new() } else { all })
+    }
+
+    fn single_copy(&self, node: &Settings, registry: &Registry) -> Option<Finding> {
+        let own = &node.identity.organisation;
+        let has_private_types = registry.record_types.keys().any(|name| registry.privacy(name).is_some());
+        let may_hold = has_private_types || Vault::was_used(&node.data_dir, &node.wrapping).unwrap_or(false);
+        let has_archive = self.archive.iter().any(|archive| PrivateReader::exists(archive, own).unwrap_or(false));
+        // Without that setting, an archive gets neither secrets nor the records of hosted members.
+        let is_archived = has_archive && node.private.archive_to.is_some();
+        finding(
+            may_hold && registry.active_nodes_of(own) == 1 && !is_archived,
+            format!("private records of {own} have a single safe copy, on this node"),
+            "set private.archive_to and run minidlt archive --private, or add a second node",
+        )
     }
 
     fn archive_fault(&self, node: &Settings, ledger: Option<&Reader>) -> Option<String> {

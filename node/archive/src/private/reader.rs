@@ -43,6 +43,12 @@ impl<'a> PrivateReader<'a> {
         &self.organisation
     }
 
+    /// Whether an organisation has saved private records in an archive, to any key.
+    pub fn exists(archive: &Path, organisation: &Name) -> Result<bool, ArchiveError> {
+        let is_its = |name: &String| name.rsplit_once('-').is_some_and(|(owner, _)| owner == organisation.as_str());
+        Ok(file::names(&archive.join("private"))?.iter().any(is_its))
+    }
+
     /// The organisations of which the archive has something for this key.
     pub fn organisations(archive: &Path, key: &RecipientKey) -> Result<Vec<Name>, ArchiveError> {
         let is_ours = |name: &String| {

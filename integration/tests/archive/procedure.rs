@@ -184,6 +184,8 @@ fn manual_recovery_loses_nothing_with_one_disk_each_in_turn_all_or_a_host() {
 
     // One disk, with an archive that lacks the last records.
     trade(&cluster, 2);
+    let check = "private check-copies --archive office-admin/backup --private-key office-admin/archive.key";
+    expect(&cluster, "admin", check, 1, &["record of type invoice, for Farm", "the only safe copy of 3 items"]);
     replace_disk(&mut cluster, 0);
     assert_nothing_is_lost(&cluster, 2);
 

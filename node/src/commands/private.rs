@@ -123,7 +123,7 @@ impl PrivateCommand {
     pub fn run(self) -> Result<(), Failure> {
         match self.what {
             What::Missing(missing) => block_on(missing.run()),
-            What::CheckCopies(check) => block_on(check.run()),
+            What::CheckCopies(check) => check.run(),
             What::Show(show) => block_on(async {
                 // While nobody reads what is printed, a caught signal would not be heard.
                 if show.save.is_none() {

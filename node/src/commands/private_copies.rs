@@ -1,8 +1,13 @@
 //! `minidlt private missing` and `check-copies`: what a node lacks, and what only that node has.
 
-use std::{collections::VecDeque, io::Write as _};
+use std::{
+    collections::{BTreeSet, VecDeque},
+    io::Write as _,
+    path::PathBuf,
+};
 
-use minidlt_client::{ClientError, NodeClient, Progress as _, counted};
+use minidlt_client::{ClientError, NodeClient, Progress as _, block_on, counted};
+use minidlt_config::RecipientKey;
 use minidlt_protocol::{
     inventory::ContentKind,
     private::ContentId,
@@ -11,7 +16,7 @@ use minidlt_protocol::{
 use minidlt_wire::InventoryItem;
 use thiserror::Error;
 
-use crate::{failure::Failure, flags::connect::ConnectNode, progress::Meter, say};
+use crate::{failure::Failure, flags::connect::ConnectNode, from_archive::private::copies, progress::Meter, say};
 
 /// How many single copies are listed. The rest are counted.
 const LISTED: usize = 20;
@@ -83,10 +88,25 @@ pub struct CheckCopies {
     /// Look for copies at this node; can be repeated [default: your organisation's nodes in user.yaml]
     #[arg(long, value_name = "URL")]
     other_node: Vec<String>,
+    /// Look for copies in this archive, which is verified first
+    #[arg(long, value_name = "DIR", requires = "private_key")]
+    archive: Option<PathBuf>,
+    /// The key that decrypts the archive's private records
+    #[arg(long, value_name = "FILE", requires = "archive")]
+    private_key: Option<PathBuf>,
 }
 
 impl CheckCopies {
-    pub async fn run(self) -> Result<(), Failure> {
+    pub fn run(self) -> Result<(), Failure> {
+        let mut archived = BTreeSet::new();
+        if let (Some(archive), Some(key)) = (&self.archive, &self.private_key) {
+            let user = block_on(async { self.connect.session().map(|session| session.user) })?;
+            archived = copies(archive, &user.genesis, &RecipientKey::load(key)?, &user.identity.organisation)?;
+        }
+        block_on(self.compare(&archived))
+    }
+
+    async fn compare(&self, archived: &BTreeSet<ContentId>) -> Result<(), Failure> {
         let client = one_node(&self.connect).await?;
         let node = client.status().await?.node;
         let mut others = self.other_nodes(&node).await?;
@@ -100,7 +120,7 @@ impl CheckCopies {
         while let Some(item) = stored.next().await? {
             // Ids are hashes, so the first byte tells how far the list has come.
             meter.update(item.id.as_bytes()[0].into(), u8::MAX.into(), "compared");
-            if is_at_any(&mut others, &item).await? {
+            if archived.contains(&content_id(&item)) || is_at_any(&mut others, &item).await? {
                 safe += 1;
             } else if item.organisations.is_empty() {
                 of_former_members += 1;

@@ -56,12 +56,12 @@ impl Basis {
             let wait = CONTACT_TIME.saturating_sub(state.started.elapsed()) + RECOVERY_WAIT;
             let mut stages = state.api.members.recovery_stages();
             if timeout(wait, stages.wait_for(|stage| !is_early(*stage))).await.is_err() {
-                return Err(recovering(state));
+                return Err(recovering(state.api.members.recovery()));
             }
         }
         match self {
             Self::Chain => Ok(()),
-            _ if is_wiped(state) => Err(recovering(state)),
+            _ if is_wiped(state) => Err(recovering(RecoveryStage::Isolated)),
             Self::Records => Ok(()),
             Self::Balances => is_up_to_date(state).await,
         }
@@ -89,8 +89,8 @@ fn is_wiped(state: &State) -> bool {
     *state.api.progress.borrow() != Progress::CaughtUp && state.api.ledger.head().height == Height::GENESIS
 }
 
-fn recovering(state: &State) -> Problem {
-    Problem::not_ready(format!("this node is {}; try another node, or try again later", state.api.members.recovery()))
+fn recovering(stage: RecoveryStage) -> Problem {
+    Problem::not_ready(format!("this node is {stage}; try another node, or try again later"))
 }
 
 /// A node that is behind would judge by old members and rules, and would notice each commit much later than others. One

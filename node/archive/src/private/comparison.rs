@@ -91,15 +91,37 @@ impl Inventory {
         readers: &[PrivateReader<'_>],
         organisations: &BTreeSet<Name>,
         progress: &mut dyn Progress,
+        report: impl FnMut(MissingObject),
+    ) -> Result<Comparison, ArchiveError> {
+        self.compare_with(archive, Comparer::new(readers, &mut drop), organisations, progress, report)
+    }
+
+    /// Reports the contents and attachments of these organisations that a reader has, and that match the ledger.
+    pub fn find_copies(
+        &self,
+        archive: &Archive,
+        readers: &[PrivateReader<'_>],
+        organisations: &BTreeSet<Name>,
+        progress: &mut dyn Progress,
+        mut found: impl FnMut(ContentId),
+    ) -> Result<Comparison, ArchiveError> {
+        self.compare_with(archive, Comparer::new(readers, &mut found), organisations, progress, drop)
+    }
+
+    fn compare_with(
+        &self,
+        archive: &Archive,
+        mut comparer: Comparer<'_>,
+        organisations: &BTreeSet<Name>,
+        progress: &mut dyn Progress,
         mut report: impl FnMut(MissingObject),
     ) -> Result<Comparison, ArchiveError> {
         let mut files = Vec::new();
-        for reader in readers {
+        for reader in comparer.readers {
             files.extend(reader.folder.files(RECORDS, ENDING)?.into_iter().map(|file| (file, reader)));
         }
         files.sort_by_key(|(file, _)| file.span);
         let mut files = files.into_iter().peekable();
-        let mut comparer = Comparer { readers, files: Vec::new(), result: Comparison::default() };
         for entry in archive.blocks(Height::GENESIS) {
             let entry = entry?;
             let height = entry.0.block.header.height;
@@ -120,10 +142,15 @@ impl Inventory {
 struct Comparer<'a> {
     readers: &'a [PrivateReader<'a>],
     files: Vec<DecryptedFile>,
+    found: &'a mut dyn FnMut(ContentId),
     result: Comparison,
 }
 
-impl Comparer<'_> {
+impl<'a> Comparer<'a> {
+    fn new(readers: &'a [PrivateReader<'a>], found: &'a mut dyn FnMut(ContentId)) -> Self {
+        Self { readers, files: Vec::new(), found, result: Comparison::default() }
+    }
+
     fn decrypt(&mut self, reader: &PrivateReader<'_>, file: &SpanFile) {
         let path = reader.folder.records(&file.name);
         match reader.records(&path) {
@@ -145,10 +172,12 @@ impl Comparer<'_> {
         };
         let Some(content) = self.find(object) else { return vec![missing(object.holding.id.root, None)] };
         self.result.records += 1;
+        (self.found)(object.holding.id);
         let mut lacking = Vec::new();
         for (index, (leaf, attachment)) in content.attachments.iter().enumerate() {
             if self.has_attachment(&object.id(), index, attachment) {
                 self.result.attachments += 1;
+                (self.found)(ContentId { record: object.id(), root: *leaf });
             } else {
                 lacking.push(missing(*leaf, Some(index)));
             }

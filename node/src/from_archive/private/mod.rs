@@ -13,7 +13,7 @@ use thiserror::Error;
 
 pub use self::{
     restore::PrivateBackup,
-    verify::{check, verify},
+    verify::{copies, verify},
 };
 use crate::failure::Failure;
 

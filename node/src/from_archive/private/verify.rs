@@ -8,10 +8,7 @@ use minidlt_client::{
     counted,
 };
 use minidlt_config::RecipientKey;
-use minidlt_protocol::{
-    genesis::Genesis,
-    types::{Height, Name},
-};
+use minidlt_protocol::{genesis::Genesis, private::ContentId, types::Name};
 use thiserror::Error;
 
 use super::{amounts, logins, readers};
@@ -24,28 +21,24 @@ use crate::{failure::Failure, from_archive::Source, progress::Meter, say};
 )]
 struct IncompleteArchive;
 
-pub struct ArchiveReport {
-    pub height: Height,
-    /// Up to that height, including what was skipped, is damaged, or is not saved yet.
-    pub missing: Vec<MissingObject>,
-}
-
-/// Verifies an archive's chain, and finds what it lacks of the inventory of these organisations.
-pub fn check(
+/// Verifies an archive's chain, and returns what `restore` would give to a node of this organisation. That takes about
+/// 100 bytes of memory for each content.
+pub fn copies(
     directory: &Path,
     genesis: &Genesis,
     key: &RecipientKey,
-    organisations: &BTreeSet<Name>,
-) -> Result<ArchiveReport, Failure> {
+    host: &Name,
+) -> Result<BTreeSet<ContentId>, Failure> {
     let source = Source::open(directory)?;
     let mut readers = readers(directory, key)?;
-    let summary = source.verify(genesis, Options::default().scratch, Failure::failed)?;
+    source.verify(genesis, Options::default().scratch, Failure::failed)?;
     let inventory = Inventory::read(&source.0)?;
-    readers.retain(|reader| inventory.has_served(reader.organisation(), organisations));
-    let mut missing = Vec::new();
-    let report = |object| missing.push(object);
-    warn_of_files(&inventory.compare(&source.0, &readers, organisations, &mut Meter::new("blocks"), report)?);
-    Ok(ArchiveReport { height: summary.head.height, missing })
+    let tenants = inventory.tenants(host);
+    readers.retain(|reader| inventory.has_served(reader.organisation(), &tenants));
+    let mut copies = BTreeSet::new();
+    let found = |id| _ = copies.insert(id);
+    warn_of_files(&inventory.find_copies(&source.0, &readers, &tenants, &mut Meter::new("blocks"), found)?);
+    Ok(copies)
 }
 
 /// Reads all that an archive has for a key, and prints a line for each organisation and for each gap.

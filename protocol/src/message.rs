@@ -158,12 +158,16 @@ pub enum PrivateMessage {
     },
     /// One of them.
     Piece { record: Hash, attachment: Hash, number: u64, bytes: ByteBuf },
-    /// The sender lacks this attachment, too. For programs that know version 5 of the rules.
-    NoPieces { record: Hash, attachment: Hash },
     /// From a node of a keeper: requests the contents of these transactions, which wait for its decision.
     GetUndecided(Vec<Hash>),
     /// The answer.
     GotUndecided(Vec<(Hash, PrivateContents)>),
+}
+
+impl PrivateMessage {
+    /// The number of an empty piece which says that its sender lacks the attachment, too. For programs that know version 5
+    /// of the rules.
+    pub const NO_PIECE: u64 = u64::MAX;
 }
 
 /// Messages about the next block.

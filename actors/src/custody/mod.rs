@@ -159,27 +159,22 @@ impl Custody {
     /// Gives a node pieces of an attachment that it may have.
     fn give_pieces(&self, peer: Identity, id: ContentId, from: u64, ctx: &mut Context<Self>) {
         let organisation = peer.organisation.clone();
-        let knows_no_pieces = self.links.members.programs().known_by(&peer) >= Some(RulesVersion::FIFTH);
-        let answers = self.worker.blocking(move |worker| {
-            let ContentId { record, root: attachment } = id;
-            let pieces = worker.pieces_for(&organisation, &id, from)?;
-            if pieces.is_empty() && knows_no_pieces && worker.admits_lack(&organisation, &id)? {
-                return Ok(vec![PrivateMessage::NoPieces { record, attachment }]);
+        let knows_no_piece = self.links.members.programs().known_by(&peer) >= Some(RulesVersion::FIFTH);
+        let found = self.worker.blocking(move |worker| {
+            let mut pieces = worker.pieces_for(&organisation, &id, from)?;
+            if pieces.is_empty() && knows_no_piece && worker.admits_lack(&organisation, &id)? {
+                pieces.push((PrivateMessage::NO_PIECE, Vec::new()));
             }
-            let piece = |(number, bytes): (u64, Vec<u8>)| PrivateMessage::Piece {
-                record,
-                attachment,
-                number,
-                bytes: bytes.into(),
-            };
-            Ok(pieces.into_iter().map(piece).collect())
+            Ok(pieces)
         });
         let (signer, receiver) = (self.links.signer.clone(), peer.clone());
         let sent = async move {
             let mut throttle = Throttle::default();
-            for answer in answers.await {
-                let size = if let PrivateMessage::Piece { bytes, .. } = &answer { bytes.len() } else { 0 };
-                let (recipient, content) = (To::One(receiver.clone()), Content::Private(answer));
+            for (number, bytes) in found.await {
+                let size = bytes.len();
+                let bytes = bytes.into();
+                let piece = PrivateMessage::Piece { record: id.record, attachment: id.root, number, bytes };
+                let (recipient, content) = (To::One(receiver.clone()), Content::Private(piece));
                 // The Signer ends only when the node does.
                 let _ended = signer.send(SignMessage { recipient, class: Class::Sync, content }).await;
                 throttle.after(size).await;
@@ -317,7 +312,7 @@ impl Handler<FromPeer<PrivateMessage>> for Custody {
             PrivateMessage::Get(ids) | PrivateMessage::GetUndecided(ids) => ids.len(),
             PrivateMessage::Got(got) => got.len(),
             PrivateMessage::GotUndecided(got) => got.len(),
-            PrivateMessage::GetPieces { .. } | PrivateMessage::Piece { .. } | PrivateMessage::NoPieces { .. } => 1,
+            PrivateMessage::GetPieces { .. } | PrivateMessage::Piece { .. } => 1,
         };
         match content {
             _ if length > MAX_PROPOSED => count(&self.metrics.messages_refused, TOO_MANY_TRANSACTIONS),
@@ -333,11 +328,11 @@ impl Handler<FromPeer<PrivateMessage>> for Custody {
                     self.pieces_asked.insert(peer, (id, from));
                 }
             }
+            PrivateMessage::Piece { record, attachment, number: PrivateMessage::NO_PIECE, .. } => {
+                self.not_there(&peer, &ContentId { record, root: attachment }, ctx);
+            }
             PrivateMessage::Piece { record, attachment, number, bytes } => {
                 self.arrived(&peer, ContentId { record, root: attachment }, (number, bytes.into_vec()), ctx);
-            }
-            PrivateMessage::NoPieces { record, attachment } => {
-                self.not_there(&peer, &ContentId { record, root: attachment }, ctx);
             }
         }
     }

@@ -123,7 +123,8 @@ pub struct RecordEvents {
     pub record_type: Name,
     pub revisions: Vec<RecordEvent>,
     /// The private ids of revisions that are left out, whatever the conditions: the frame is full, or your organisation
-    /// only reads them and has not got them within a minute. Ask `GET /v1/transactions/{id}/private` for each.
+    /// only reads them and has not got them within a minute, or has written them off.
+    /// Ask `GET /v1/transactions/{id}/private` for each.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub omitted: Vec<Hash>,
 }

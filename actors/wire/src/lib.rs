@@ -27,6 +27,7 @@ mod contracts;
 mod display_names;
 mod endpoint;
 mod events;
+mod gaps;
 mod history;
 mod inventory;
 pub mod limits;
@@ -47,6 +48,7 @@ pub use minidlt_protocol::view::{BlockView as Block, TransactionView as Transact
 
 pub use self::{
     admin::*, archive::*, blocks::*, books::*, contracts::*, display_names::*, endpoint::*, events::*, history::*,
+gaps::*,
     inventory::*, node::*, problem::*, problem_kind::*, proposals::*, query::*, record_lists::*, records::*,
     registry::*, sign_in::*, statements::*, submission::*, transactions::*,
 };
@@ -67,6 +69,7 @@ pub fn endpoints() -> Vec<Endpoint> {
         archive::endpoints,
         records::endpoints,
         record_lists::endpoints,
+        gaps::endpoints,
         books::endpoints,
         statements::endpoints,
         proposals::endpoints,

@@ -13,8 +13,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    CBOR, ContractChangeSummary, Endpoint, NeededPolicy, OCTETS, Objection, ProblemKind, SignedTransaction,
-    limits::LISTED_PROPOSALS, tag, tagged,
+    CBOR, ContractChangeSummary, Endpoint, NeededPolicy, OCTETS, Objection, ProblemKind, SignedTransaction, WithGaps,
+    gaps::WithComplete, limits::LISTED_PROPOSALS, tag, tagged,
 };
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
@@ -24,8 +24,8 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
     let endpoints = [
         Endpoint::new("getProposals", "GET /v1/proposals", "Transactions that wait for the signatures of people")
             .details("Private ones are shown to those who may read private records here.")
-            .query::<ProposalsQuery>()
-            .answers::<WaitingProposals>(200, "Those that wait, the oldest first; ended ones, the last first."),
+            .query::<WithComplete<ProposalsQuery>>()
+            .answers::<WithGaps<WaitingProposals>>(200, "Those that wait, the oldest first; ended ones, the last first."),
         Endpoint::new("propose", "POST /v1/proposals", "Propose a signed transaction, or endorse a proposal")
             .details(
                 "The nodes pass it on, a private one among its holders. Its endorsements are added to those that are \

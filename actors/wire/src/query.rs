@@ -8,7 +8,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    CommittedTag, Endpoint, ProblemKind, RevisionStatus, Transaction,
+    CommittedTag, Endpoint, ProblemKind, RevisionStatus, Transaction, WithGaps,
+    gaps::WithComplete,
     limits::{CONDITIONS, DEFAULT_PAGE_TRANSACTIONS, PAGE_TRANSACTIONS, VALUE_BYTES},
     tagged,
 };
@@ -22,9 +23,9 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
              of the blocks, author, organisation, operation, type or contract asked for. What a node has called \
              committed, it finds; but `where` and `type` find no transaction that failed.",
         )
-        .query::<TransactionsQuery>()
-        .answers::<FoundTransactions>(200, "Transactions in the order of the chain. A page may end early.")
-        .problems([ProblemKind::BadRequest, ProblemKind::NotIndexed]);
+        .query::<WithComplete<TransactionsQuery>>()
+        .answers::<WithGaps<FoundTransactions>>(200, "Transactions in the order of the chain. A page may end early.")
+        .problems([ProblemKind::BadRequest, ProblemKind::NotIndexed, ProblemKind::NotReady]);
     tagged("transactions", [search])
 }
 

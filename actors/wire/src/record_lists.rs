@@ -10,7 +10,8 @@ use serde::{Deserialize, Serialize};
 use crate::{
     Endpoint,
     ProblemKind::{AmbiguousKey, Forbidden, NotFound, NotReady, TooManyLinks, WrongOperation},
-    Record,
+    Record, WithGaps,
+    gaps::WithComplete,
     limits::{CONDITIONS, DEFAULT_PAGE_LINKS, DEFAULT_PAGE_RECORDS, PAGE_LINKS, PAGE_RECORDS},
     records::{NAME, TYPE},
     tagged,
@@ -24,8 +25,8 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
                  a limited number of records.",
             )
             .variable::<Name>(TYPE)
-            .query::<RecordsQuery>()
-            .answers::<RecordPage>(200, "Records in the order of their keys. A page may end early.")
+            .query::<WithComplete<RecordsQuery>>()
+            .answers::<WithGaps<RecordPage>>(200, "Records in the order of their keys. A page may end early.")
             .problems([NotFound, WrongOperation, NotReady, Forbidden]),
         Endpoint::new("getRecordLinks", "GET /v1/records/{type}/{name}/links", "What a record names, and what names it")
             .details(
@@ -35,8 +36,8 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             )
             .variable::<Name>(TYPE)
             .variable::<String>(NAME)
-            .query::<LinksQuery>()
-            .answers::<RecordLinks>(200, "Those of `out`, then those of `in`, the nearest first. A page may end early.")
+            .query::<WithComplete<LinksQuery>>()
+            .answers::<WithGaps<RecordLinks>>(200, "Those of `out`, then those of `in`, the nearest first. A page may end early.")
             .problems([NotFound, AmbiguousKey, WrongOperation, TooManyLinks, NotReady, Forbidden]),
     ];
     tagged("records", endpoints)

@@ -14,6 +14,8 @@ use serde::{Deserialize, Serialize};
 use crate::{
     Endpoint,
     ProblemKind::{AmbiguousKey, Forbidden, NotFound, NotReady, NothingCertified, PayloadTooLarge, WrongOperation},
+    WithGaps,
+    gaps::WithComplete,
     limits::PAGE_REVISIONS,
     tagged,
 };
@@ -37,8 +39,8 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .query::<OneRecordQuery>()
             .answers::<Record>(200, "Its revision at that moment. That may be a cancellation."),
         of_one("getRecordHistory", "/history", "Its revisions, with who signed each and what it changed")
-            .query::<RevisionsQuery>()
-            .answers::<RecordHistory>(200, "Revisions, the oldest first. A page may end early."),
+            .query::<WithComplete<RevisionsQuery>>()
+            .answers::<WithGaps<RecordHistory>>(200, "Revisions, the oldest first. A page may end early."),
         of_one("getRecordProof", "/proof", "The proof of its current revision, or that there is none, for use offline")
             .query::<RecordProofQuery>()
             .answers::<RecordProof>(200, "The proof, to be kept byte for byte.")

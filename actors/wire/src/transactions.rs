@@ -12,7 +12,7 @@ use minidlt_protocol::{
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::{Endpoint, OCTETS, ProblemKind, RevisionStatus, Transaction, tag, tagged};
+use crate::{Endpoint, OCTETS, ProblemKind, RevisionStatus, Transaction, WithGaps, tag, tagged};
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     let of_one = |id, route, summary| {
@@ -38,7 +38,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         )
         .variable::<Hash>("The transaction's id.")
         .query::<ContentsQuery>()
-        .answers::<HeldContents>(200, "A page of contents.")
+        .answers::<WithGaps<HeldContents>>(200, "A page of contents.")
         .problems([ProblemKind::Forbidden]),
         Endpoint::new("getKeptRevisions", "GET /v1/transactions/{id}/kept", "The revisions that a purge leaves you")
             .variable::<Hash>("The id of the purge's transaction.")

@@ -11,7 +11,7 @@ use minidlt_protocol::{
 };
 use minidlt_services::private_records::Access;
 use minidlt_storage::{ledger::reader::ReadError, vault::Visibility};
-use minidlt_wire::{ContentsQuery, HeldContent, HeldContents, limits::PAGE_BYTES};
+use minidlt_wire::{ContentsQuery, Gap, Gaps, HeldContent, HeldContents, WithGaps, limits::PAGE_BYTES};
 
 use super::wait;
 use crate::{
@@ -36,40 +36,44 @@ pub async fn get(
     in_turn(&state.pages, &caller.identity, move || encode(&page(&node, &access, id, &query)?)).await
 }
 
-fn page(state: &State, access: &Access, id: Hash, query: &ContentsQuery) -> Result<HeldContents, Problem> {
+fn page(state: &State, access: &Access, id: Hash, query: &ContentsQuery) -> Result<WithGaps<HeldContents>, Problem> {
     let (_, bytes) = state.api.ledger.transaction(&id)?.ok_or_else(|| Problem::not_committed(&id))?;
     let (_, body) = open(bytes.as_slice()).map_err(|error| ReadError(error.to_string()))?;
     let (mut page, mut bytes) = (HeldContents::default(), 0);
+    let mut gaps = Gaps::default();
     for (at, record) in body.operation.private_ids(id).enumerate().skip(query.from.unwrap_or_default()) {
         if bytes >= PAGE_BYTES {
             page.next = Some(at);
             break;
         }
-        if let Some(held) = read(state, access, record, query.before == Some(true), &mut page.lacking)? {
+        if let Some(held) = read(state, access, record, query.before == Some(true), &mut gaps)? {
             access.log(&held.private_id);
             bytes += size(&held);
             page.records.push(held);
         }
     }
-    Ok(page)
+    // Released clients take what is neither here nor lacking for purged.
+    page.lacking = gaps.missing + gaps.written_off;
+    Ok(WithGaps::new(page, gaps))
 }
 
 pub fn size(held: &HeldContent) -> usize {
     held.content.size() + held.before.as_ref().map_or(0, |before| before.as_bytes().len())
 }
 
-/// `None` if the caller does not get it, or not yet: then it counts in `lacking`.
+/// `None` if the caller does not get it, or it cannot be shown for lack of a content: then it is added to `gaps`.
 pub fn read(
     state: &State,
     access: &Access,
     (private_id, private): (Hash, &PrivateRecord),
     with_before: bool,
-    lacking: &mut usize,
+    gaps: &mut Gaps,
 ) -> Result<Option<HeldContent>, Problem> {
     let content = match access.view().content(&private_id, private)? {
         Visibility::Content(content) => *content,
-        other => {
-            *lacking += usize::from(matches!(other, Visibility::NotHere));
+        Visibility::Nothing => return Ok(None),
+        Visibility::NotHere => {
+            gaps.add(access.view().gap(private_id, private.record_type.as_ref())?);
             return Ok(None);
         }
     };
@@ -83,7 +87,8 @@ pub fn read(
         before = state.api.vault.get(&replaced.content())?.map(|earlier| earlier.record);
         // A reader that joins does not wait for what the holders may have withheld from it.
         if before.is_none() && !private.joining.contains(own) {
-            *lacking += 1;
+            let written_off = state.api.vault.is_written_off(&replaced.content().record, own)?;
+            gaps.add(Gap::new(private_id, private.record_type.clone(), written_off));
             return Ok(None);
         }
     }

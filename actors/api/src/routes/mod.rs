@@ -15,6 +15,7 @@ mod display_names;
 mod documents;
 pub mod events;
 mod explain;
+mod gaps;
 mod history;
 mod inventory;
 mod me;
@@ -74,6 +75,7 @@ fn handler(id: &str) -> Route {
         "getEncryptedSecret" => web::to(private::secret),
         "getAttachment" => web::to(attachments::get),
         "putAttachment" => web::to(attachments::put),
+        "writeOffPrivate" => web::to(gaps::write_off),
         "listRecords" => web::to(records::lists::of_type),
         "getRecordLinks" => web::to(records::lists::links),
         "getRecord" => web::to(records::get),

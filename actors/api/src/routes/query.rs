@@ -104,7 +104,7 @@ impl PagedQuery {
 }
 
 const KNOWN: &str = "not known; known are where, field, value, author, organisation, operation, type, contract, from, to, \
-                     since, until, order, limit, after";
+                     since, until, order, limit, after, complete";
 
 fn number(name: &str, text: &str) -> Result<u64, Problem> {
     text.parse().map_err(|_| wrong(name, text, "a whole number from 0 on is expected"))

@@ -1,13 +1,17 @@
 //! Queries for transactions.
 
-use actix_web::{HttpResponse, web};
+use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_protocol::{state::ExecutionResult, transaction::Operation, types::Hash};
 use minidlt_services::{messages::sync::Progress, private_records::Access};
-use minidlt_storage::index::{Hit, SearchError, query::TransactionQuery};
+use minidlt_storage::index::{
+    Hit, SearchError,
+    query::{Attribute, TransactionQuery},
+};
 use minidlt_wire::{CommittedTag, FoundTransaction, FoundTransactions, ProblemKind, limits::INDEX_WAIT};
 
 use super::{
     contents::add_names,
+    gaps::Completeness,
     query::{PagedQuery, apply_type},
     records::history::{made_by, made_by_edits},
 };
@@ -16,17 +20,15 @@ use crate::{
     server::{
         auth::By,
         json::{PageItems, encode},
-        parameters::Query,
+        parameters::query,
         problem::Problem,
         turns::in_turn,
     },
 };
 
-pub async fn list(
-    state: web::Data<State>,
-    By(caller): By,
-    Query(parameters): Query<Vec<(String, String)>>,
-) -> Result<HttpResponse, Problem> {
+pub async fn list(state: web::Data<State>, By(caller): By, request: HttpRequest) -> Result<HttpResponse, Problem> {
+    let (completeness, rest) = Completeness::split(&request)?;
+    let parameters: Vec<(String, String)> = query(&rest)?;
     let mut asked = PagedQuery::parse(&parameters)?;
     let record_type = asked.question.record_type();
     apply_type(&mut asked.question.conditions, record_type.as_ref(), &state.api.members.registry());
@@ -45,11 +47,20 @@ pub async fn list(
     asked.question.to = Some(state.api.index.reach(asked.question.to, INDEX_WAIT).await);
     let reading = state.clone();
     let access = state.private.access(&caller.identity).ok();
-    in_turn(&state.questions, &caller.identity, move || page(&reading, &asked, access.as_ref(), lacks_blocks)).await
+    in_turn(&state.questions, &caller.identity, move || {
+        page(&reading, &asked, access.as_ref(), completeness, lacks_blocks)
+    })
+    .await
 }
 
 /// `lacks_blocks`: this node still fetches blocks that were asked for.
-fn page(state: &State, asked: &PagedQuery, access: Option<&Access>, lacks_blocks: bool) -> Result<String, Problem> {
+fn page(
+    state: &State,
+    asked: &PagedQuery,
+    access: Option<&Access>,
+    completeness: Completeness,
+    lacks_blocks: bool,
+) -> Result<String, Problem> {
     let private = access.map(Access::view);
     let page = state.api.index.search(&asked.question, asked.begin, asked.limit, private)?;
     // Otherwise, the answer would leave out the blocks between, or say that there is nothing more.
@@ -76,7 +87,9 @@ fn page(state: &State, asked: &PagedQuery, access: Option<&Access>, lacks_blocks
         }
         transactions.push(&encode(&found(state, hit, outcome.readable())?)?);
     }
-    transactions.within(&FoundTransactions::<()> {
+    let mut gaps = page.gaps;
+    gaps.hidden = access.is_none() && has_private(state, &asked.question)?;
+    let page = FoundTransactions::<()> {
         transactions: Vec::new(),
         next: next.map(|place| asked.cursor(place)),
         from: page.from,
@@ -84,7 +97,16 @@ fn page(state: &State, asked: &PagedQuery, access: Option<&Access>, lacks_blocks
         partial: page.is_partial || lacks_blocks,
         looked_at: page.looked_at,
         lacking: (page.lacking > 0).then_some(page.lacking),
-    })
+    };
+    transactions.within(&completeness.answer(page, gaps)?)
+}
+
+/// Whether some private records meet the public parts of a query. Any of them may have been shared with the caller.
+fn has_private(state: &State, question: &TransactionQuery) -> Result<bool, Problem> {
+    let mut question = TransactionQuery { conditions: vec![], ..question.clone() };
+    question.traits.push((Attribute::Operation, "private".into()));
+    let page = state.api.index.search(&question, None, 1, None)?;
+    Ok(!page.hits.is_empty() || page.next.is_some())
 }
 
 fn found(state: &State, hit: Hit, result: ExecutionResult) -> Result<FoundTransaction, Problem> {

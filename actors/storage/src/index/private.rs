@@ -4,6 +4,7 @@ use std::cell::Cell;
 
 use minidlt_protocol::{
     contract::SharedReader,
+    inventory::Gaps,
     keyed::{EditRefusal, RecordId},
     private::PrivateRefused,
     state::RECORDS,
@@ -21,7 +22,7 @@ use crate::vault::{
 pub struct PrivateSource<'a> {
     pub(super) view: &'a RecordView<'a, SharedReader>,
     pub(super) contents: &'a IndexedContents<'a>,
-    /// The records that were skipped, or left without links, for lack of a revision.
+    /// The records that were skipped, or left without links, and of which no missing revision can be named.
     incomplete: Cell<usize>,
 }
 
@@ -32,7 +33,13 @@ impl<'a> PrivateSource<'a> {
 
     /// At least so many revisions are missing from what was read. `None` if that is complete.
     pub fn lacking(&self) -> Option<usize> {
-        Some(self.contents.lacking().max(self.incomplete.get())).filter(|count| *count > 0)
+        self.gaps().lacking()
+    }
+
+    pub fn gaps(&self) -> Gaps {
+        let mut gaps = self.contents.gaps();
+        gaps.missing = gaps.missing.max(self.incomplete.get());
+        gaps
     }
 
     /// The records with this id, of these holders or of any.
@@ -40,18 +47,19 @@ impl<'a> PrivateSource<'a> {
         let mut found = Vec::new();
         let all = RecordView { holders, ..*self.view }.namesakes(id)?;
         for held in all.iter().filter(|held| held.id == *id) {
-            found.extend(self.available(self.view.latest(held))?.flatten());
+            found.extend(self.available(id, self.view.latest(held))?.flatten());
         }
         Ok(found)
     }
 
     /// Adds links and documents.
     pub(super) fn complete(&self, found: ViewedRecord) -> Result<ViewedRecord, HoldingsError> {
-        Ok(self.available(self.view.complete(found.clone()))?.unwrap_or(found))
+        Ok(self.available(&found.id, self.view.complete(found.clone()))?.unwrap_or(found))
     }
 
-    fn available<T>(&self, read: Result<T, HoldingsError>) -> Result<Option<T>, HoldingsError> {
+    fn available<T>(&self, id: &RecordId, read: Result<T, HoldingsError>) -> Result<Option<T>, HoldingsError> {
         match read {
+            Err(HoldingsError::Refused(PrivateRefused::NotHere)) if self.contents.note_missed(&id.record_type)? => {}
             Err(HoldingsError::Refused(PrivateRefused::NotHere)) => self.incomplete.set(self.incomplete.get() + 1),
             Err(HoldingsError::Refused(refused)) if refused == PrivateRefused::from(EditRefusal::Purged) => {}
             other => return other.map(Some),

@@ -21,6 +21,7 @@
 use std::{collections::BTreeSet, fmt::Display};
 
 use minidlt_protocol::{
+    inventory::Gaps,
     keyed::{Moment, RecordTable},
     transaction::{Body, Operation, id_of, open},
     types::{Hash, Height, Name, Timestamp},
@@ -76,6 +77,8 @@ pub struct Page {
     pub looked_at: usize,
     /// The private records among them that this node is still getting, so that it cannot tell whether they match.
     pub lacking: usize,
+    /// All that are missing among them, also those of hits.
+    pub gaps: Gaps,
 }
 
 /// Everything that a search reads.
@@ -115,7 +118,16 @@ impl Search<'_> {
     /// The first transactions from `begin` on that match the query.
     pub fn page(&self, begin: Option<TransactionPosition>, limit: usize) -> Result<Page, SearchError> {
         let Plan { lists, from, to, is_partial } = self.plan()?;
-        let page = Page { hits: Vec::new(), next: None, from, to, is_partial, looked_at: 0, lacking: 0 };
+        let page = Page {
+            hits: Vec::new(),
+            next: None,
+            from,
+            to,
+            is_partial,
+            looked_at: 0,
+            lacking: 0,
+            gaps: Gaps::default(),
+        };
         let first = match self.question.order {
             Order::OldestFirst => begin.max(Some(TransactionPosition::first_of(from))),
             Order::NewestFirst => begin.into_iter().chain([TransactionPosition::last_of(to)]).min(),
@@ -313,8 +325,15 @@ impl PageBuilder<'_> {
             let content = if let Visibility::Content(content) = seen { Some(content) } else { None };
             private_bytes += content.map_or(0, |content| content.size());
             records.push((record.record_type.as_ref(), content.map(|content| &content.record)));
-            if matches!(seen, Visibility::NotHere) && !self.search.question.conditions.is_empty() {
-                self.page.lacking += 1;
+        }
+        if let Some(view) =
+            self.search.private.filter(|_| private.iter().any(|seen| matches!(seen, Visibility::NotHere)))
+        {
+            let all = body.operation.private_ids(id()).zip(&private);
+            for ((id, record), _) in all.filter(|(_, seen)| matches!(seen, Visibility::NotHere)) {
+                let gap = view.gap(id, record.record_type.as_ref())?;
+                self.page.lacking += usize::from(!gap.written_off && !self.search.question.conditions.is_empty());
+                self.page.gaps.add(gap);
             }
         }
         self.cost += private_bytes / LOOK_BYTES + private.len().saturating_sub(1);

@@ -15,7 +15,7 @@
 //! ledger.
 
 use std::{
-    cell::{OnceCell, RefCell},
+    cell::{Cell, OnceCell, RefCell},
     collections::BTreeMap,
     iter,
     path::Path,
@@ -26,10 +26,11 @@ use std::{
 use minidlt_protocol::{
     codec,
     contract::SharedReader,
+    inventory::Gap,
     private::{ContentId, PrivateContent, PrivateRefused},
     state::StateError,
     tagged::{Contents, HoldingsError, Location, Scope},
-    types::{Height, Name},
+    types::{Hash, Height, Name},
 };
 
 use super::{
@@ -42,7 +43,7 @@ use super::{
 pub const KEYS: &[u8] = b"k";
 pub const VALUES: &[u8] = b"v";
 pub const LINKS: &[u8] = b"l";
-const AWAITED: &[u8] = b"w";
+pub(super) const AWAITED: &[u8] = b"w";
 pub const AWAITED_AS_HOLDER: &[u8] = b"wh";
 pub const AWAITED_AS_READER: &[u8] = b"wr";
 pub const PRESENT: &[u8] = b"r";
@@ -50,9 +51,7 @@ pub const PURGED: &[u8] = b"p";
 pub const COMPLETE: &[u8] = b"c";
 
 /// Limit: how long a request waits for the index of private records. Beyond it: 503.
-const PRIVATE_INDEX_WAIT: Duration = Duration::from_secs(2);
-/// Up to this number, the missing revisions of a type are counted.
-const MAX_COUNTED: usize = 10_000;
+pub(super) const PRIVATE_INDEX_WAIT: Duration = Duration::from_secs(2);
 /// Most new contents that are remembered for the indexer.
 const MAX_ARRIVALS: usize = 1 << 16;
 
@@ -182,13 +181,18 @@ impl PrivateIndex {
 
 /// The vault as one request reads it. It waits for the index at most once, so later blocks do not delay it.
 pub struct IndexedContents<'a> {
-    vault: &'a Vault,
-    organisation: &'a Name,
-    state: &'a SharedReader,
+    pub(super) vault: &'a Vault,
+    pub(super) organisation: &'a Name,
+    pub(super) state: &'a SharedReader,
     generation: u64,
     is_current: OnceCell<bool>,
-    /// The types that were read, with the number of their missing revisions. `None` for one without private records.
-    types: RefCell<BTreeMap<Name, Option<usize>>>,
+    /// The types that were read, and whether each has private records.
+    types: RefCell<BTreeMap<Name, bool>>,
+    /// Their missing revisions.
+    pub(super) gaps: RefCell<BTreeMap<Hash, Gap>>,
+    pub(super) missed: Cell<Option<Hash>>,
+    /// By type. Only the organisation's own new records ask for this, so the owner does not vary.
+    unknown_keys: RefCell<BTreeMap<Name, Option<Hash>>>,
 }
 
 impl Vault {
@@ -208,6 +212,9 @@ impl Vault {
             generation,
             is_current: OnceCell::new(),
             types: RefCell::default(),
+            gaps: RefCell::default(),
+            missed: Cell::default(),
+            unknown_keys: RefCell::default(),
         }
     }
 
@@ -233,23 +240,13 @@ impl IndexedContents<'_> {
         self.vault.partition(record_type, self.organisation).prefix(parts)
     }
 
-    /// How many revisions this node is still getting, of the types that were read.
-    pub fn lacking(&self) -> usize {
-        self.types.borrow().values().flatten().sum()
-    }
-
-    /// Whether this organisation holds one of those. What it only reads, others can withhold for ever.
-    pub fn lacks_held(&self, record_type: &Name) -> Result<bool, HoldingsError> {
-        let mut awaited = self.scan(&self.prefix(record_type, &[AWAITED_AS_HOLDER]), &[]);
-        Ok(self.lacking() > 0 && awaited.next().transpose()?.is_some())
-    }
-
     /// Whether a type has entries. Call this before [`Self::scan`]: it waits until they are up to date.
     pub(crate) fn has(&self, record_type: &Name) -> Result<bool, HoldingsError> {
         if let Some(known) = self.types.borrow().get(record_type) {
-            return Ok(known.is_some());
+            return Ok(*known);
         }
-        let (index, mut lacking) = (&self.vault.index, None);
+        let index = &self.vault.index;
+        let mut has_entries = false;
         let Status { is_running, building_to, .. } = *index.status();
         let is_empty = is_running.is_none() || building_to.is_some_and(|height| self.vault.is_empty_at(height));
         if !is_empty && Scope::exists_for(self.state, record_type)? {
@@ -258,15 +255,15 @@ impl IndexedContents<'_> {
                 index.wait(PRIVATE_INDEX_WAIT, |status| status.served >= call)
             });
             if !is_current {
+                self.missed.set(None);
                 return Err(PrivateRefused::NotHere.into());
             }
             // Counted first: what arrives during the request may be missed.
-            let mut awaited = self.scan(&self.prefix(record_type, &[AWAITED]), &[]).take(MAX_COUNTED);
-            let count = awaited.try_fold(0, |count, entry| entry.map(|_| count + 1))?;
-            lacking = self.scan(&self.prefix(record_type, &[]), &[]).next().transpose()?.map(|_| count);
+            self.note_awaited(record_type)?;
+            has_entries = self.scan(&self.prefix(record_type, &[]), &[]).next().transpose()?.is_some();
         }
-        self.types.borrow_mut().insert(record_type.clone(), lacking);
-        Ok(lacking.is_some())
+        self.types.borrow_mut().insert(record_type.clone(), has_entries);
+        Ok(has_entries)
     }
 
     /// As [`SortedSet::scan`]. Damage starts a rebuild, and a rebuild ends the scan with an error.
@@ -296,7 +293,23 @@ impl IndexedContents<'_> {
 
 impl Contents for IndexedContents<'_> {
     fn content(&self, id: &ContentId) -> Result<Option<PrivateContent>, StateError> {
-        self.vault.get(id).map_err(|error| StateError(error.to_string()))
+        let content = self.vault.get(id).map_err(|error| StateError(error.to_string()))?;
+        if content.is_none() {
+            self.missed.set(Some(id.record));
+        }
+        Ok(content)
+    }
+
+    fn has_unknown_key(&self, record_type: &Name, owner: Option<&Name>) -> Result<bool, HoldingsError> {
+        let known = self.unknown_keys.borrow().get(record_type).copied();
+        let found = known.map_or_else(|| self.find_unknown_key(record_type, owner), Ok)?;
+        self.unknown_keys.borrow_mut().insert(record_type.clone(), found);
+        self.missed.set(found);
+        Ok(found.is_some())
+    }
+
+    fn is_written_off(&self, id: &ContentId) -> Result<bool, StateError> {
+        self.vault.is_written_off(&id.record, self.organisation).map_err(|error| StateError(error.to_string()))
     }
 
     fn is_shared(&self, id: &ContentId) -> Result<bool, StateError> {

@@ -21,6 +21,7 @@ mod completion;
 mod database;
 mod disk_space;
 mod extracts;
+mod gaps;
 pub(crate) mod index;
 mod keys;
 mod purges;
@@ -66,6 +67,7 @@ pub use self::{
     access::{MemberView, Visibility},
     attachments::{AttachmentError, IncomingAttachment, MissingAttachment, PIECE_BYTES, StoredFile},
     disk_space::Limits,
+    gaps::ARRIVAL_MILLIS,
     index::IndexedContents,
 };
 

@@ -15,6 +15,7 @@
 //! | `f`, id of the record, organisation | until when it may fetch the attachments, although the ledger does not say so yet |
 //! | `p`, id of the record | nothing; the record was purged |
 //! | `p`, id of the record, organisation | nothing; the organisation has purged it, and others keep it |
+//! | `x`, id of the record, organisation | nothing; the organisation has written it off |
 //! | `d`, place of a key (4 bytes) | nothing; the key is to be destroyed |
 //! | `arrivals` | how many members had moved to this host when the search began |
 //! | `reached` | the network, and the height and hash of the last block that was searched for private records |
@@ -41,6 +42,7 @@ pub const HELD: u8 = b'h';
 pub const LACKING: u8 = b'l';
 pub const EXPIRY: u8 = b'e';
 pub const DOOMED: u8 = b'd';
+const WRITTEN_OFF: u8 = b'x';
 const SHARED: u8 = b's';
 const CLAIMED: u8 = b'u';
 const GRANTED: u8 = b'g';
@@ -85,6 +87,11 @@ pub fn shared(record: &Hash, with: &str) -> Vec<u8> {
 /// The same for what an organisation only claims to hold.
 pub fn claimed(record: &Hash, by: &str) -> Vec<u8> {
     [&[CLAIMED], record.as_bytes().as_slice(), by.as_bytes()].concat()
+}
+
+/// The same for what an organisation has written off.
+pub fn written_off(record: &Hash, by: &str) -> Vec<u8> {
+    [&[WRITTEN_OFF], record.as_bytes().as_slice(), by.as_bytes()].concat()
 }
 
 /// The same for what is only offered to an organisation.

@@ -8,6 +8,7 @@
 //!
 //! Attachments are listed in the content of their record, and go wherever that goes.
 
+mod gaps;
 mod purges;
 
 use std::{borrow::Cow, slice};
@@ -15,7 +16,10 @@ use std::{borrow::Cow, slice};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-pub use self::purges::Purges;
+pub use self::{
+    gaps::{Gap, Gaps, NAMED_GAPS},
+    purges::Purges,
+};
 use crate::{
     decision::Decision,
     private::{ContentId, CustodyChange, PrivateRecord, Purge, Share},
@@ -85,7 +89,7 @@ impl<'a> InventoryChange<'a> {
         }
     }
 
-    fn of_custody(change: &'a CustodyChange, is_ok: bool) -> Vec<Self> {
+    pub fn of_custody(change: &'a CustodyChange, is_ok: bool) -> Vec<Self> {
         match change {
             _ if !is_ok => vec![],
             CustodyChange::Share(share) => vec![Self::Share(share)],
@@ -99,7 +103,7 @@ impl<'a> InventoryChange<'a> {
         decision.records(id, keeper).map(store).collect()
     }
 
-    fn of_records(records: impl Iterator<Item = (Hash, &'a PrivateRecord)>, is_ok: bool) -> Vec<Self> {
+    pub fn of_records(records: impl Iterator<Item = (Hash, &'a PrivateRecord)>, is_ok: bool) -> Vec<Self> {
         let change = |(id, record): (Hash, &'a PrivateRecord)| {
             let kind = if record.is_secret() { ContentKind::Secret } else { ContentKind::Record };
             let commitment = Commitment { id, kind, record: Cow::Borrowed(record) };

@@ -69,9 +69,9 @@ pub enum PrivateRefused {
     #[error("the private record does not fit its content: {0}")]
     Claim(&'static str),
     #[error(
-        "this node lacks the holders' secret, or an earlier revision. If it is still getting that, or rebuilding \
-         its index, try again in a moment. If all holders have lost it, or it is from before a recovery, \
-         make a type with another name"
+        "this node lacks the holders' secret, an earlier revision, or a record that may have this key. If it is still \
+         getting that, or rebuilding its index, try again in a moment. Otherwise see minidlt private missing. If the \
+         secret is lost, or from before a recovery, make a type with another name"
     )]
     NotHere,
     /// The texts of this and of the conflicts in [`Self::Edit`] are in results: do not change them.

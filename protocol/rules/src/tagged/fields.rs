@@ -155,11 +155,17 @@ impl<R: StateReader + ?Sized> Sheet<'_, RecordView<'_, R>> {
         // Without given holders, the comparison has looked everywhere.
         if privacy.is_some() && !given.is_empty() {
             holdings.check_unique(id, &scope, tag.as_ref(), self.author)?;
+        } else if privacy.is_some() {
+            holdings.check_keys_known(id)?;
         }
         // The index lacks what was purged, and what this node is still getting.
         match tag.map(|tag| holdings.table().last(&scope, Some(&tag))).transpose()?.flatten() {
             Some(last) if last.standing == Standing::Purged => Err(EditRefusal::Purged.into()),
-            Some(last) if last.moment() <= self.table.moment => Err(PrivateRefused::NotHere.into()),
+            Some(last) if last.moment() <= self.table.moment => {
+                // The node names the content that it failed to read.
+                holdings.contents.content(&last.content())?;
+                Err(PrivateRefused::NotHere.into())
+            }
             _ => Ok(PrivateFields {
                 keyed: tag.map(|tag| PrivateEdit::Create { tag }),
                 holders: scope.holders,

@@ -34,6 +34,17 @@ pub trait Contents {
     /// The records with this key, of any owner, of which the node has a committed revision. An index that is not ready
     /// answers [`PrivateRefused::NotHere`].
     fn locate(&self, record_type: &Name, key: &str) -> Result<Vec<Location>, HoldingsError>;
+
+    /// Whether the organisation should have a record of this type, and cannot tell its key because all its revisions are
+    /// missing. `owner` is `None` where keys are common.
+    fn has_unknown_key(&self, _record_type: &Name, _owner: Option<&Name>) -> Result<bool, HoldingsError> {
+        Ok(false)
+    }
+
+    /// Whether the organisation has accepted the loss of a content.
+    fn is_written_off(&self, _: &ContentId) -> Result<bool, StateError> {
+        Ok(false)
+    }
 }
 
 /// What leads from a key to a record's entries in the state.
@@ -90,7 +101,7 @@ pub struct Holdings<'a, R: ?Sized> {
     pub(super) reader: &'a R,
     pub(super) registry: &'a Registry,
     pub(super) own: &'a Name,
-    contents: &'a dyn Contents,
+    pub(super) contents: &'a dyn Contents,
     secrets: RefCell<BTreeMap<Scope, Option<Hmac<Sha256>>>>,
 }
 
@@ -156,7 +167,17 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
         let mut locations = if needs_index { self.contents.locate(record_type, key)? } else { vec![] };
         let scope = Scope { record_type: record_type.clone(), holders: holders.to_vec() };
         for owner in holders {
-            let tag = self.tag(&scope, &RecordId::new(record_type, rules, key.into(), owner))?;
+            let tag = match self.tag(&scope, &RecordId::new(record_type, rules, key.into(), owner)) {
+                // Without the secret, the records that are here can still be read and amended.
+                Err(HoldingsError::Refused(PrivateRefused::NotHere)) => {
+                    locations = self.contents.locate(record_type, key)?;
+                    if locations.iter().any(|location| location.first_holders == holders) {
+                        break;
+                    }
+                    return Err(PrivateRefused::NotHere.into());
+                }
+                tag => tag?,
+            };
             locations.extend(tag.map(|tag| Location { owner: owner.clone(), first_holders: holders.to_vec(), tag }));
         }
         let others = without(holders, std::slice::from_ref(self.own));

@@ -46,6 +46,14 @@ pub(super) fn holders_after(
 }
 
 impl<R: StateReader + ?Sized> Holdings<'_, R> {
+    /// Refuses a new record whose name a missing one may have.
+    pub(super) fn check_keys_known(&self, id: &RecordId) -> Result<(), HoldingsError> {
+        if self.contents.has_unknown_key(&id.record_type, id.owner.as_ref())? {
+            return Err(PrivateRefused::NotHere.into());
+        }
+        Ok(())
+    }
+
     /// Refuses a record whose name another one has.
     pub(super) fn check_unique(
         &self,
@@ -54,6 +62,10 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         tag: Option<&Hash>,
         author: &Name,
     ) -> Result<(), HoldingsError> {
+        // Another holder's gaps must not stop the author, whose own node knows all its keys.
+        if self.own == author {
+            self.check_keys_known(id)?;
+        }
         let is_other = |held: &HeldRecord| held.id == *id && (held.scope != *scope || Some(&held.tag) != tag);
         // Otherwise an author could ask which keys this organisation shares with others.
         let is_known = |held: &&HeldRecord| {

@@ -169,6 +169,12 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
         })
     }
 
+    /// The same for a private record, even if its latest revision is missing.
+    pub fn revision_of(&self, held: &HeldRecord, revision: u64) -> Result<Option<ViewedRecord>, HoldingsError> {
+        let Some(holdings) = self.private.filter(|_| revision > 0) else { return Ok(None) };
+        Ok(holdings.revision(held, revision)?.map(|found| ViewedRecord::private(held, found, false)))
+    }
+
     /// Fills in the links and the documents of a private revision. This reads up to [`MAX_LOOKBACK`] revisions.
     pub fn complete(&self, mut found: ViewedRecord) -> Result<ViewedRecord, HoldingsError> {
         let Some((holdings, private)) = self.private.zip(found.private.as_ref()) else { return Ok(found) };
@@ -180,10 +186,15 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
             let entry = holdings.table().get(&held.scope, Some(&held.tag), revision);
             entry.map(|entry| entry.is_some_and(|it| it.readers.contains(holdings.own)))
         };
+        let is_written_off = |revision| {
+            let entry = holdings.table().get(&held.scope, Some(&held.tag), revision)?;
+            entry.map_or(Ok(false), |entry| holdings.contents.is_written_off(&entry.content()))
+        };
         for revision in back_from(private.entry.revision) {
             let read = match holdings.revision(held, revision) {
                 // The join repeated the files, so a holder does not need what it missed as a reader.
                 Err(HoldingsError::Refused(PrivateRefused::NotHere)) if has_joined && was_reader(revision)? => None,
+                Err(HoldingsError::Refused(PrivateRefused::NotHere)) if is_written_off(revision)? => None,
                 read => read?,
             };
             let Some((entry, content)) = read else { continue };

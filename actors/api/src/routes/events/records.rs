@@ -8,7 +8,7 @@ use minidlt_protocol::{
 use minidlt_services::private_records::Access;
 use minidlt_storage::ledger::reader::ReadError;
 use minidlt_wire::{
-    RecordEvent, RecordEvents,
+    Gaps, RecordEvent, RecordEvents,
     conditions::{Condition, meets},
 };
 
@@ -28,7 +28,8 @@ pub fn mark(record_type: &Name, height: Height) -> RecordEvents {
 }
 
 /// Looks at the first block in `from..=head` that may have revisions. `None` while this node is still fetching private ones.
-/// With `is_overdue`, it does not wait for those that its organisation only reads.
+/// With `is_overdue`, it does not wait for those that its organisation only reads. It never waits for a
+/// record that is written off.
 pub fn next(
     state: &State,
     record_type: &Name,
@@ -78,10 +79,10 @@ pub fn next(
                 }
                 continue;
             }
-            let mut lacking = 0;
-            let held = contents::read(state, access, (id, private), true, &mut lacking)?;
-            if lacking > 0 {
-                if !is_overdue || private.holders.contains(access.view().organisation) {
+            let mut gaps = Gaps::default();
+            let held = contents::read(state, access, (id, private), true, &mut gaps)?;
+            if !gaps.is_empty() {
+                if !gaps.is_complete() && (!is_overdue || private.holders.contains(access.view().organisation)) {
                     return Ok(None);
                 }
                 omitted.push(id);

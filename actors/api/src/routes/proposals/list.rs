@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use actix_web::{HttpResponse, web};
+use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_protocol::{proposals::Proposal, types::Hash};
 use minidlt_wire::{Folder, FolderCounts, ProposalsQuery, WaitingProposals, limits::LISTED_PROPOSALS};
 use tokio::time::timeout;
@@ -10,8 +10,8 @@ use tokio::time::timeout;
 use super::view::Viewer;
 use crate::{
     State,
-    routes::submit::place_to_wait,
-    server::{auth::By, json::PageItems, parameters::Query, problem::Problem, turns::in_turn},
+    routes::{gaps::Completeness, submit::place_to_wait},
+    server::{auth::By, json::PageItems, parameters::query, problem::Problem, turns::in_turn},
 };
 
 /// How long a request waits for a change.
@@ -20,11 +20,9 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 /// A place in a folder's order. Its text is a page's `next`.
 type Cursor = (u64, Hash);
 
-pub async fn get(
-    state: web::Data<State>,
-    By(caller): By,
-    Query(ProposalsQuery { changes, folder, limit, after }): Query<ProposalsQuery>,
-) -> Result<HttpResponse, Problem> {
+pub async fn get(state: web::Data<State>, By(caller): By, request: HttpRequest) -> Result<HttpResponse, Problem> {
+    let (completeness, rest) = Completeness::split(&request)?;
+    let ProposalsQuery { changes, folder, limit, after } = query(&rest)?;
     let limit = limit.unwrap_or(LISTED_PROPOSALS);
     if limit > LISTED_PROPOSALS {
         return Err(Problem::bad_request(format!("limit: at most {LISTED_PROPOSALS}, not {limit}")));
@@ -58,7 +56,8 @@ pub async fn get(
         }
         let last = chosen[..count].last().filter(|_| count < chosen.len());
         let next = last.map(|((time, id), _)| format!("{time}-{id}"));
-        shown.within(&WaitingProposals::<()> { changes, proposals: Vec::new(), counts, next })
+        let page = WaitingProposals::<()> { changes, proposals: Vec::new(), counts, next };
+        shown.within(&completeness.answer(page, viewer.gaps()?)?)
     });
     listed.await
 }

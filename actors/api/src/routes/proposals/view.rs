@@ -9,16 +9,17 @@ use minidlt_protocol::{
     private::{PrivateContent, PrivateRecord},
     proposals::{NotKept, NoteKind, Outcome, Proposal},
     registry::{MemberStatus, Registry},
+    tagged::HoldingsError,
     transaction::{Readable, Transaction, open},
     types::{Hash, Identity, Timestamp},
 };
 use minidlt_services::private_records::Access;
 use minidlt_storage::vault::Visibility;
-use minidlt_wire::{Folder, NeededPolicy, Objection, ProblemKind, WaitingProposal, WholeProposal};
+use minidlt_wire::{Folder, Gaps, NeededPolicy, Objection, ProblemKind, WaitingProposal, WholeProposal};
 
 use crate::{
     State,
-    routes::explain::refusal,
+    routes::{explain::refusal, records::selection::may_have_private},
     server::{json::encode, problem::Problem},
 };
 
@@ -43,6 +44,27 @@ impl Viewer {
 
     pub fn may_read_private(&self) -> bool {
         self.access.is_some()
+    }
+
+    /// A node keeps no proposal that it cannot check, so a list lacks those that need these contents.
+    pub fn gaps(&self) -> Result<Gaps, Problem> {
+        let api = &self.state.api;
+        let reader = api.ledger.state();
+        let types = self.registry.record_types.iter().filter(|(_, found)| found.keyed.is_some()).map(|(name, _)| name);
+        let mut gaps = Gaps::default();
+        if self.access.is_none() {
+            gaps.hidden = may_have_private((&reader, &self.registry), types, &self.who.organisation)?;
+        } else if api.vault.count_lacking(1)? > 0 {
+            let contents = api.vault.contents(&self.who.organisation, &reader);
+            for name in types {
+                match contents.gaps_of_holder(name) {
+                    // Public proposals do not wait for the index of private records.
+                    Err(HoldingsError::Refused(_)) => gaps.merge(Gaps::unnamed(1)),
+                    found => gaps.merge(found?),
+                }
+            }
+        }
+        Ok(gaps)
     }
 
     /// Who may not read private records still sees what became of his own.

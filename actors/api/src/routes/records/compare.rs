@@ -17,6 +17,7 @@ use minidlt_protocol::{
     types::{Hash, Identity, Name, RulesVersion, Timestamp},
     values::Formats,
 };
+use minidlt_storage::vault::IndexedContents;
 use minidlt_wire::{
     CompareQuery, ComparedRow, ComparedRows, NeededSigner, Objection, PrivateFields, ProblemKind, Record, RecordQuery,
     RowStatus, Rows, SheetRow,
@@ -31,7 +32,7 @@ use super::{
 };
 use crate::{
     State,
-    routes::{catch_up::is_up_to_date, prepare::with_json, private_books},
+    routes::{catch_up::is_up_to_date, gaps::explain, prepare::with_json, private_books},
     server::{
         auth::By,
         body,
@@ -110,17 +111,19 @@ fn compare(
     let mut new_keys = (checks_keys && !insist && !accept_keys).then(|| NewKeys::new(rules));
     let known = (has_books && selection.access.is_some()).then(|| private_books::balances(state, author, moment));
     let balances = |id: &_| known.as_ref().map_or(Ok(None), |known| known(id));
-    selection.read(state, moment, |all, _| {
+    selection.read(state, moment, |all, contents| {
         let table = View { private: all.private.filter(|_| has_private), ..*all };
         let sheet = Sheet { table, registry, record_type, formats, author, fields, insist, cancel, now };
         let guarded =
             if insist || cancel || !all.holders.is_empty() { vec![] } else { holder_lists(all, name, author)? };
         let tags: usize = guarded.iter().map(Vec::len).sum();
-        let is_held_by_others = |row: &RowToCompare| -> Result<bool, HoldingsError> {
-            let edit = Edit { owner: row.owner.clone(), ..Edit::create(name.clone(), row.content.clone()) };
-            Ok(sheet.table.held(&edit.id(rules, author)?)?.is_some_and(|held| !held.holders().contains(author)))
+        let id_of = |row: &RowToCompare| {
+            Edit { owner: row.owner.clone(), ..Edit::create(name.clone(), row.content.clone()) }.id(rules, author)
         };
-        let rows = each(rows, |row| {
+        let is_held_by_others = |row: &RowToCompare| -> Result<bool, HoldingsError> {
+            Ok(sheet.table.held(&id_of(row)?)?.is_some_and(|held| !held.holders().contains(author)))
+        };
+        let mut compare_row = |row: &mut RowToCompare| -> Result<(usize, ComparedRow), HoldingsError> {
             let compared = if matching { sheet.compare_matching(row) } else { sheet.compare(row).map(|it| (it, None)) };
             let compared = match of_row(compared) {
                 // They may never send the missing revision, so it must not fail the other rows.
@@ -153,10 +156,29 @@ fn compare(
             });
             let row = if row.refusal.is_some() { row } else { with_moves(ComparedRow { matching, ..row }, preview) };
             Ok((read, ComparedRow { current: row.current.map(|public| current.unwrap_or(public)), ..row }))
+        };
+        let mut causes = BTreeMap::new();
+        let rows = each(rows, |row| {
+            let compared = compare_row(row);
+            // A missing content stops only the rows that need it.
+            if let Some(id) = contents.and_then(IndexedContents::take_missed)
+                && matches!(compared, Err(HoldingsError::Refused(PrivateRefused::NotHere)))
+                && let Some(cause) = causes.get(&id).cloned().map_or_else(|| explain(state, &id, author), Ok)?
+            {
+                let refusal = objection(&cause.code, &cause.message, vec![cause.clone()]);
+                causes.insert(id, Some(cause));
+                let name = id_of(row).ok().as_ref().map(RecordId::name);
+                return Ok((0, ComparedRow { name, ..row_of(RowStatus::Refused, Err(refusal)) }));
+            }
+            Ok(compared?)
         })?;
         let scope = Scope { record_type: name.clone(), holders: all.holders.to_vec() };
         let secret_missing = match sheet.table.private {
-            Some(holdings) if !private => !holdings.has_secret(&scope)?,
+            Some(holdings) if !private => match holdings.has_secret(&scope) {
+                // It is on the ledger, and the rows that need it are refused.
+                Err(HoldingsError::Refused(PrivateRefused::NotHere)) => false,
+                found => !found?,
+            },
             _ => rows.iter().any(|row| row.private.as_ref().is_some_and(|fields| fields.keyed.is_none())),
         };
         Ok(ComparedRows { height, rows, secret_missing })

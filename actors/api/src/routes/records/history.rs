@@ -1,28 +1,29 @@
 //! The revisions of a record, and what has become of those that a transaction made.
 
-use actix_web::{HttpResponse, web};
+use actix_web::{HttpRequest, HttpResponse, web};
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_protocol::{
     keyed::{Edit, Moment, RecordTable, Revision, changes, keyed_type},
-    private::PrivateRecord,
+    private::{PrivateRecord, PrivateRefused},
     receipt::Receipt,
-    tagged::{Scope, Standing, TagTable, ViewedRecord},
+    tagged::{HeldRecord, HoldingsError, Scope, Standing, TagTable, ViewedRecord},
     transaction::{Body, open},
-    types::Identity,
+    types::{Height, Identity},
 };
-use minidlt_storage::ledger::reader::ReadError;
+use minidlt_storage::{ledger::reader::ReadError, vault::IndexedContents};
 use minidlt_wire::{
-    HistoricRecord, RecordHistory, RecordQuery, RevisionStatus, RevisionsQuery,
+    Gaps, HistoricRecord, Record, RecordHistory, RecordQuery, RevisionStatus, RevisionsQuery,
     limits::{PAGE_BYTES, PAGE_REVISIONS},
 };
 
-use super::{Target, moment, selection::View};
+use super::{Target, complete, moment, selection::View};
 use crate::{
     State,
+    routes::gaps::Completeness,
     server::{
         auth::By,
         json::encode,
-        parameters::{Query, page_limit},
+        parameters::{page_limit, query},
         problem::Problem,
         turns::in_turn,
     },
@@ -35,37 +36,99 @@ pub async fn get(
     state: web::Data<State>,
     By(caller): By,
     path: web::Path<(String, String)>,
-    Query(query): Query<RevisionsQuery>,
+    request: HttpRequest,
 ) -> Result<HttpResponse, Problem> {
+    let (completeness, rest) = Completeness::split(&request)?;
+    let query: RevisionsQuery = query(&rest)?;
     let (target, reading) = (Target::new(path.into_inner(), &caller.identity)?, state.clone());
     let target = target.held_by(&state, &caller.identity, query.holders.as_deref(), query.private)?;
     let (after, limit) = (query.after.unwrap_or_default(), page_limit(query.limit, PAGE_REVISIONS, PAGE_REVISIONS)?);
     in_turn(&state.pages, &caller.identity, move || {
         let (moment, height) = moment(&reading, RecordQuery::default())?;
         target.selection.read(&reading, moment, |view, contents| {
-            let current = target.find(view, contents, (height, false))?;
-            encode(&page(&reading, (&target, view), &current, after, limit)?)
+            let mut history = History { target: &target, view, contents, gaps: Gaps::default() };
+            let subject = history.subject(height)?;
+            let page = page(&reading, &mut history, &subject, after, limit)?;
+            // Released clients would not notice a gap in a history.
+            encode(&completeness.required_by_default().answer(page, history.gaps)?)
         })
     })
     .await
 }
 
-/// Skips the revisions that were not for this organisation. The one after such a gap shows no changes.
+/// Reads the revisions of a record, and notes those that are missing.
+struct History<'a> {
+    target: &'a Target,
+    view: &'a View<'a>,
+    contents: Option<&'a IndexedContents<'a>>,
+    gaps: Gaps,
+}
+
+enum Subject {
+    Current(Box<ViewedRecord>),
+    /// A private record whose latest revision is missing.
+    Missing(Box<HeldRecord>),
+}
+
+impl History<'_> {
+    fn subject(&mut self, height: Height) -> Result<Subject, Problem> {
+        if let Some((_, Some(held))) = self.target.identify(self.view, self.contents)?
+            && self.available(self.view.latest(&held))?.is_none()
+        {
+            return Ok(Subject::Missing(held.into()));
+        }
+        Ok(Subject::Current(self.target.find(self.view, self.contents, (height, false))?.into()))
+    }
+
+    fn revision(&mut self, subject: &Subject, revision: u64) -> Result<Option<ViewedRecord>, Problem> {
+        let found = match subject {
+            Subject::Current(current) => self.view.revision(current, revision),
+            Subject::Missing(held) => self.view.revision_of(held, revision),
+        };
+        Ok(self.available(found)?.flatten())
+    }
+
+    /// After a missing revision, it has no links and documents.
+    fn show(&mut self, found: ViewedRecord) -> Result<Record, Problem> {
+        let other_owners = self.target.other_owners(self.view, &found)?;
+        let found = self.available(complete(self.view, found.clone()))?.unwrap_or(found);
+        Ok(Record { other_owners, ..self.target.selection.show(found) })
+    }
+
+    fn available<T>(&mut self, read: Result<T, HoldingsError>) -> Result<Option<T>, Problem> {
+        if matches!(read, Err(HoldingsError::Refused(PrivateRefused::NotHere)))
+            && let Some(access) = &self.target.selection.access
+            && let Some(id) = self.contents.and_then(IndexedContents::take_missed)
+        {
+            self.gaps.add(access.view().gap(id, Some(&self.target.record_type))?);
+            return Ok(None);
+        }
+        Ok(Some(read?))
+    }
+}
+
+/// Skips the revisions that are missing, or were not for this organisation. The next one then shows no changes.
 fn page(
     state: &State,
-    (target, view): (&Target, &View<'_>),
-    current: &ViewedRecord,
+    history: &mut History<'_>,
+    subject: &Subject,
     after: u64,
     limit: usize,
 ) -> Result<RecordHistory, Problem> {
     let json = |found: &ViewedRecord| found.revision.content.to_json().unwrap_or_default();
-    let mut before = view.revision(current, after)?.as_ref().inspect(|found| target.selection.log(found)).map(json);
-    let (mut revisions, mut bytes, last) = (Vec::new(), 0, current.revision.revision);
+    let before = history.revision(subject, after)?;
+    let mut before = before.as_ref().inspect(|found| history.target.selection.log(found)).map(json);
+    let last = match subject {
+        Subject::Current(current) => current.revision.revision,
+        Subject::Missing(held) => held.last.revision,
+    };
+    let mut revisions = Vec::new();
+    let mut bytes = 0;
     for done in after..last {
         if revisions.len() >= limit || bytes >= PAGE_BYTES {
             return Ok(RecordHistory { revisions, next: Some(done) });
         }
-        let Some(found) = view.revision(current, done + 1)? else {
+        let Some(found) = history.revision(subject, done + 1)? else {
             (before, bytes) = (None, bytes + REVISION_BYTES);
             continue;
         };
@@ -75,7 +138,7 @@ fn page(
         // This bounds the work, and the answer. A private revision is completed from all earlier ones.
         bytes += read.unwrap_or_default().max(size);
         bytes += found.private.as_ref().map_or(0, |_| done as usize * size.max(REVISION_BYTES));
-        revisions.push(HistoricRecord { record: target.show(view, found)?, endorsers, changes });
+        revisions.push(HistoricRecord { record: history.show(found)?, endorsers, changes });
         before = Some(content);
     }
     Ok(RecordHistory { revisions, next: None })

@@ -1,10 +1,7 @@
 //! The records of a type, and those that the links of one lead to.
 
 use actix_web::{HttpRequest, HttpResponse, web};
-use minidlt_protocol::{
-    tagged::{HoldingsError, Scope, ViewedRecord},
-    types::Name,
-};
+use minidlt_protocol::{registry::Registry, tagged::ViewedRecord, types::Name};
 use minidlt_storage::index::{
     PrivateSource,
     links::{self, Link, LinkQuery},
@@ -19,16 +16,19 @@ use super::{
     Target,
     cursor::Pages,
     references::Names,
-    selection::{Selection, named},
+    selection::{Selection, may_have_private, named},
     type_named,
 };
 use crate::{
     State,
-    routes::query::{apply_type, with_conditions},
+    routes::{
+        gaps::Completeness,
+        query::{apply_type, with_conditions},
+    },
     server::{
         auth::By,
         json::encode,
-        parameters::{Query, page_limit, part, wrong},
+        parameters::{page_limit, part, query, wrong},
         problem::Problem,
         turns::in_turn,
     },
@@ -41,8 +41,9 @@ pub async fn of_type(
     request: HttpRequest,
 ) -> Result<HttpResponse, Problem> {
     let record_type: Name = part("type", &path)?;
+    let (completeness, rest) = Completeness::split(&request)?;
     let (RecordsQuery { owner, cancelled, height, time, limit, after, holders, private, .. }, mut conditions) =
-        with_conditions(request.query_string())?;
+        with_conditions(&rest)?;
     let limit = page_limit(limit, DEFAULT_PAGE_RECORDS, PAGE_RECORDS)?;
     let selection = Selection::new(&state, &caller.identity, &record_type, named(holders.as_deref())?, private)?;
     let pages: Pages = Pages::of(&state, &request, RecordQuery { height, time }, after.as_deref())?;
@@ -57,19 +58,19 @@ pub async fn of_type(
     let own = caller.identity.organisation.clone();
     in_turn(&state.questions, &caller.identity, move || {
         selection.read(&reading, as_of.moment, |view, contents| {
-            // Both facts are public.
-            let may_have_private = || -> Result<bool, HoldingsError> {
-                let name = &asked.record_type;
-                Ok(view.registry.privacy(name).is_some() || !Scope::all(view.reader, name, &own)?.is_empty())
-            };
-            let private_omitted = (private == Some(false)).then(may_have_private).transpose()?;
+            let private_omitted = (private == Some(false))
+                .then(|| may_have_private((view.reader, view.registry), [&asked.record_type], &own));
+            let private_omitted = private_omitted.transpose()?;
             let private = contents.map(|contents| PrivateSource::new(view, contents));
             let page =
                 reading.api.index.records(&asked, pages.begin.as_ref().map(|(id, _)| id), limit, private.as_ref())?;
             let records = page.records.into_iter().filter(|found| names.are_in(&found.revision));
             let records = records.map(|found| selection.show(found)).collect();
-            let (next, lacking) = (page.next.map(|id| pages.cursor((id, false))), private.and_then(|it| it.lacking()));
-            encode(&RecordPage { height: as_of.height, records, next, lacking, private_omitted })
+            let next = page.next.map(|id| pages.cursor((id, false)));
+            let mut gaps = private.as_ref().map(PrivateSource::gaps).unwrap_or_default();
+            gaps.hidden = selection.hides(view, [&asked.record_type])?;
+            let page = RecordPage { height: as_of.height, records, next, lacking: gaps.lacking(), private_omitted };
+            encode(&completeness.answer(page, gaps)?)
         })
     })
     .await
@@ -80,8 +81,9 @@ pub async fn links(
     By(caller): By,
     path: web::Path<(String, String)>,
     request: HttpRequest,
-    Query(LinksQuery { direction, depth, height, time, limit, after, holders, private }): Query<LinksQuery>,
 ) -> Result<HttpResponse, Problem> {
+    let (completeness, rest) = Completeness::split(&request)?;
+    let LinksQuery { direction, depth, height, time, limit, after, holders, private } = query(&rest)?;
     let (target, reading) = (Target::new(path.into_inner(), &caller.identity)?, state.clone());
     let target = target.held_by(&state, &caller.identity, holders.as_deref(), private)?;
     let limit = page_limit(limit, DEFAULT_PAGE_LINKS, PAGE_LINKS)?;
@@ -109,11 +111,21 @@ pub async fn links(
             let page = reading.api.index.links(&asked, begin.as_ref(), limit, private.as_ref())?;
             let next = page.next.map(|(direction, id)| pages.cursor((id, direction == links::Direction::In)));
             let links = page.links.into_iter().map(|link| shown(link, &target.selection)).collect();
-            let (record, lacking) = (target.show(view, found)?, private.and_then(|it| it.lacking()));
-            encode(&RecordLinks { height: as_of.height, record, links, next, lacking })
+            let record = target.show(view, found)?;
+            let mut gaps = private.as_ref().map(PrivateSource::gaps).unwrap_or_default();
+            // Public records name no private ones.
+            gaps.hidden =
+                direction != Directions::Out && target.selection.hides(view, referring_types(view.registry))?;
+            let page = RecordLinks { height: as_of.height, record, links, next, lacking: gaps.lacking() };
+            encode(&completeness.answer(page, gaps)?)
         })
     })
     .await
+}
+
+fn referring_types(registry: &Registry) -> impl Iterator<Item = &Name> {
+    let keyed = registry.record_types.iter().filter_map(|(name, found)| Some((name, found.keyed.as_ref()?)));
+    keyed.filter(|(_, rules)| !rules.references.is_empty()).map(|(name, _)| name)
 }
 
 fn shown(Link { direction, depth, via, id, revision, private }: Link, selection: &Selection) -> RecordLink {

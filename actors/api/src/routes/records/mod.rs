@@ -88,7 +88,9 @@ fn complete(view: &View<'_>, found: ViewedRecord) -> Result<ViewedRecord, Holdin
 
 /// What to add to the answer that a record was not found.
 fn lacking(contents: Option<&IndexedContents<'_>>) -> String {
-    match contents.map_or(0, IndexedContents::lacking) {
+    let gaps = contents.map(IndexedContents::gaps).unwrap_or_default();
+    match gaps.missing {
+        0 if gaps.written_off > 0 => format!(", but it may be among those that are written off ({})", gaps.written_off),
         0 => String::new(),
         count => format!(", but it may be among the private revisions that this node is still getting ({count})"),
     }
@@ -153,7 +155,13 @@ impl Target {
         let held = if holders.is_empty() { String::new() } else { format!(" that exactly {} hold", listed(holders)) };
         let Self { record_type, name, .. } = self;
         let is_private = type_named(record_type, view.registry).is_ok_and(|(_, rules)| rules.private.is_some());
-        let hint = if is_private { "; it may be private to other organisations, or purged" } else { "" };
+        let hint = if self.selection.hides(view, [record_type]).unwrap_or(true) {
+            "; this node does not show you private records"
+        } else if is_private {
+            "; it may be private to other organisations, or purged"
+        } else {
+            ""
+        };
         Problem::not_found(format!("there is no {record_type} {name}{held} {when}{}{hint}", lacking(contents)))
             .at(height)
     }

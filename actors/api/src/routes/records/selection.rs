@@ -6,8 +6,9 @@ use minidlt_protocol::{
     contract::SharedReader,
     keyed::Moment,
     limits::MAX_HOLDERS,
-    registry::KeyRules,
-    tagged::{Holdings, RecordView, ViewedRecord},
+    private::PrivateRefused,
+    registry::{KeyRules, Registry},
+    tagged::{Holdings, HoldingsError, RecordView, Scope, ViewedRecord},
     types::{Identity, Name},
 };
 use minidlt_services::private_records::Access;
@@ -16,6 +17,7 @@ use minidlt_wire::Record;
 
 use crate::{
     State,
+    routes::gaps::explain,
     server::{parameters::part, problem::Problem},
 };
 
@@ -27,6 +29,8 @@ pub struct Selection {
     pub access: Option<Access>,
     /// In order, with the caller's organisation. Empty if the request names none.
     pub holders: Vec<Name>,
+    /// The caller's organisation, if it asked for private records that this node does not show it.
+    denied: Option<Name>,
 }
 
 /// The names in the parameter `holders`.
@@ -64,7 +68,13 @@ impl Selection {
             Some(true) => state.private.access(caller).ok(),
             None => None,
         };
-        Ok(Self { access, holders: with_own(caller, named)? })
+        let denied = (private == Some(true) && access.is_none()).then(|| caller.organisation.clone());
+        Ok(Self { access, holders: with_own(caller, named)?, denied })
+    }
+
+    /// Whether the caller asked for private records in vain, and may have some of these types.
+    pub fn hides<'a>(&self, view: &View<'_>, types: impl IntoIterator<Item = &'a Name>) -> Result<bool, HoldingsError> {
+        self.denied.as_ref().map_or(Ok(false), |own| may_have_private((view.reader, view.registry), types, own))
     }
 
     /// Reads these records as they were at a moment. `read` gets the vault's contents if private records count.
@@ -78,7 +88,17 @@ impl Selection {
         let own = self.access.as_ref().map(|access| access.view().organisation);
         let contents = own.map(|own| state.api.vault.contents(own, reader));
         let holdings = own.zip(contents.as_ref()).map(|(own, contents)| Holdings::new(reader, contents, own, registry));
-        read(&View { reader, registry, moment, private: holdings.as_ref(), holders: &self.holders }, contents.as_ref())
+        let view = View { reader, registry, moment, private: holdings.as_ref(), holders: &self.holders };
+        let mut answer = read(&view, contents.as_ref());
+        if let Err(problem) = &mut answer
+            && problem.body.detail == PrivateRefused::NotHere.to_string()
+            && let Some((own, id)) = own.zip(contents.as_ref().and_then(IndexedContents::take_missed))
+            && let Some(cause) = explain(state, &id, own)?
+        {
+            problem.body.detail.clone_from(&cause.message);
+            problem.body.errors = vec![cause];
+        }
+        answer
     }
 
     /// Logs that the caller reads a private revision, if the operator wants that.
@@ -92,6 +112,20 @@ impl Selection {
         self.log(&found);
         found.into()
     }
+}
+
+/// Whether an organisation may have private records of one of these types. This uses only public facts.
+pub fn may_have_private<'a>(
+    (reader, registry): (&SharedReader, &Registry),
+    types: impl IntoIterator<Item = &'a Name>,
+    own: &Name,
+) -> Result<bool, HoldingsError> {
+    for name in types {
+        if registry.privacy(name).is_some() || !Scope::all(reader, name, own)?.is_empty() {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 pub fn listed(holders: &[Name]) -> String {

@@ -1,0 +1,140 @@
+//! Answers that lack private records, and the write-off of lost ones.
+
+use actix_web::{HttpRequest, HttpResponse, web};
+use minidlt_protocol::{
+    detail::ErrorDetail,
+    inventory::NAMED_GAPS,
+    private::PrivateRefused,
+    registry::Role,
+    transaction::{Operation, open},
+    types::{Hash, Name},
+};
+use minidlt_services::private_records::Access;
+use minidlt_storage::{
+    ledger::reader::{CommittedPrivate, ReadError},
+    vault::{ARRIVAL_MILLIS, Visibility},
+};
+use minidlt_wire::{Gaps, WithGaps, WriteOff};
+
+use super::catch_up::is_up_to_date;
+use crate::{
+    State,
+    server::{audit, auth::By, body, json::encode, parameters::wrong, problem::Problem, turns::in_turn},
+};
+
+/// The parameter `complete`.
+#[derive(Clone, Copy)]
+pub struct Completeness(Option<bool>);
+
+impl Completeness {
+    /// Also returns the rest of the query.
+    pub fn split(request: &HttpRequest) -> Result<(Self, String), Problem> {
+        let (given, others): (Vec<_>, Vec<_>) =
+            request.query_string().split('&').partition(|pair| pair.starts_with("complete="));
+        let is_required = match given[..] {
+            [] => None,
+            ["complete=true"] => Some(true),
+            ["complete=false"] => Some(false),
+            [first, ..] => {
+                return Err(wrong("complete", first.trim_start_matches("complete="), "give true or false, once"));
+            }
+        };
+        Ok((Self(is_required), others.join("&")))
+    }
+
+    pub fn required_by_default(self) -> Self {
+        Self(self.0.or(Some(true)))
+    }
+
+    pub fn answer<T>(self, answer: T, gaps: Gaps) -> Result<WithGaps<T>, Problem> {
+        if self.0 != Some(true) || gaps.is_complete() {
+            return Ok(WithGaps::new(answer, gaps));
+        }
+        if gaps.hidden {
+            return Err(Problem::forbidden(gaps.to_string()));
+        }
+        let errors = gaps.awaited().map(|gap| detail(&gap.private_id, "this node lacks a private record")).collect();
+        Err(Problem::not_ready(gaps.to_string()).with(|problem| problem.errors = errors))
+    }
+}
+
+fn detail(id: &Hash, message: &str) -> ErrorDetail {
+    ErrorDetail::new(PrivateRefused::NotHere.kind(), &message).with("private_id", id)
+}
+
+/// Names a content that a request of `own` needs, and says what to do. `None` if it is probably about to arrive.
+pub fn explain(state: &State, id: &Hash, own: &Name) -> Result<Option<ErrorDetail>, Problem> {
+    let ledger = &state.api.ledger;
+    let Some(CommittedPrivate { transaction, record, .. }) = ledger.private_record(id)? else { return Ok(None) };
+    let Some(located) = ledger.locate(&transaction)? else { return Ok(None) };
+    if state.api.members.ledger_clock().now < ledger.moment(located.height)?.created.plus_millis(ARRIVAL_MILLIS) {
+        return Ok(None);
+    }
+    let holders = Vec::from_iter(record.holders.iter().map(Name::as_str)).join(", ");
+    let message = if record.is_secret() {
+        format!(
+            "this node lacks the secret {id} of {holders}; try again when one of their nodes has provided it. If all \
+             have lost it, their new records need a type with another name"
+        )
+    } else if state.api.vault.is_written_off(id, own)? {
+        format!("it needs the private record {id} of {holders}, which is written off; use another key")
+    } else {
+        format!(
+            "this node lacks the private record {id} of {holders}, which is needed or may have this key; try again \
+             when it has arrived. If it is lost, see minidlt private write-off"
+        )
+    };
+    Ok(Some(detail(id, &message)))
+}
+
+pub async fn write_off(
+    state: web::Data<State>,
+    By(caller): By,
+    request: HttpRequest,
+    payload: web::Payload,
+) -> Result<HttpResponse, Problem> {
+    caller.require(Role::Admin)?;
+    let access = state.private.access(&caller.identity)?;
+    let asked: WriteOff = body::json(&state, &caller.identity, &request, payload).await?;
+    if asked.records.len() > NAMED_GAPS {
+        return Err(Problem::bad_request(format!("records: at most {NAMED_GAPS} at a time")));
+    }
+    caller.confirms(&state, &request)?;
+    is_up_to_date(&state).await?;
+    let node = state.clone();
+    let admin = caller.identity.clone();
+    in_turn(&state.pages, &caller.identity, move || {
+        let mut missing = Vec::new();
+        for id in asked.records {
+            missing.extend(is_missing(&node, &access, &id)?.then_some(id));
+        }
+        node.api.vault.write_off(&missing, &admin.organisation)?;
+        missing.iter().for_each(|id| audit::note(&admin, format_args!("has written off the private record {id}")));
+        encode(&WriteOff::new(missing))
+    })
+    .await
+}
+
+/// An error if it cannot be written off.
+fn is_missing(state: &State, access: &Access, id: &Hash) -> Result<bool, Problem> {
+    let view = access.view();
+    let unknown = || Problem::not_found(format!("{id} is not a private record of {}", view.organisation));
+    let found = state.api.ledger.private_record(id)?.ok_or_else(unknown)?;
+    if !view.receives(id, &found.record)? {
+        return Err(unknown());
+    }
+    if found.record.is_secret() {
+        return Err(Problem::bad_request(format!(
+            "{id} is a secret, which cannot be written off or replaced; without it, new records of its holders need a \
+             type with another name"
+        )));
+    }
+    let (_, bytes) = state.api.ledger.transaction(&found.transaction)?.ok_or_else(unknown)?;
+    let (_, body) = open(bytes.as_slice()).map_err(|error| ReadError(error.to_string()))?;
+    if matches!(body.operation, Operation::Decide(_)) {
+        return Err(Problem::bad_request(format!(
+            "{id} is an extract of a private book, which cannot be written off: balances would be wrong"
+        )));
+    }
+    Ok(matches!(view.content(id, &found.record)?, Visibility::NotHere))
+}

@@ -1,0 +1,199 @@
+//! The contents that a request needs and the vault lacks, and those whose loss an organisation has accepted.
+
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+
+use minidlt_protocol::{
+    inventory::{Gap, Gaps},
+    keyed::Moment,
+    private::ContentId,
+    state::StateError,
+    tagged::{HoldingsError, Location, MAX_LOOKBACK, Scope, Standing, TagEntry, TagTable},
+    types::{Hash, Name},
+};
+use rocksdb::WriteBatch;
+
+use super::{
+    IndexedContents, MemberView, Vault, VaultError,
+    index::{AWAITED, AWAITED_AS_HOLDER, PRIVATE_INDEX_WAIT, location},
+    rows,
+};
+
+/// For so long after its block, a missing content is probably just on its way from the node that endorsed it.
+pub const ARRIVAL_MILLIS: u64 = 3_000;
+/// Up to this number, the missing revisions of a type are counted.
+const MAX_COUNTED: usize = 10_000;
+
+/// A revision that the index waits for.
+struct AwaitedRevision {
+    gap: Gap,
+    entry: Vec<u8>,
+}
+
+impl Vault {
+    /// Stops an organisation's work from waiting for these records. They are still fetched, and kept if they arrive.
+    pub fn write_off(&self, records: &[Hash], organisation: &Name) -> Result<(), VaultError> {
+        let mut batch = WriteBatch::default();
+        records.iter().for_each(|record| batch.put(rows::written_off(record, organisation.as_str()), []));
+        self.write(batch, true)
+    }
+
+    pub fn is_written_off(&self, record: &Hash, organisation: &Name) -> Result<bool, VaultError> {
+        self.there(&rows::written_off(record, organisation.as_str()))
+    }
+}
+
+impl MemberView<'_> {
+    /// Describes a record that is not here.
+    pub fn gap(&self, record: Hash, record_type: Option<&Name>) -> Result<Gap, VaultError> {
+        Ok(Gap::new(record, record_type.cloned(), self.vault.is_written_off(&record, self.organisation)?))
+    }
+}
+
+impl IndexedContents<'_> {
+    /// The missing revisions of the types that were read.
+    pub fn gaps(&self) -> Gaps {
+        self.gaps.borrow().values().cloned().collect()
+    }
+
+    /// How many of them are not written off.
+    pub fn lacking(&self) -> usize {
+        self.gaps.borrow().values().filter(|gap| !gap.written_off).count()
+    }
+
+    /// Whether this organisation holds one of those. What it only reads, others can withhold for ever.
+    pub fn lacks_held(&self, record_type: &Name) -> Result<bool, HoldingsError> {
+        Ok(self.lacking() > 0 && self.awaited_as_holder(record_type).next().transpose()?.is_some())
+    }
+
+    /// The missing revisions and secrets without which this organisation cannot check some edits of a type.
+    pub fn gaps_of_holder(&self, record_type: &Name) -> Result<Gaps, HoldingsError> {
+        let mut gaps = Gaps::default();
+        if self.has(record_type)? {
+            for awaited in self.awaited_as_holder(record_type).take(MAX_COUNTED) {
+                gaps.add(awaited?.gap);
+            }
+        }
+        for scope in Scope::all(self.state, record_type, self.organisation)? {
+            let secret = TagTable::at(self.state, Moment::LATEST).get(&scope, None, 1)?;
+            if let Some(id) = secret.map(|secret| secret.content())
+                && self.vault.is_lacking(&id).map_err(|error| StateError(error.to_string()))?
+            {
+                gaps.add(self.gap(id.record, record_type)?);
+            }
+        }
+        Ok(gaps)
+    }
+
+    /// The content that was last needed in vain. After `NotHere`, `None` means that the index is not ready.
+    pub fn take_missed(&self) -> Option<Hash> {
+        self.missed.take()
+    }
+
+    /// Adds that content to the gaps. Returns whether there was one.
+    pub(crate) fn note_missed(&self, record_type: &Name) -> Result<bool, StateError> {
+        let Some(record) = self.take_missed() else { return Ok(false) };
+        let gap = self.gap(record, record_type)?;
+        self.gaps.borrow_mut().insert(record, gap);
+        Ok(true)
+    }
+
+    pub(super) fn note_awaited(&self, record_type: &Name) -> Result<(), HoldingsError> {
+        let mut missing = 0;
+        for (at, awaited) in self.awaited(record_type, AWAITED).enumerate() {
+            let gap = awaited?.gap;
+            missing += usize::from(!gap.written_off);
+            if !gap.written_off || at < MAX_COUNTED {
+                self.gaps.borrow_mut().insert(gap.private_id, gap);
+            }
+            if missing == MAX_COUNTED {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// A missing revision of a record whose key this organisation cannot tell.
+    pub(super) fn find_unknown_key(
+        &self,
+        record_type: &Name,
+        owner: Option<&Name>,
+    ) -> Result<Option<Hash>, HoldingsError> {
+        if !self.has(record_type)? || self.lacking() == 0 {
+            return Ok(None);
+        }
+        let deadline = Instant::now() + PRIVATE_INDEX_WAIT;
+        for awaited in self.awaited_as_holder(record_type) {
+            let AwaitedRevision { gap, entry } = awaited?;
+            if let Some(location) = location(&entry)
+                && owner.is_none_or(|owner| *owner == location.owner)
+                && let Some(last) = self.wholly_missing(record_type, location)?
+                && !(is_recent(&last) && self.arrives(&entry, deadline)?)
+            {
+                return Ok(Some(gap.private_id));
+            }
+        }
+        Ok(None)
+    }
+
+    /// The last entry of a record that this organisation has held, unless it has one of those revisions.
+    fn wholly_missing(&self, record_type: &Name, location: Location) -> Result<Option<TagEntry>, HoldingsError> {
+        let scope = Scope { record_type: record_type.clone(), holders: location.first_holders };
+        let table = TagTable::at(self.state, Moment::LATEST);
+        let tag = Some(&location.tag);
+        let Some(last) = table.last(&scope, tag)?.filter(|last| last.standing != Standing::Purged) else {
+            return Ok(None);
+        };
+        let mut has_held = scope.holders.contains(self.organisation);
+        for revision in (1..=last.revision).rev().take(MAX_LOOKBACK as usize) {
+            let entry = table.get(&scope, tag, revision)?;
+            let Some(entry) = entry.filter(|entry| entry.holders_in(&scope).contains(self.organisation)) else {
+                continue;
+            };
+            has_held = true;
+            let id = entry.content();
+            let awaited = self.prefix(record_type, &[AWAITED_AS_HOLDER, &id.to_bytes()]);
+            if self.scan(&awaited, &[]).next().transpose()?.is_none() {
+                return Ok(None);
+            }
+        }
+        Ok(has_held.then_some(last))
+    }
+
+    /// Waits until the index no longer awaits a revision. Otherwise a load at one node would stop those at its siblings.
+    fn arrives(&self, entry: &[u8], deadline: Instant) -> Result<bool, HoldingsError> {
+        let index = &self.vault.index;
+        loop {
+            let served = index.status().served;
+            if self.scan(entry, &[]).next().transpose()?.is_none() {
+                return Ok(true);
+            }
+            let Some(left) = deadline.checked_duration_since(Instant::now()) else { return Ok(false) };
+            index.wait(left, |status| status.served > served);
+        }
+    }
+
+    fn gap(&self, record: Hash, record_type: &Name) -> Result<Gap, StateError> {
+        let written_off = self.vault.is_written_off(&record, self.organisation);
+        Ok(Gap::new(record, Some(record_type.clone()), written_off.map_err(|error| StateError(error.to_string()))?))
+    }
+
+    /// Except those that are written off.
+    fn awaited_as_holder(&self, record_type: &Name) -> impl Iterator<Item = Result<AwaitedRevision, HoldingsError>> {
+        let all = self.awaited(record_type, AWAITED_AS_HOLDER);
+        all.filter(|awaited| !awaited.as_ref().is_ok_and(|awaited| awaited.gap.written_off))
+    }
+
+    fn awaited(&self, record_type: &Name, list: &[u8]) -> impl Iterator<Item = Result<AwaitedRevision, HoldingsError>> {
+        let start = self.prefix(record_type, &[AWAITED_AS_HOLDER]).len();
+        self.scan(&self.prefix(record_type, &[list]), &[]).map(move |entry| {
+            let entry = entry?;
+            let id = entry.get(start..start + size_of::<ContentId>()).and_then(ContentId::from_bytes);
+            let id = id.ok_or_else(|| StateError("the index of private records has a malformed entry".into()))?;
+            Ok(AwaitedRevision { gap: self.gap(id.record, record_type)?, entry })
+        })
+    }
+}
+
+fn is_recent(entry: &TagEntry) -> bool {
+    SystemTime::now() < UNIX_EPOCH + Duration::from_millis(entry.created.plus_millis(ARRIVAL_MILLIS).millis())
+}

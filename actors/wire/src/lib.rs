@@ -47,10 +47,9 @@ mod transactions;
 pub use minidlt_protocol::view::{BlockView as Block, TransactionView as Transaction};
 
 pub use self::{
-    admin::*, archive::*, blocks::*, books::*, contracts::*, display_names::*, endpoint::*, events::*, history::*,
-gaps::*,
-    inventory::*, node::*, problem::*, problem_kind::*, proposals::*, query::*, record_lists::*, records::*,
-    registry::*, sign_in::*, statements::*, submission::*, transactions::*,
+    admin::*, archive::*, blocks::*, books::*, contracts::*, display_names::*, endpoint::*, events::*, gaps::*,
+    history::*, inventory::*, node::*, problem::*, problem_kind::*, proposals::*, query::*, record_lists::*,
+    records::*, registry::*, sign_in::*, statements::*, submission::*, transactions::*,
 };
 
 /// The description of the API that a node serves, which is generated from this crate.

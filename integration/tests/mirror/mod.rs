@@ -4,6 +4,7 @@ pub mod books;
 mod chain;
 mod connections;
 mod faults;
+mod gaps;
 mod kills;
 mod private;
 mod publication;

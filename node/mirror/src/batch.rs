@@ -7,8 +7,9 @@ use minidlt_protocol::{
     failure,
     genesis::Lineage,
     governance,
+    inventory::{ContentKind, InventoryChange},
     keyed::{Edit, keyed_type},
-    private::{Attachment, CustodyChange, PrivateEdit, PrivateRecord},
+    private::{Attachment, PrivateEdit, PrivateRecord},
     registry::{Entry, EntryKey, Registry},
     state::ExecutionResult,
     transaction::{Body, Content, Operation, Readable, open},
@@ -151,6 +152,9 @@ impl Batch {
                 self.add(ENDORSEMENTS, cells_at(place).plain(endorser).plain(&endorser.organisation).row());
             }
         }
+        if result.is_ok() {
+            self.add_inventory(place, id, body);
+        }
         match &body.operation {
             _ if !result.is_ok() => {}
             Operation::Record { record_type, contents, documents } => {
@@ -159,12 +163,7 @@ impl Batch {
             }
             Operation::Revise(_) | Operation::Private(_) | Operation::Batch(_) => {
                 self.add_edits(place, body.operation.edits(), &body.author, &block.before)?;
-                body.operation.private_ids(*id).for_each(|(id, private)| self.add_commitment(place, &id, private));
             }
-            Operation::Custody(change) => match &**change {
-                CustodyChange::Share(share) => self.add_holders(place, [&share.with], &share.record),
-                CustodyChange::Purge(purge) => self.purges.push((place, purge.record)),
-            },
             Operation::Change(change) => {
                 let entries = governance::entries(change, registry, certified.block.header.created);
                 for entry in entries.map_err(|refused| refused.to_string())? {
@@ -172,20 +171,7 @@ impl Batch {
                 }
             }
             Operation::Contract(_) | Operation::Invoke(_) => self.add_events(place, &body.operation, result),
-            Operation::Decide(decision) => {
-                let keeper = &body.author.organisation;
-                for (extract, (id, _)) in decision.extracts.iter().zip(decision.records(*id, keeper)) {
-                    let cells = cells_at(place).plain(&extract.book).plain(&extract.organisation).plain(keeper);
-                    let cells = cells.optional((!extract.readers.is_empty()).then(|| names(&extract.readers)));
-                    if decision.restatement().is_some_and(|restatement| restatement.released().is_none()) {
-                        // One row stands for all its replacements.
-                        self.add(EXTRACTS, cells.plain(transactions[place.1].0).plain(Hash::ZERO).row());
-                        break;
-                    }
-                    self.add(EXTRACTS, cells.plain(id).plain(extract.root).row());
-                }
-            }
-            Operation::Evidence(_) | Operation::Withdraw(_) => {}
+            Operation::Custody(_) | Operation::Decide(_) | Operation::Evidence(_) | Operation::Withdraw(_) => {}
         }
         Ok(())
     }
@@ -236,10 +222,36 @@ impl Batch {
         }
     }
 
-    fn add_commitment(&mut self, place: Place, id: &Hash, private: &PrivateRecord) {
-        if private.is_secret() {
-            return;
+    /// A copy has no secrets.
+    fn add_inventory(&mut self, place: Place, id: &Hash, body: &Body) {
+        let changes = InventoryChange::of_body(*id, body, true);
+        for change in &changes {
+            if let Some(holding) = change.holding().filter(|holding| holding.kind == ContentKind::Record) {
+                self.add_holders(place, change.recipients(), &holding.id.record);
+            }
+            match change {
+                InventoryChange::Store(new) if new.kind == ContentKind::Record => {
+                    self.add_commitment(place, &new.id, &new.record)
+                }
+                InventoryChange::Purge(purge) => self.purges.push((place, purge.record)),
+                _ => {}
+            }
         }
+        let Operation::Decide(decision) = &body.operation else { return };
+        for (extract, holding) in decision.extracts.iter().zip(changes.iter().filter_map(InventoryChange::holding)) {
+            let cells =
+                cells_at(place).plain(&extract.book).plain(&extract.organisation).plain(&body.author.organisation);
+            let cells = cells.optional((!extract.readers.is_empty()).then(|| names(&extract.readers)));
+            if decision.restatement().is_some_and(|restatement| restatement.released().is_none()) {
+                // One row stands for all its replacements.
+                self.add(EXTRACTS, cells.plain(id).plain(Hash::ZERO).row());
+                break;
+            }
+            self.add(EXTRACTS, cells.plain(holding.id.record).plain(holding.id.root).row());
+        }
+    }
+
+    fn add_commitment(&mut self, place: Place, id: &Hash, private: &PrivateRecord) {
         let PrivateRecord { root, holders, first_holders, readers, record_type, until, keyed, .. } = private;
         let (first, after) = (if first_holders.is_empty() { holders } else { first_holders }, private.holders_after());
         let cells = cells_at(place).plain(id).plain(root).optional(record_type.as_ref()).plain(names(first));
@@ -248,7 +260,6 @@ impl Batch {
         let cells = cells.flag(matches!(keyed, Some(PrivateEdit::Cancel { .. }))).time(*until);
         let cells = cells.optional((after != *first).then(|| names(&after)));
         self.add(COMMITMENTS, cells.optional((!readers.is_empty()).then(|| names(readers))).row());
-        self.add_holders(place, private.recipients(), id);
     }
 
     fn add_holders<'a>(&mut self, place: Place, holders: impl IntoIterator<Item = &'a Name>, record: &Hash) {

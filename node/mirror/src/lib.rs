@@ -18,6 +18,7 @@
 //! | `views` | typed columns for each record type |
 //! | `private` | contents that are fetched and deleted |
 //! | `extracts` | the movements in private books |
+//! | `gaps` | the private contents that are missing |
 //! | `mirror`, `verify`, `query` | what commands do |
 
 #![forbid(unsafe_code)]
@@ -28,6 +29,7 @@ mod database;
 mod error;
 mod extracts;
 mod feed;
+mod gaps;
 mod holding;
 mod layout;
 mod links;
@@ -48,6 +50,6 @@ pub use self::{
     error::{Fault, MirrorError},
     holding::PrivateStorage,
     mirror::{Coverage, Mirror},
-    query::{Answer, LocalCopy},
+    query::{Answer, LocalCopy, Omissions},
     verify::{Verdict, verify},
 };

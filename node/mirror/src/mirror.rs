@@ -34,7 +34,7 @@ pub struct Coverage {
     pub head: Height,
     /// The last time at which the network had no more, as far as this run knows.
     pub complete_at: Option<Timestamp>,
-    /// Private records that it should have, and that no node gave.
+    /// Private records that it should have, that no node gave, and that are not written off.
     pub lacking: u64,
 }
 
@@ -159,8 +159,12 @@ impl Writer {
             // While it catches up, it would fetch what later blocks purge.
             if current_at.is_some() && trouble.is_none() {
                 let progress: &mut dyn Progress = if coverage.complete_at.is_none() { progress } else { &mut () };
-                contents.fetch(database, session, progress).await?;
+                let fetched = contents.fetch(database, session, progress).await;
+                if !matches!(fetched, Err(MirrorError::Database { .. })) {
+                    contents.note_gaps(database, session).await?;
+                }
                 coverage.lacking = contents.lacking();
+                fetched?;
             }
         }
         views.update(database, &session.notices).await?;

@@ -20,6 +20,7 @@ use crate::{
     database::{Database, literal},
     error::MirrorError,
     extracts::{self, Accounts, Extracts, IS_COPIED},
+    gaps,
     holding::{Holding, PAGE, PrivateStorage},
     layout::{EXTRACTS, HOLDERS, PRIVATE, PRIVATE_EXTRACTS, PRIVATE_KEYS_STEP, PRIVATE_POSTINGS, PRIVATE_STEP, PURGES},
     private_keys::{KeyedType, TYPE_COLUMNS, backfill},
@@ -49,6 +50,12 @@ pub struct Contents {
     extracts: Extracts,
     /// Those of which an extract is lacking, so that their later ones must wait.
     stalled: BTreeSet<Accounts>,
+    /// The table of gaps covers the blocks up to this one.
+    gaps_height: u64,
+    are_gaps_current: bool,
+    /// Whether nodes are to be asked what they have written off.
+    needs_write_offs: bool,
+    lacking: u64,
     expired_at: Option<Instant>,
     /// Whether rows were deleted that the files may still show.
     has_remains: bool,
@@ -139,6 +146,9 @@ impl Contents {
         if !database.has(PRIVATE_POSTINGS.name).await? {
             extracts::create(database, keeping).await?;
         }
+        if !database.has(gaps::TABLE).await? {
+            gaps::create(database, keeping).await?;
+        }
         let fetches = wanted.is_some();
         // A run that was killed may have left remains.
         Ok(Some(Self {
@@ -149,6 +159,10 @@ impl Contents {
             movements: Search::new(fetches),
             extracts: Extracts::of(database, own).await?,
             stalled: BTreeSet::new(),
+            gaps_height: 0,
+            are_gaps_current: false,
+            needs_write_offs: fetches,
+            lacking: 0,
             expired_at: None,
             has_remains: true,
         }))
@@ -167,16 +181,33 @@ impl Contents {
     }
 
     pub fn lacking(&self) -> u64 {
-        self.records.lacking + self.movements.lacking
+        self.lacking
+    }
+
+    /// Notes what is missing, once all was asked for or the nodes have failed.
+    pub async fn note_gaps(&mut self, database: &Database, session: &Session) -> Result<(), MirrorError> {
+        if self.are_gaps_current || self.is_due() {
+            return Ok(());
+        }
+        let own = &session.user.identity.organisation;
+        self.gaps_height = gaps::update(database, own, &self.extracts.is_wanted(), self.gaps_height).await?;
+        if std::mem::take(&mut self.needs_write_offs) {
+            gaps::note_write_offs(database, session).await?;
+        }
+        self.lacking = gaps::count(database).await?;
+        self.are_gaps_current = true;
+        Ok(())
     }
 
     /// Is called within the transaction that writes these rows, so a purge is never there without its effect.
     pub async fn heed(&mut self, database: &Database, table: Table, rows: &[SqlRow]) -> Result<(), MirrorError> {
+        self.are_gaps_current &= ![HOLDERS, EXTRACTS, PURGES].contains(&table);
         if table == HOLDERS && self.fetches {
             self.records.due.get_or_insert_with(Instant::now);
         }
         if table == EXTRACTS && self.extracts.restate(database, rows).await? {
             self.movements = Search::new(self.fetches);
+            self.gaps_height = 0;
             self.stalled.clear();
         }
         if table == EXTRACTS && self.extracts.heed(database, rows).await? && self.fetches {
@@ -211,10 +242,11 @@ impl Contents {
         session: &Session,
         progress: &mut dyn Progress,
     ) -> Result<(), MirrorError> {
-        self.records.retry();
+        self.needs_write_offs |= self.records.retry();
         if self.movements.retry() {
             self.stalled.clear();
         }
+        self.are_gaps_current &= !self.is_due();
         // Records first, so that a new movement has its key.
         let mut reached = None;
         if self.records.is_due() {
@@ -241,11 +273,15 @@ impl Contents {
         database.execute("commit").await?;
         failure.map_or(Ok(()), |error| Err(self.records.fail(error)))?;
         let lacks = page.iter().filter(|holding| !rows.contains_key(&holding.id)).count();
-        if let Some(lacking) = self.records.advance(&page, lacks) {
+        // A query reports only the gaps that concern it.
+        if let Some(lacking) = self.records.advance(&page, lacks)
+            && self.keeping == PrivateStorage::Database
+        {
             let count = counted(lacking, "private record");
-            session
-                .notices
-                .warn(format_args!("none of your nodes has the content of {count}; they will be requested again"));
+            session.notices.warn(format_args!(
+                "none of your nodes has the content of {count}; they will be requested again, and are listed in {}",
+                gaps::TABLE
+            ));
         }
         Ok(())
     }
@@ -282,7 +318,7 @@ impl Contents {
         if self.movements.advance(&page, lacks).is_some() {
             let books = Vec::from_iter(BTreeSet::from_iter(self.stalled.iter().map(|(book, _)| book.as_str())));
             session.notices.warn(format_args!(
-                "balances in {} are out of date: none of your nodes has a valid extract of a keeper's decision; it \
+                "balances in {} are unknown: none of your nodes has a valid extract of a keeper's decision; it \
                  will be requested again, and minidlt status shows the state of the books",
                 books.join(", ")
             ));

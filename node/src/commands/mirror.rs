@@ -44,6 +44,9 @@ pub struct MirrorCommand {
     /// Later runs delete purged and expired records from the copy, even without this flag.
     #[arg(long)]
     private: bool,
+    /// With --once and --private: exit with 1 if the copy lacks private records that are not written off
+    #[arg(long, requires_all = ["once", "private"])]
+    complete: bool,
     /// Compare every row with the ledger instead of writing; exit with 1 if any differs
     #[arg(long, conflicts_with_all = ["once", "redo_from"])]
     verify: bool,
@@ -61,6 +64,8 @@ enum MirrorFailure {
     Interruption(Signal, Height),
     #[error("{0} does not match the ledger; stop its mirror, and start it with --redo-from {1}")]
     Difference(String, Height),
+    #[error("the copy lacks {}; see its table ledger_private_gaps", counted(*.0, "private record"))]
+    Incomplete(u64),
 }
 
 impl MirrorCommand {
@@ -97,6 +102,9 @@ impl MirrorCommand {
                     if trouble.take().is_some() || complete_at.is_none() {
                         progress.finish();
                         writeln!(say::out(), "{target} has all blocks up to {}", coverage.height)?;
+                    }
+                    if self.complete && coverage.lacking > 0 {
+                        return Err(Failure::failed(MirrorFailure::Incomplete(coverage.lacking)));
                     }
                     if self.once {
                         return Ok(());

@@ -57,6 +57,7 @@ mod user;
 mod verify;
 mod verify_receipt;
 mod watch;
+mod write_off;
 
 use crate::failure::Failure;
 

@@ -32,6 +32,7 @@ enum What {
     CheckCopies(CheckCopies),
     Share(ShareCommand),
     Purge(PurgeCommand),
+    WriteOff(super::write_off::WriteOff),
 }
 
 #[derive(Debug, clap::Args)]
@@ -151,6 +152,7 @@ impl PrivateCommand {
                     CustodyChange::Purge(Purge { record: current.unwrap_or(record), holders })
                 })
             }
+            What::WriteOff(write_off) => block_on(write_off.run()),
         }
     }
 }

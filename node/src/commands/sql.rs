@@ -8,13 +8,13 @@ use std::{
     time::{Duration, Instant},
 };
 
-use minidlt_client::{ClientError, Progress as _, Session, block_on};
-use minidlt_mirror::{Fault, LocalCopy, Mirror, MirrorError, PrivateStorage, Target};
+use minidlt_client::{ClientError, Progress as _, Session, block_on, export::Format};
+use minidlt_mirror::{Fault, LocalCopy, Mirror, MirrorError, Omissions, PrivateStorage, Target};
 use minidlt_protocol::types::Height;
 
 use crate::{
     failure::Failure,
-    flags::{connect::Connect, table::TableFlags},
+    flags::{completeness::Completeness, connect::Connect, table::TableFlags},
     progress::PacedMeter,
     say, xdg,
 };
@@ -54,6 +54,8 @@ pub struct SqlCommand {
     private: bool,
     #[command(flatten)]
     table: TableFlags,
+    #[command(flatten)]
+    completeness: Completeness,
 }
 
 impl SqlCommand {
@@ -80,10 +82,20 @@ impl SqlCommand {
                 if !has_public {
                     return Err(MirrorError::Query(what).into());
                 }
-                say::warn(what);
+                self.warn_or_fail(what)?;
             }
+            let Omissions { gaps, books, named_book } = std::mem::take(&mut answer.omissions);
+            if let Some(book) = named_book {
+                return Err(MirrorError::Query(format!("book {book} is private; query it with --private")).into());
+            }
+            if !books.is_empty() {
+                self.warn_or_fail(format!("private books are left out: {}; add --private", books.join(", ")))?;
+            }
+            let mut report = self.completeness.report(self.table.format() == Some(Format::Jsonl));
+            report.add(gaps)?;
             let headings = answer.columns.iter().map(|name| (name.clone(), false)).collect();
             self.table.write(headings, self.private || self.copy.is_some(), async || Ok(answer.next().await?)).await?;
+            report.finish();
             if answer.is_rounded() {
                 say::warn(
                     "a sum has more than 15 digits, and was rounded; decimal_sum(x) gives all of them. For exact \
@@ -98,6 +110,14 @@ impl SqlCommand {
             }
             Ok(())
         })
+    }
+
+    fn warn_or_fail(&self, omission: String) -> Result<(), Failure> {
+        if self.completeness.complete {
+            return Err(Failure::failed(ClientError::Usage(omission)));
+        }
+        say::warn(omission);
+        Ok(())
     }
 
     async fn update(&self, session: Session, path: &Path) -> Result<LocalCopy, Failure> {

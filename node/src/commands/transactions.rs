@@ -19,13 +19,14 @@ use minidlt_protocol::{
     transaction::{Operation, readable},
     types::{Height, Identity, Name, Timestamp},
 };
-use minidlt_wire::{FoundTransaction, FoundTransactions, Order, TransactionsQuery, limits::PAGE_TRANSACTIONS};
+use minidlt_wire::{FoundTransaction, FoundTransactions, Gaps, Order, TransactionsQuery, limits::PAGE_TRANSACTIONS};
 use serde::Deserialize as _;
 use serde_json::{Number, Value};
 
 use crate::{
     failure::{Failure, Interruption},
     flags::{
+        completeness::Completeness,
         connect::ConnectNode,
         export, names,
         time::{Given, given_time, time},
@@ -93,6 +94,8 @@ pub struct Transactions {
     /// with --type, also the type's fields]
     #[arg(long, value_name = "FIELD,…", requires = "out", value_parser = names::trimmed, help_heading = "Output")]
     columns: Vec<names::Names>,
+    #[command(flatten)]
+    completeness: Completeness,
 }
 
 impl Transactions {
@@ -150,11 +153,22 @@ impl Transactions {
             None => None,
         };
         let limit = self.limit.unwrap_or(if file.is_some() { usize::MAX } else { DEFAULT_LIMIT });
-        let (mut query, mut left, mut warned, mut lacking) = (self.query(), limit, false, 0);
+        let (mut query, mut left, mut warned) = (self.query(), limit, false);
+        let mut report = self.completeness.report(self.json);
         let mut reached = Height::GENESIS;
         loop {
             query.limit = Some(left.min(PAGE_TRANSACTIONS));
-            let page = node.find(&query).await?;
+            let found = node.find_with_gaps(&query).await?;
+            let page = found.answer;
+            // Nodes before 0.5.0 name no gaps.
+            if found.gaps.records.is_empty() {
+                report.add(Gaps::unnamed(not_here(&page)))?;
+            }
+            report.add(found.gaps)?;
+            if page.partial && self.completeness.complete {
+                let what = format!("this node knows the chain only up to block {}; try again later", page.to);
+                return Err(Failure::failed(ClientError::Usage(what)));
+            }
             // If a node fails, another one answers, and may have fewer blocks.
             if page.to < reached && !self.newest {
                 let to = page.to;
@@ -163,7 +177,6 @@ impl Transactions {
             }
             reached = page.to;
             left = left.saturating_sub(page.transactions.len());
-            lacking += not_here(&page);
             match &mut file {
                 Some(file) => page.transactions.into_iter().try_for_each(|found| file.add(found))?,
                 None => self.print(&page.transactions, &node).await?,
@@ -171,10 +184,6 @@ impl Transactions {
             if page.partial && !warned {
                 warned = true;
                 say::warn(format_args!("this node knows the chain only up to block {}; there are later ones", page.to));
-            }
-            if lacking > 0 && (left == 0 || page.next.is_none()) {
-                let lacking = counted(lacking, "private record");
-                say::warn(format_args!("this node is still getting {lacking}; not everything was searched"));
             }
             match page.next {
                 Some(next) if left > 0 => query.after = Some(next),
@@ -189,6 +198,7 @@ impl Transactions {
                 _ => break,
             }
         }
+        report.finish();
         if let (Some(file), Some(out)) = (file, &self.out) {
             writeln!(say::out(), "{} in {}", counted(file.finish()?, "record"), out.display())?;
         }

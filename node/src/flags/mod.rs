@@ -1,5 +1,6 @@
 //! Flags that several commands have, and how their values are read.
 
+pub mod completeness;
 pub mod connect;
 pub mod export;
 pub mod input;

@@ -1,13 +1,17 @@
 //! What a transaction did, and the CloudEvents that tell it. An event depends only on the ledger, so each sender makes the
 //! same.
 
-use std::collections::BTreeMap;
+use std::{
+    borrow::Cow,
+    collections::{BTreeMap, BTreeSet},
+};
 
 use minidlt_client_base::time::rfc3339;
 use minidlt_protocol::{
     contract,
+    inventory::{Commitment, ContentKind, InventoryChange},
     keyed::Edit,
-    private::{Attachment, CustodyChange, PrivateRecord, Purge, Share},
+    private::{Attachment, PrivateRecord, Purge, Share},
     state::ExecutionResult,
     transaction::{Body, Content, Operation},
     types::{Hash, Name, Timestamp},
@@ -20,11 +24,31 @@ const CANCELLED: &str = "record.cancelled";
 pub const PRIVATE: &str = "private.committed";
 const SHARED: &str = "private.shared";
 const PURGED: &str = "private.purged";
+/// It replaces the events of a missing record, so nobody subscribes to it.
+const MISSING: &str = "private.missing";
 pub const EMITTED: &str = "contract.emitted";
 pub const MOVED: &str = "balance.moved";
 pub const PROPOSAL: &str = "proposal.waiting";
 pub const ENDED: &str = "proposal.ended";
 pub const KINDS: [&str; 10] = [CREATED, AMENDED, CANCELLED, PRIVATE, SHARED, PURGED, EMITTED, MOVED, PROPOSAL, ENDED];
+
+/// The private revisions of a transaction that subscriptions ask for.
+#[derive(Default)]
+pub struct Revisions {
+    pub fetched: BTreeMap<Hash, Edit>,
+    /// Those that are no longer waited for.
+    pub missing: BTreeSet<Hash>,
+}
+
+/// The private record that a change stores, unless that is a secret or an extract.
+pub fn stored<'a>(change: &InventoryChange<'a>) -> Option<(Hash, &'a PrivateRecord)> {
+    match change {
+        InventoryChange::Store(Commitment { id, kind: ContentKind::Record, record: Cow::Borrowed(record) }) => {
+            Some((*id, record))
+        }
+        _ => None,
+    }
+}
 
 /// One thing that a transaction did.
 #[derive(Clone, Copy)]
@@ -36,6 +60,7 @@ pub enum Fact<'a> {
     /// An edit in a type with moves. It is an event only if it changes a balance.
     Moves(&'a Edit, Option<(Hash, &'a PrivateRecord)>),
     Private(Hash, &'a PrivateRecord),
+    Missing(Hash, &'a PrivateRecord),
     Share(&'a Share),
     Purge(&'a Purge),
     /// With the name of the contract.
@@ -43,37 +68,40 @@ pub enum Fact<'a> {
 }
 
 impl<'a> Fact<'a> {
-    /// Those of a transaction for a member of `own`, each with the number in its event's id. `revisions` are the private
-    /// ones that were fetched. Numbers do not depend on who gets which record.
+    /// Those of a transaction for a member of `own`, each with the number in its event's id.
+    /// Numbers do not depend on who gets which record.
     pub fn all(
         (id, body): (Hash, &'a Body),
         result: &'a ExecutionResult,
         own: &Name,
-        revisions: &'a BTreeMap<Hash, Edit>,
+        Revisions { fetched: revisions, missing }: &'a Revisions,
     ) -> Vec<(Self, u64)> {
-        let private = || body.operation.private_ids(id).filter(|(_, one)| result.is_ok() && !one.is_secret());
-        let commitments =
-            private().map(|(id, one)| one.recipients().any(|name| name == own).then_some(Self::Private(id, one)));
+        if !result.is_ok() {
+            return Vec::new();
+        }
+        let changes = InventoryChange::of_body(id, body, true);
+        let private = || changes.iter().filter_map(stored);
+        let commitments = changes.iter().filter_map(|change| match change {
+            InventoryChange::Share(share) => Some(change.gives_to(own).map(|_| Self::Share(share))),
+            // It does not name those with whom the record was shared.
+            InventoryChange::Purge(purge) => Some(Some(Self::Purge(purge))),
+            _ => stored(change).map(|(id, record)| change.gives_to(own).map(|_| Self::Private(id, record))),
+        });
         let edits = private().map(|(id, one)| Some(Self::Edit(revisions.get(&id)?, Some((id, one)))));
-        let all = Self::public(body, result, own).into_iter().map(Some).chain(commitments).chain(edits);
-        let moves = body.operation.edits().iter().filter(|edit| result.is_ok() && edit.consent.is_some());
+        let all = Self::public(body, result).into_iter().map(Some).chain(commitments).chain(edits);
+        let moves = body.operation.edits().iter().filter(|edit| edit.consent.is_some());
         let private_moves = private().filter(|(_, one)| one.consent.is_some());
         let private_moves = private_moves.map(|(id, one)| Some(Self::Moves(revisions.get(&id)?, Some((id, one)))));
         let all = all.chain(moves.map(|edit| Some(Self::Moves(edit, None)))).chain(private_moves);
+        let all = all.chain(private().map(|(id, record)| missing.contains(&id).then_some(Self::Missing(id, record))));
         all.zip(0..).filter_map(|(fact, number)| Some((fact?, number))).collect()
     }
 
-    fn public(Body { operation, .. }: &'a Body, result: &'a ExecutionResult, own: &Name) -> Vec<Self> {
+    fn public(Body { operation, .. }: &'a Body, result: &'a ExecutionResult) -> Vec<Self> {
         match (operation, result) {
-            (_, ExecutionResult::Failed { .. }) => Vec::new(),
             (Operation::Record { record_type, contents, documents }, _) => {
                 contents.iter().map(|content| Self::Record(record_type.as_ref(), content, documents)).collect()
             }
-            (Operation::Custody(change), _) => match &**change {
-                CustodyChange::Share(share) => Vec::from_iter((share.with == *own).then_some(Self::Share(share))),
-                // It does not name those with whom the record was shared.
-                CustodyChange::Purge(purge) => vec![Self::Purge(purge)],
-            },
             (_, ExecutionResult::Returned(output)) => {
                 let of = |contract| output.events.iter().map(move |event| Self::Emission(contract, event));
                 operation.kind().contract().into_iter().flat_map(of).collect()
@@ -89,6 +117,7 @@ impl<'a> Fact<'a> {
             Self::Edit(..) => AMENDED,
             Self::Moves(..) => MOVED,
             Self::Private(..) => PRIVATE,
+            Self::Missing(..) => MISSING,
             Self::Share(_) => SHARED,
             Self::Purge(_) => PURGED,
             Self::Emission(..) => EMITTED,
@@ -103,7 +132,8 @@ impl<'a> Fact<'a> {
                 json!({ "type": record_type, "content": content, "documents": documents })
             }
             Self::Edit(edit, _) | Self::Moves(edit, _) => json!({ "type": edit.record_type }),
-            Self::Private(id, PrivateRecord { record_type, holders, until, keyed, .. }) => {
+            Self::Private(id, record) | Self::Missing(id, record) => {
+                let PrivateRecord { record_type, holders, until, keyed, .. } = record;
                 json!({ "type": record_type, "holders": holders, "until": until, "keyed": keyed, "private_id": id })
             }
             Self::Share(Share { record, .. }) | Self::Purge(Purge { record, .. }) => json!({ "record": record }),

@@ -16,8 +16,6 @@ use minidlt_client_base::{
 };
 use minidlt_protocol::{
     genesis::Lineage,
-    keyed::Edit,
-    private::PrivateRecord,
     registry::{EntryKey, KeyRules, RecordType, Registry},
     transaction::{Body, Operation},
     types::{Hash, Height, Name, Timestamp},
@@ -28,8 +26,9 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, timeout_at};
 
 use super::{
-    event::{Event, Fact},
+    event::{Event, Fact, Revisions},
     positions::{Cursor, Positions},
+    private::PrivateSource,
     purges,
     receiver::Receiver,
     status::{TransientError, Work},
@@ -64,6 +63,7 @@ pub struct Feed<'a> {
     recoveries: Vec<Height>,
     /// The node that gave the last receipt.
     prover: Cell<usize>,
+    private: PrivateSource<'a>,
 }
 
 impl<'a> Feed<'a> {
@@ -84,6 +84,7 @@ impl<'a> Feed<'a> {
             registry: Lineage::of(&session.user.genesis).founding().registry(),
             recoveries,
             prover,
+            private: PrivateSource::new(receiver, session),
         }
     }
 
@@ -151,8 +152,8 @@ impl<'a> Feed<'a> {
             }
             let mut receipt = None;
             let revisions = match result.is_ok() && done.is_none_or(|(_, at, _)| at <= position) {
-                true => self.private_revisions(transaction, body).await,
-                false => BTreeMap::new(),
+                true => self.private.revisions(transaction, body, created).await,
+                false => Revisions::default(),
             };
             for (fact, index) in
                 Fact::all((*transaction, body), result, &session.user.identity.organisation, &revisions)
@@ -233,44 +234,6 @@ impl<'a> Feed<'a> {
             Some((id, private)) => json!(event.map(|event| event.with_private(id, private))),
             None => json!(event),
         }
-    }
-
-    /// The private revisions that subscriptions ask for, except purged ones. Waits until a node has them all.
-    async fn private_revisions(&self, id: &Hash, body: &Body) -> BTreeMap<Hash, Edit> {
-        let own = &self.session.user.identity.organisation;
-        let is_wanted = |private: &PrivateRecord| {
-            private.keyed.is_some()
-                && !private.is_secret()
-                && private.recipients().any(|name| name == own)
-                && self.receiver.settings.events.iter().any(|one| one.wants_content(private))
-        };
-        let wanted: BTreeMap<_, _> = body.operation.private_ids(*id).filter(|(_, one)| is_wanted(one)).collect();
-        if wanted.is_empty() || self.receiver.skips(&id.to_string()) {
-            return BTreeMap::new();
-        }
-        let fetch = async || {
-            let mut failure = format!("specify a node of {own} with --node");
-            for node in &self.session.nodes {
-                let found = match node.is_own().await {
-                    Ok(false) => continue,
-                    Ok(true) => node.private_contents(id, true, |id| wanted.get(id).map(|one| one.root)).await,
-                    Err(error) => Err(error),
-                };
-                match found {
-                    Ok(found) if found.lacking == 0 => return Ok(found.records),
-                    Ok(_) => failure = format!("{} is still fetching them", node.url()),
-                    Err(error) => failure = error.to_string(),
-                }
-            }
-            Err(TransientError::of(format_args!("no node provides the private records of {id}: {failure}")))
-        };
-        let found = self.receiver.reporter.insist(Work::Blocks, fetch).await.into_iter();
-        found
-            .filter_map(|held| {
-                let id = held.private_id;
-                Some((id, held.into_edit(wanted.get(&id)?)?))
-            })
-            .collect()
     }
 
     async fn is_wanted(&mut self, fact: Fact<'_>) -> bool {

@@ -12,6 +12,7 @@ mod event;
 mod feed;
 mod headers;
 mod positions;
+mod private;
 mod proposals;
 mod purges;
 mod receiver;

@@ -53,6 +53,13 @@ pub struct Settings {
     pub receipt: bool,
     #[serde(default = "usual_timeout", deserialize_with = "duration")]
     pub timeout: Duration,
+    /// How long events wait for a private record that the organisation's nodes lack.
+    #[serde(default = "usual_private_wait", deserialize_with = "duration")]
+    pub private_wait: Duration,
+}
+
+fn usual_private_wait() -> Duration {
+    Duration::from_secs(3_600)
 }
 
 fn usual_timeout() -> Duration {

@@ -174,7 +174,7 @@ impl Subscription {
         let mut filter = self.filter.clone();
         apply_formats(&mut filter.conditions, formats);
         let is = |wanted: &Option<Name>, name: &Name| wanted.as_ref().is_none_or(|wanted| wanted == name);
-        self.covers(fact.kind())
+        (self.covers(fact.kind()) || matches!(fact, Fact::Missing(..)))
             && match fact {
                 Fact::Record(record_type, content, _) => filter.passes(record_type, Some(content)),
                 Fact::Edit(edit, private) => {
@@ -186,6 +186,7 @@ impl Subscription {
                     (self.private || private.is_none()) && filter.passes(Some(&edit.record_type), None)
                 }
                 Fact::Private(_, private) => filter.passes(private.record_type.as_ref(), None),
+                Fact::Missing(_, private) => self.wants_content(private),
                 Fact::Share(_) | Fact::Purge(_) => true,
                 Fact::Emission(contract, event) => is(&self.contract, contract) && is(&self.name, &event.name),
             }

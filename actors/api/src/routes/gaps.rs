@@ -133,7 +133,7 @@ fn is_missing(state: &State, access: &Access, id: &Hash) -> Result<bool, Problem
     let (_, body) = open(bytes.as_slice()).map_err(|error| ReadError(error.to_string()))?;
     if matches!(body.operation, Operation::Decide(_)) {
         return Err(Problem::bad_request(format!(
-            "{id} is an extract of a private book, which cannot be written off: balances would be wrong"
+            "{id} is an extract of a private book, which cannot be written off; see minidlt book restate"
         )));
     }
     Ok(matches!(view.content(id, &found.record)?, Visibility::NotHere))

@@ -10,6 +10,8 @@ use serde::Serialize;
 pub const FAILED: &str = "failed";
 /// The kind that a host gives instead if that is the code of its error. Comparing again does not help.
 pub const REFUSED_BY_KEEPER: &str = "refused-by-keeper";
+/// The kind of a refusal because the node lacks a private content.
+pub const NOT_HERE: &str = "private-not-here";
 /// The kinds of errors after which rows are compared again.
 const CONFLICTS: [&str; 7] =
     [FAILED, "record-exists", "stale-revision", "record-cancelled", "not-there", "bad-reference", "shortfall"];

@@ -4,6 +4,7 @@ use std::{collections::BTreeMap, mem};
 
 use minidlt_core::types::Name;
 use minidlt_rules::{
+    inventory::Gaps,
     registry::KeyRules,
     rows::{COMPARED_ROWS, ComparedRow, ComparedRows, Rows},
 };
@@ -61,17 +62,20 @@ pub async fn compare_all<H: Host>(host: &H, record_type: &Name, mut asked: Rows)
     Ok(verdicts)
 }
 
-/// Reads all pages of a list, whose items are in `member`.
+/// Reads all pages of a list, whose items are in `member`. Returns what it lacks.
 pub(crate) async fn for_each_item<H: Host>(
     host: &H,
     (path, member): (&str, &str),
     mut each: impl FnMut(&Value) -> Result<(), H::Error>,
-) -> Result<(), H::Error> {
+) -> Result<Gaps, H::Error> {
+    let mut gaps = Gaps::default();
     let (mut after, separator) = (String::new(), if path.contains('?') { '&' } else { '?' });
     for _ in 0..MAX_PAGES {
         let page = host.get(&format!("{path}{after}")).await?;
         page[member].as_array().ok_or(Error::Node("no list"))?.iter().try_for_each(&mut each)?;
-        let Some(next) = page["next"].as_str() else { return Ok(()) };
+        let unnamed = |_| Gaps::unnamed(usize::deserialize(&page["lacking"]).unwrap_or_default());
+        gaps.merge(Gaps::deserialize(&page["gaps"]).unwrap_or_else(unnamed));
+        let Some(next) = page["next"].as_str() else { return Ok(gaps) };
         after = format!("{separator}after={}", escaped(next));
     }
     Err(Error::Node("a list that does not end"))

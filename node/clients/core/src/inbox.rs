@@ -24,8 +24,8 @@ use serde_json::{Value, json};
 
 use crate::{
     differences::fingerprint,
-    error::{Error, Result},
-    host::{Host, KeyedTypes},
+    error::{Error, NOT_HERE, Result},
+    host::{Host, KeyedTypes, for_each_item},
     private::{attachments, content_of, edits_of},
     proposals::{UNDER_WAY, items, list, private_rows},
     sheet::{Change, Sheet, takes_step},
@@ -251,8 +251,12 @@ fn held(record: PrivateRecord, content: Option<&Content>, files: &[Attachment], 
 
 /// Lists the wanted proposals that may have records of a type.
 async fn waiting<H: Host>(host: &H, of: &Name, is_wanted: impl Fn(&Value) -> bool) -> Result<Vec<Value>, H::Error> {
-    let may_have = |operation: &Value| operation.is_null() || operation.to_string().contains(&format!("\"{of}\""));
-    list(host, "/v1/proposals", |one| is_wanted(one) && may_have(&one["operation"])).await
+    list(host, "/v1/proposals", |proposal| is_wanted(proposal) && may_have(proposal, of)).await
+}
+
+fn may_have(proposal: &Value, record_type: &Name) -> bool {
+    let operation = &proposal["operation"];
+    operation.is_null() || operation.to_string().contains(&format!("\"{record_type}\""))
 }
 
 /// Reads the signed bytes of listed proposals. `read` also gets the edits, and whether the user is asked. The private
@@ -309,7 +313,19 @@ pub async fn breaks<H: Host>(host: &H, of: &Name, rules: &KeyRules) -> Result<Ve
         Vec::from_iter(edits.iter().flatten().filter_map(describe))
     };
     let types = [(of.clone(), rules.clone())].into();
-    Ok(drafts((host, &types), waiting(host, of, |_| true).await?, read).await?.concat())
+    let mut listed = Vec::new();
+    let add = |proposal: &Value| {
+        listed.extend(may_have(proposal, of).then(|| proposal.clone()));
+        Ok(())
+    };
+    let gaps = for_each_item(host, ("/v1/proposals", "proposals"), add).await?;
+    let has_unnamed = gaps.awaited().count() < gaps.missing;
+    if gaps.awaited().any(|gap| gap.record_type.as_ref() == Some(of))
+        || (rules.private.is_some() && (gaps.hidden || has_unnamed))
+    {
+        return Err(Error::refused(NOT_HERE, gaps));
+    }
+    Ok(drafts((host, &types), listed, read).await?.concat())
 }
 
 /// The user's earlier breaks that these changes correct. Until they are withdrawn, the other party can sign them.

@@ -13,6 +13,7 @@ mod funding;
 pub mod host;
 pub mod impact;
 pub mod inbox;
+pub mod inventory;
 pub mod load;
 pub mod merge;
 pub mod move_fields;

@@ -97,6 +97,11 @@ impl<'a, H: Host> Load<'a, H> {
         self.plan.borrow().open.iter().flatten().count() as u64
     }
 
+    /// The caller must report these at the end, too.
+    pub fn deferred_by_cause(&self) -> BTreeMap<String, Vec<usize>> {
+        self.plan.borrow().deferred_by_cause()
+    }
+
     /// Has the proposals signed that equal rows, which are then done.
     pub async fn sign_waiting<T>(&self, sign: impl AsyncFn(&Offer) -> Result<T, H::Error>) -> Result<Vec<T>, H::Error> {
         let (offers, mut signed) = (mem::take(&mut self.plan.borrow_mut().offers), Vec::new());
@@ -151,6 +156,7 @@ impl<'a, H: Host> Load<'a, H> {
 
     fn is_due(&self, row: usize) -> bool {
         self.plan.borrow().open.get(row).is_some_and(Option::is_some)
+            && !self.plan.borrow().deferred.contains_key(&row)
             && self.unsent.borrow().iter().all(|unsent| !unsent.rows.contains(&row))
     }
 

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use minidlt_core::{content::Content, types::Name};
 use minidlt_rules::{
     books::Moves,
+    inventory::Gaps,
     keyed::RecordId,
     registry::{KeyRules, Policy, Step, organisation_of},
     rows::{COMPARED_ROWS, ComparedRow, Record, SheetRow},
@@ -13,7 +14,7 @@ use serde::Deserialize;
 use serde_json::{Map, Value};
 
 use crate::{
-    error::{Error, REFUSED_BY_KEEPER, Reason, Result, RowError},
+    error::{Error, NOT_HERE, REFUSED_BY_KEEPER, Reason, Result, RowError},
     host::{Host, escaped, for_each_item},
     load::{IDLE_ROUNDS, Load, Sending, in_memory},
     payments::{Payment, payments},
@@ -63,11 +64,16 @@ impl StepRun {
         (options.fields, options.amend, options.force) = (Some([].into()), Amend::All, true);
         (options.signer, options.is_alone) = (None, !self.endorsers);
         let (mut edits, mut transactions, mut idle) = (Vec::new(), Vec::new(), 0);
-        let errors = loop {
-            let (rows, mut errors, before) = (self.rows(host, &sheet, own).await?, Vec::new(), edits.len());
+        let mut gaps;
+        let mut errors = loop {
+            let rows;
+            (rows, gaps) = self.rows_after_arrivals(host, &sheet, own).await?;
+            let mut errors = Vec::new();
+            let before = edits.len();
             let mut names = Vec::new();
             let each = |_, verdict: ComparedRow, _| names.push(verdict.name);
             let mut plan = survey((host, &sheet), in_memory(&rows), each, |error| errors.push(error)).await?;
+            errors.extend(plan.deferred.values().cloned());
             errors.iter().for_each(|error| plan.open[error.row] = None);
             let load = Load::new(host, sheet.clone(), || in_memory(&rows), plan);
             if self.check {
@@ -103,6 +109,10 @@ impl StepRun {
                 }
             }
         };
+        // A missing record may be due, unless the user has named another one.
+        if !self.selects_key(&sheet.options.rules) || edits.is_empty() {
+            errors.extend(unseen(&gaps));
+        }
         let payments = payments(&edits, own, own, &sheet.types()).map_err(Error::unfit)?;
         Ok(StepReport { stepped: edits.len() as u64, transactions, errors, payments })
     }
@@ -113,8 +123,23 @@ impl StepRun {
         rules.key.iter().all(is_selected)
     }
 
+    /// The latest revisions may still be on their way to the node.
+    async fn rows_after_arrivals<H: Host>(
+        &self,
+        host: &H,
+        sheet: &Sheet,
+        own: &Name,
+    ) -> Result<(Vec<InputRow>, Gaps), H::Error> {
+        let (rows, gaps) = self.rows(host, sheet, own).await?;
+        if gaps.missing == 0 {
+            return Ok((rows, gaps));
+        }
+        host.pause().await;
+        self.rows(host, sheet, own).await
+    }
+
     /// The records that have been unchanged longest come first.
-    async fn rows<H: Host>(&self, host: &H, sheet: &Sheet, own: &Name) -> Result<Vec<InputRow>, H::Error> {
+    async fn rows<H: Host>(&self, host: &H, sheet: &Sheet, own: &Name) -> Result<(Vec<InputRow>, Gaps), H::Error> {
         let (name, rules, state) = (&sheet.record_type, &sheet.options.rules, &self.state);
         let refused = |what: String| Error::<H::Error>::refused("bad-request", what);
         let steps = Vec::from_iter(rules.steps().filter(|step| step.to == *state && step.from != *state));
@@ -130,6 +155,7 @@ impl StepRun {
         }
         let skips_others = !self.endorsers && !self.selects_key(rules);
         let mut rows = BTreeMap::new();
+        let mut gaps = Gaps::default();
         for step in steps {
             let mut path = format!("/v1/records/{name}?limit={COMPARED_ROWS}");
             for condition in self.conditions.iter().chain([&format!("{}:eq:{}", states.field, step.from)]) {
@@ -156,10 +182,23 @@ impl StepRun {
                 let too_many = || refused(format!("more than {MAX_RECORDS} records are selected; add a condition"));
                 if rows.len() > MAX_RECORDS { Err(too_many()) } else { Ok(()) }
             };
-            for_each_item(host, (&path, "records"), add).await?;
+            gaps.merge(for_each_item(host, (&path, "records"), add).await?);
         }
-        Ok(rows.into_values().enumerate().map(|(number, given)| InputRow { number, given, is_tied: false }).collect())
+        let rows = rows.into_values().enumerate().map(|(number, given)| InputRow { number, given, is_tied: false });
+        Ok((rows.collect(), gaps))
     }
+}
+
+/// An error for each missing record, under its private id, and one for those that the node does not name.
+fn unseen(gaps: &Gaps) -> Vec<RowError> {
+    let error =
+        |name, detail: &str| RowError { row: 0, name, changes: vec![], reason: Reason::refused(NOT_HERE, detail) };
+    let detail = "the node lacks this private record, which may be due; see minidlt private missing";
+    let mut errors = Vec::from_iter(gaps.awaited().map(|gap| error(Some(gap.private_id.to_string()), detail)));
+    if gaps.hidden || errors.len() < gaps.missing {
+        errors.push(error(None, &gaps.to_string()));
+    }
+    errors
 }
 
 /// Whether each record decides who takes a step, and this one leaves the user's organisation out. If the type decides,

@@ -13,7 +13,7 @@ use sha2::{Digest as _, Sha256};
 
 use crate::{
     audience::{Audience, Audiences, outsiders},
-    error::{Reason, Result, RowError},
+    error::{NOT_HERE, Reason, Result, RowError},
     funding::{Coverage, Funding},
     host::Host,
     inbox::{Inbox, Offer},
@@ -101,6 +101,8 @@ pub struct Plan {
     pub audiences: Audiences,
     /// The parties that private rows newly name, and that will not hold them.
     pub outsiders: BTreeSet<Name>,
+    /// The rows that need a private content which the node lacks. A load sends the others, and then fails.
+    pub deferred: BTreeMap<usize, RowError>,
     /// The sets of holders that have no secret yet.
     pub(crate) without_secret: BTreeSet<Vec<Name>>,
     /// For each row that is new or changed, the revision of its record: 0 if there is none.
@@ -145,6 +147,29 @@ impl Plan {
 
     pub(crate) fn offered(&self) -> BTreeSet<usize> {
         self.offers.iter().flat_map(|offer| &offer.rows).copied().collect()
+    }
+
+    /// Also defers the rows that refer to deferred ones.
+    fn defer_dependents(&mut self) {
+        if self.deferred.is_empty() {
+            return;
+        }
+        for group in groups(&self.links) {
+            let mut targets = group.iter().flat_map(|row| &self.links[*row]);
+            let Some(reason) = targets.find_map(|to| Some(self.deferred.get(to)?.reason.clone())) else { continue };
+            for row in group.into_iter().filter(|row| self.open[*row].is_some()) {
+                self.deferred.entry(row).or_insert_with(|| reason.clone().at(row, &ComparedRow::default()));
+            }
+        }
+    }
+
+    /// The deferred rows, by the words for their cause.
+    pub fn deferred_by_cause(&self) -> BTreeMap<String, Vec<usize>> {
+        let mut causes = BTreeMap::<_, Vec<_>>::new();
+        for (row, error) in &self.deferred {
+            causes.entry(error.reason.clone().into_objection().detail).or_default().push(*row);
+        }
+        causes
     }
 
     fn link(&mut self, row: usize, to: usize) {
@@ -269,6 +294,10 @@ pub async fn survey<H: Host>(
             }
             match reason {
                 _ if is_candidate => candidates.push((row.number, verdict.clone(), reason)),
+                Some(reason) if reason.kind() == NOT_HERE => {
+                    plan.open[row.number] = Some(0);
+                    plan.deferred.insert(row.number, reason.at(row.number, &verdict));
+                }
                 Some(reason) => refuse(reason.at(row.number, &verdict)),
                 None => plan.add(row.number, &verdict, &mut funding),
             }
@@ -301,6 +330,7 @@ pub async fn survey<H: Host>(
             refuse(RowError { row, name, changes: vec![], reason: Reason::MissingReference { target } });
         }
     }
+    plan.defer_dependents();
     // Most likely the holders of the new rows were forgotten.
     for (row, name) in held.into_iter().filter(|_| plan.counts.new > 0 && !sheet.options.force) {
         let detail = "it is private, and the new rows would be public; name their holders, or load them separately";

@@ -378,3 +378,21 @@ fn public_and_private_edits_share_a_transaction_if_the_holders_are_equal() {
     let mixed: Operation = decode(&apply(["lot", "note"])["done"]["operation"]);
     assert_eq!((mixed.edits().len(), mixed.private_records().len()), (1, 1));
 }
+
+#[test]
+fn missing_content_holds_up_only_its_rows_and_their_dependents() {
+    let mut node = Node { is_private: true, ..Node::default() };
+    let mut rows = sales(6);
+    rows[5]["parent"] = "k3".into();
+    let outcome = run(json!({}), json!({"load": {}}), &rows, |request| {
+        let mut answer = node.answer(request)?;
+        let verdicts = answer.get_mut("rows").and_then(Value::as_array_mut).into_iter().flatten();
+        for verdict in verdicts.filter(|verdict| verdict["name"] == "k3") {
+            let refusal = json!({"kind": "private-not-here", "detail": "lost"});
+            *verdict = json!({"status": "refused", "name": "k3", "refusal": refusal});
+        }
+        Ok(answer)
+    });
+    assert_eq!(outcome["failed"]["unsent"][0]["rows"], json!([3, 5]));
+    assert_eq!(Vec::from_iter(node.records.keys()), ["k0", "k1", "k2", "k4"]);
+}

@@ -29,6 +29,7 @@ const ADDED_TO_REBUILT: &str = "select coalesce(group_concat(sql || char(10) || 
 pub const PRIVATE_STEP: &str = include_str!("private.sql");
 pub const PRIVATE_KEYS_STEP: &str = include_str!("private-2.sql");
 pub const PRIVATE_BOOKS_STEP: &str = include_str!("private-books.sql");
+pub const PRIVATE_GAPS_STEP: &str = include_str!("private-gaps.sql");
 pub const BALANCES_VIEW: &str = include_str!("balances.sql");
 
 pub const BLOCKS: Table = Table::new("ledger_blocks", 1, "height, network, hash, created, proposer, transactions");

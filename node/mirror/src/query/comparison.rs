@@ -108,8 +108,14 @@ fn long_balances(connection: &Connection, words: &BTreeSet<&str>) -> Result<bool
     let mut views = pairs(connection, BOOK_VIEWS, [])?;
     views.retain(|(name, _)| words.contains(name.as_str()));
     let is_long = ["amount", "reserved", "balance_after", "reserved_after", "available_after"].map(is_long_text);
-    let long = format!("select 1 from ledger_postings where {}", is_long.join(" or "));
-    let is_needed = !views.is_empty() && connection.prepare(&long)?.exists([])?;
+    // Not `ledger_postings`, which fails if any book has a gap.
+    let mut is_needed = false;
+    for table in ["ledger_public_postings", "ledger_private_postings"].into_iter().filter(|_| !views.is_empty()) {
+        if connection.prepare("select 1 from pragma_table_info(?)")?.exists([table])? {
+            is_needed |=
+                connection.prepare(&format!("select 1 from {table} where {}", is_long.join(" or ")))?.exists([])?;
+        }
+    }
     for (name, select) in views.into_iter().filter(|_| is_needed) {
         let select = select.unwrap_or_default();
         connection.execute_batch(&format!("drop view if exists temp.{name}; create temp view {name} as {select}"))?;

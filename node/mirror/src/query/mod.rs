@@ -2,6 +2,7 @@
 
 mod arithmetic;
 mod comparison;
+mod omissions;
 mod sum;
 
 use std::{
@@ -21,9 +22,11 @@ use rusqlite::{
 use serde_json::{Number, Value};
 use tokio::sync::{mpsc, oneshot};
 
+pub use self::omissions::Omissions;
 use crate::{
     database::{Access, Database, Target},
     error::{Fault, MirrorError},
+    gaps::UNKNOWN_BALANCES,
     layout,
     views::is_keyword,
 };
@@ -37,6 +40,7 @@ pub struct LocalCopy(pub(crate) Connection);
 
 pub struct Answer {
     pub columns: Vec<String>,
+    pub omissions: Omissions,
     rows: mpsc::Receiver<Result<Vec<Value>, MirrorError>>,
     is_rounded: Arc<AtomicBool>,
     has_text: Arc<AtomicBool>,
@@ -62,9 +66,15 @@ impl LocalCopy {
         let (flags, found) = ([is_rounded.clone(), has_text.clone()], private_view.clone());
         thread::spawn(move || {
             let (Self(mut connection), mut to_begin) = (self, Some(to_begin));
-            let begin = |columns| drop(to_begin.take().map(|sender| sender.send(columns)));
-            let ended = prepare(&mut connection, &select, flags, found)
-                .and_then(|()| run(&connection, &select, begin, |row| to_reader.blocking_send(Ok(row)).is_ok()));
+            let mut begin = |columns, omissions| drop(to_begin.take().map(|sender| sender.send((columns, omissions))));
+            let ended = prepare(&mut connection, &select, flags, found).and_then(|omissions| {
+                run(
+                    &connection,
+                    &select,
+                    |columns| begin(columns, omissions),
+                    |row| to_reader.blocking_send(Ok(row)).is_ok(),
+                )
+            });
             let failure = ended.err().map(|error| explain(&connection, &error));
             // The log of the file is tidied before the program may end.
             drop((connection, to_begin));
@@ -72,7 +82,8 @@ impl LocalCopy {
                 let _reader_has_left = to_reader.blocking_send(Err(failure));
             }
         });
-        let mut answer = Answer { columns: begun.await.unwrap_or_default(), rows, is_rounded, has_text, private_view };
+        let (columns, omissions) = begun.await.unwrap_or_default();
+        let mut answer = Answer { columns, omissions, rows, is_rounded, has_text, private_view };
         if answer.columns.is_empty() {
             // It has not begun, and this says why.
             answer.next().await?;
@@ -107,7 +118,7 @@ fn prepare(
     select: &str,
     [is_rounded, has_text]: [Arc<AtomicBool>; 2],
     private_view: Arc<OnceLock<(String, bool)>>,
-) -> Result<(), Error> {
+) -> Result<Omissions, Error> {
     let private = "select v.name, (e.entry ->> '$.keyed.private.converted') is 1
                    from ledger_views v join ledger_entries e on e.kind = 'record-type' and e.name = v.type
                    where e.entry -> '$.keyed.private' is not null and not instr(lower(?), v.name || '_private')";
@@ -121,6 +132,7 @@ fn prepare(
     connection.execute_batch(&format!("pragma query_only = on; pragma hard_heap_limit = {QUERY_BYTES}"))?;
     // A misspelt column in quotes would otherwise be taken for a text.
     connection.set_db_config(rusqlite::config::DbConfig::SQLITE_DBCONFIG_DQS_DML, false)?;
+    let (to_sources, sources) = std::sync::mpsc::channel();
     // Also against `attach` and `vacuum into`, which write other files.
     connection.authorizer(Some(move |context: AuthContext<'_>| match context.action {
         AuthAction::Select | AuthAction::Read { .. } | AuthAction::Function { .. } | AuthAction::Recursive => {
@@ -130,11 +142,18 @@ fn prepare(
             {
                 private_view.get_or_init(|| view.clone());
             }
+            // Nobody listens once the query is prepared.
+            if let AuthAction::Read { table_name, .. } = context.action {
+                _ = to_sources.send(table_name.to_ascii_lowercase());
+            }
+            _ = to_sources.send(read);
             Authorization::Allow
         }
         AuthAction::Pragma { pragma_name: "table_info" | "table_list", .. } => Authorization::Allow,
         _ => Authorization::Deny,
-    }))
+    }))?;
+    connection.prepare(select)?;
+    Omissions::of(connection, select, &sources.try_iter().collect())
 }
 
 /// `give` returns whether more rows are wanted.
@@ -174,6 +193,9 @@ fn explain(connection: &Connection, error: &Error) -> MirrorError {
     let list = |select: &str| {
         connection.query_row(select, [], |row| row.get::<_, String>(0)).unwrap_or_else(|_| "none".into())
     };
+    if let Some(at) = said.find(UNKNOWN_BALANCES) {
+        return MirrorError::Query(format!("{}, or select another book", said[at..].trim_end_matches('\'')));
+    }
     let quoted = said.split('"').nth(1);
     let writes = matches!(error, Error::InvalidQuery) || said == "not authorized" || said.starts_with("cannot modify");
     MirrorError::Query(match error {

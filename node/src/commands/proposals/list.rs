@@ -34,7 +34,7 @@ use super::{
 use crate::{
     change::{amendments::private_edits, commit::invitation},
     failure::Failure,
-    flags::connect::ConnectNode,
+    flags::{completeness::Completeness, connect::ConnectNode},
     output::{nobody_reads, to_device},
     progress::Meter,
     say::{self, one_line},
@@ -71,6 +71,8 @@ pub struct List {
     /// Write each proposal in full as one line of FILE, for use with sign, decline or withdraw --from
     #[arg(long, value_name = "FILE", conflicts_with_all = ["follow", "ended"])]
     out: Option<PathBuf>,
+    #[command(flatten)]
+    completeness: Completeness,
 }
 
 impl List {
@@ -79,11 +81,18 @@ impl List {
         let node = session.clone().into_node().await?;
         let folder = if self.ended { Some(Folder::Ended) } else { self.mine.then_some(Folder::AsksYou) };
         let (mut known, mut before, mut private) = (None, BTreeMap::new(), BTreeMap::new());
+        let mut reported = None;
         loop {
-            let WaitingProposals { changes, proposals, .. } = tokio::select! {
-                found = node.proposals_in(folder, known) => found?,
+            let found = tokio::select! {
+                found = node.proposals_with_gaps(folder, known) => found?,
                 () = nobody_reads() => return Ok(()),
             };
+            if reported.replace(found.gaps.clone()) != reported {
+                let mut report = self.completeness.report(false);
+                report.add(found.gaps)?;
+                report.finish();
+            }
+            let WaitingProposals { changes, proposals, .. } = found.answer;
             let keys = if self.breaks { node.keyed_types().await?.into() } else { Keys::of_node(&node).await };
             let mut proposals = self.chosen(proposals, &node).await?;
             if self.breaks || self.out.is_none() {

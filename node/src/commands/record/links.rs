@@ -3,12 +3,16 @@
 use std::io::Write as _;
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser as _};
-use minidlt_client::{block_on, keyed::walk};
+use minidlt_client::{block_on, keyed::walk_with_gaps};
 use minidlt_wire::{Direction, Directions, LinksQuery, RecordLink, RecordQuery};
 use serde_json::json;
 
 use super::{Privacy, Target, read::View, state, warn_of_other_owners};
-use crate::{failure::Failure, flags::connect::ConnectNode, say};
+use crate::{
+    failure::Failure,
+    flags::{completeness::Completeness, connect::ConnectNode},
+    say,
+};
 
 /// Trace references to and from a record, for example for a product recall
 ///
@@ -33,11 +37,13 @@ pub struct Links {
     depth: Option<u32>,
     #[command(flatten)]
     view: View,
+    #[command(flatten)]
+    completeness: Completeness,
 }
 
 impl Links {
     pub fn run(self) -> Result<(), Failure> {
-        let Self { connect, target: Target { record_type, key }, privacy, direction, depth, view } = self;
+        let Self { connect, target: Target { record_type, key }, privacy, direction, depth, view, completeness } = self;
         let RecordQuery { height, time } = view.moment();
         let query = LinksQuery { direction: Some(direction), depth, height, time, ..LinksQuery::default() };
         let mut is_any = false;
@@ -46,13 +52,18 @@ impl Links {
             let line = if view.json { json!(link).to_string() } else { line_of(&link) };
             writeln!(say::out(), "{line}").map_err(Failure::from)
         };
-        // The warning comes last, where a long list does not hide it.
-        warn_of_other_owners(&block_on(async {
+        let walked = block_on(async {
             let mut session = connect.session()?;
             let query =
                 LinksQuery { holders: privacy.query(&session).holders, private: Some(!privacy.public_only), ..query };
-            walk(&privacy.node(&mut session, &[&record_type]).await?, (&record_type, &key), &query, print).await
-        })?);
+            walk_with_gaps(&privacy.node(&mut session, &[&record_type]).await?, (&record_type, &key), &query, print)
+                .await
+        })?;
+        // The warnings come last, where a long list does not hide them.
+        warn_of_other_owners(&walked.answer);
+        let mut report = completeness.report(view.json);
+        report.add(walked.gaps)?;
+        report.finish();
         if !is_any {
             say::note(format_args!("no link of {record_type} {key} found"));
         }

@@ -25,7 +25,12 @@ use crate::{
     aligned_table,
     commands::transactions::{comma, hint},
     failure::{Failure, Interruption},
-    flags::{connect::ConnectNode, export, values::count},
+    flags::{
+        completeness::{Completeness, GapReport},
+        connect::ConnectNode,
+        export,
+        values::count,
+    },
     progress::Meter,
     say,
 };
@@ -66,6 +71,8 @@ pub struct List {
     limit: Option<usize>,
     #[command(flatten)]
     view: View,
+    #[command(flatten)]
+    completeness: Completeness,
     /// Export in this format [default: from the extension of --out]
     #[arg(long, conflicts_with = "json", value_parser = export::format())]
     format: Option<Format>,
@@ -84,16 +91,21 @@ struct Pages {
     /// The last one is next.
     queries: Vec<RecordsQuery>,
     left: usize,
+    report: GapReport,
+    /// A table cannot mark a revision as superseded, so it leaves those out.
+    is_table: bool,
+    superseded: usize,
 }
 
 impl Pages {
     /// The next records. None only at the end.
-    async fn next(&mut self) -> Result<Vec<Record>, ClientError> {
+    async fn next(&mut self) -> Result<Vec<Record>, Failure> {
         while let Some(query) = self.queries.pop().filter(|_| self.left > 0) {
             let query = RecordsQuery { limit: Some(self.left.min(PAGE_RECORDS)), ..query };
-            let RecordPage { mut records, next, lacking, private_omitted, .. } =
-                self.node.records(&self.record_type, &query).await?;
-            self.node.warn_of_lacking(lacking);
+            let page = self.node.records_with_gaps(&self.record_type, &query).await?;
+            self.report.add(page.gaps)?;
+            let RecordPage { mut records, next, private_omitted, .. } = page.answer;
+            self.superseded += records.extract_if(.., |record| self.is_table && record.superseded_by.is_some()).count();
             if private_omitted == Some(true) && query.after.is_none() {
                 say::note("private records left out, if any; to include them, add --private");
             }
@@ -105,6 +117,16 @@ impl Pages {
             }
         }
         Ok(Vec::new())
+    }
+
+    fn finish(&self) {
+        if self.superseded > 0 {
+            let records = counted(self.superseded, "superseded record");
+            say::warn(format_args!(
+                "left out: {records}, whose later revisions your organisation does not get; --json lists them"
+            ));
+        }
+        self.report.finish();
     }
 }
 
@@ -148,12 +170,22 @@ impl List {
                 || node.keyed_types().await?.get(&record_type).is_some_and(|rules| rules.is_all_private());
             let query = RecordsQuery { private: Some(wants_private && !self.privacy.public_only), ..query };
             let queries = if self.unmatched { self.only_unmatched(query, &node).await? } else { vec![query] };
-            let pages = Pages { node, record_type, queries, left: self.limit.unwrap_or(usize::MAX) };
+            let pages = &mut Pages {
+                node,
+                record_type,
+                queries,
+                left: self.limit.unwrap_or(usize::MAX),
+                report: self.completeness.report(self.view.json || format == Some(Format::Jsonl)),
+                is_table: format.is_some() || self.lines.is_some(),
+                superseded: 0,
+            };
             match format {
-                Some(format) => self.export(pages, fields, format).await,
-                None if self.lines.is_some() => print_lines(pages, &fields).await,
-                None => self.print(pages).await,
+                Some(format) => self.export(pages, fields, format).await?,
+                None if self.lines.is_some() => print_lines(pages, &fields).await?,
+                None => self.print(pages).await?,
             }
+            pages.finish();
+            Ok(())
         })
     }
 
@@ -166,7 +198,7 @@ impl List {
         Ok(conditions.map(|conditions| RecordsQuery { conditions, ..query.clone() }).collect())
     }
 
-    async fn print(&self, mut pages: Pages) -> Result<(), Failure> {
+    async fn print(&self, pages: &mut Pages) -> Result<(), Failure> {
         let mut records = pages.next().await?;
         if records.is_empty() {
             say::note(format_args!("no {} found", self.record_type));
@@ -186,7 +218,7 @@ impl List {
         Ok(())
     }
 
-    async fn export(&self, pages: Pages, fields: Fields, format: Format) -> Result<(), Failure> {
+    async fn export(&self, pages: &mut Pages, fields: Fields, format: Format) -> Result<(), Failure> {
         let unfit = (format == Format::Xlsx && say::is_terminal()).then(|| format!("{}.xlsx", self.record_type).into());
         let mut interrupts = Interrupts::listen()?;
         // A file that is not complete is removed when the work is dropped.
@@ -210,7 +242,7 @@ impl List {
     }
 }
 
-async fn print_lines(mut pages: Pages, fields: &Fields) -> Result<(), Failure> {
+async fn print_lines(pages: &mut Pages, fields: &Fields) -> Result<(), Failure> {
     let writer = RowWriter::new(fields, &[fields.names(), vec![OWNER.into()]].concat());
     let columns = writer
         .columns
@@ -238,7 +270,7 @@ fn content(record: &Record) -> Option<Map<String, Value>> {
 }
 
 /// The columns are the type's fields, and those that the first records have besides.
-async fn write(mut pages: Pages, fields: Fields, format: Format, out: &Path) -> Result<u64, Failure> {
+async fn write(pages: &mut Pages, fields: Fields, format: Format, out: &Path) -> Result<u64, Failure> {
     let (mut records, mut columns) = (pages.next().await?, fields.names());
     let seen = records.iter().filter_map(content).flatten().map(|(field, _)| field);
     columns.extend(seen.filter(|field| !columns.contains(field)).collect::<BTreeSet<_>>());

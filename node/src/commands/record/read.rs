@@ -18,6 +18,7 @@ use super::{Privacy, Target, warn_if_superseded, warn_of_other_owners};
 use crate::{
     failure::Failure,
     flags::{
+        completeness::Completeness,
         connect::ConnectNode,
         proof::ProofFlags,
         time::{Given, moment},
@@ -67,6 +68,8 @@ impl View {
 /// Show each revision of a record: when it was made, who signed it, and what it changed
 #[derive(Debug, clap::Args)]
 pub struct History {
+    #[command(flatten)]
+    completeness: Completeness,
     #[command(flatten)]
     connect: ConnectNode,
     #[command(flatten)]
@@ -133,8 +136,11 @@ impl History {
                 (self.privacy.query(&session), self.target);
             let node = self.privacy.node(&mut session, &[&record_type]).await?;
             let mut query = RevisionsQuery { holders, private, ..RevisionsQuery::default() };
+            let mut report = self.completeness.report(self.json);
             loop {
-                let RecordHistory { revisions, next } = node.record_history(&record_type, &key, &query).await?;
+                let page = node.record_history_with_gaps(&record_type, &key, &query).await?;
+                report.add(page.gaps)?;
+                let RecordHistory { revisions, next } = page.answer;
                 revisions.iter().take(1).for_each(|first| warn_of_other_owners(&first.record));
                 revisions.last().filter(|_| next.is_none()).iter().for_each(|last| warn_if_superseded(&last.record));
                 for revision in revisions {
@@ -144,6 +150,7 @@ impl History {
                     key = revision.record.name;
                 }
                 if next.is_none() {
+                    report.finish();
                     return Ok(());
                 }
                 query.after = next;

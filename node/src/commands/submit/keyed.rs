@@ -146,9 +146,10 @@ impl Submit {
         if self.check {
             survey.first.iter().try_for_each(|record| writeln!(say::out(), "{record}"))?;
             people.iter().filter(|_| !self.propose).for_each(say::note);
-            return Ok(writeln!(say::out(), "{counts}, if it is submitted; nothing was")?);
+            writeln!(say::out(), "{counts}, if it is submitted; nothing was")?;
+            return Load::new(&sheet, survey).check_sent().map_err(Failure::failed);
         }
-        if counts == Counts::default() {
+        if counts == Counts::default() && survey.plan.deferred.is_empty() {
             say::warn(format_args!("{}: the file contains no records", file.name()));
         }
         let mut load = Load::new(&sheet, survey);

@@ -21,6 +21,12 @@ pub enum Failure {
         request: RequestId,
         unsent: Vec<Value>,
     },
+    /// The same if all of them need contents that the node lacks.
+    #[serde(untagged)]
+    Deferred {
+        refused: Objection,
+        unsent: Vec<Value>,
+    },
 }
 
 impl From<Error<RequestId>> for Failure {

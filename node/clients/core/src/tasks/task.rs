@@ -28,7 +28,7 @@ use super::{
 use crate::{
     batches::{by_parties, cut, send_all, waits_for},
     edits::{HeldEdit, prepare},
-    error::{Error, Reason, RowError},
+    error::{Error, NOT_HERE, Reason, RowError},
     host::{Host, KeyedTypes, keyed_types},
     inbox::{Offer, breaks, equal, sign_crossed, take_offered, unmatched},
     load::{Load, Sending, in_memory},
@@ -241,6 +241,7 @@ async fn preview(job: &Job, rows: &[InputRow]) -> Result<Value, Failure> {
         changes.extend(replaced(&verdict).map(|_| job.sheet.change::<RequestId>(row, verdict)));
     };
     let plan = survey((job, &job.sheet), in_memory(rows), each, keep(&mut errors)).await?;
+    plan.deferred.values().cloned().for_each(keep(&mut errors));
     let mut changes = changes.into_iter().collect::<Result<Vec<_>, _>>()?;
     changes.iter().for_each(|change| shown[change.row]["edit"] = json!(change.edit));
     changes.retain(|change| !errors.contains_key(&change.row));
@@ -338,12 +339,25 @@ async fn deliver(job: &Job, load: &Load<'_, Job>, delivery: &Delivery) -> Result
     }
     load.run(sending(false), &commit, &committed).await?;
     propose(cut(&batches_of(load.breaks.take(), true).await?, COMPARED_ROWS), false, &send).await?;
-    let unsent = load.unsent.take();
-    if let Some(first) = unsent.first() {
-        let all = unsent.iter().map(|one| json!({ "rows": one.rows, "holders": one.holders, "request": one.cause }));
-        return Err(Failure::Unsent { request: first.cause, unsent: all.collect() });
-    }
+    check_sent(load)?;
     Ok(update(Value::Null, &Vec::from_iter(ids.take().into_values())))
+}
+
+fn check_sent(load: &Load<'_, Job>) -> Result<(), Failure> {
+    let refusal = |cause: &String| Reason::refused(NOT_HERE, cause).into_objection();
+    let failed = load.unsent.take();
+    let deferred = load.deferred_by_cause();
+    let mut unsent = Vec::new();
+    unsent.extend(
+        failed.iter().map(|group| json!({ "rows": group.rows, "holders": group.holders, "request": group.cause })),
+    );
+    unsent
+        .extend(deferred.iter().map(|(cause, rows)| json!({ "rows": rows, "holders": [], "refused": refusal(cause) })));
+    match (failed.first(), deferred.keys().next()) {
+        (Some(first), _) => Err(Failure::Unsent { request: first.cause, unsent }),
+        (None, Some(cause)) => Err(Failure::Deferred { refused: refusal(cause), unsent }),
+        (None, None) => Ok(()),
+    }
 }
 
 async fn parties(job: &Job, records: Vec<Content>) -> Result<Vec<Vec<Change>>, Failure> {

@@ -143,7 +143,7 @@ impl Client {
 
     /// A page of the transactions that match a query. Each can be read as a [`minidlt_wire::FoundTransaction`].
     pub async fn find(&self, query: &TransactionsQuery) -> Result<FoundTransactions<Value>, ClientError> {
-        self.node.find(query).await
+        Ok(self.node.warn_of_gaps(self.node.find_with_gaps(query).await?))
     }
 
     /// The receipt of a committed transaction, checked against the user's genesis. `minidlt verify-receipt` reads this text.

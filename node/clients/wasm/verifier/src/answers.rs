@@ -6,6 +6,7 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_client_core::{
     differences::KeyFields,
     host::KeyedTypes,
+    inventory::entitlement,
     privacy::is_private,
     tasks::{Machine, Replies, Start},
 };
@@ -67,6 +68,8 @@ pub enum Question {
     Audience { network: Hash, transaction: String },
     /// What does an organisation pay and receive by a signed transaction?
     Payments { network: Hash, transaction: String, organisation: Name, types: KeyedTypes },
+    /// Which private records does each of these transactions give to an organisation?
+    Inventory { organisation: Name, transactions: Vec<Value> },
     /// Starts a task of the client core, in place of any other.
     Start(Box<Start>),
     /// Continues it.
@@ -130,6 +133,9 @@ impl Question {
             Self::Audience { network, transaction } => drafts::audience(&transaction, &network),
             Self::Payments { network, transaction, organisation, types } => {
                 drafts::payments_of(&transaction, &network, &organisation, &types)
+            }
+            Self::Inventory { organisation, transactions } => {
+                Ok(transactions.iter().map(|transaction| json!(entitlement(transaction, &organisation))).collect())
             }
             Self::Start(start) => Ok(TASK.with_borrow_mut(|task| task.insert(start.machine()).step())),
             Self::Resume(replies) => {

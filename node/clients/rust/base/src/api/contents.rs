@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use minidlt_protocol::{limits::MAX_BATCH_RECORDS, private::check_root, types::Hash};
-use minidlt_wire::{ContentsQuery, HeldContents};
+use minidlt_wire::{ContentsQuery, Gaps, HeldContents, WithGaps};
 
 use crate::{
     error::ClientError,
@@ -21,11 +21,24 @@ impl NodeClient {
         with_before: bool,
         root_of: impl Fn(&Hash) -> Option<Hash>,
     ) -> Result<HeldContents, ClientError> {
+        Ok(self.private_contents_with_gaps(transaction, with_before, root_of).await?.answer)
+    }
+
+    #[doc(hidden)]
+    pub async fn private_contents_with_gaps(
+        &self,
+        transaction: &Hash,
+        with_before: bool,
+        root_of: impl Fn(&Hash) -> Option<Hash>,
+    ) -> Result<WithGaps<HeldContents>, ClientError> {
+        let mut gaps = Gaps::default();
         let mut all = HeldContents { next: Some(0), ..HeldContents::default() };
         while let Some(from) = all.next {
             let query = ContentsQuery { from: Some(from), before: Some(with_before) };
             let path = with_query(&format!("/v1/transactions/{transaction}/contents"), &query);
-            let page: HeldContents = self.within(PAGE_TIME, self.get(&path)).await?;
+            let page: WithGaps<HeldContents> = self.within(PAGE_TIME, self.get_with_gaps(&path)).await?;
+            gaps.merge(page.gaps);
+            let page = page.answer;
             if page.next.is_some_and(|next| next <= from || next >= MAX_BATCH_RECORDS) || all.records.len() > from {
                 return Err(self.unexpected("pages of private records that do not end"));
             }
@@ -37,6 +50,6 @@ impl NodeClient {
             }
             (all.next, all.lacking) = (page.next, all.lacking.saturating_add(page.lacking));
         }
-        Ok(all)
+        Ok(WithGaps::new(all, gaps))
     }
 }

@@ -13,6 +13,7 @@ mod display_names;
 pub mod documents;
 pub mod entries;
 pub mod events;
+mod gaps;
 #[doc(hidden)]
 pub mod ownership;
 pub mod proposals;

@@ -5,7 +5,7 @@ use minidlt_client_core::host::MAX_PAGES;
 use minidlt_protocol::{crypto::Signature, draft::Draft, proposals::Note, types::Hash};
 use minidlt_wire::{
     CBOR, Explanation, Folder, GivenNote, NeededPolicy, ProblemKind, ProposalQuery, ProposalsQuery, WaitingProposal,
-    WaitingProposals, WholeProposal,
+    WaitingProposals, WholeProposal, WithGaps,
 };
 use serde_json::{Value, json};
 
@@ -78,28 +78,41 @@ impl NodeClient {
         folder: Option<Folder>,
         changes: Option<u64>,
     ) -> Result<WaitingProposals<Proposal>, ClientError> {
+        Ok(self.proposals_with_gaps(folder, changes).await?.answer)
+    }
+
+    /// The same with the missing private records. Proposals that need one of those are not listed.
+    pub async fn proposals_with_gaps(
+        &self,
+        folder: Option<Folder>,
+        changes: Option<u64>,
+    ) -> Result<WithGaps<WaitingProposals<Proposal>>, ClientError> {
         // The number is that of the first page, so a change meanwhile is heard of.
         let mut all = self.proposal_page(ProposalsQuery { changes, folder, ..ProposalsQuery::default() }).await?;
         for _ in 0..MAX_PAGES {
-            let after @ Some(_) = all.next.take() else { return Ok(all) };
+            let after @ Some(_) = all.answer.next.take() else { return Ok(all) };
             let page = self.proposal_page(ProposalsQuery { folder, after, ..ProposalsQuery::default() }).await?;
-            all.proposals.extend(page.proposals);
-            all.next = page.next;
+            all.answer.proposals.extend(page.answer.proposals);
+            all.answer.next = page.answer.next;
         }
         Err(self.unexpected("a list of proposals that does not end"))
     }
 
     /// How often the proposals have changed. With the number that the caller knows, the node waits some time for another.
     pub async fn proposal_changes(&self, changes: Option<u64>) -> Result<u64, ClientError> {
-        Ok(self.proposal_page(ProposalsQuery { changes, limit: Some(1), ..ProposalsQuery::default() }).await?.changes)
+        Ok(self
+            .proposal_page(ProposalsQuery { changes, limit: Some(1), ..ProposalsQuery::default() })
+            .await?
+            .answer
+            .changes)
     }
 
-    async fn proposal_page(&self, query: ProposalsQuery) -> Result<WaitingProposals<Proposal>, ClientError> {
-        match self.get(&with_query("/v1/proposals", &query)).await {
+    async fn proposal_page(&self, query: ProposalsQuery) -> Result<WithGaps<WaitingProposals<Proposal>>, ClientError> {
+        match self.get_with_gaps(&with_query("/v1/proposals", &query)).await {
             // A node before release 0.3 knows no other parameter.
             Err(error) if error.is(ProblemKind::BadRequest) && query.after.is_none() => {
                 let query = ProposalsQuery { changes: query.changes, ..ProposalsQuery::default() };
-                self.get(&with_query("/v1/proposals", &query)).await
+                self.get_with_gaps(&with_query("/v1/proposals", &query)).await
             }
             page => page,
         }

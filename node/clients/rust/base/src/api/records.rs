@@ -11,7 +11,7 @@ use minidlt_client_core::{
 use minidlt_protocol::{draft::Draft, keyed::Edit, private::PrivateContent, transaction::Operation, types::Name};
 use minidlt_wire::{
     ComparedRow, ComparedRows, LinksQuery, OneRecordQuery, ProblemKind, Record, RecordHistory, RecordLinks, RecordPage,
-    RecordQuery, RecordsQuery, RevisionsQuery, Rows,
+    RecordQuery, RecordsQuery, RevisionsQuery, Rows, WithGaps,
 };
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::{Value, json};
@@ -30,11 +30,30 @@ use crate::{
 impl NodeClient {
     /// A page of the records of a type.
     pub async fn records(&self, record_type: &Name, query: &RecordsQuery) -> Result<RecordPage, ClientError> {
+        Ok(self.records_with_gaps(record_type, query).await?.answer)
+    }
+
+    /// The same with the private records that it lacks. [`WithGaps::complete`] makes those an error.
+    pub async fn records_with_gaps(
+        &self,
+        record_type: &Name,
+        query: &RecordsQuery,
+    ) -> Result<WithGaps<RecordPage>, ClientError> {
         patiently(async || self.get_records(&format!("/v1/records/{record_type}"), query).await).await
     }
 
     /// A page of the records that the links of one lead to. [`crate::keyed::walk`] gets all.
     pub async fn record_links(&self, of: &Name, name: &str, query: &LinksQuery) -> Result<RecordLinks, ClientError> {
+        Ok(self.record_links_with_gaps(of, name, query).await?.answer)
+    }
+
+    /// The same with the private records that it lacks.
+    pub async fn record_links_with_gaps(
+        &self,
+        of: &Name,
+        name: &str,
+        query: &LinksQuery,
+    ) -> Result<WithGaps<RecordLinks>, ClientError> {
         patiently(async || self.get_records(&format!("{}/links", record_path(of, name)), query).await).await
     }
 
@@ -45,7 +64,7 @@ impl NodeClient {
 
     /// The same, where the query may name the holders of a private record.
     pub async fn held_record(&self, of: &Name, name: &str, query: &OneRecordQuery) -> Result<Record, ClientError> {
-        self.get_records(&record_path(of, name), query).await
+        Ok(self.get_records(&record_path(of, name), query).await?.answer)
     }
 
     /// A page of a record's revisions.
@@ -55,18 +74,41 @@ impl NodeClient {
         name: &str,
         query: &RevisionsQuery,
     ) -> Result<RecordHistory, ClientError> {
-        self.get_records(&format!("{}/history", record_path(record_type, name)), query).await
+        Ok(self.get_records(&format!("{}/history", record_path(record_type, name)), query).await?.answer)
+    }
+
+    /// The same, but missing revisions are named, and are no error.
+    pub async fn record_history_with_gaps(
+        &self,
+        record_type: &Name,
+        name: &str,
+        query: &RevisionsQuery,
+    ) -> Result<WithGaps<RecordHistory>, ClientError> {
+        let path = format!("{}/history", record_path(record_type, name));
+        let mut query = json!(query);
+        match self.get_records(&path, &query).await {
+            // Nodes before 0.5.0 refuse this parameter.
+            Err(error) if error.is(ProblemKind::NotReady) => {
+                query["complete"] = false.into();
+                self.get_records(&path, &query).await.or(Err(error))
+            }
+            answer => answer,
+        }
     }
 
     /// Nodes of release 0.3 refuse the parameter `private`. They find private records only by their holders.
-    async fn get_records<T: DeserializeOwned>(&self, path: &str, query: &impl Serialize) -> Result<T, ClientError> {
+    async fn get_records<T: DeserializeOwned>(
+        &self,
+        path: &str,
+        query: &impl Serialize,
+    ) -> Result<WithGaps<T>, ClientError> {
         let mut query = json!(query);
         // Without `private=false`, holders would select private records.
         let may_omit = query["private"].as_bool().is_some_and(|private| private || query["holders"].is_null());
-        match self.get(&with_query(path, &query)).await {
+        match self.get_with_gaps(&with_query(path, &query)).await {
             Err(error) if error.is(ProblemKind::BadRequest) && may_omit => {
                 query["private"] = Value::Null;
-                self.get(&with_query(path, &query)).await
+                self.get_with_gaps(&with_query(path, &query)).await
             }
             answer => answer,
         }

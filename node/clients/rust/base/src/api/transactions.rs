@@ -4,7 +4,7 @@ use awc::http::header::CONTENT_TYPE;
 use minidlt_protocol::{draft::Draft, governance::Change, private::PrivateRecord, types::Hash};
 use minidlt_wire::{
     CBOR, CBOR_SEQUENCE, CommittedStatus, FoundTransactions, PendingStatus, PolicyReport, PrivateRecordContent,
-    SecretQuery, SequenceStatus, SignedTransaction, SubmitQuery, TransactionStatus, TransactionsQuery,
+    SecretQuery, SequenceStatus, SignedTransaction, SubmitQuery, TransactionStatus, TransactionsQuery, WithGaps,
 };
 use serde::de::IgnoredAny;
 use serde_json::{Value, json};
@@ -69,10 +69,18 @@ impl NodeClient {
 
     /// A page of the transactions that match a query. Each can be read as a [`minidlt_wire::FoundTransaction`].
     pub async fn find(&self, query: &TransactionsQuery) -> Result<FoundTransactions<Value>, ClientError> {
-        let (mut page, stranger): (FoundTransactions<Value>, _) =
-            self.told(&with_query("/v1/transactions", query)).await?;
+        Ok(self.find_with_gaps(query).await?.answer)
+    }
+
+    /// The same with the private records that it lacks.
+    pub async fn find_with_gaps(
+        &self,
+        query: &TransactionsQuery,
+    ) -> Result<WithGaps<FoundTransactions<Value>>, ClientError> {
+        let (mut page, stranger): (WithGaps<FoundTransactions<Value>>, _) =
+            self.told_as(&with_query("/v1/transactions", query), |node, body| node.with_gaps(&body)).await?;
         if stranger.is_some() {
-            drop_contents(page.transactions.iter_mut().filter_map(|one| one.get_mut("transaction")));
+            drop_contents(page.answer.transactions.iter_mut().filter_map(|one| one.get_mut("transaction")));
         }
         Ok(page)
     }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use minidlt_protocol::types::Name;
-use minidlt_wire::{Directions, LinksQuery, ProblemKind, Record, RecordLink};
+use minidlt_wire::{Directions, Gaps, LinksQuery, ProblemKind, Record, RecordLink, WithGaps};
 
 use crate::{error::ClientError, transport::node::NodeClient};
 
@@ -17,10 +17,21 @@ type Id = (Name, String);
 /// record itself.
 pub async fn walk<E: From<ClientError>>(
     node: &NodeClient,
+    record: (&Name, &str),
+    query: &LinksQuery,
+    each: impl FnMut(RecordLink) -> Result<(), E>,
+) -> Result<Record, E> {
+    Ok(node.warn_of_gaps(walk_with_gaps(node, record, query, each).await?))
+}
+
+/// The same, but it returns the private records that the walk lacks, instead of a warning.
+pub async fn walk_with_gaps<E: From<ClientError>>(
+    node: &NodeClient,
     (record_type, name): (&Name, &str),
     query: &LinksQuery,
     mut each: impl FnMut(RecordLink) -> Result<(), E>,
-) -> Result<Record, E> {
+) -> Result<WithGaps<Record>, E> {
+    let mut gaps = Gaps::default();
     let probe = LinksQuery { direction: Some(Directions::Out), depth: Some(1), limit: Some(1), ..query.clone() };
     let first = node.record_links(record_type, name, &probe).await?;
     let (start, height) =
@@ -30,31 +41,32 @@ pub async fn walk<E: From<ClientError>>(
         [Directions::Out, Directions::In].into_iter().filter(|one| [*one, Directions::Both].contains(&asked))
     {
         let (query, mut told) = (LinksQuery { direction: Some(direction), height, ..query.clone() }, BTreeSet::new());
-        let whole = pages(node, &start, query.clone(), |link| {
+        let whole = pages(node, &start, query.clone(), &mut gaps, |link| {
             told.insert(id(&link));
             each(link)
         });
         match whole.await? {
             Err(error) if error.is(ProblemKind::TooManyLinks) => {
                 let untold = |link: RecordLink| if told.contains(&id(&link)) { Ok(()) } else { each(link) };
-                step_by_step(node, start.clone(), &query, untold).await?;
+                step_by_step(node, start.clone(), &query, &mut gaps, untold).await?;
             }
             ended => ended?,
         }
     }
-    Ok(first.record)
+    Ok(WithGaps::new(first.record, gaps))
 }
 
 async fn step_by_step<E: From<ClientError>>(
     node: &NodeClient,
     start: Id,
     query: &LinksQuery,
+    gaps: &mut Gaps,
     mut each: impl FnMut(RecordLink) -> Result<(), E>,
 ) -> Result<(), E> {
     let (mut seen, mut open) = (BTreeSet::from([start.clone()]), VecDeque::from([(start, 1)]));
     while let Some((from, depth)) = open.pop_front() {
         let holders = query.holders.clone().filter(|_| depth == 1);
-        let step = pages(node, &from, LinksQuery { depth: Some(1), holders, ..query.clone() }, |link| {
+        let step = pages(node, &from, LinksQuery { depth: Some(1), holders, ..query.clone() }, gaps, |link| {
             if !seen.insert(id(&link)) {
                 return Ok(());
             }
@@ -76,14 +88,16 @@ async fn pages<E>(
     node: &NodeClient,
     (record_type, name): &Id,
     mut query: LinksQuery,
+    gaps: &mut Gaps,
     mut each: impl FnMut(RecordLink) -> Result<(), E>,
 ) -> Result<Result<(), ClientError>, E> {
     loop {
-        let page = match node.record_links(record_type, name, &query).await {
+        let page = match node.record_links_with_gaps(record_type, name, &query).await {
             Ok(page) => page,
             Err(error) => return Ok(Err(error)),
         };
-        node.warn_of_lacking(page.lacking);
+        gaps.merge(page.gaps);
+        let page = page.answer;
         page.links.into_iter().try_for_each(&mut each)?;
         if page.next.is_none() {
             return Ok(Ok(()));

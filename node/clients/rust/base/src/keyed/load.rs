@@ -117,16 +117,25 @@ impl<'a> Load<'a> {
         self.core.breaks.take()
     }
 
-    /// Fails if rows were set aside because of their holders or their keeper.
-    fn check_sent(&self) -> Result<(), LoadError> {
+    /// Fails if rows were set aside because of their holders, their keeper, or a content that the node lacks.
+    pub fn check_sent(&self) -> Result<(), LoadError> {
         let unsent = self.core.unsent.take();
-        let Some(first) = unsent.iter().filter_map(|one| one.rows.first()).min() else { return Ok(()) };
+        let deferred = self.core.deferred_by_cause();
+        let rows = unsent.iter().flat_map(|group| &group.rows).chain(deferred.values().flatten());
+        let Some(first) = rows.min() else { return Ok(()) };
+        let describe_deferred = |(cause, rows): (&String, &Vec<usize>)| {
+            let places = listed(rows.iter().map(|row| self.places[*row].to_string()), NAMED_ROWS).join(", ");
+            format!("{} not sent ({places}): {cause}", counted(rows.len(), "record"))
+        };
         let describe = |Unsent { holders, rows, cause, is_refused }: &Unsent<ClientError>| {
             let places = listed(rows.iter().map(|row| self.places[*row].to_string()), NAMED_ROWS).join(", ");
             let (count, what) = (counted(rows.len(), "record"), if *is_refused { "refused" } else { "not sent" });
             format!("{count} for {} {what} ({places}): {cause}", audience::listed(holders))
         };
-        let reason = Vec::from_iter(unsent.iter().map(describe)).join("; ");
+        let reason = Vec::from_iter(
+            unsent.iter().map(describe).chain(listed(deferred.iter().map(describe_deferred), NAMED_ROWS)),
+        )
+        .join("; ");
         Err(LoadError::Conflict { place: self.places[*first], reason })
     }
 

@@ -23,7 +23,7 @@ pub use minidlt_client_core::{
 
 pub use self::{
     holders::{Holders, changes_of},
-    links::walk,
+    links::{walk, walk_with_gaps},
     load::{Load, LoadError, WaitingRows},
     request::{Request, first_refused, held_privately},
     sheet::{RowEdit, Sheet},

@@ -1,0 +1,48 @@
+//! What answers lack of private records, and the write-off of lost ones.
+
+use minidlt_protocol::{inventory::NAMED_GAPS, types::Hash};
+use minidlt_wire::{Gaps, WithGaps, WriteOff};
+use serde::{Deserialize, de::DeserializeOwned};
+use serde_json::json;
+
+use crate::{
+    error::ClientError,
+    transport::node::{JSON, NodeClient},
+};
+
+#[derive(Deserialize)]
+struct Omissions {
+    gaps: Option<Gaps>,
+    lacking: Option<usize>,
+}
+
+impl NodeClient {
+    pub(super) fn with_gaps<T: DeserializeOwned>(&self, body: &[u8]) -> Result<WithGaps<T>, ClientError> {
+        let answer = self.json(body)?;
+        let Omissions { gaps, lacking } = self.json(body)?;
+        Ok(WithGaps::new(answer, gaps.unwrap_or_else(|| Gaps::unnamed(lacking.unwrap_or_default()))))
+    }
+
+    pub(super) async fn get_with_gaps<T: DeserializeOwned>(&self, path: &str) -> Result<WithGaps<T>, ClientError> {
+        self.read(async |node| node.with_gaps(&node.answer(node.http()?.get(node.address(path)), Vec::new()).await?))
+            .await
+    }
+
+    /// For callers that do not get the gaps.
+    pub(crate) fn warn_of_gaps<T>(&self, found: WithGaps<T>) -> T {
+        if !found.gaps.is_complete() {
+            self.notices.warn(found.gaps);
+        }
+        found.answer
+    }
+
+    /// Accepts the loss of private records, as an admin and at this node only. Returns those that it lacks.
+    pub async fn write_off(&self, records: &[Hash]) -> Result<Vec<Hash>, ClientError> {
+        let mut written_off = Vec::new();
+        for part in records.chunks(NAMED_GAPS) {
+            let body = json!(WriteOff::new(part.to_vec())).to_string().into_bytes();
+            written_off.extend(self.post::<WriteOff>("/v1/private/write-offs", JSON, body).await?.records);
+        }
+        Ok(written_off)
+    }
+}

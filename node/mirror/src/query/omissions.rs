@@ -1,0 +1,60 @@
+//! The private contents that a query would read if the copy had them.
+
+use std::collections::BTreeSet;
+
+use minidlt_protocol::inventory::{Gap, Gaps};
+use rusqlite::{Connection, Error};
+
+use crate::gaps::TABLE;
+
+#[derive(Debug, Default)]
+pub struct Omissions {
+    pub gaps: Gaps,
+    /// The private books that are left out, because the copy has only public ones.
+    pub books: Vec<String>,
+    /// One of those that the query names.
+    pub named_book: Option<String>,
+}
+
+impl Omissions {
+    /// `sources` are the tables and views that the query reads, in lower case.
+    pub(super) fn of(connection: &Connection, query: &str, sources: &BTreeSet<String>) -> Result<Self, Error> {
+        let has = |table: &str| connection.prepare(&format!("select 1 from {table}")).is_ok();
+        let mut omissions = Self::default();
+        if sources.contains("ledger_private") && has(TABLE) {
+            omissions.gaps = gaps(connection, query, sources)?;
+        }
+        if sources.contains("ledger_postings") && has("ledger_extracts") && !has("ledger_private_postings") {
+            let mut select = connection.prepare("select distinct book from ledger_extracts order by 1")?;
+            let books: Vec<String> = select.query_map([], |row| row.get(0))?.collect::<Result<_, _>>()?;
+            omissions.named_book = books.iter().find(|book| query.contains(&format!("'{book}'"))).cloned();
+            if sources.contains("ledger_balances") || sources.contains("ledger_movements") {
+                omissions.books = books;
+            }
+        }
+        Ok(omissions)
+    }
+}
+
+/// Those of the types whose views it reads, or else of all.
+fn gaps(connection: &Connection, query: &str, sources: &BTreeSet<String>) -> Result<Gaps, Error> {
+    let views = sources.iter().filter_map(|name| name.trim_end_matches("_history").strip_suffix("_private"));
+    let views = BTreeSet::from_iter(views.filter(|name| *name != "ledger"));
+    let reads_all = views.is_empty() || query.to_ascii_lowercase().contains("ledger_private");
+    let mut select = connection.prepare(&format!(
+        "select g.id, g.type, g.written_off, v.name from {TABLE} g left join ledger_views v on v.type = g.type
+         where g.book is null order by g.height"
+    ))?;
+    let mut rows = select.query([])?;
+    let mut gaps = Gaps::default();
+    while let Some(row) = rows.next()? {
+        let record_type = row.get::<_, Option<String>>(1)?.and_then(|name| name.parse().ok());
+        let view: Option<String> = row.get(3)?;
+        if (reads_all || view.is_some_and(|view| views.contains(view.as_str())))
+            && let Ok(id) = row.get::<_, String>(0)?.parse()
+        {
+            gaps.add(Gap::new(id, record_type, row.get(2)?));
+        }
+    }
+    Ok(gaps)
+}

@@ -35,3 +35,14 @@ test("a page that failed is asked for again, and no other", async () => {
   await runner.run(true);
   assert.deepEqual([runner.progress().hits, runner.progress().error], [[1, 2], undefined]);
 });
+
+test("missing private records are reported once, although pages repeat them", async () => {
+  const lookup = (...ids) => {
+    const records = ids.map((private_id) => ({ private_id, written_off: false }));
+    const gaps = { missing: ids.length, written_off: 0, hidden: false, records };
+    return { about: "", ask: async () => ({ hits: [], gaps }) };
+  };
+  const runner = new LookupRunner([lookup("a", "b"), lookup("b", "c")], () => undefined);
+  await runner.run(false);
+  assert.equal(runner.progress().gaps.missing, 3);
+});

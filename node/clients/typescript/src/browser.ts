@@ -29,6 +29,7 @@ export {
   Unreachable,
   Untrusted,
 } from "./errors.js";
+export type { GapOptions } from "./queries/gaps.js";
 export type { BalancesOptions, Book } from "./keyed/book.js";
 export * as edits from "./keyed/edits.js";
 export type { CompareOptions, LoadOptions, LoadReport, Payment, Preview } from "./keyed/load.js";

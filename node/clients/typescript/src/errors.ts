@@ -7,7 +7,12 @@ import { writeJson } from "./encoding/json.js";
 export class LedgerError extends Error {
   /** Of `submitAll`: the record that cannot be committed. */
   declare readonly record?: unknown;
-  /** Of `load`: the rows that their keeper refused, or for which a holder did not answer. Repeat the load to send them. */
+  /** The private records that an incomplete answer lacks. */
+  declare readonly gaps?: api.Gaps;
+  /**
+   * Of `load`: the rows that their keeper refused, for which a holder did not answer, or that need a private record which
+   * the node lacks. The last have no `holders`. Repeat the load to send them.
+   */
   declare readonly unsent?: readonly {
     readonly rows: readonly number[];
     readonly holders: readonly string[];

@@ -58,6 +58,7 @@ import {
 import { type CertifiedBlock, certifiedBlocks } from "./queries/certified.js";
 import { followChain } from "./queries/chain.js";
 import { Contents } from "./queries/contents.js";
+import type { GapOptions } from "./queries/gaps.js";
 import {
   type Block,
   type ContractEvent,
@@ -307,10 +308,11 @@ export class Ledger {
 
   /**
    * Returns all proposals that wait for signatures, or all of a folder. Only the organisation's nodes show private ones,
-   * so they are asked first. Falling back on another node gives a warning.
+   * so they are asked first. Falling back on another node gives a warning. So does a missing private record, whose
+   * proposals a node cannot list.
    */
-  async proposals(options: Pick<ProposalsQuery, "folder"> = {}): Promise<readonly api.WaitingProposal[]> {
-    return this.#proposals.all(known(options, { folder: true }).folder);
+  async proposals(options: Pick<ProposalsQuery, "folder"> & GapOptions = {}): Promise<readonly api.WaitingProposal[]> {
+    return this.#proposals.all(known(options, { folder: true, complete: true, onGaps: true }).folder, options);
   }
 
   /** Returns one page of them, and how many each folder has. */
@@ -672,7 +674,7 @@ export class Ledger {
   }
 
   /** Finds transactions by their records, author or time. */
-  transactions(search: Search = {}): AsyncGenerator<Found, void> {
+  transactions(search: Search & GapOptions = {}): AsyncGenerator<Found, void> {
     return find(this.#connection, this.#contents, search);
   }
 

@@ -4,6 +4,7 @@ import type { api } from "minidlt/browser";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 
 import { asError } from "../ui/load.js";
+import { mergeGaps } from "./gaps.js";
 import { AT_ONCE } from "./parallel.js";
 import { type Parameters, withQuery } from "./queries.js";
 import { NodeProblem, get } from "./requests.js";
@@ -23,6 +24,7 @@ export interface Lookup<Hit> {
     readonly hits: readonly Hit[];
     /** How many items it has looked through, if that is known. */
     readonly read?: number;
+    readonly gaps?: api.Gaps | undefined;
     readonly next?: Lookup<Hit>["ask"] | undefined;
   }>;
 }
@@ -34,6 +36,7 @@ export interface Progress<Hit> {
   /** Those that have not answered once. */
   readonly unanswered: ReadonlySet<Lookup<Hit>>;
   readonly isRunning: boolean;
+  readonly gaps?: api.Gaps | undefined;
   readonly error?: Error | undefined;
 }
 
@@ -68,6 +71,7 @@ export class LookupRunner<Hit> {
   readonly #unanswered: Set<Lookup<Hit>>;
   #round = new AbortController();
   #error: Error | undefined;
+  #gaps: api.Gaps | undefined;
   isRunning = false;
   wentFurther = false;
 
@@ -81,7 +85,14 @@ export class LookupRunner<Hit> {
 
   progress(isRunning = this.isRunning): Progress<Hit> {
     const open = new Map([...this.#open].map(([lookup, { read }]) => [lookup, read]));
-    return { hits: [...this.#hits], open, unanswered: new Set(this.#unanswered), isRunning, error: this.#error };
+    return {
+      hits: [...this.#hits],
+      open,
+      unanswered: new Set(this.#unanswered),
+      isRunning,
+      error: this.#error,
+      gaps: this.#gaps,
+    };
   }
 
   async run(isFurther: boolean): Promise<void> {
@@ -108,7 +119,8 @@ export class LookupRunner<Hit> {
   async #ask(lookup: Lookup<Hit>, signal: AbortSignal): Promise<boolean> {
     const before = this.#open.get(lookup)!;
     try {
-      const { hits, read = 0, next } = await before.ask(signal);
+      const { hits, read = 0, next, gaps } = await before.ask(signal);
+      this.#gaps = mergeGaps(this.#gaps, gaps);
       this.#hits.push(...hits);
       this.#unanswered.delete(lookup);
       this.#open.delete(lookup);
@@ -131,16 +143,15 @@ export class LookupRunner<Hit> {
 }
 
 /** Asks a route whose pages follow each other by `next` and `after`. */
-export function pagesOf<Page extends { readonly next?: string | null; readonly lacking?: number }, Hit>(
+export function pagesOf<Page extends { readonly next?: string | null; readonly gaps?: api.Gaps }, Hit>(
   path: string,
   parameters: Parameters,
   pick: (page: Page) => { readonly hits: readonly Hit[]; readonly read?: number },
 ): Lookup<Hit>["ask"] {
   return async (signal) => {
     const page = await get<Page>(withQuery(path, parameters), signal);
-    // While the node lacks private records, the lookup stays open.
-    const next = page.next ? { ...parameters, after: page.next } : page.lacking ? parameters : undefined;
-    return { ...pick(page), next: next && pagesOf(path, next, pick) };
+    const next = page.next ? { ...parameters, after: page.next } : undefined;
+    return { ...pick(page), gaps: page.gaps, next: next && pagesOf(path, next, pick) };
   };
 }
 

@@ -24,7 +24,13 @@ class LedgerError(Exception):
     """Why a record, a change or a call was refused or failed, as data: code, position, field and values."""
 
     unsent: Sequence[dict[str, Any]] = ()
-    """Of `load`: the `rows` that their keeper refused or one of their `holders` did not take, with the `reason`."""
+    """Of `load`: the `rows` that their keeper refused or one of their `holders` did not take, with the `reason`.
+
+    Rows that need a private record which the node lacks have no `holders`.
+    """
+
+    gaps: api.Gaps | None = None
+    """The private records that an incomplete answer lacks."""
 
     submissions: tuple[Any, ...] = ()
     """What may still be committed: `committed()` of each sends the same bytes again, and waits.

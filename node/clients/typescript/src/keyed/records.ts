@@ -7,6 +7,7 @@ import { ENDORSE_OPTIONS, type EndorseOptions, FOLLOW_OPTIONS, type FollowOption
 import { RecordProof } from "../proofs/record-proof.js";
 import type { Statement } from "../proofs/statement.js";
 import { PROPOSE_OPTIONS } from "../proposals/proposals.js";
+import { type GapOptions, GapReport, type PageWithGaps } from "../queries/gaps.js";
 import { type Condition, conditionsOf, timeOf } from "../queries/search.js";
 import { type StatementOptions, disclosed, fetchHistory } from "../queries/statements.js";
 import { NotFound } from "../refusals.js";
@@ -43,7 +44,7 @@ export interface PrivateOption {
   readonly private?: boolean;
 }
 
-interface PageOptions extends AsOf, PrivateOption {
+interface PageOptions extends AsOf, PrivateOption, Pick<GapOptions, "onGaps"> {
   /** Accept the answer even if the node lacks private records. Default: that is an error at the end. */
   readonly partial?: boolean;
 }
@@ -105,8 +106,23 @@ export type RevisionEvent<Content = Fields> = Omit<api.RecordEvent, "content"> &
 };
 
 const AS_OF: Names<AsOf> = { height: true, time: true };
-const LIST: Names<ListOptions> = { ...AS_OF, where: true, owner: true, cancelled: true, private: true, partial: true };
-const LINKS: Names<LinksOptions> = { ...AS_OF, direction: true, depth: true, private: true, partial: true };
+const LIST: Names<ListOptions> = {
+  ...AS_OF,
+  where: true,
+  owner: true,
+  cancelled: true,
+  private: true,
+  partial: true,
+  onGaps: true,
+};
+const LINKS: Names<LinksOptions> = {
+  ...AS_OF,
+  direction: true,
+  depth: true,
+  private: true,
+  partial: true,
+  onGaps: true,
+};
 const COMPARE: Names<CompareOptions> = { fields: true, columns: true, force: true, insist: true, acceptKeys: true };
 const LOAD: Names<LoadOptions> = {
   ...COMPARE,
@@ -244,17 +260,26 @@ export class KeyedRecords<Content extends object = Fields> {
     const scope = await this.#table.scope(options.private);
     const read = (from: Query) =>
       this.#table.read<api.RecordPage>(scope, path, { ...query, ...from, limit: PAGE }, (page) => page.records);
-    for await (const page of pagesOf(read, options.partial)) {
+    for await (const page of pagesOf(read, options)) {
       yield* page.records as KeyedRecord<Content>[];
     }
   }
 
-  /** Yields the revisions of a record, the oldest first, with who signed each and what it changed. */
-  async *history(name: string): AsyncGenerator<Omit<api.HistoricRecord, "holders"> & KeyedRecord<Content>, void> {
+  /**
+   * Yields the revisions of a record, the oldest first, with who signed each and what it changed. A missing
+   * one is an error, unless `onGaps` takes it.
+   */
+  async *history(
+    name: string,
+    options: Pick<GapOptions, "onGaps"> = {},
+  ): AsyncGenerator<Omit<api.HistoricRecord, "holders"> & KeyedRecord<Content>, void> {
     const [table, path] = [this.#table, `${this.#path(name)}/history`];
+    const query = known(options, { onGaps: true }).onGaps && { complete: "false" };
     const read = (from: Query) =>
-      table.find((scope) => table.read<api.RecordHistory>(scope, path, from, (one) => one.revisions, table.holders));
-    for await (const page of pagesOf(read)) {
+      table.find((scope) =>
+        table.read<api.RecordHistory>(scope, path, { ...query, ...from }, (one) => one.revisions, table.holders),
+      );
+    for await (const page of pagesOf(read, options)) {
       yield* page.revisions as (api.HistoricRecord & KeyedRecord<Content>)[];
     }
   }
@@ -266,7 +291,7 @@ export class KeyedRecords<Content extends object = Fields> {
     const recordsOf = ({ links }: api.RecordLinks) => links.map(({ record }) => record);
     const [path, scope] = [`${this.#path(name)}/links`, await this.#table.scope(options.private)];
     const read = (from: Query) => this.#table.read(scope, path, { ...query, ...from }, recordsOf);
-    for await (const page of pagesOf(read, options.partial)) yield* page.links;
+    for await (const page of pagesOf(read, options)) yield* page.links;
   }
 
   /**
@@ -341,17 +366,17 @@ export class KeyedRecords<Content extends object = Fields> {
 }
 
 /** A page may be empty and still have a next one. */
-export async function* pagesOf<
-  Page extends { readonly next: string | number | null; readonly lacking?: number | null },
->(read: (from: Query) => Promise<Page>, partial = false): AsyncGenerator<Page, void> {
-  let isIncomplete = false;
+export async function* pagesOf<Page extends PageWithGaps & { readonly next: string | number | null }>(
+  read: (from: Query) => Promise<Page>,
+  { partial, onGaps }: PageOptions = {},
+): AsyncGenerator<Page, void> {
+  const gaps = new GapReport(onGaps);
   for (let page: Page | undefined; page?.next !== null;) {
     page = await read({ after: page?.next ?? undefined });
-    isIncomplete ||= Boolean(page.lacking);
+    await gaps.add(page);
     yield page;
   }
-  if (isIncomplete && !partial)
-    throw new LedgerError("the answer is incomplete: the node still lacks private records; try later, or give partial");
+  if (!partial) gaps.requireComplete();
 }
 
 function asOf({ height, time }: AsOf): Query {

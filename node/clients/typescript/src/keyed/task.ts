@@ -48,7 +48,7 @@ interface CoreRequest {
 
 interface Failure {
   readonly request?: number;
-  readonly unsent?: { rows: number[]; holders: string[]; request: number }[];
+  readonly unsent?: { rows: number[]; holders: string[]; request?: number; refused?: api.Refusal }[];
   readonly rows?: RowFault[];
   readonly refused?: api.Refusal;
   readonly usage?: string;
@@ -114,7 +114,11 @@ export async function runTask<Result, Progress>(
       const error = errors.get(failed.request) ?? errorOf(failed, isPrivate);
       const unknown = [...errors.values()].flatMap((one) => (one instanceof LedgerError ? one.submissions : []));
       if (error instanceof LedgerError) error.submissions = unknown;
-      const unsent = failed.unsent?.map(({ request, ...group }) => ({ ...group, error: errors.get(request) }));
+      const unsent = failed.unsent?.map(({ rows, holders, ...cause }) => ({
+        rows,
+        holders,
+        error: errors.get(cause.request) ?? errorOf(cause, isPrivate),
+      }));
       if (unsent) {
         Object.defineProperty(error, "unsent", { value: unsent });
         const todo = kindOf(error) === "refused-by-keeper" ? "were refused" : "were not sent: repeat the load";

@@ -12,6 +12,7 @@ import { privateRecordsIn } from "../encoding/rows.js";
 import { type Signer, sign } from "../encoding/transaction.js";
 import { BadDraft, Failed, LedgerError, Refused, Unreachable } from "../errors.js";
 import type { Answer, User } from "../platform.js";
+import { type GapOptions, GapReport } from "../queries/gaps.js";
 import type { Outcome } from "../queries/model.js";
 import { NotFound, PolicyNotMet, PrivateNotHeld } from "../refusals.js";
 import { Draft } from "../submissions/draft.js";
@@ -117,12 +118,18 @@ export class Proposals {
     return page;
   }
 
-  async all(folder: Folder | undefined): Promise<api.WaitingProposal[]> {
+  async all(folder: Folder | undefined, { complete, onGaps }: GapOptions = {}): Promise<api.WaitingProposal[]> {
     const all: api.WaitingProposal[] = [];
+    const gaps = new GapReport(onGaps);
     let after: string | undefined;
     do {
       const page = await this.page({ folder, after });
       all.push(...page.proposals);
+      await gaps.add(page);
+      if (complete) gaps.requireComplete();
+      if (after === undefined && !onGaps && page.gaps?.missing) {
+        platform.warn("the node lacks private records, so proposals that need them are not listed");
+      }
       after = page.next ?? undefined;
     } while (after !== undefined);
     return all;

@@ -4,6 +4,7 @@ import type * as api from "../api.js";
 import { privateIdsOf, privateRecordsIn, privateViewsOf } from "../encoding/rows.js";
 import { LedgerError, Unreachable } from "../errors.js";
 import type { User } from "../platform.js";
+import { theVerifier } from "../proofs/proof.js";
 import { NotFound, NotReady } from "../refusals.js";
 import { pause } from "../support/pause.js";
 import { type Connection, type Request, isTransient, route } from "../transport/connection.js";
@@ -12,6 +13,12 @@ import { pagesOf } from "./pages.js";
 
 const AT_ONCE = 16;
 const BEHIND_MS = 250;
+
+/** What a transaction gives to an organisation: one of its own records, or an earlier one. */
+interface Entitlement {
+  readonly receives: boolean;
+  readonly shared: string | null;
+}
 
 interface CompletionOptions {
   readonly signal?: AbortSignal | undefined;
@@ -25,6 +32,8 @@ interface CompletionOptions {
  */
 export class Contents {
   readonly organisation: string;
+  /** The organisation whose nodes serve it: itself, or its host. */
+  readonly home: string;
   readonly #connection: Connection;
   /** A page that comes from a node shows what this node shows. */
   readonly #areAsTheyCome: boolean;
@@ -35,8 +44,9 @@ export class Contents {
   /** The last block that there was when the node began to be asked for a record that never came. */
   #lostUpTo = -1;
 
-  constructor(connection: Connection, { identity, nodes }: User) {
+  constructor(connection: Connection, { identity, host, nodes }: User) {
     this.organisation = identity.organisation;
+    this.home = host ?? identity.organisation;
     this.#connection = connection;
     this.#areAsTheyCome = nodes === undefined;
   }
@@ -86,23 +96,26 @@ export class Contents {
 
   /** Returns the transactions whose private records the organisation holds. */
   async ownOf(transactions: readonly api.Transaction[]): Promise<readonly api.Transaction[]> {
-    const isNamed = ({ operation }: api.Transaction) =>
-      privateRecordsIn(operation).some(({ holders, readers = [] }) =>
-        [...holders, ...readers].includes(this.organisation),
-      );
-    if (transactions.some((one) => privateRecordsIn(one.operation).length > 0 && !isNamed(one)))
-      await this.#readShares();
-    return transactions.filter((one) => isNamed(one) || privateIdsOf(one).some((id) => this.#shared.has(id)));
+    const withPrivate = transactions.filter(({ operation }) => privateRecordsIn(operation).length > 0);
+    const given = await this.#entitlements(withPrivate);
+    if (given.some(({ receives }) => !receives)) await this.#readShares();
+    return withPrivate.filter((one, at) => given[at]?.receives || privateIdsOf(one).some((id) => this.#shared.has(id)));
+  }
+
+  /** Asks the ledger's inventory, in the client core. */
+  async #entitlements(all: readonly api.Transaction[]): Promise<readonly Entitlement[]> {
+    if (all.length === 0) return [];
+    const transactions = all.map(({ operation, result = null }) => ({ operation, result }));
+    const inventory = { organisation: this.organisation, transactions };
+    return (await (await theVerifier()).ask({ inventory }, LedgerError)) as Entitlement[];
   }
 
   async #readShares(): Promise<void> {
     const question = { operation: "custody.share", from: this.#nextShares };
     let next = this.#nextShares;
     for await (const { transactions, to } of pagesOf(this.#connection, question)) {
-      for (const { transaction } of transactions) {
-        const share = transaction.operation.custody?.share;
-        if (share?.with === this.organisation) this.#shared.add(share.record);
-      }
+      const shares = transactions.map(({ transaction, result }) => ({ ...transaction, result }));
+      for (const { shared } of await this.#entitlements(shares)) if (shared !== null) this.#shared.add(shared);
       next = to + 1;
     }
     this.#nextShares = next;

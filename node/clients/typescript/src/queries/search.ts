@@ -7,6 +7,7 @@ import { askedJson } from "../encoding/json.js";
 import { type Names, known } from "../support/option-names.js";
 import type { Connection, Query } from "../transport/connection.js";
 import type { Contents } from "./contents.js";
+import { type GapOptions, GapReport } from "./gaps.js";
 import { type Found, foundOf } from "./model.js";
 import { type Page, pageOf, pagesOf } from "./pages.js";
 
@@ -40,7 +41,9 @@ export interface Search {
   readonly newest?: boolean;
 }
 
-const SEARCH: Names<Search> = {
+const SEARCH: Names<Search & GapOptions> = {
+  complete: true,
+  onGaps: true,
   where: true,
   author: true,
   organisation: true,
@@ -59,8 +62,21 @@ interface Question extends Query {
 }
 
 /** Yields what a search finds. */
-export async function* find(connection: Connection, contents: Contents, search: Search): AsyncGenerator<Found, void> {
-  const { where = [], recordType: type, since, until, newest, ...rest } = known(search, SEARCH);
+export async function* find(
+  connection: Connection,
+  contents: Contents,
+  search: Search & GapOptions,
+): AsyncGenerator<Found, void> {
+  const {
+    where = [],
+    recordType: type,
+    since,
+    until,
+    newest,
+    complete: isStrict,
+    onGaps,
+    ...rest
+  } = known(search, SEARCH);
   const question = {
     ...rest,
     where: conditionsOf(where),
@@ -71,8 +87,10 @@ export async function* find(connection: Connection, contents: Contents, search: 
     limit: PAGE,
   };
   let only: readonly string[] | undefined;
-  let isAnyGood = where.length === 0;
-  let hasWarned = false;
+  const gaps = new GapReport(onGaps);
+  const reportsGaps = isStrict === true || onGaps !== undefined;
+  let isAnyGood = where.length === 0 && !reportsGaps;
+  let hasWarned = reportsGaps;
   // A page may be empty and still have a next one.
   for (let before: Page | undefined; before?.next !== null;) {
     const page = await pageOf(connection, question, before, only, hasWarned);
@@ -88,8 +106,12 @@ export async function* find(connection: Connection, contents: Contents, search: 
       platform.warn(`${page.node} lacks some private records; not everything was searched`);
       hasWarned = true;
     }
+    const hasOwnGaps = Boolean(page.gaps ?? page.lacking) && !(await contents.areHiddenBy(page.node));
+    if (hasOwnGaps) await gaps.add(page);
+    if (isStrict) gaps.requireComplete();
+    const isAccepted = hasOwnGaps && (onGaps !== undefined || page.gaps?.missing === 0);
     const transactions = page.transactions.map(({ transaction }) => transaction);
-    const complete = await contents.complete(page.node, transactions);
+    const complete = isAccepted ? transactions : await contents.complete(page.node, transactions);
     yield* page.transactions.map((found, at) => foundOf({ ...found, transaction: complete[at] ?? found.transaction }));
     before = page;
   }
@@ -109,7 +131,7 @@ export function timeOf(date: Date | undefined, name: string): number | undefined
 async function mayBePrivate(connection: Connection, contents: Contents, question: Question): Promise<boolean> {
   if (!["private", "batch"].includes(question.operation ?? "private")) return false;
   const { nodes } = await connection.json<api.Nodes>("/v1/nodes");
-  if (!nodes.some(({ organisation }) => organisation === contents.organisation)) return false;
+  if (!nodes.some(({ organisation }) => organisation === contents.home)) return false;
   for await (const page of pagesOf(connection, { ...question, where: [], operation: "private" })) {
     const own = await contents.ownOf(page.transactions.map(({ transaction }) => transaction));
     if (own.length > 0) return true;

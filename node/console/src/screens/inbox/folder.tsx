@@ -8,6 +8,7 @@ import { useHasAgreementRules, useProposalResource } from "../../ledger/proposal
 import { get } from "../../ledger/requests.js";
 import { useSession } from "../../ledger/session.js";
 import { Action } from "../../ui/action.js";
+import { GapNotice } from "../../ui/gap-notice.js";
 import { ResourceView } from "../../ui/notice.js";
 import { type Report, ReportNotice, Review } from "./review.js";
 import { ProposalTable, type Selection } from "./table.js";
@@ -55,6 +56,7 @@ export function FolderView({ folder, places, turn, selected, select }: FolderPro
   return (
     <section class="stack" aria-label={FOLDERS[folder].title}>
       {report && <ReportNotice of={report} />}
+      {page.state === "ready" && <GapNotice of={page.value.gaps} subject="This folder" />}
       <ResourceView of={page} again={again}>
         {({ proposals, counts, next, of }) => {
           const [first, count] = [of?.first ?? 0, counts[folder]];

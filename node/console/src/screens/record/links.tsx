@@ -4,10 +4,12 @@ import type { api } from "minidlt/browser";
 import { useMemo } from "preact/hooks";
 
 import { counted } from "../../formats/words.js";
+import { mergeGaps } from "../../ledger/gaps.js";
 import { useRecordUpdates } from "../../ledger/record-updates.js";
 import { NodeProblem, getWhenReady } from "../../ledger/requests.js";
 import { useKnownTypes } from "../../registry/record-types.js";
 import { useRegistry } from "../../registry/registry.js";
+import { GapNotice } from "../../ui/gap-notice.js";
 import { useLiveResource } from "../../ui/load.js";
 import { Notice, ResourceView } from "../../ui/notice.js";
 import { type LinkedRecord, Parties, withParties } from "./parties.js";
@@ -23,7 +25,7 @@ const REFRESH_MS = 10_000;
 interface Walk {
   readonly records: readonly api.KeyedRecord[];
   readonly isCut: boolean;
-  readonly isLacking: boolean;
+  readonly gaps: api.Gaps | undefined;
 }
 
 export function Links({ record }: { readonly record: AddressedRecord }) {
@@ -57,11 +59,8 @@ export function Links({ record }: { readonly record: AddressedRecord }) {
   return (
     <section class="card" aria-label="Links">
       <h2>Links</h2>
-      {walks.state === "ready" && walks.value.some(({ isLacking }) => isLacking) && (
-        <Notice tone="warn">
-          This node is still fetching private records, so links may be missing.{" "}
-          <button onClick={again}>Try again</button>
-        </Notice>
+      {walks.state === "ready" && (
+        <GapNotice of={walks.value.map(({ gaps }) => gaps).reduce(mergeGaps, undefined)} subject="The links" />
       )}
       <ResourceView of={walks} again={again}>
         {(walks) =>
@@ -112,15 +111,15 @@ async function walk(from: AddressedRecord, direction: "out" | "in", signal: Abor
   const depth = DEPTHS[attempt];
   const records: api.KeyedRecord[] = [];
   try {
-    for (let isLacking = false, after: string | undefined; ;) {
+    for (let gaps: api.Gaps | undefined, after: string | undefined; ;) {
       const page: api.RecordLinks = await getWhenReady(
         routeOf(from.address, "links", { direction, depth, after }),
         signal,
       );
       records.push(...page.links.map(({ record }) => record));
-      isLacking ||= Boolean(page.lacking);
-      if (records.length > MAX_LINKED) return { records: records.slice(0, MAX_LINKED), isCut: true, isLacking };
-      if (page.next === null) return { records, isCut: depth !== undefined, isLacking };
+      gaps = mergeGaps(gaps, page.gaps);
+      if (records.length > MAX_LINKED) return { records: records.slice(0, MAX_LINKED), isCut: true, gaps };
+      if (page.next === null) return { records, isCut: depth !== undefined, gaps };
       after = page.next;
     }
   } catch (error) {

@@ -44,7 +44,7 @@ export function Timeline({ record, type }: TimelineProps) {
               <Revision key={one.revision} of={one} record={record} type={type} />
             ))}
             {revisions.length < Math.min(PAGE, last) && (
-              <li class="quiet">Your organisation did not get the other revisions.</li>
+              <li class="quiet">Your organisation did not get the other revisions, or has written them off.</li>
             )}
           </ol>
         )}

@@ -3,6 +3,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 
 import { save } from "../../browser/download.js";
 import { counted } from "../../formats/words.js";
+import { GapNotice } from "../../ui/gap-notice.js";
 import { useResource } from "../../ui/load.js";
 import { Notice } from "../../ui/notice.js";
 import { exportOf } from "./sheet.js";
@@ -35,7 +36,7 @@ export function ExportDialog({ source, lines, close }: ExportProps) {
     save(name, file);
     return facts;
   }, []);
-  const { omitted = [], lost = 0, superseded = 0 } = made.state === "ready" ? made.value : {};
+  const { omitted = [], gaps, superseded = 0 } = made.state === "ready" ? made.value : {};
   return (
     <dialog ref={dialog} aria-labelledby="export" onClose={close}>
       <h2 id="export">Export</h2>
@@ -54,9 +55,7 @@ export function ExportDialog({ source, lines, close }: ExportProps) {
           These fields are omitted because the record type does not define them: {visible(omitted.join(", "))}.
         </Notice>
       )}
-      {lost > 0 && (
-        <Notice tone="warn">The file may omit {counted(lost, "private record")} missing from this node.</Notice>
-      )}
+      <GapNotice of={gaps} subject="The file" />
       {superseded > 0 && <Notice tone="warn">The file includes {supersededInWords(superseded)}.</Notice>}
       <p class="quiet small">
         The file includes the private records that you can read, so share it with care.{" "}

@@ -66,7 +66,7 @@ export function useList(type: RecordType, { filters, owner, day, cancelled, sort
   // A search of transactions tells only the block of the newest that it found.
   const covered = Math.max(type.keyed ? 0 : fresh.head, fresh.scan.height ?? fresh.head);
   // A reader's node gets contents after their block.
-  const isLacking = type.keyed !== undefined && fresh.scan.lost > 0;
+  const isLacking = type.keyed !== undefined && Boolean(fresh.scan.gaps?.missing);
   const isOld =
     fresh.scan.state !== "reading" && (isLacking || (fresh.changed > covered && timeOf(selection) === undefined));
   const follows = scan.state === "complete" && scan.cost <= FOLLOWED.cost && rows.length <= size.wanted;

@@ -1,5 +1,8 @@
 /** Reads the pages of a source as far as somebody wants, and can be stopped and continue. */
 
+import type { api } from "minidlt/browser";
+
+import { mergeGaps } from "../../ledger/gaps.js";
 import { asError } from "../../ui/load.js";
 import { Observable } from "../../ui/observable.js";
 import { type Page, type RecordRow, type Source, countSuperseded, pagesOf } from "./source.js";
@@ -15,7 +18,7 @@ export class Scan extends Observable {
   /** Of all pages so far. */
   count = 0;
   cost = 0;
-  lost = 0;
+  gaps: api.Gaps | undefined;
   superseded = 0;
 
   readonly #end = new AbortController();
@@ -68,12 +71,12 @@ export class Scan extends Observable {
     this.tell();
   }
 
-  #add({ rows, height, cost, lost }: Page): void {
+  #add({ rows, height, cost, gaps }: Page): void {
     this.take(rows);
     this.height ??= height;
     this.count += rows.length;
     this.cost += cost;
-    this.lost += lost;
+    this.gaps = mergeGaps(this.gaps, gaps);
     this.superseded += countSuperseded(rows);
   }
 }

@@ -5,10 +5,11 @@ import { fromBase64 } from "minidlt/browser";
 import { isObject } from "../../formats/json.js";
 import { type RecordField, isLines } from "../../formats/record-fields.js";
 import { nameOf } from "../../formats/words.js";
+import { mergeGaps } from "../../ledger/gaps.js";
 import type { RecordType } from "../../registry/record-types.js";
 import { Reader } from "../submit/reader.js";
 import { otherFields } from "./columns.js";
-import { type Source, countSuperseded, pagesOf } from "./source.js";
+import { type Page, type Source, countSuperseded, pagesOf } from "./source.js";
 import { localTime } from "./sums.js";
 
 /** Limit: most fields outside the schema that get a column, and that are named as having none. */
@@ -40,11 +41,13 @@ export async function exportOf(source: Source, signal: AbortSignal, progress: (c
   // By `_revision`, Submit recognises an export, and does not undo what others have changed since.
   const own = type.keyed ? ["_revision", "_owner"] : ["_committed", "_author"];
   const omitted = new Set<string>();
-  let [count, lost, superseded] = [0, 0, 0];
+  let count = 0;
+  let superseded = 0;
+  let gaps: Page["gaps"];
   let workbook: Awaited<ReturnType<typeof begin>> | undefined;
   for await (const page of pagesOf(source, signal)) {
     progress((count += page.rows.length));
-    lost += page.lost;
+    gaps = mergeGaps(gaps, page.gaps);
     superseded += countSuperseded(page.rows);
     if (page.rows.length === 0) continue;
     const contents = page.rows.map(({ content }) => (isObject(content) ? content : {}));
@@ -58,5 +61,5 @@ export async function exportOf(source: Source, signal: AbortSignal, progress: (c
     );
     workbook.writer.ask({ add_rows: { rows } });
   }
-  return { file: (workbook ?? (await begin(type, own, lines))).end(), count, omitted: [...omitted], lost, superseded };
+  return { file: (workbook ?? (await begin(type, own, lines))).end(), count, omitted: [...omitted], gaps, superseded };
 }

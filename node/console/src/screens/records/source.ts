@@ -4,11 +4,11 @@ import { Ledger, type User, type api, refusals, writeJson } from "minidlt/browse
 
 import type { Path } from "../../browser/router.js";
 import { counted } from "../../formats/words.js";
+import { mergeGaps } from "../../ledger/gaps.js";
 import { withQuery } from "../../ledger/queries.js";
 import { TIMEOUT_MS, getWhenReady } from "../../ledger/requests.js";
 import type { RecordType } from "../../registry/record-types.js";
 import { recordPath } from "../../ui/record-link.js";
-import { whole } from "../ledger/export-source.js";
 import { rowsOf } from "../ledger/rows.js";
 import { columnsOf } from "./columns.js";
 import { conditionsOf } from "./conditions.js";
@@ -31,8 +31,7 @@ export interface Page {
   readonly height: number;
   /** About how many records it was worth in work. */
   readonly cost: number;
-  /** Private records that the person may read, and that the node lacks. */
-  readonly lost: number;
+  readonly gaps: api.Gaps | undefined;
   /** Where it is known. */
   readonly isLast?: boolean;
 }
@@ -74,7 +73,7 @@ async function* listed({ type, selection, height, first = PAGE }: Source, signal
     cancelled: selection.cancelled && true,
     ...(time === undefined ? { height } : { time }),
   };
-  for (let limit = first, lacking = 0, after: string | undefined; ; limit = PAGE) {
+  for (let limit = first, after: string | undefined; ; limit = PAGE) {
     const page = await getWhenReady<api.RecordPage>(
       withQuery(`/v1/records/${type.name}`, { ...query, limit, after }),
       signal,
@@ -85,10 +84,7 @@ async function* listed({ type, selection, height, first = PAGE }: Source, signal
         const { name, content, author, created } = keyed;
         return { id: keyed.private_id ?? name, path: recordPath(keyed), content, author, created, keyed };
       });
-    // Each page reports all that the node lacks.
-    const lost = Math.max(0, (page.lacking ?? 0) - lacking);
-    lacking += lost;
-    yield { rows, height: page.height, cost: limit, lost, isLast: page.next === null };
+    yield { rows, height: page.height, cost: limit, gaps: page.gaps, isLast: page.next === null };
     if (page.next === null) return;
     after = page.next;
   }
@@ -102,7 +98,9 @@ async function* searched({ user, type, selection, height }: Source, signal: Abor
   let hasBegun = false;
   async function* search(most?: number): AsyncGenerator<Page, void> {
     const { where, keeps } = conditionsOf(selection.filters, columnsOf(type.fields, true), most);
+    let gaps: api.Gaps | undefined;
     const all = ledger.transactions({
+      onGaps: (page) => (gaps = mergeGaps(gaps, page)),
       recordType: type.name,
       where,
       newest: true,
@@ -110,8 +108,8 @@ async function* searched({ user, type, selection, height }: Source, signal: Abor
       ...(time !== undefined && { until: new Date(time) }),
       ...(height !== undefined && { to: height }),
     });
-    for await (const found of whole(ledger, all)) {
-      const { id, author, isLost, records } = found.transaction;
+    for await (const found of all) {
+      const { id, author, records } = found.transaction;
       const rows = rowsOf(found)
         .filter(({ record }) => record !== undefined && keeps(record))
         .map(({ index, record: content }) => {
@@ -119,8 +117,9 @@ async function* searched({ user, type, selection, height }: Source, signal: Abor
         });
       hasBegun = true;
       height ??= found.height;
-      yield { rows, height, cost: records.length || 1, lost: Number(isLost && records.length === 0) };
+      yield { rows, height, cost: records.length || 1, gaps };
     }
+    if (gaps) yield { rows: [], height: height ?? (await ledger.status()).height, cost: 0, gaps, isLast: true };
   }
   try {
     yield* search();

@@ -6,6 +6,8 @@ import { useLayoutEffect, useMemo, useRef } from "preact/hooks";
 import { isQuantity } from "../../formats/amounts.js";
 import type { RecordField } from "../../formats/record-fields.js";
 import { counted } from "../../formats/words.js";
+import { isIncomplete } from "../../ledger/gaps.js";
+import { GapNotice } from "../../ui/gap-notice.js";
 import { Notice } from "../../ui/notice.js";
 import { useObservable } from "../../ui/observable.js";
 import { isDated } from "./columns.js";
@@ -33,14 +35,17 @@ export function Totals({ list, columns, view, show }: TotalsProps) {
   const groupings = singles.filter((field) => !isQuantity(field) && !(field.isKey && keys.length === 1));
   const by = view.by === COMMIT ? COMMIT : singles.find(({ path }) => path === view.by);
   const { sums, scan } = useSums(list, singles, by);
-  const { state, lost, superseded } = scan ?? list.scan;
+  const { state, gaps, superseded } = scan ?? list.scan;
   const isComplete = sums !== undefined && state === "complete";
   return (
     <section class="card totals" aria-label="Totals" aria-busy={list.isPending || state === "reading"}>
       <div class="head">
         {isComplete ? (
           <dl>
-            <Figure title={lost > 0 ? "Records (incomplete)" : "Records"} texts={[sums.all.count.toLocaleString()]} />
+            <Figure
+              title={isIncomplete(gaps) ? "Records (incomplete)" : "Records"}
+              texts={[sums.all.count.toLocaleString()]}
+            />
             {fields.map(({ path, title }, at) => (
               <Figure key={path} title={title} texts={sums.unitsOf(at).map((unit) => sums.write(at, unit))} isSum />
             ))}
@@ -71,12 +76,7 @@ export function Totals({ list, columns, view, show }: TotalsProps) {
       {isComplete && superseded > 0 && (
         <Notice tone="warn">These totals include {supersededInWords(superseded)}.</Notice>
       )}
-      {lost > 0 && (
-        <Notice tone="warn">
-          The table and its totals may be incomplete: this node lacks {counted(lost, "private record")}. If this
-          persists, contact its operator.
-        </Notice>
-      )}
+      <GapNotice of={gaps} subject="The table and its totals" />
       {isComplete && sums.skipped > 0 && (
         <Notice tone="warn">
           These totals exclude {counted(sums.skipped, "value")} that{" "}

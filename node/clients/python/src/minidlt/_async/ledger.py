@@ -23,6 +23,7 @@ from ..documents import attachment_of, documents_of, with_documents
 from ..draft import Draft
 from ..encoding import Json, PrivateContent, Signed, content, sign, to_json
 from ..errors import BadDraft, LedgerError, Unanswered
+from ..gaps import GapHandler
 from ..keys import Key
 from ..lists import check_records
 from ..model import Block, Event, Folder, Found, Parties, PrivateRecord, ProposalResult, RowsResult, Transaction
@@ -84,7 +85,7 @@ class AsyncLedger:
             raise ValueError("lifetime must be longer than patience")
         self.user = user
         self.connection = AsyncConnection(user, patience)
-        self._reader = AsyncReader(self.connection, user.identity.organisation)
+        self._reader = AsyncReader(self.connection, user.identity.organisation, user.host)
         self._proposals = AsyncProposals(self.connection, user, self.send)
         self._privacy = AsyncPrivacy(self.connection, user)
         self._schemas = AsyncSchemas(self.connection)
@@ -386,13 +387,16 @@ class AsyncLedger:
             for one in parts
         ]
 
-    async def proposals(self, *, folder: Folder | None = None) -> list[api.WaitingProposal]:
+    async def proposals(
+        self, *, folder: Folder | None = None, complete: bool = False, on_gaps: GapHandler | None = None
+    ) -> list[api.WaitingProposal]:
         """Return all proposals that wait for signatures, or all of a folder.
 
         Only the nodes of the user's organisation show private ones, so they are asked first. Falling back on another
-        node gives a `RuntimeWarning`.
+        node gives a `RuntimeWarning`. So does a missing private record, whose proposals a node cannot list. `complete`
+        and `on_gaps` are as for `transactions`.
         """
-        return await self._proposals.all(folder)
+        return await self._proposals.all(folder, complete=complete, on_gaps=on_gaps)
 
     async def proposal_page(
         self,
@@ -702,6 +706,8 @@ class AsyncLedger:
         since: datetime | None = None,
         until: datetime | None = None,
         newest: bool = False,
+        complete: bool = False,
+        on_gaps: GapHandler | None = None,
     ) -> AsyncIterator[Found]:
         """Find transactions by their records, author or time.
 
@@ -709,7 +715,8 @@ class AsyncLedger:
         `start` and `end` are the heights of the first and the last block, `since` and `until` their times.
 
         Raise an error if this takes private records of the user's organisation, and its nodes cannot show all in time.
-        Warn if a node lacks records on which to test the conditions, and leave these out.
+        Warn if a node lacks records on which to test the conditions, and leave these out. With `complete`, that is an
+        error that has the `gaps`. `on_gaps` takes them instead, and then no missing record stops the search.
         """
         asked = [("where", condition(*one)) for one in where]
         given: dict[str, Any] = {
@@ -721,7 +728,7 @@ class AsyncLedger:
         given |= {"contract": contract, "from": start, "to": end, "since": millis(since), "until": millis(until)}
         given |= {"order": "desc" if newest else None, "limit": "100"}
         asked += [(name, _parameter(value, name)) for name, value in given.items() if value is not None]
-        async for one in self._reader.search(asked):
+        async for one in self._reader.search(asked, complete=complete, on_gaps=on_gaps):
             yield Found.of(one)
 
     async def receipt(self, transaction: str) -> Proof:

@@ -16,6 +16,7 @@ from .. import api
 from ..draft import DAY, Draft
 from ..encoding import parts_of
 from ..errors import BadDraft, Failed, LedgerError, Refused
+from ..gaps import GapHandler, GapReport
 from ..model import ProposalResult
 from ..notes import sign_note
 from ..refusals import NotFound, PolicyNotMet, PrivateNotHeld
@@ -82,13 +83,22 @@ class AsyncProposals:
             warnings.warn(text, RuntimeWarning, stacklevel=3)
         return page
 
-    async def all(self, folder: str | None) -> list[api.WaitingProposal]:
+    async def all(
+        self, folder: str | None, *, complete: bool = False, on_gaps: GapHandler | None = None
+    ) -> list[api.WaitingProposal]:
         """Return those of all pages."""
         found: list[api.WaitingProposal] = []
+        gaps = GapReport(on_gaps)
         after = None
         while True:
             page = await self.page(folder=folder, after=after)
             found += page["proposals"]
+            gaps.add(page)
+            if complete:
+                gaps.require_complete()
+            if after is None and not on_gaps and "gaps" in page and page["gaps"]["missing"]:
+                text = "the node lacks private records, so proposals that need them are not listed"
+                warnings.warn(text, RuntimeWarning, stacklevel=3)
             if (after := page.get("next")) is None:
                 return found
 

@@ -7,15 +7,17 @@ from __future__ import annotations
 
 import time
 import warnings
-from collections.abc import AsyncIterator, Collection, Sequence
+from collections.abc import AsyncIterator, Collection, Mapping, Sequence
 from typing import Any, cast
 
 from .. import api
 from ..errors import LedgerError, Unreachable
+from ..gaps import GapHandler, GapReport
 from ..refusals import NotFound
 from ..rows import lacks_content, private_ids_of, private_records_in
+from ..verifier import ask as ask_core
 from .connection import AsyncConnection, route
-from .io import sleep
+from .io import aside, sleep
 from .node import Answer, AsyncNode
 
 Outcome = api.Committed | api.Pending | api.Dumped | api.Rejected
@@ -29,9 +31,10 @@ _PRIVATE_MEMBERS = "content", "attachments", "key", "owner", "private"
 class AsyncReader:
     """Reads transactions for a member of an organisation."""
 
-    def __init__(self, connection: AsyncConnection, own: str) -> None:
+    def __init__(self, connection: AsyncConnection, own: str, host: str | None = None) -> None:
         self._connection = connection
         self._own = own
+        self._home = host or own
         # The records that others have shared with the organisation, and the first block in which there may be more.
         self._shared: set[str] = set()
         self._next_shares = 0
@@ -47,10 +50,19 @@ class AsyncReader:
             _drop_contents([found["transaction"]])
         return found
 
-    async def search(self, query: Query) -> AsyncIterator[api.FoundTransaction]:
+    async def search(
+        self, query: Query, *, complete: bool = False, on_gaps: GapHandler | None = None
+    ) -> AsyncIterator[api.FoundTransaction]:
         """Yield the transactions that are asked for."""
-        async for page, source in self._pages(query):
-            await self.complete([one["transaction"] for one in page["transactions"]], source)
+        gaps = GapReport(on_gaps)
+        async for page, source in self._pages(query, reports_gaps=complete or bool(on_gaps)):
+            if source == self._own:
+                gaps.add(page)
+            if complete:
+                gaps.require_complete()
+            is_accepted = source == self._own and "gaps" in page and (on_gaps or not page["gaps"]["missing"])
+            if not is_accepted:
+                await self.complete([one["transaction"] for one in page["transactions"]], source)
             for one in page["transactions"]:
                 yield one
 
@@ -110,18 +122,23 @@ class AsyncReader:
 
     async def _held(self, private: Sequence[api.Transaction]) -> list[api.Transaction]:
         """Return those of these private records that the organisation holds."""
-        records = ((one["id"], record) for one in private for record in private_records_in(one["operation"]))
-        held = {ident for ident, record in records if self._own in (*record["holders"], *record.get("readers", ()))}
+        given = zip(private, await self._entitlements(private), strict=True)
+        held = {transaction["id"] for transaction, entitlement in given if entitlement["receives"]}
         if len(held) < len(private):
             await self._read_shares()
         held |= {one["id"] for one in private if self._shared.intersection(private_ids_of(one["id"], one["operation"]))}
         return [one for one in private if one["id"] in held]
 
+    async def _entitlements(self, transactions: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
+        """Return what the ledger's inventory gives to the organisation by each transaction."""
+        question = {"inventory": {"organisation": self._own, "transactions": transactions}}
+        return await aside(ask_core, question, LedgerError) if transactions else []
+
     async def _read_shares(self) -> None:
         following = self._next_shares
         async for page, _ in self._pages([("operation", "custody.share"), ("from", following), ("limit", 100)]):
-            shares = [one["transaction"]["operation"]["custody"]["share"] for one in page["transactions"]]
-            self._shared.update(share["record"] for share in shares if share["with"] == self._own)
+            shares = [{**found["transaction"], "result": found["result"]} for found in page["transactions"]]
+            self._shared.update(given["shared"] for given in await self._entitlements(shares) if given["shared"])
             following = page["to"] + 1
         self._next_shares = following
 
@@ -130,7 +147,7 @@ class AsyncReader:
         if dict(query).get("operation", "private") not in {"private", "batch"}:
             return False
         nodes: api.Nodes = await self._connection.json("/v1/nodes")
-        if all(node["organisation"] != self._own for node in nodes["nodes"]):
+        if all(node["organisation"] != self._home for node in nodes["nodes"]):
             return False
         others = [(name, value) for name, value in query if name not in {"where", "operation"}]
         async for page, _ in self._pages([*others, ("operation", "private")]):
@@ -138,12 +155,14 @@ class AsyncReader:
                 return True
         return False
 
-    async def _pages(self, query: Query) -> AsyncIterator[tuple[api.FoundTransactions, str]]:
+    async def _pages(
+        self, query: Query, *, reports_gaps: bool = False
+    ) -> AsyncIterator[tuple[api.FoundTransactions, str]]:
         """Yield what is found, page by page, each with the organisation whose node gave it."""
-        is_any_good = all(name != "where" for name, _ in query)
+        is_any_good = not reports_gaps and all(name != "where" for name, _ in query)
         only: list[str] | None = None
         after: str | None = None
-        may_lack = False
+        may_lack = reports_gaps
         reached = 0
         while True:
             asked = [*query, *([("after", after)] if after else [])]

@@ -12,6 +12,7 @@ from typing import Any, Literal, cast
 
 from .. import api
 from ..errors import LedgerError
+from ..gaps import GapHandler, GapReport
 from ..model import RevisionEvent
 from ..parameters import condition, field_names, listed, millis
 from ..proofs import RecordProof
@@ -196,22 +197,30 @@ class AsyncKeyedRecords:
         cancelled: bool = False,
         private: bool | None = None,
         partial: bool = False,
+        on_gaps: GapHandler | None = None,
         height: int | None = None,
         time: datetime | None = None,
     ) -> AsyncIterator[api.KeyedRecord]:
         """Yield the records that meet all conditions, such as ``("kg", "ge", 500)``, all as of one moment.
 
-        With `cancelled`, also those that are. Unless `partial`, fail at the end if the node lacks private records.
+        With `cancelled`, also those that are. If private records are missing, fail at the end with an error that has
+        the `gaps`, unless `on_gaps` takes them or `partial` ignores them.
         """
         scope = await self._table.scope(private)
         query = {"where": [condition(*one) for one in where], "owner": plain(owner, "owner"), "cancelled": cancelled}
         query |= {"height": height, "time": millis(time), "limit": _PAGE}
-        async for record in self._items(route("records", self.record_type), query, "records", scope, partial=partial):
+        async for record in self._items(
+            route("records", self.record_type), query, "records", scope, partial=partial, on_gaps=on_gaps
+        ):
             yield await self._typed(record)
 
-    async def history(self, name: str) -> AsyncIterator[api.HistoricRecord]:
-        """Yield the revisions of a record, the oldest first, with who signed each and what it changed."""
-        async for revision in self._items(self._path(name, "history"), {}, "revisions"):
+    async def history(self, name: str, *, on_gaps: GapHandler | None = None) -> AsyncIterator[api.HistoricRecord]:
+        """Yield the revisions of a record, the oldest first, with who signed each and what it changed.
+
+        A missing revision is an error, unless `on_gaps` takes it.
+        """
+        query = {"complete": "false"} if on_gaps else {}
+        async for revision in self._items(self._path(name, "history"), query, "revisions", on_gaps=on_gaps):
             self._table.mark(revision)
             yield await self._typed(revision)
 
@@ -223,16 +232,19 @@ class AsyncKeyedRecords:
         depth: int | None = None,
         private: bool | None = None,
         partial: bool = False,
+        on_gaps: GapHandler | None = None,
         height: int | None = None,
         time: datetime | None = None,
     ) -> AsyncIterator[api.RecordLink]:
         """Yield the records that a record names (``out``) and those that name it (``in``), the nearest first.
 
-        Without a `depth`, any number of steps are taken. Some records may be cancelled. `partial` is as for `list`.
+        Without a `depth`, any number of steps are taken. Some records may be cancelled. Gaps are as for `list`.
         """
         scope = await self._table.scope(private)
         query = {"direction": direction, "depth": depth, "height": height, "time": millis(time)}
-        async for link in self._items(self._path(name, "links"), query, "links", scope, partial=partial):
+        async for link in self._items(
+            self._path(name, "links"), query, "links", scope, partial=partial, on_gaps=on_gaps
+        ):
             yield link
 
     async def prove(self, name: str, *, disclose: Iterable[str] = ()) -> RecordProof:
@@ -312,21 +324,27 @@ class AsyncKeyedRecords:
         return await (await self._table.ledger.send({"revise": [edit]}, endorsers=endorsers)).committed()
 
     async def _items(
-        self, path: str, query: Mapping[str, Any], member: str, scope: Scope | None = None, *, partial: bool = False
+        self,
+        path: str,
+        query: Mapping[str, Any],
+        member: str,
+        scope: Scope | None = None,
+        *,
+        partial: bool = False,
+        on_gaps: GapHandler | None = None,
     ) -> AsyncIterator[Any]:
-        after, is_incomplete = None, False
+        after = None
+        gaps = GapReport(on_gaps)
         # A page may be empty and still have a next one.
         while True:
             page: dict[str, Any] = await self._table.read(path, {**query, "after": after}, scope)
-            is_incomplete |= bool(page.get("lacking"))
+            gaps.add(page)
             for item in page[member]:
                 yield item
             if (after := page["next"]) is None:
                 break
-        if is_incomplete and not partial:
-            raise LedgerError(
-                "the answer is incomplete: the node still lacks private records; try later, or give partial"
-            )
+        if not partial:
+            gaps.require_complete()
 
 
 async def _revisions(

@@ -96,7 +96,10 @@ class AsyncTask:
             if "done" in step:
                 return step["done"]
             if "failed" in step:
-                raise self._error(step["failed"])
+                error = self._error(step["failed"])
+                if isinstance(error, LedgerError):
+                    error.unsent = [self._unsent(group) for group in step["failed"].get("unsent", ())]
+                raise error
             self._requests += step["requests"]
             await together(self._work, _AT_ONCE)
             # Commits are awaited last, so that transactions share blocks.
@@ -171,14 +174,14 @@ class AsyncTask:
         self._is_private |= bool(http["only"]) or '"private_id":' in answer
         return answer
 
+    def _unsent(self, group: Json) -> dict[str, Json]:
+        reason = group["refused"]["detail"] if "refused" in group else str(self.errors[group["request"]])
+        return {"rows": group["rows"], "holders": group["holders"], "reason": reason}
+
     def _error(self, failure: Json) -> Exception:
         if "request" in failure:
             cause = self._obstacle or self.errors[failure["request"]]
             cause.submissions = tuple(one for each in self.errors.values() for one in each.submissions)
-            cause.unsent = [
-                {"rows": one["rows"], "holders": one["holders"], "reason": str(self.errors[one["request"]])}
-                for one in failure.get("unsent", ())
-            ]
             return cause
         if rows := failure.get("rows"):
             error = BadRows([RowFault(*map(one.get, RowFault._fields)) for one in rows], self._is_private)

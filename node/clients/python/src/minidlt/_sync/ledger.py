@@ -24,6 +24,7 @@ from ..documents import attachment_of, documents_of, with_documents
 from ..draft import Draft
 from ..encoding import Json, PrivateContent, Signed, content, sign, to_json
 from ..errors import BadDraft, LedgerError, Unanswered
+from ..gaps import GapHandler
 from ..keys import Key
 from ..lists import check_records
 from ..model import Block, Event, Folder, Found, Parties, PrivateRecord, ProposalResult, RowsResult, Transaction
@@ -85,7 +86,7 @@ class Ledger:
             raise ValueError("lifetime must be longer than patience")
         self.user = user
         self.connection = Connection(user, patience)
-        self._reader = Reader(self.connection, user.identity.organisation)
+        self._reader = Reader(self.connection, user.identity.organisation, user.host)
         self._proposals = Proposals(self.connection, user, self.send)
         self._privacy = Privacy(self.connection, user)
         self._schemas = Schemas(self.connection)
@@ -387,13 +388,16 @@ class Ledger:
             for one in parts
         ]
 
-    def proposals(self, *, folder: Folder | None = None) -> list[api.WaitingProposal]:
+    def proposals(
+        self, *, folder: Folder | None = None, complete: bool = False, on_gaps: GapHandler | None = None
+    ) -> list[api.WaitingProposal]:
         """Return all proposals that wait for signatures, or all of a folder.
 
         Only the nodes of the user's organisation show private ones, so they are asked first. Falling back on another
-        node gives a `RuntimeWarning`.
+        node gives a `RuntimeWarning`. So does a missing private record, whose proposals a node cannot list. `complete`
+        and `on_gaps` are as for `transactions`.
         """
-        return self._proposals.all(folder)
+        return self._proposals.all(folder, complete=complete, on_gaps=on_gaps)
 
     def proposal_page(
         self,
@@ -703,6 +707,8 @@ class Ledger:
         since: datetime | None = None,
         until: datetime | None = None,
         newest: bool = False,
+        complete: bool = False,
+        on_gaps: GapHandler | None = None,
     ) -> Iterator[Found]:
         """Find transactions by their records, author or time.
 
@@ -710,7 +716,8 @@ class Ledger:
         `start` and `end` are the heights of the first and the last block, `since` and `until` their times.
 
         Raise an error if this takes private records of the user's organisation, and its nodes cannot show all in time.
-        Warn if a node lacks records on which to test the conditions, and leave these out.
+        Warn if a node lacks records on which to test the conditions, and leave these out. With `complete`, that is an
+        error that has the `gaps`. `on_gaps` takes them instead, and then no missing record stops the search.
         """
         asked = [("where", condition(*one)) for one in where]
         given: dict[str, Any] = {
@@ -722,7 +729,7 @@ class Ledger:
         given |= {"contract": contract, "from": start, "to": end, "since": millis(since), "until": millis(until)}
         given |= {"order": "desc" if newest else None, "limit": "100"}
         asked += [(name, _parameter(value, name)) for name, value in given.items() if value is not None]
-        for one in self._reader.search(asked):
+        for one in self._reader.search(asked, complete=complete, on_gaps=on_gaps):
             yield Found.of(one)
 
     def receipt(self, transaction: str) -> Proof:

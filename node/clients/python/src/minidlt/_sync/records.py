@@ -13,6 +13,7 @@ from typing import Any, Literal, cast
 
 from .. import api
 from ..errors import LedgerError
+from ..gaps import GapHandler, GapReport
 from ..model import RevisionEvent
 from ..parameters import condition, field_names, listed, millis
 from ..proofs import RecordProof
@@ -197,22 +198,30 @@ class KeyedRecords:
         cancelled: bool = False,
         private: bool | None = None,
         partial: bool = False,
+        on_gaps: GapHandler | None = None,
         height: int | None = None,
         time: datetime | None = None,
     ) -> Iterator[api.KeyedRecord]:
         """Yield the records that meet all conditions, such as ``("kg", "ge", 500)``, all as of one moment.
 
-        With `cancelled`, also those that are. Unless `partial`, fail at the end if the node lacks private records.
+        With `cancelled`, also those that are. If private records are missing, fail at the end with an error that has
+        the `gaps`, unless `on_gaps` takes them or `partial` ignores them.
         """
         scope = self._table.scope(private)
         query = {"where": [condition(*one) for one in where], "owner": plain(owner, "owner"), "cancelled": cancelled}
         query |= {"height": height, "time": millis(time), "limit": _PAGE}
-        for record in self._items(route("records", self.record_type), query, "records", scope, partial=partial):
+        for record in self._items(
+            route("records", self.record_type), query, "records", scope, partial=partial, on_gaps=on_gaps
+        ):
             yield self._typed(record)
 
-    def history(self, name: str) -> Iterator[api.HistoricRecord]:
-        """Yield the revisions of a record, the oldest first, with who signed each and what it changed."""
-        for revision in self._items(self._path(name, "history"), {}, "revisions"):
+    def history(self, name: str, *, on_gaps: GapHandler | None = None) -> Iterator[api.HistoricRecord]:
+        """Yield the revisions of a record, the oldest first, with who signed each and what it changed.
+
+        A missing revision is an error, unless `on_gaps` takes it.
+        """
+        query = {"complete": "false"} if on_gaps else {}
+        for revision in self._items(self._path(name, "history"), query, "revisions", on_gaps=on_gaps):
             self._table.mark(revision)
             yield self._typed(revision)
 
@@ -224,16 +233,19 @@ class KeyedRecords:
         depth: int | None = None,
         private: bool | None = None,
         partial: bool = False,
+        on_gaps: GapHandler | None = None,
         height: int | None = None,
         time: datetime | None = None,
     ) -> Iterator[api.RecordLink]:
         """Yield the records that a record names (``out``) and those that name it (``in``), the nearest first.
 
-        Without a `depth`, any number of steps are taken. Some records may be cancelled. `partial` is as for `list`.
+        Without a `depth`, any number of steps are taken. Some records may be cancelled. Gaps are as for `list`.
         """
         scope = self._table.scope(private)
         query = {"direction": direction, "depth": depth, "height": height, "time": millis(time)}
-        for link in self._items(self._path(name, "links"), query, "links", scope, partial=partial):
+        for link in self._items(
+            self._path(name, "links"), query, "links", scope, partial=partial, on_gaps=on_gaps
+        ):
             yield link
 
     def prove(self, name: str, *, disclose: Iterable[str] = ()) -> RecordProof:
@@ -313,21 +325,27 @@ class KeyedRecords:
         return (self._table.ledger.send({"revise": [edit]}, endorsers=endorsers)).committed()
 
     def _items(
-        self, path: str, query: Mapping[str, Any], member: str, scope: Scope | None = None, *, partial: bool = False
+        self,
+        path: str,
+        query: Mapping[str, Any],
+        member: str,
+        scope: Scope | None = None,
+        *,
+        partial: bool = False,
+        on_gaps: GapHandler | None = None,
     ) -> Iterator[Any]:
-        after, is_incomplete = None, False
+        after = None
+        gaps = GapReport(on_gaps)
         # A page may be empty and still have a next one.
         while True:
             page: dict[str, Any] = self._table.read(path, {**query, "after": after}, scope)
-            is_incomplete |= bool(page.get("lacking"))
+            gaps.add(page)
             for item in page[member]:
                 yield item
             if (after := page["next"]) is None:
                 break
-        if is_incomplete and not partial:
-            raise LedgerError(
-                "the answer is incomplete: the node still lacks private records; try later, or give partial"
-            )
+        if not partial:
+            gaps.require_complete()
 
 
 def _revisions(

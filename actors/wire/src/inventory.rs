@@ -72,6 +72,8 @@ pub struct InventoryItem {
     pub organisations: Vec<Name>,
     /// The other organisations whose nodes have had it. Empty for documents, which all nodes have.
     pub sources: Vec<Name>,
+    /// Whether it is missing, and all of `organisations` have accepted its loss.
+    pub written_off: bool,
 }
 
 impl InventoryItem {
@@ -86,6 +88,7 @@ impl InventoryItem {
             height,
             organisations: vec![],
             sources: vec![],
+            written_off: false,
         }
     }
 }

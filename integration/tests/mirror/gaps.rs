@@ -160,6 +160,7 @@ fn answers_name_a_lost_record_until_it_is_written_off_or_arrives() {
     seller.0.cluster.start_node(1);
     seller.0.cluster.wait_ready(1);
     seller.reads(&["--complete"], 0, "written off, and left out");
+    assert_eq!(seller.run("private missing", 1, "lacks 1 item").matches("; written off").count(), 2);
     seller.run("record show invoice C --private-to Org03", 0, "revision 2");
     seller.run(&mirror, 0, "has all blocks");
     seller.delivers_without(&lost, "patient", "1h");

@@ -38,7 +38,8 @@ enum Finding {
     SingleCopies { node: Identity, count: usize },
 }
 
-/// List the private records and files that a node lacks, and who should have them; exits with 1 if there are any
+/// List the private records and files that a node lacks, and who should have them; exits with 1 if any is not
+/// written off
 #[derive(Debug, clap::Args)]
 pub struct Missing {
     #[command(flatten)]
@@ -55,6 +56,7 @@ impl Missing {
         let mut page = client.missing_contents(None).await?;
         let (height, recovering) = (page.height, page.recovering.take());
         let mut count = 0;
+        let mut has_write_offs = false;
         loop {
             for item in &page.items {
                 match self.json {
@@ -62,7 +64,8 @@ impl Missing {
                     false => writeln!(say::out(), "{}", line(item))?,
                 }
             }
-            count += page.items.len();
+            count += page.items.iter().filter(|item| !item.written_off).count();
+            has_write_offs |= page.items.iter().any(|item| item.written_off);
             let Some(next) = page.next else { break };
             page = client.missing_contents(Some(next)).await?;
         }
@@ -70,7 +73,8 @@ impl Missing {
             Some(stage) => Err(Failure::failed(Finding::Recovering { node, stage })),
             None if count > 0 => Err(Failure::failed(Finding::Missing { node, count })),
             None => {
-                say::note(format_args!("{node} lacks nothing up to block {height}"));
+                let nothing = if has_write_offs { "nothing else" } else { "nothing" };
+                say::note(format_args!("{node} lacks {nothing} up to block {height}"));
                 Ok(())
             }
         }
@@ -236,6 +240,7 @@ fn line(item: &InventoryItem) -> String {
     };
     let of_type = item.record_type.as_ref().map(|name| format!(" of type {name}")).unwrap_or_default();
     let sources = match item.sources.as_slice() {
+        _ if item.written_off => "written off".into(),
         [] => "no other organisation's node has had it".into(),
         sources => format!("nodes of {} should have it", names(sources)),
     };

@@ -3,15 +3,14 @@
 use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_protocol::{
     detail::ErrorDetail,
-    inventory::NAMED_GAPS,
+    inventory::{ContentKind, NAMED_GAPS},
     private::PrivateRefused,
     registry::Role,
-    transaction::{Operation, open},
     types::{Hash, Name},
 };
 use minidlt_services::private_records::Access;
 use minidlt_storage::{
-    ledger::reader::{CommittedPrivate, ReadError},
+    ledger::reader::CommittedPrivate,
     vault::{ARRIVAL_MILLIS, Visibility},
 };
 use minidlt_wire::{Gaps, WithGaps, WriteOff};
@@ -129,9 +128,7 @@ fn is_missing(state: &State, access: &Access, id: &Hash) -> Result<bool, Problem
              type with another name"
         )));
     }
-    let (_, bytes) = state.api.ledger.transaction(&found.transaction)?.ok_or_else(unknown)?;
-    let (_, body) = open(bytes.as_slice()).map_err(|error| ReadError(error.to_string()))?;
-    if matches!(body.operation, Operation::Decide(_)) {
+    if found.kind == ContentKind::Extract {
         return Err(Problem::bad_request(format!(
             "{id} is an extract of a private book, which cannot be written off; see minidlt book restate"
         )));

@@ -39,6 +39,10 @@ pub async fn missing(
         let ids = || Ok(node.api.vault.lacking(after.as_ref(), PAGE_CONTENTS)?);
         page(&node, ids, |item| {
             item.organisations.retain(|one| only.as_ref().is_none_or(|only| one == only));
+            item.written_off = !item.attachment && !item.organisations.is_empty();
+            for organisation in &item.organisations {
+                item.written_off &= node.api.vault.is_written_off(&item.id, organisation)?;
+            }
             Ok(item.kind.is_none() || !item.organisations.is_empty())
         })
     })

@@ -905,6 +905,75 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/private/missing": {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * The private contents and documents that this node lacks
+         * @description Those of your organisation. A host's admin also gets those of the members that it hosts.
+         */
+        get: operations["listMissingContents"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/private/stored": {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * The private contents on this node's disk
+         * @description For admins of the node's organisation. Each is decrypted first, so a damaged one is not listed.
+         */
+        get: operations["listStoredContents"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/private/write-offs": {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Accept the loss of private records
+         * @description For admins, at each node that serves their organisation. Answers then count as complete without these records, and nothing waits for them. The node still keeps one that arrives. Secrets and extracts are refused.
+         */
+        post: operations["writeOffPrivate"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/proposals": {
         parameters: {
             query?: {
@@ -2163,6 +2232,11 @@ export interface components {
             /** @description Whom the round waits for, as far as this node knows: the proposer until it proposes a block, then those that do not vote. */
             waits_for: components["schemas"]["Identity"][];
         };
+        /**
+         * @description What a private content is: a record or one of its revisions, the secret that hides keys, or a keeper's extract.
+         * @enum {string}
+         */
+        ContentKind: "record" | "secret" | "extract";
         /** @description The entry of a contract. */
         Contract: {
             /** @description The user who deployed it. */
@@ -2553,6 +2627,8 @@ export interface components {
         FoundTransactions: {
             /** @description The first of the blocks that earlier pages have not covered. */
             from: number;
+            /** @description Left out if there are none. Pages may repeat them. */
+            gaps?: components["schemas"]["Gaps"];
             /** @description Private records that this node is still getting, so that it cannot tell whether they match. */
             lacking?: number;
             /** @description Transactions that were read for this page. */
@@ -2574,6 +2650,23 @@ export interface components {
             book: components["schemas"]["Name"];
             /** @description An exact decimal number. */
             change: string;
+        };
+        /** @description A private content that the ledger gives to the caller's organisation, and that the node does not have. */
+        Gap: {
+            private_id: components["schemas"]["Hash"];
+            type?: components["schemas"]["Name"];
+            /** @description Whether an admin of the organisation has accepted its loss. */
+            written_off: boolean;
+        };
+        /** @description The private records that could change an answer. It is complete if `missing` is 0 and `hidden` is false. */
+        Gaps: {
+            /** @description Whether the node did not look at private records, although some might count. Usually it does not serve the caller. */
+            hidden: boolean;
+            /** @description The node lacks at least so many, besides those that are written off. */
+            missing: number;
+            /** @description Some of both kinds, the missing ones first. */
+            records: components["schemas"]["Gap"][];
+            written_off: number;
         };
         /** @description The content of block 0: YAML in `genesis.yaml`, CBOR in the digest. */
         Genesis: {
@@ -2673,6 +2766,8 @@ export interface components {
         };
         /** @description The private records of a transaction, except purged ones and those of other organisations. */
         HeldContents: {
+            /** @description Left out if there are none. Pages may repeat them. */
+            gaps?: components["schemas"]["Gaps"];
             /** @description How many are left out because this node is still fetching them. */
             lacking: number;
             /** @description Where the next page begins. */
@@ -2803,6 +2898,35 @@ export interface components {
             network: components["schemas"]["Hash"];
             /** @description The changes of validators up to the header, the oldest first. */
             voter_changes?: components["schemas"]["VoterChange"][];
+        };
+        /** @description A private content, or one of its attachments. */
+        InventoryItem: {
+            attachment: boolean;
+            /** @description The block that committed it. */
+            height: number;
+            /** @description Its private id. */
+            id: components["schemas"]["Hash"];
+            /** @description Null for the documents of a public transaction. */
+            kind: components["schemas"]["ContentKind"] | null;
+            /** @description Its root or, for an attachment, its leaf in the tree of its record. */
+            leaf: components["schemas"]["Hash"];
+            /** @description Those for which the node keeps it. Empty for documents, and if they have moved to another host. */
+            organisations: components["schemas"]["Name"][];
+            /** @description The other organisations whose nodes have had it. Empty for documents, which all nodes have. */
+            sources: components["schemas"]["Name"][];
+            type: components["schemas"]["Name"] | null;
+            /** @description Whether it is missing, and all of `organisations` have accepted its loss. */
+            written_off: boolean;
+        };
+        /** @description A page of a node's private contents. */
+        InventoryPage: {
+            /** @description The last block that the node has searched for private records. */
+            height: number;
+            items: components["schemas"]["InventoryItem"][];
+            /** @description Null on the last page. */
+            next: string | null;
+            /** @description What the node is doing, if it is still getting its data back after its start. */
+            recovering: string | null;
         };
         Invitation: {
             /** @description The account at the provider with which it was accepted: its e-mail address, user name or subject. */
@@ -3520,13 +3644,15 @@ export interface components {
         RecordEvents: {
             created?: components["schemas"]["Time"];
             height: number;
-            /** @description The private ids of revisions that are left out, whatever the conditions: the frame is full, or your organisation only reads them and has not got them within a minute. Ask `GET /v1/transactions/{id}/private` for each. */
+            /** @description The private ids of revisions that are left out, whatever the conditions: the frame is full, or your organisation only reads them and has not got them within a minute, or has written them off. Ask `GET /v1/transactions/{id}/private` for each. */
             omitted?: components["schemas"]["Hash"][];
             revisions: components["schemas"]["RecordEvent"][];
             type: components["schemas"]["Name"];
         };
         /** @description A page of a record's history. */
         RecordHistory: {
+            /** @description Left out if there are none. Pages may repeat them. */
+            gaps?: components["schemas"]["Gaps"];
             /** @description The `after` of the next page; null on the last one. */
             next: number | null;
             revisions: components["schemas"]["HistoricRecord"][];
@@ -3552,6 +3678,8 @@ export interface components {
         };
         /** @description A page of the records that the links of one lead to. */
         RecordLinks: {
+            /** @description Left out if there are none. Pages may repeat them. */
+            gaps?: components["schemas"]["Gaps"];
             /** @description No later block counts. */
             height: number;
             /** @description Private revisions that this node is still getting. The answer may lack their records. */
@@ -3569,6 +3697,8 @@ export interface components {
         };
         /** @description A page of the records of a type. */
         RecordPage: {
+            /** @description Left out if there are none. Pages may repeat them. */
+            gaps?: components["schemas"]["Gaps"];
             /** @description No later block counts. */
             height: number;
             /** @description Private revisions that this node is still getting. The answer may lack their records. */
@@ -4322,6 +4452,8 @@ export interface components {
             /** @description How often the list has changed since the node started. */
             changes: number;
             counts: components["schemas"]["FolderCounts"];
+            /** @description Left out if there are none. Pages may repeat them. */
+            gaps?: components["schemas"]["Gaps"];
             /** @description If there are more: give this as `after`. */
             next?: string;
             proposals: components["schemas"]["WaitingProposal"][];
@@ -4410,6 +4542,10 @@ export interface components {
             /** @constant */
             status: "withdrawn";
         };
+        WriteOff: {
+            /** @description Private ids. */
+            records: components["schemas"]["Hash"][];
+        };
     };
     responses: {
         /** @description The node, or the caller's share of it, is busy. */
@@ -4484,6 +4620,7 @@ export type Committed = components['schemas']['Committed'];
 export type ComparedRow = components['schemas']['ComparedRow'];
 export type ComparedRows = components['schemas']['ComparedRows'];
 export type ConsensusStatus = components['schemas']['ConsensusStatus'];
+export type ContentKind = components['schemas']['ContentKind'];
 export type Contract = components['schemas']['Contract'];
 export type ContractAtHeight = components['schemas']['ContractAtHeight'];
 export type ContractChange = components['schemas']['ContractChange'];
@@ -4527,6 +4664,8 @@ export type FormerKeyFor = components['schemas']['FormerKeyFor'];
 export type FoundTransaction = components['schemas']['FoundTransaction'];
 export type FoundTransactions = components['schemas']['FoundTransactions'];
 export type Funds = components['schemas']['Funds'];
+export type Gap = components['schemas']['Gap'];
+export type Gaps = components['schemas']['Gaps'];
 export type Genesis = components['schemas']['Genesis'];
 export type GenesisBlock = components['schemas']['GenesisBlock'];
 export type GivenEndorsement = components['schemas']['GivenEndorsement'];
@@ -4545,6 +4684,8 @@ export type IndexState = components['schemas']['IndexState'];
 export type IndexedField = components['schemas']['IndexedField'];
 export type Indexes = components['schemas']['Indexes'];
 export type Introduction = components['schemas']['Introduction'];
+export type InventoryItem = components['schemas']['InventoryItem'];
+export type InventoryPage = components['schemas']['InventoryPage'];
 export type Invitation = components['schemas']['Invitation'];
 export type Invitations = components['schemas']['Invitations'];
 export type Invocation = components['schemas']['Invocation'];
@@ -4698,6 +4839,7 @@ export type WithdrawContract = components['schemas']['WithdrawContract'];
 export type WithdrawOperation = components['schemas']['WithdrawOperation'];
 export type Withdrawal = components['schemas']['Withdrawal'];
 export type WithdrawnProposal = components['schemas']['WithdrawnProposal'];
+export type WriteOff = components['schemas']['WriteOff'];
 export type ResponseBusy = components['responses']['Busy'];
 export type ResponseProblem = components['responses']['Problem'];
 export type ParameterIntegers = components['parameters']['Integers'];
@@ -6590,6 +6732,136 @@ export interface operations {
             default: components["responses"]["Problem"];
         };
     };
+    listMissingContents: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+                /** @description `next` of the previous page. */
+                after?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description A page, in the order of `id` and `leaf`. It may be empty and still have `next`. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["InventoryPage"];
+                };
+            };
+            /** @description Such as `forbidden`. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    listStoredContents: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+                /** @description `next` of the previous page. */
+                after?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description A page, in the order of `id` and `leaf`. It may be empty and still have `next`. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["InventoryPage"];
+                };
+            };
+            /** @description Such as `forbidden`. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    writeOffPrivate: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["WriteOff"];
+            };
+        };
+        responses: {
+            /** @description Those that are written off. The node has the others, or they are deleted. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["WriteOff"];
+                };
+            };
+            /** @description Such as `forbidden`. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            /** @description Such as `not-ready`. */
+            503: {
+                headers: {
+                    /** @description Seconds after which to try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            default: components["responses"]["Problem"];
+        };
+    };
     getProposals: {
         parameters: {
             query?: {
@@ -6599,6 +6871,8 @@ export interface operations {
                 after?: string;
                 /** @description The `changes` of an earlier answer: wait up to 20 s until there are others. */
                 changes?: number;
+                /** @description Whether to fail rather than return an incomplete answer with `gaps`. By default only a history does. */
+                complete?: boolean;
                 /** @description Only those in this folder. Default: all that wait. */
                 folder?: "asks_you" | "yours" | "others" | "ended";
                 /** @description Most proposals in the answer. */
@@ -7089,6 +7363,8 @@ export interface operations {
                 after?: string;
                 /** @description Also those that are cancelled. */
                 cancelled?: boolean;
+                /** @description Whether to fail rather than return an incomplete answer with `gaps`. By default only a history does. */
+                complete?: boolean;
                 /** @description As they were after this block. */
                 height?: number;
                 /** @description Only private records with these current or first holders, with commas between them. The caller's organisation may be left out. */
@@ -7256,6 +7532,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Only revisions after this one. */
                 after?: number;
+                /** @description Whether to fail rather than return an incomplete answer with `gaps`. By default only a history does. */
+                complete?: boolean;
                 /** @description Only private records with these current or first holders, with commas between them. The caller's organisation may be left out. */
                 holders?: string;
                 /** @description Most revisions of a page. */
@@ -7341,6 +7619,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description The `next` of the page before, with the same query. All pages are of the moment of the first. */
                 after?: string;
+                /** @description Whether to fail rather than return an incomplete answer with `gaps`. By default only a history does. */
+                complete?: boolean;
                 /** @description Most steps. Without it, any number. */
                 depth?: number;
                 /** @description A walk keeps its direction: `both` is one of each. */
@@ -7961,6 +8241,8 @@ export interface operations {
                 after?: string;
                 /** @description `NAME@ORGANISATION` of who made it. */
                 author?: string;
+                /** @description Whether to fail rather than return an incomplete answer with `gaps`. By default only a history does. */
+                complete?: boolean;
                 /** @description The contract that it calls or changes. */
                 contract?: components["schemas"]["Name"];
                 /** @description With `value`: the same as `where=FIELD:eq:VALUE`. */
@@ -8022,6 +8304,17 @@ export interface operations {
                 };
             };
             429: components["responses"]["Busy"];
+            /** @description Such as `not-ready`. */
+            503: {
+                headers: {
+                    /** @description Seconds after which to try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             default: components["responses"]["Problem"];
         };
     };

@@ -73,6 +73,10 @@ class Check(TypedDict):
     """An expression in a subset of CEL, such as `self.due >= self.issued`."""
 
 
+ContentKind: TypeAlias = Literal["record", "secret", "extract"]
+"""What a private content is: a record or one of its revisions, the secret that hides keys, or a keeper's extract."""
+
+
 class ContractValue(TypedDict):
     """A key, and its value after a block: `text` or `base64`."""
 
@@ -551,6 +555,11 @@ class WithdrawnProposal(TypedDict):
     status: Literal["withdrawn"]
 
 
+class WriteOff(TypedDict):
+    records: list[Hash]
+    """Private ids."""
+
+
 class AcceptRecordType(TypedDict):
     """An organisation accepts, for its records, holders and readers that were added to a private type. From version 4 of the rules on."""
 
@@ -807,6 +816,27 @@ class Funds(TypedDict):
     """An exact decimal number."""
 
 
+class Gap(TypedDict):
+    """A private content that the ledger gives to the caller's organisation, and that the node does not have."""
+
+    private_id: Hash
+    type: NotRequired[Name]
+    written_off: bool
+    """Whether an admin of the organisation has accepted its loss."""
+
+
+class Gaps(TypedDict):
+    """The private records that could change an answer. It is complete if `missing` is 0 and `hidden` is false."""
+
+    hidden: bool
+    """Whether the node did not look at private records, although some might count. Usually it does not serve the caller."""
+    missing: int
+    """The node lacks at least so many, besides those that are written off."""
+    records: list[Gap]
+    """Some of both kinds, the missing ones first."""
+    written_off: int
+
+
 class Hosting(TypedDict):
     """Who runs the nodes for an organisation that joined without any."""
 
@@ -825,6 +855,39 @@ class Identity(TypedDict):
 
     name: Name
     organisation: Name
+
+
+class InventoryItem(TypedDict):
+    """A private content, or one of its attachments."""
+
+    attachment: bool
+    height: int
+    """The block that committed it."""
+    id: Hash
+    """Its private id."""
+    kind: ContentKind | None
+    """Null for the documents of a public transaction."""
+    leaf: Hash
+    """Its root or, for an attachment, its leaf in the tree of its record."""
+    organisations: list[Name]
+    """Those for which the node keeps it. Empty for documents, and if they have moved to another host."""
+    sources: list[Name]
+    """The other organisations whose nodes have had it. Empty for documents, which all nodes have."""
+    type: Name | None
+    written_off: bool
+    """Whether it is missing, and all of `organisations` have accepted its loss."""
+
+
+class InventoryPage(TypedDict):
+    """A page of a node's private contents."""
+
+    height: int
+    """The last block that the node has searched for private records."""
+    items: list[InventoryItem]
+    next: str | None
+    """Null on the last page."""
+    recovering: str | None
+    """What the node is doing, if it is still getting its data back after its start."""
 
 
 class JoinRequest(TypedDict):
@@ -1266,7 +1329,7 @@ class RecordEvents(TypedDict):
     created: NotRequired[Time]
     height: int
     omitted: NotRequired[list[Hash]]
-    """The private ids of revisions that are left out, whatever the conditions: the frame is full, or your organisation only reads them and has not got them within a minute. Ask `GET /v1/transactions/{id}/private` for each."""
+    """The private ids of revisions that are left out, whatever the conditions: the frame is full, or your organisation only reads them and has not got them within a minute, or has written them off. Ask `GET /v1/transactions/{id}/private` for each."""
     revisions: list[RecordEvent]
     type: Name
 
@@ -1284,6 +1347,8 @@ class RecordLink(TypedDict):
 class RecordLinks(TypedDict):
     """A page of the records that the links of one lead to."""
 
+    gaps: NotRequired[Gaps]
+    """Left out if there are none. Pages may repeat them."""
     height: int
     """No later block counts."""
     lacking: NotRequired[int]
@@ -1304,6 +1369,8 @@ class RecordOperation(TypedDict):
 class RecordPage(TypedDict):
     """A page of the records of a type."""
 
+    gaps: NotRequired[Gaps]
+    """Left out if there are none. Pages may repeat them."""
     height: int
     """No later block counts."""
     lacking: NotRequired[int]
@@ -2146,6 +2213,8 @@ class HeldContent(TypedDict):
 class HeldContents(TypedDict):
     """The private records of a transaction, except purged ones and those of other organisations."""
 
+    gaps: NotRequired[Gaps]
+    """Left out if there are none. Pages may repeat them."""
     lacking: int
     """How many are left out because this node is still fetching them."""
     next: int | None
@@ -2312,6 +2381,8 @@ class PrivateBatch(TypedDict):
 class RecordHistory(TypedDict):
     """A page of a record's history."""
 
+    gaps: NotRequired[Gaps]
+    """Left out if there are none. Pages may repeat them."""
     next: int | None
     """The `after` of the next page; null on the last one."""
     revisions: list[HistoricRecord]
@@ -2866,6 +2937,8 @@ class WaitingProposals(TypedDict):
     changes: int
     """How often the list has changed since the node started."""
     counts: FolderCounts
+    gaps: NotRequired[Gaps]
+    """Left out if there are none. Pages may repeat them."""
     next: NotRequired[str]
     """If there are more: give this as `after`."""
     proposals: list[WaitingProposal]
@@ -2965,6 +3038,7 @@ FoundTransactions = TypedDict(
     "FoundTransactions",
     {
         "from": int,
+        "gaps": NotRequired[Gaps],
         "lacking": NotRequired[int],
         "looked_at": int,
         "next": str | None,

@@ -674,7 +674,7 @@ export class Ledger {
   }
 
   /** Finds transactions by their records, author or time. */
-  transactions(search: Search & GapOptions = {}): AsyncGenerator<Found, void> {
+  transactions(search: Search = {}): AsyncGenerator<Found, void> {
     return find(this.#connection, this.#contents, search);
   }
 

@@ -21,7 +21,7 @@ export type Condition = readonly [
 ];
 
 /** Which transactions to find. All must hold. */
-export interface Search {
+export interface Search extends GapOptions {
   /** One record of the transaction must meet all conditions. */
   readonly where?: readonly Condition[];
   /** Such as `trader@Org01`. */
@@ -41,7 +41,7 @@ export interface Search {
   readonly newest?: boolean;
 }
 
-const SEARCH: Names<Search & GapOptions> = {
+const SEARCH: Names<Search> = {
   complete: true,
   onGaps: true,
   where: true,
@@ -62,11 +62,7 @@ interface Question extends Query {
 }
 
 /** Yields what a search finds. */
-export async function* find(
-  connection: Connection,
-  contents: Contents,
-  search: Search & GapOptions,
-): AsyncGenerator<Found, void> {
+export async function* find(connection: Connection, contents: Contents, search: Search): AsyncGenerator<Found, void> {
   const {
     where = [],
     recordType: type,

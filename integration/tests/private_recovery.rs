@@ -108,9 +108,16 @@ fn ready_node_has_all_that_others_offer_and_names_the_rest() {
     cluster.wait_ready(2);
     expect(&cluster, BUYER, &check, 0, &["ok: node2@Org03 can be wiped"]);
 
+    // Its only source restarts, usually in the middle of the transfer.
+    cluster.kill_node(3);
     wipe(&mut cluster, 1);
+    until("records arrive", || {
+        fs::metadata(cluster.node(1).join("data/private.keys")).is_ok_and(|keys| keys.len() > 0)
+    });
+    cluster.kill_node(2);
+    cluster.start_node(2);
     cluster.wait_ready(1);
-    [2, 3].into_iter().for_each(|node| cluster.kill_node(node));
+    cluster.kill_node(2);
     expect(&cluster, SELLER, "private missing", 0, &["lacks nothing"]);
     assert_eq!(expect(&cluster, SELLER, "record list invoice", 0, &[]).matches("\"I-").count(), 2_100);
 }

@@ -20,6 +20,8 @@ pub enum RecoveryStage {
         fetched: usize,
         lacking: usize,
     },
+    /// Contents are lacking, and there is no room for them. What is here can be read.
+    DiskSpace,
     Index,
     /// It has what it could get, but too few validators have confirmed its last block. It begins again when they connect.
     Isolated,
@@ -46,6 +48,7 @@ impl fmt::Display for RecoveryStage {
             Self::Blocks => write!(f, "catching up with the blocks of other nodes"),
             Self::Search { reached, head } => write!(f, "searching for private records: block {reached} of {head}"),
             Self::Contents { fetched, lacking } => write!(f, "fetching private records: {fetched} of {lacking}"),
+            Self::DiskSpace => write!(f, "waiting for free disk space to fetch private records"),
             Self::Index => write!(f, "indexing private records"),
             Self::Isolated => write!(f, "waiting for enough validators to confirm its last block"),
             Self::Done => write!(f, "up to date"),

@@ -19,6 +19,8 @@ use super::replicator::Replicator;
 const MAX_PASSES: usize = 4;
 /// Limit: how long a node that knows of later blocks waits for the next one. Then it shows the records that it has.
 const BLOCK_TIME: Duration = Duration::from_secs(30);
+/// Limit: how long readiness waits for a source of private records that went away in the middle of a transfer.
+const RECONNECT_TIME: Duration = Duration::from_secs(30);
 /// Limit: how long readiness waits for the index of private records.
 const INDEX_TIME: Duration = Duration::from_secs(600);
 const REPORT_EVERY: Duration = Duration::from_millis(500);
@@ -89,25 +91,44 @@ impl Recovery {
         }
     }
 
-    async fn await_contents(&self, contact_until: Instant) {
+    async fn await_contents(&self, mut contact_until: Instant) {
         let mut lacking = self.lacking().await;
-        for number in 1..=MAX_PASSES {
-            if lacking == 0 {
-                return;
-            }
+        let mut known_failures = 0;
+        let mut passes = 0;
+        while lacking > 0 && passes < MAX_PASSES {
             let has_fetched = self.pass(lacking).await;
             lacking = self.lacking().await;
-            if number == 1 && lacking > 0 {
-                self.await_peers(contact_until).await;
-            } else if !has_fetched {
+            if lacking == 0 || self.await_room().await {
+                continue;
+            }
+            passes += 1;
+            if passes > 1 && !has_fetched {
                 break;
             }
+            let failures = self.replicator.failures();
+            if failures > known_failures && self.replicator.delivered() > 0 {
+                contact_until = Instant::now() + RECONNECT_TIME;
+            }
+            known_failures = failures;
+            self.await_peers(contact_until).await;
+            lacking = self.lacking().await;
         }
         if lacking > 0 {
             log::warn!(
                 "private records or files that no connected node offers: {lacking}; see minidlt private missing"
             );
         }
+    }
+
+    /// No source is asked while the disk is short. Returns whether it was.
+    async fn await_room(&self) -> bool {
+        let mut was_short = false;
+        while !self.replicator.worker.blocking(|worker| Ok(worker.vault.has_room()?)).await {
+            was_short = true;
+            self.enter(RecoveryStage::DiskSpace);
+            sleep(REPORT_EVERY).await;
+        }
+        was_short
     }
 
     async fn lacking(&self) -> usize {

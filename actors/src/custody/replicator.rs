@@ -64,6 +64,11 @@ impl Replicator {
         self.schedule.borrow().delivered
     }
 
+    /// How often a source has failed since then.
+    pub fn failures(&self) -> usize {
+        self.schedule.borrow().failures
+    }
+
     /// Requests those of these contents that are lacking.
     pub async fn request(self: &Rc<Self>, ids: Vec<ContentId>) {
         let connected = self.connected.borrow().clone();

@@ -14,8 +14,8 @@ use minidlt_protocol::{limits::MAX_PROPOSED, private::ContentId, types::Identity
 const MAX_QUEUED: usize = 32_768;
 /// Limit: most lacking attachments that are fetched at a time; from the nodes of one organisation, one.
 const MAX_ATTACHMENTS: usize = 4;
-/// Limit: a source may take this long for each answer, and a second more for each [`MIN_BYTES_A_SECOND`] in it. One that
-/// keeps taking longer counts as absent until the next pass.
+/// Limit: a source may take this long for each answer that is not empty, and a second more for each
+/// [`MIN_BYTES_A_SECOND`] in it. One that keeps taking longer counts as absent until the next pass.
 const TIME_FOR_ANSWER: Duration = Duration::from_millis(500);
 const MIN_BYTES_A_SECOND: u32 = 100_000;
 
@@ -72,11 +72,20 @@ pub struct Schedule {
     patience: Duration,
     /// How many contents and attachments were delivered so far.
     pub delivered: usize,
+    /// How often a source has become absent.
+    pub failures: usize,
 }
 
 impl Schedule {
     pub fn new(patience: Duration) -> Self {
-        Self { queues: BTreeMap::new(), open: BTreeSet::new(), of_pass: BTreeSet::new(), patience, delivered: 0 }
+        Self {
+            queues: BTreeMap::new(),
+            open: BTreeSet::new(),
+            of_pass: BTreeSet::new(),
+            patience,
+            delivered: 0,
+            failures: 0,
+        }
     }
 
     /// Gives each source another chance.
@@ -110,7 +119,8 @@ impl Schedule {
     fn pass_on(&mut self, mut need: Need) {
         let load = |peer: &Identity| match self.queues.get(&(peer.clone(), need.payload)) {
             None => Some(0),
-            Some(queue) if queue.is_absent => None,
+            // A pass can take long, and a new record must not wait for the next one.
+            Some(queue) if queue.is_absent => (!self.of_pass.contains(&need.id)).then_some(usize::MAX),
             Some(queue) => Some(queue.needs.len() / need.payload.per_request() + usize::from(queue.is_busy)),
         };
         let best = need.sources.iter().enumerate().filter_map(|(at, peer)| Some((load(peer)?, at))).min();
@@ -144,11 +154,15 @@ impl Schedule {
         queue.is_busy = false;
         if let Some(answer) = &answer {
             let allowed = TIME_FOR_ANSWER + Duration::from_secs(answer.bytes) / MIN_BYTES_A_SECOND;
-            queue.delay = (queue.delay + answer.took).saturating_sub(allowed);
+            queue.delay += answer.took;
+            if !answer.delivered.is_empty() {
+                queue.delay = queue.delay.saturating_sub(allowed);
+            }
             queue.needs.extend(needs.split_off(needs.len().saturating_sub(answer.cut_off)));
         }
         if answer.is_none() || queue.delay >= self.patience {
             queue.is_absent = true;
+            self.failures += 1;
             needs.extend(queue.needs.drain(..));
         }
         let delivered = answer.unwrap_or_default().delivered;
@@ -204,6 +218,7 @@ mod tests {
             let answer = match name.as_str() {
                 "Silent" => None,
                 "Empty" | "Wiped" => Some(Answer::default()),
+                "Stalling" => Some(Answer { took: TIME_FOR_ANSWER, ..Answer::default() }),
                 "Trickling" => Some(Answer { took: Duration::from_secs(3), ..first(1, &request) }),
                 "Large" => Some(Answer {
                     cut_off: count.saturating_sub(2),
@@ -240,6 +255,11 @@ mod tests {
     }
 
     #[test]
+    fn empty_answers_buy_no_time() {
+        assert_eq!(run(&mut lacking(9_000, &["Stalling"]))["Stalling"], 20 * MAX_PROPOSED);
+    }
+
+    #[test]
     fn full_messages_on_a_slow_link_are_no_trickle() {
         let mut schedule = lacking(300, &["Large"]);
         run(&mut schedule);
@@ -250,8 +270,11 @@ mod tests {
     fn absent_source_is_asked_again_in_the_next_pass() {
         let mut schedule = lacking(1, &["Silent"]);
         run(&mut schedule);
-        schedule.add_new(need(0, &["Silent"]));
+        schedule.add_to_pass(need(0, &["Silent"]));
         assert!(schedule.next_request().is_none());
+        schedule.add_new(need(1, &["Silent"]));
+        schedule.add_new(need(2, &["Silent", "Honest"]));
+        assert_eq!(run(&mut schedule)["Silent"], 1, "only as the last resort for a new record");
         schedule.begin_pass(PATIENCE);
         schedule.add_to_pass(need(0, &["Silent"]));
         assert!(schedule.next_request().is_some());

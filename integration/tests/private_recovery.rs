@@ -197,4 +197,7 @@ fn record_follows_a_member_that_moved_twice_while_its_host_was_down() {
     assert!(cluster.is_ready(0), "a later gap does not end readiness");
     cluster.start_node(1);
     eventually(&cluster, &farm, "record list invoice", "I-0");
+    cluster.wait_ready(1);
+    expect(&cluster, SELLER, "private check-copies", 1, &["2 items of members that have moved away"]);
+    expect(&cluster, SELLER, "private check-copies --ignore-former-members", 0, &["can be wiped"]);
 }

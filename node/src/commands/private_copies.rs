@@ -36,6 +36,12 @@ enum Finding {
         counted(*count, "item")
     )]
     SingleCopies { node: Identity, count: usize },
+    #[error(
+        "do not wipe {node}: it may have the only copy of {} of members that have moved away; once minidlt private missing \
+         succeeds for them at their new nodes, add --ignore-former-members",
+        counted(*count, "item")
+    )]
+    FormerMembers { node: Identity, count: usize },
 }
 
 /// List the private records and files that a node lacks, and who should have them; exits with 1 if any is not
@@ -98,6 +104,9 @@ pub struct CheckCopies {
     /// The key that decrypts the archive's private records
     #[arg(long, value_name = "FILE", requires = "archive")]
     private_key: Option<PathBuf>,
+    /// Do not require copies of the records of hosted members that have moved away
+    #[arg(long)]
+    ignore_former_members: bool,
 }
 
 impl CheckCopies {
@@ -136,14 +145,11 @@ impl CheckCopies {
             }
         }
         meter.finish();
-        if of_former_members > 0 {
-            say::warn(format_args!(
-                "{node} also has {} of members that have moved away; ask them to run minidlt private missing first",
-                counted(of_former_members, "item")
-            ));
-        }
         if single > 0 {
             return Err(Failure::failed(Finding::SingleCopies { node, count: single }));
+        }
+        if of_former_members > 0 && !self.ignore_former_members {
+            return Err(Failure::failed(Finding::FormerMembers { node, count: of_former_members }));
         }
         let (safe, height) = (counted(safe, "private item"), stored.height);
         Ok(writeln!(say::out(), "ok: {node} can be wiped as of block {height}: {safe}, each with another safe copy")?)

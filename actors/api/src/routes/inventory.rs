@@ -8,8 +8,9 @@ use minidlt_protocol::{
     registry::Role,
     types::{Identity, Name},
 };
-use minidlt_services::{private_records::Sources, recovery::RecoveryStage};
+use minidlt_services::{messages::sync::Progress, private_records::Sources, recovery::RecoveryStage};
 use minidlt_wire::{InventoryItem, InventoryPage, InventoryQuery, limits::PAGE_CONTENTS};
+use tokio::time::timeout;
 
 use crate::{
     State,
@@ -35,9 +36,10 @@ pub async fn missing(
         false => Some(state.private.access(&caller.identity)?.view().organisation.clone()),
     };
     let (node, after) = (state.clone(), cursor(&query)?);
+    let stage = stage(&state).await;
     in_turn(&state.pages, &caller.identity, move || {
         let ids = || Ok(node.api.vault.lacking(after.as_ref(), PAGE_CONTENTS)?);
-        page(&node, ids, |item| {
+        page(&node, stage, ids, |item| {
             item.organisations.retain(|one| only.as_ref().is_none_or(|only| one == only));
             item.written_off = !item.attachment && !item.organisations.is_empty();
             for organisation in &item.organisations {
@@ -59,10 +61,11 @@ pub async fn stored(
         return Err(Problem::forbidden(format!("this node lists its private contents only to admins of {own}")));
     }
     let (node, after) = (state.clone(), cursor(&query)?);
+    let stage = stage(&state).await;
     in_turn(&state.pages, &caller.identity, move || {
         let vault = &node.api.vault;
         let ids = || Ok(vault.held(after.as_ref(), PAGE_CONTENTS)?);
-        page(&node, ids, |item| {
+        page(&node, stage, ids, |item| {
             Ok(item.kind.is_some() && vault.is_intact(&ContentId { record: item.id, root: item.leaf })?)
         })
     })
@@ -72,6 +75,19 @@ pub async fn stored(
 fn is_own_admin(state: &State, caller: &Identity) -> bool {
     let (own, registry) = (&state.api.me.organisation, state.api.members.registry());
     caller.organisation == *own && registry.reader_at(caller, own).is_some_and(|user| user.roles.contains(&Role::Admin))
+}
+
+/// A node that is ready can fall behind, and searches its ledger again when a member moves in.
+async fn stage(state: &State) -> RecoveryStage {
+    let head = state.api.ledger.head().height;
+    let mut searched = state.api.vault.searched();
+    let is_searched = timeout(PAGE_TIME, searched.wait_for(|reached| *reached >= head)).await.is_ok();
+    let reached = *searched.borrow();
+    match *state.api.progress.borrow() {
+        Progress::Behind { .. } => RecoveryStage::Blocks,
+        _ if !is_searched => RecoveryStage::Search { reached, head },
+        _ => state.api.members.recovery(),
+    }
 }
 
 fn cursor(query: &InventoryQuery) -> Result<Option<ContentId>, Problem> {
@@ -86,12 +102,12 @@ fn cursor(query: &InventoryQuery) -> Result<Option<ContentId>, Problem> {
 
 fn page(
     state: &State,
+    stage: RecoveryStage,
     ids: impl FnOnce() -> Result<Vec<ContentId>, Problem>,
     is_listed: impl Fn(&mut InventoryItem) -> Result<bool, Problem>,
 ) -> Result<String, Problem> {
     // Read before the ids, so that those are at least as recent.
     let mut page = InventoryPage::default();
-    let stage = state.api.members.recovery();
     page.recovering = (stage != RecoveryStage::Done).then(|| stage.to_string());
     page.height = *state.api.vault.searched().borrow();
     let mut sources = Sources::new(&*state.api.ledger, state.api.members.registry());

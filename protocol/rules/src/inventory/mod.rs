@@ -57,7 +57,7 @@ pub struct Holding {
 pub enum InventoryChange<'a> {
     /// Its holders and readers must have it.
     Store(Commitment<'a>),
-    /// A revision whose transaction failed. No purge would find it, so its holders erase it at once.
+    /// A revision or extract whose transaction failed. No purge would find it, so its holders erase it at once.
     Discard(Commitment<'a>),
     Share(&'a Share),
     /// [`Purges`] says who erases what.
@@ -75,7 +75,7 @@ impl<'a> InventoryChange<'a> {
     pub fn of_body(id: Hash, body: &'a Body, is_ok: bool) -> Vec<Self> {
         match &body.operation {
             Operation::Custody(change) => Self::of_custody(change, is_ok),
-            Operation::Decide(decision) => Self::of_decision(id, decision, &body.author.organisation),
+            Operation::Decide(decision) => Self::of_decision(id, decision, &body.author.organisation, is_ok),
             other => Self::of_records(other.private_ids(id), is_ok),
         }
     }
@@ -84,7 +84,9 @@ impl<'a> InventoryChange<'a> {
     pub fn of_transaction(transaction: &'a Transaction, is_ok: bool) -> Vec<Self> {
         match &transaction.effect {
             Effect::Custody(change) => Self::of_custody(change, is_ok),
-            Effect::Decide(decision) => Self::of_decision(transaction.id, decision, &transaction.author.organisation),
+            Effect::Decide(decision) => {
+                Self::of_decision(transaction.id, decision, &transaction.author.organisation, is_ok)
+            }
             _ => Self::of_records(transaction.private_ids(), is_ok),
         }
     }
@@ -97,10 +99,12 @@ impl<'a> InventoryChange<'a> {
         }
     }
 
-    fn of_decision(id: Hash, decision: &Decision, keeper: &Name) -> Vec<Self> {
-        let store =
-            |(id, record)| Self::Store(Commitment { id, kind: ContentKind::Extract, record: Cow::Owned(record) });
-        decision.records(id, keeper).map(store).collect()
+    fn of_decision(id: Hash, decision: &Decision, keeper: &Name, is_ok: bool) -> Vec<Self> {
+        let change = |(id, record)| {
+            let commitment = Commitment { id, kind: ContentKind::Extract, record: Cow::Owned(record) };
+            if is_ok { Self::Store(commitment) } else { Self::Discard(commitment) }
+        };
+        decision.records(id, keeper).map(change).collect()
     }
 
     pub fn of_records(records: impl Iterator<Item = (Hash, &'a PrivateRecord)>, is_ok: bool) -> Vec<Self> {

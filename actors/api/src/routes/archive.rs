@@ -76,9 +76,10 @@ pub async fn logins(
     let buckets = made_in_turn(&state.pages, &caller.identity, move || Ok(logins.buckets_by_hash())).await?;
     let hashes = Vec::from_iter(buckets.keys().copied());
 
-    // A new signing key needs a new list.
-    let key = state.api.members.registry().nodes.get(&state.api.me).map(|node| node.public_key);
-    let name = merkle::leaf_hash(&codec::encode(&(key, &hashes)));
+    // The newest list must be signed with a current key, so any change of the organisation's nodes needs a new one.
+    let registry = state.api.members.registry();
+    let own_nodes = registry.nodes.iter().filter(|(name, _)| name.organisation == state.api.me.organisation);
+    let name = merkle::leaf_hash(&codec::encode(&(&state.api.me, Vec::from_iter(own_nodes), &hashes)));
     if query.known == Some(name) {
         return respond(ArchivedLogins::default());
     }

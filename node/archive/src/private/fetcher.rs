@@ -92,7 +92,11 @@ impl Transfer<'_> {
             let mut page = match self.node.archived_contents(self.fetcher.recipient.pem(), &ids).await {
                 Ok(Some(page)) => page,
                 Ok(None) => self.page_of_old_node(asked).await?,
-                Err(error) if error.is(ProblemKind::NotReady) => return Ok(()),
+                Err(error) if error.is(ProblemKind::NotReady) => {
+                    // It may have them, so they must not be skipped.
+                    *self.failure = Some(error);
+                    return Ok(());
+                }
                 Err(error) => return Err(error.into()),
             };
             self.discard_false(asked, &mut page);

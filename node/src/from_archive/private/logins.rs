@@ -1,9 +1,9 @@
 //! Restores logins as if they came from another node of the organisation, so a removal wins over an older login.
 //!
-//! It is all or nothing: any file that cannot be used may be the one with a removal.
+//! It is all or nothing: any current file that cannot be used may be the one with a removal.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     io::{self, Write as _},
     path::PathBuf,
 };
@@ -13,12 +13,15 @@ use minidlt_actors::{
     store::reader::Reader,
 };
 use minidlt_client::{
-    archive::{ArchiveError, PrivateReader},
+    archive::{ArchiveError, LoginList, PrivateReader},
     counted,
     time::rfc3339,
 };
 use minidlt_config::Settings;
-use minidlt_protocol::{message::Message, types::Height};
+use minidlt_protocol::{
+    message::Message,
+    types::{Hash, Height, Identity},
+};
 use thiserror::Error;
 
 use crate::say;
@@ -39,12 +42,37 @@ pub enum LoginsError {
     Unsigned(PathBuf),
 }
 
-/// Checks that the buckets of all lists are there.
-pub fn verify(reader: &PrivateReader<'_>) -> Result<(), LoginsError> {
-    let mut hashes = BTreeSet::new();
-    for list in reader.login_lists()? {
-        hashes.extend(list?.buckets);
+/// The buckets that lists name.
+#[derive(Default)]
+struct Buckets {
+    all: BTreeSet<Hash>,
+    newest_lists: BTreeMap<Identity, LoginList>,
+}
+
+impl Buckets {
+    fn add(&mut self, list: LoginList) {
+        self.all.extend(&list.buckets);
+        let known = self.newest_lists.get(&list.message.sender);
+        if known.is_none_or(|known| known.message.payload.timestamp < list.message.payload.timestamp) {
+            self.newest_lists.insert(list.message.sender.clone(), list);
+        }
     }
+
+    /// Leaves out damaged buckets that were superseded, because no node can provide those again.
+    fn usable(mut self, reader: &PrivateReader<'_>) -> BTreeSet<Hash> {
+        let current = BTreeSet::from_iter(self.newest_lists.values().flat_map(|list| &list.buckets));
+        self.all.retain(|hash| current.contains(hash) || reader.login_bucket(hash).is_ok());
+        self.all
+    }
+}
+
+/// Checks that the buckets of each node's newest list are there.
+pub fn verify(reader: &PrivateReader<'_>) -> Result<(), LoginsError> {
+    let mut buckets = Buckets::default();
+    for list in reader.login_lists()? {
+        buckets.add(list?);
+    }
+    let hashes = buckets.usable(reader);
     for hash in &hashes {
         reader.login_bucket(hash)?;
     }
@@ -55,14 +83,14 @@ pub fn verify(reader: &PrivateReader<'_>) -> Result<(), LoginsError> {
 }
 
 pub fn restore(reader: &PrivateReader<'_>, settings: &Settings, ledger: &Reader) -> Result<(), LoginsError> {
-    let mut hashes = BTreeSet::new();
+    let mut buckets = Buckets::default();
     let mut newest = None;
     let mut newest_unsigned = None;
     for list in reader.login_lists()? {
         let list = list?;
         let time = list.message.payload.timestamp;
         if is_of_own_node(&list.message, settings, ledger) {
-            hashes.extend(list.buckets);
+            buckets.add(list);
             newest = newest.max(Some(time));
         } else {
             newest_unsigned = newest_unsigned.max(Some((time, list.path)));
@@ -72,6 +100,7 @@ pub fn restore(reader: &PrivateReader<'_>, settings: &Settings, ledger: &Reader)
     if let Some((_, path)) = newest_unsigned.filter(|(time, _)| Some(*time) >= newest) {
         return Err(LoginsError::Unsigned(path));
     }
+    let hashes = buckets.usable(reader);
     let Some(newest) = newest.filter(|_| !hashes.is_empty()) else { return Ok(()) };
 
     let archived = Logins::from_buckets(hashes.iter().map(|hash| reader.login_bucket(hash)))?;

@@ -3,7 +3,7 @@
 use std::fs;
 
 use minidlt_integration::{
-    Cluster, Mode,
+    Cluster, Foreground, Mode, PATIENCE,
     commands::{agree, done, expect},
     program, run, until,
 };
@@ -42,21 +42,20 @@ fn network(keeper_settings: &str) -> Cluster {
     });
     cluster.configure(1, keeper_settings);
     cluster.start_all();
-    deposit_to(&cluster, "Org01", 1_000, 0);
+    deposit_to(&cluster, "Org01", 1_000);
     cluster
 }
 
 #[track_caller]
-fn submit(cluster: &Cluster, user: &str, of: &str, record: &Value, code: i32) -> String {
+fn submit(cluster: &Cluster, user: &str, of: &str, record: &Value) {
     fs::write(cluster.directory.path().join("row.json"), record.to_string()).expect("written");
-    let said = expect(cluster, user, &format!("submit row.json --type {of} --wait"), code, &[]);
+    expect(cluster, user, &format!("submit row.json --type {of} --wait"), 0, &[]);
     cluster.wait_agreed();
-    said
 }
 
 #[track_caller]
-fn deposit_to(cluster: &Cluster, to: &str, amount: u64, code: i32) -> String {
-    submit(cluster, KEEPER, "deposit", &json!({"id": format!("{to}-{amount}"), "to": to, "amount": amount}), code)
+fn deposit_to(cluster: &Cluster, to: &str, amount: u64) {
+    submit(cluster, KEEPER, "deposit", &json!({"id": format!("{to}-{amount}"), "to": to, "amount": amount}));
 }
 
 fn payment(from: &str, to: &str, amount: u64, status: &str) -> Value {
@@ -82,8 +81,8 @@ fn wait_blocked(cluster: &Cluster, node: usize, user: &str, query: &str, organis
 #[test]
 fn keeper_that_lost_its_own_records_decides_for_others_and_restates_its_accounts() {
     let cluster = &mut network("");
-    deposit_to(cluster, "Org02", 77, 0);
-    submit(cluster, KEEPER, "payment", &payment("Org02", "Org02/fees", 33, "held"), 0);
+    deposit_to(cluster, "Org02", 77);
+    submit(cluster, KEEPER, "payment", &payment("Org02", "Org02/fees", 33, "held"));
     done(cluster, KEEPER, &["mirror", "--to", "copy.db", "--private", "--once"]);
     wipe_keeper(cluster);
     for query in
@@ -91,9 +90,15 @@ fn keeper_that_lost_its_own_records_decides_for_others_and_restates_its_accounts
     {
         wait_blocked(cluster, 1, KEEPER, query, "Org02");
     }
-    submit(cluster, "admin", "payment", &payment("Org01", "Org03", 12, "paid"), 0);
+    submit(cluster, "admin", "payment", &payment("Org01", "Org03", 12, "paid"));
     expect(cluster, KEEPER, "balance list cash --account Org01", 0, &["988"]);
-    assert!(deposit_to(cluster, "Org01", 5, 1).contains("lacks an extract of accounts that it moves"));
+    let fee = payment("Org01", "Org02/fees", 5, "paid");
+    fs::write(cluster.directory.path().join("fee.json"), fee.to_string()).expect("written");
+    let mut command = program(&[]);
+    command.args(["submit", "fee.json", "--type", "payment", "--wait", "--as"]);
+    command.arg(cluster.user("admin")).current_dir(&cluster.directory);
+    let mut retrying = Foreground::start(command);
+    retrying.wait_for("lacks an extract of accounts that it moves", PATIENCE);
     expect(cluster, KEEPER, "status", 0, &["the accounts of Org02 are blocked"]);
     expect(cluster, KEEPER, "book check --timeout 100ms", 1, &["is not checked: this node lacks 1 record"]);
 
@@ -110,6 +115,15 @@ fn keeper_that_lost_its_own_records_decides_for_others_and_restates_its_accounts
         record["moves"] = moves[at].clone();
         record["id"].as_str().expect("an id").to_owned()
     });
+    let restate = |text: String, code, words: &[&str]| {
+        fs::write(&path, text).expect("written");
+        expect(cluster, KEEPER, "book restate cash Org02 --from lost.json", code, words);
+    };
+    restate(sheet.to_string().replace(r#""to":"Org02""#, r#""to":"Org03""#), 1, &["does not hold its record"]);
+    // Nothing contradicts this typo. The next restatement corrects it.
+    restate(sheet.to_string().replace(r#""77""#, r#""770""#), 0, &[]);
+    expect(cluster, KEEPER, "balance list cash --account Org02", 0, &["737"]);
+    assert_eq!(retrying.end(), Some(0), "{:?}", retrying.seen);
     fs::write(&path, sheet.to_string()).expect("written");
     agree(cluster, 1, &["book", "restate", "cash", "Org02", "--from", &path.display().to_string()], KEEPER, &["admin"]);
     expect(cluster, KEEPER, "balance list cash --account Org02", 0, &["77", "33", "44"]);
@@ -120,9 +134,15 @@ fn keeper_that_lost_its_own_records_decides_for_others_and_restates_its_accounts
     expect(cluster, KEEPER, &release, 0, &["book cash for Org02 restated"]);
     let prove = "balance proof cash --account Org02 --asset USD --out cash.proof";
     expect(cluster, KEEPER, prove, 1, &["were restated"]);
-    submit(cluster, KEEPER, "payment", &payment("Org02", "Org03", 70, "paid"), 0);
+    submit(cluster, KEEPER, "payment", &payment("Org02", "Org03", 70, "paid"));
     expect(cluster, KEEPER, prove, 0, &[]);
-    expect(cluster, KEEPER, "book check", 0, &["no difference", "the accounts of Org02 were restated in block"]);
+    expect(
+        cluster,
+        KEEPER,
+        "book check",
+        0,
+        &["no difference", "cannot be checked in 3 decisions", "the accounts of Org02 were restated in block"],
+    );
     let query = "select balance || '/' || reserved as own from ledger_balances where account = 'Org02'";
     assert!(done(cluster, KEEPER, &["sql", "--private", query]).contains("7/0"));
     done(cluster, KEEPER, &["mirror", "--to", "copy.db", "--private", "--once"]);
@@ -147,8 +167,8 @@ fn member_that_moves_in_blocks_only_its_own_accounts_until_the_keeper_is_back() 
     };
     ask_host(cluster, 1, "");
     agree(cluster, 1, &["organisation", "admit", "Org02/request.json"], KEEPER, &["admin"]);
-    deposit_to(cluster, "Farm", 480, 0);
-    deposit_to(cluster, "Org01", 234, 0);
+    deposit_to(cluster, "Farm", 480);
+    deposit_to(cluster, "Org01", 234);
     cluster.kill_node(1);
     ask_host(cluster, 0, "--recovery-key Org02/recovery.key");
     done(cluster, "admin", &["organisation", "admit", "Org01/request.json"]);
@@ -165,18 +185,18 @@ fn member_that_moves_in_blocks_only_its_own_accounts_until_the_keeper_is_back() 
 #[test]
 fn extracts_fill_only_the_quota_of_their_author_also_after_a_wipe() {
     let cluster = &mut network("limits: {private: {organisation_bytes: 2097152}}\n");
-    deposit_to(cluster, "Org01", 4_000, 0);
+    deposit_to(cluster, "Org01", 4_000);
     for month in 1..=4 {
         let mut payroll = payment("Org01", "Org01", month, "paid");
         payroll["lines"] = (0..1_000).map(|number| json!({"to": format!("Org01/{number:016}"), "amount": 1})).collect();
-        submit(cluster, "admin", "payment", &payroll, 0);
+        submit(cluster, "admin", "payment", &payroll);
     }
-    deposit_to(cluster, "Org03", 5, 0);
+    deposit_to(cluster, "Org03", 5);
     let warnings = |cluster: &Cluster| cluster.log(1).matches("extracts of Org01 exceed").count();
     until("the keeper has charged Org01", || warnings(cluster) == 1);
     wipe_keeper(cluster);
     until("it has done so again", || warnings(cluster) == 2);
     expect(cluster, KEEPER, "book check", 0, &[]);
-    deposit_to(cluster, "Org03", 6, 0);
-    submit(cluster, "admin-Org03", "payment", &payment("Org03", "Org01", 11, "paid"), 0);
+    deposit_to(cluster, "Org03", 6);
+    submit(cluster, "admin-Org03", "payment", &payment("Org03", "Org01", 11, "paid"));
 }

@@ -15,6 +15,8 @@
 //! | `pass`, `recount` | its work on each extract, and on the records |
 //! | `gaps`, `rows` | what is missing, and where to continue when it arrives |
 //! | `worksheet`, `restating` | prepare a restatement, and follow one |
+//! | `replaced`, `review` | find what it replaces, and check it before it is endorsed |
+//! | `reset` | empties one keeper's books, to rebuild them |
 //! | `charges` | whose quota extracts count against |
 //!
 //! The copy has the keys of public books, so the same tables read it.
@@ -27,18 +29,23 @@ mod gaps;
 mod keeper;
 mod pass;
 mod recount;
+mod replaced;
+mod reset;
 mod restating;
+mod review;
 mod rows;
 mod view;
 mod worksheet;
 
+pub(crate) use self::replaced::ReplacedDecision;
 pub use self::{
     audit::{BookUpdate, CommittedDecision, Erased, Visit},
     charges::CONTENT_OVERHEAD_BYTES,
     extract::{Extract, ExtractLine},
     gaps::{BlockedAccounts, MAX_LISTED_GAPS, UncheckedDecision},
     keeper::{DecisionDraft, Round},
-    restating::RestatedAccounts,
+    restating::{RestatedAccounts, SkippedRoots},
+    review::RestatementError,
     view::{BookAudit, BookView, Bookkeeping, Difference, DifferenceKind, Position},
     worksheet::{StatedExtract, StatedRecord, Worksheet},
 };

@@ -427,7 +427,7 @@ fn as_if_signed(endorser: Identity) -> Endorsement {
 
 /// Whether a node may refuse for this reason only because it lacks a block that the gateway has.
 fn is_by_ledger(kind: &str) -> bool {
-    const KINDS: [&str; 21] = [
+    const KINDS: [&str; 22] = [
         "bad-endorsement",
         "bad-reference",
         "bad-signature",
@@ -436,6 +436,7 @@ fn is_by_ledger(kind: &str) -> bool {
         "gateway-not-permitted",
         "key-replaced",
         "not-an-invoker",
+        "not-ready",
         "private-not-here",
         "record-does-not-fit",
         "record-type-suspended",

@@ -38,6 +38,8 @@ use minidlt_rules::{
     withdrawal::Withdrawal,
 };
 
+use crate::bookkeeping::ReplacedDecision;
+
 pub use minidlt_engine::{CommittedTransaction, RecordReader};
 pub use minidlt_rules::result::{ExecutionResult, ResultLeaf};
 /// The name in release 0.3.0.
@@ -239,6 +241,13 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
                 return Ok(self.failed([Failure::Custody(Release::REPEATED).detail()]));
             }
             self.writes.insert(key, Some(codec::encode(&release)));
+        } else {
+            for stated in &restatement.decision.extracts {
+                let replaced = ReplacedDecision::find(&**self.reader, stated)?;
+                if replaced.is_none_or(|replaced| replaced.height > self.head.height) {
+                    return Ok(self.failed([Failure::Custody(ReplacedDecision::UNKNOWN).detail()]));
+                }
+            }
         }
         restatement.execute(keeper, self.keeper(keeper)?, entry, &mut self.writes);
         Ok(ExecutionResult::Ok)

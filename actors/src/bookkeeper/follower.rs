@@ -183,7 +183,10 @@ impl Follower {
             if let Some(restatement) = stored.decision.restatement()
                 && books.is_superseded(&restatement, number)?
             {
-                return self.replay(books, "an extract was restated");
+                log::warn!("the private books of {keeper} are rebuilt: an extract was restated");
+                self.vault.books.reset(&books.reset(keeper)?)?;
+                self.has_charges = false;
+                return Ok(true);
             }
             let Visit { update, lacks_contents, .. } =
                 books.visit(&stored.committed(), number, &|id| self.is_erased(id))?;

@@ -196,7 +196,7 @@ fn may_endorse(
     let about = match &transaction.effect {
         // People of the holders decide on this. A node that refused would keep what they agreed to destroy.
         Effect::Custody(change) if matches!(**change, CustodyChange::Purge(_)) => return Ok(()),
-        // An admin of this keeper has written it. The node confirms only that it has the extracts.
+        // An admin of this keeper has written it. The vault checks its extracts.
         Effect::Decide(_)
             if transaction.restatement().is_some() && transaction.author.organisation == me.organisation =>
         {

@@ -2,7 +2,7 @@
 
 pub use minidlt_protocol::statement::AccountMovement;
 use minidlt_protocol::{
-    bookkeeping::{BlockedAccounts, RestatedAccounts, UncheckedDecision, Worksheet},
+    bookkeeping::{BlockedAccounts, RestatedAccounts, SkippedRoots, UncheckedDecision, Worksheet},
     books::{Balance, BalanceId},
     decimal::Decimal,
     private::is_false,
@@ -144,6 +144,7 @@ pub struct BookGaps {
     pub unchecked: Vec<UncheckedDecision>,
     /// The last 100, the latest first.
     pub restatements: Vec<RestatedAccounts>,
+    pub skipped_roots: Vec<SkippedRoots>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -7,7 +7,7 @@ use std::{
 
 use minidlt_client::{ClientError, NodeClient, Progress as _, counted, time::parse_duration};
 use minidlt_protocol::{
-    bookkeeping::{RestatedAccounts, UncheckedDecision},
+    bookkeeping::{RestatedAccounts, SkippedRoots, UncheckedDecision},
     types::{Name, RulesVersion},
 };
 use minidlt_wire::{BookGaps, PrivateBook, ProblemKind};
@@ -21,7 +21,7 @@ const POLL_EVERY: Duration = Duration::from_millis(200);
 /// Check the keeper of a private book against your organisation's records
 ///
 /// Your node recomputes the balances after each of the keeper's decisions. This waits until it is up to date, and exits
-/// with 1 if it found a difference, or lists something that it could not check. The keeper and a reader of all records
+/// with 1 if it found a difference, or lacks a record or an extract to check. The keeper and a reader of all records
 /// check the whole book; a party checks its own accounts.
 #[derive(Debug, clap::Args)]
 pub struct BookCheck {
@@ -67,7 +67,7 @@ impl BookCheck {
                 }
                 lines.push(line.to_string());
             } else {
-                lines.push(told(book, &session.user.identity.organisation));
+                lines.push(told(book, &gaps, &session.user.identity.organisation));
                 lines.extend(gap_lines(book, &gaps, rules));
             }
         }
@@ -107,7 +107,7 @@ impl BookCheck {
 /// What the node lacks of a book, the most serious first, and what was restated.
 pub fn gap_lines(
     PrivateBook { name, keeper, .. }: &PrivateBook,
-    BookGaps { blocked, unchecked, restatements, .. }: &BookGaps,
+    BookGaps { blocked, unchecked, restatements, skipped_roots, .. }: &BookGaps,
     rules: RulesVersion,
 ) -> impl Iterator<Item = String> {
     let blocked = blocked.iter().map(move |gap| format!("{gap}; {}", gap.remedy(name, keeper, rules)));
@@ -120,14 +120,22 @@ pub fn gap_lines(
     let restated = restatements.iter().map(|RestatedAccounts { organisation, transaction, height, .. }| {
         format!("the accounts of {organisation} were restated in block {height}, by transaction {transaction}")
     });
-    blocked.chain(unchecked).chain(restated).map(move |line| format!("{name}: {line}"))
+    let skipped = skipped_roots.iter().map(|SkippedRoots { organisation, decisions, first, last, .. }| {
+        let decisions = counted(*decisions, "decision");
+        format!(
+            "the keeper's balances of {organisation} cannot be checked in {decisions} of blocks {first} to {last}, \
+             because they were restated later; do not rely on proofs from those blocks"
+        )
+    });
+    blocked.chain(unchecked).chain(skipped).chain(restated).map(move |line| format!("{name}: {line}"))
 }
 
 fn told(
     PrivateBook { name, keeper, whole, behind, checked, from_extracts, difference, .. }: &PrivateBook,
+    gaps: &BookGaps,
     own: &Name,
 ) -> String {
-    if !*whole && checked + from_extracts + behind == 0 && difference.is_none() {
+    if !*whole && checked + from_extracts + behind == 0 && difference.is_none() && gaps.skipped_roots.is_empty() {
         return format!("{name}: nothing to check: no decision of {keeper} concerns {own}");
     }
     let scope = if *whole { "the whole book".into() } else { format!("only the accounts of {own}") };

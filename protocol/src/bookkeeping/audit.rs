@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use super::{
     gaps::note_progress,
     pass::Pass,
-    restating::{begun_key, note_restatement},
+    restating::{begun_key, correctable_key, note_restatement},
     rows::{DecisionProgress, Evidence, Rows, Stage},
     view::{BookAudit, BookView, Bookkeeping, Difference, DifferenceKind, Position, audit_key, position_key},
 };
@@ -123,11 +123,10 @@ impl<'a> Bookkeeping<'a> {
             if let Some(evidence) = after.counted.get(book) {
                 *audit.count(*evidence) += 1;
             }
-            // The kinds are ordered from cause to consequence.
-            let cause = found.iter().filter(|(of, _)| of == book).min_by_key(|(_, difference)| difference.kind as u8);
-            if let Some((_, difference)) = cause.filter(|_| audit.difference.is_none()) {
+            let found = found.iter().filter(|(of, _)| of == book).map(|(_, difference)| difference);
+            if let Some(difference) = note_difference(&mut rows, book, &audit, committed, found)? {
                 audit.difference = Some(difference.clone());
-                update.differences.push((book.clone(), difference.clone()));
+                update.differences.push((book.clone(), difference));
             }
             rows.put(audit_key(book), &audit);
         }
@@ -157,6 +156,32 @@ impl<'a> Bookkeeping<'a> {
         let difference = Difference::new(entry, restatement.organisation, DifferenceKind::Rules);
         Ok(is_hidden.then(|| (restatement.book.clone(), difference)))
     }
+}
+
+/// The difference that a book shows from now on, if that changes. One of a decision stays for ever, so it displaces one
+/// of a restatement.
+fn note_difference<'d>(
+    rows: &mut Rows<'_>,
+    book: &Name,
+    audit: &BookAudit,
+    committed: &CommittedDecision<'_>,
+    found: impl Iterator<Item = &'d Difference>,
+) -> Result<Option<Difference>, StateError> {
+    let is_correctable = |difference: &Difference| {
+        difference.decision != committed.entry.transaction || committed.decision.restatement().is_some()
+    };
+    // The kinds are ordered from cause to consequence.
+    let Some(cause) = found.min_by_key(|difference| (is_correctable(difference), difference.kind as u8)) else {
+        return Ok(None);
+    };
+    let is_shown = match &audit.difference {
+        None => true,
+        shown => !is_correctable(cause) && *shown == rows.get::<Option<Difference>>(&correctable_key(book))?,
+    };
+    if is_shown && is_correctable(cause) {
+        rows.put(correctable_key(book), &Some(cause));
+    }
+    Ok(is_shown.then(|| cause.clone()))
 }
 
 impl BookAudit {

@@ -67,16 +67,21 @@ impl<'a> Authors<'a> {
             let share = bytes_left * weight as i64 / weight_left;
             bytes_left -= share;
             weight_left -= weight as i64;
-            rows.change(key("charge", author), |charge: &mut i64| *charge += share)?;
-            rows.change(key("charge", self.keeper), |charge: &mut i64| *charge -= share)?;
+            rows.change(charge_key(self.keeper, author), |charge: &mut i64| *charge += share)?;
+            rows.change(charge_key(self.keeper, self.keeper), |charge: &mut i64| *charge -= share)?;
         }
         Ok(())
     }
 }
 
+pub(super) fn charge_key(keeper: &Name, organisation: &Name) -> Vec<u8> {
+    key("charge", format_args!("{keeper}/{organisation}"))
+}
+
 impl Bookkeeping<'_> {
     /// The bytes of extracts that an organisation has caused, less those that others have caused in books that it keeps.
     pub fn charge(&self, organisation: &Name) -> Result<i64, StateError> {
-        Rows::new(self.books).get(&key("charge", organisation))
+        let keepers = BTreeSet::from_iter(self.registry.books.values().flat_map(|book| &book.keeper));
+        keepers.into_iter().map(|keeper| Rows::new(self.books).get::<i64>(&charge_key(keeper, organisation))).sum()
     }
 }

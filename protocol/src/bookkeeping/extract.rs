@@ -10,13 +10,13 @@ use serde_json::json;
 
 use super::{entry::Entry, view::Bookkeeping};
 use crate::{
-    books::{BalanceId, BalanceTree, BookTable, Journal, Movement, latest, movements},
+    books::{BalanceId, BalanceTree, BookTable, Journal, Movement, movements},
     codec,
     decimal::Decimal,
     keyed::Moment,
     merkle::inner_hash,
     private::PrivateContent,
-    state::{StateError, Writes},
+    state::{self, StateError, Writes},
     transaction::Content,
     types::{Hash, Identity, Name},
 };
@@ -107,7 +107,13 @@ impl Bookkeeping<'_> {
 
     /// Whether a record of this name was an asset before, whoever held it, and even if it was purged.
     pub(super) fn has_asset(&self, book: &Name, asset: &str) -> Result<bool, StateError> {
-        Ok(latest::<bool>(self.books, &asset_key(book, asset))?.is_some())
+        Ok(state::value(self.books, u64::MAX, &asset_key(book, asset))? == Some(self.asset_row(book)?))
+    }
+
+    /// Before the first reset, it is the row of release 0.4.0.
+    fn asset_row(&self, book: &Name) -> Result<Vec<u8>, StateError> {
+        let resets = self.resets(book)?;
+        Ok(if resets == 0 { codec::encode(&true) } else { codec::encode(&resets) })
     }
 
     /// Writes what an extract does. `secret` is that of its content.
@@ -129,7 +135,7 @@ impl Bookkeeping<'_> {
         breaks_rules |= released.iter().filter_map(|id| journal.balance(id)).any(|left| left.reserved < Decimal::ZERO);
         for asset in assets {
             breaks_rules |= self.has_asset(book, &asset)?;
-            writes.insert(asset_key(book, &asset), Some(codec::encode(&true)));
+            writes.insert(asset_key(book, &asset), Some(self.asset_row(book)?));
         }
         let tree = BalanceTree { reader: self.books, book, organisation };
         let (root, opened) = (tree.update(&journal, (decision, secret), writes)?, journal.opened().cloned().collect());

@@ -163,6 +163,7 @@ pub(super) fn note_progress(
         let earlier = before.extracts.get(id);
         let source = match extract.replacement {
             _ if extract.is_unposted() => Source::Nothing,
+            _ if extract.stage == Stage::Marked => Source::Mark,
             _ if earlier.is_some_and(|earlier| !earlier.is_unposted()) => continue,
             Some(replacement) => Source::Replacement(replacement.number),
             None if earlier.is_some() => Source::Original,

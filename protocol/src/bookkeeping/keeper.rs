@@ -11,7 +11,7 @@ use super::{
     view::Bookkeeping,
 };
 use crate::{
-    books::{BookTable, ExtractSizes, Journal, Transfer, latest},
+    books::{BalanceId, BookTable, ExtractSizes, Journal, Transfer, latest},
     decision::{Decision, ExtractRoots, KeeperEntry, MAX_DECIDED, MAX_EXTRACTS, balances_key},
     keyed::{Moment, Origin},
     load::{BLOCK, BlockUsage},
@@ -51,6 +51,8 @@ struct Progress<'a> {
     extracts: ExtractReaders<'a>,
     drafts: Drafts,
     blocked: Blocked<'a>,
+    /// The balances that waiting transactions would move.
+    unsettled: BTreeSet<BalanceId>,
 }
 
 /// The organisations whose accounts are blocked, for each book that has some.
@@ -125,8 +127,11 @@ impl<'a> Bookkeeping<'a> {
             Err(Obstacle::State(error)) => return Err(error),
             Err(Obstacle::Invalid) => return Ok(Verdict::Refuse),
         };
+        let balances =
+            || entries.iter().flat_map(|entry| &entry.moved.transfers).flat_map(Transfer::sides).map(|(id, ..)| id);
         // A purged record has failed above.
         if !absent.is_empty() || entries.iter().any(|entry| self.needs_blocked(entry, &so_far.blocked)) {
+            so_far.unsettled.extend(balances());
             return Ok(Verdict::Wait);
         }
         let (mut sizes, mut extracts) = (so_far.sizes.clone(), ExtractReaders::new());
@@ -141,7 +146,12 @@ impl<'a> Bookkeeping<'a> {
         let Some(assets) = self.new_assets(&entries, &so_far.assets)? else { return Ok(Verdict::Refuse) };
         let moved = Vec::from_iter(entries.iter().map(|entry| entry.moved.clone()));
         if so_far.journal.post((*id, &moved), &BookTable::at(self.books, head), registry)?.is_err() {
-            return Ok(Verdict::Refuse);
+            // An earlier transaction that is only late may bring the funds.
+            return Ok(if balances().any(|id| so_far.unsettled.contains(&id)) {
+                Verdict::Wait
+            } else {
+                Verdict::Refuse
+            });
         }
         so_far.records.extend(rows);
         so_far.assets.extend(assets);

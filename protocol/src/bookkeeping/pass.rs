@@ -15,6 +15,7 @@ use super::{
     charges::Authors,
     extract::Extract,
     recount::{Expectation, Recount, Sums, have_same_effect},
+    restating::note_skipped_root,
     rows::{AccountsRow, DecisionProgress, Evidence, ExtractProgress, NumberSet, Rows, Stage},
     view::{Bookkeeping, Difference, DifferenceKind},
 };
@@ -60,7 +61,7 @@ struct BookSummary {
 impl<'a> Pass<'_, 'a> {
     pub fn run(mut self) -> Result<DecisionProgress, StateError> {
         let CommittedDecision { entry, decision, .. } = *self.committed;
-        let mut recount = self.books.recount(self.committed, |book| self.is_whole(book))?;
+        let mut recount = self.books.recount(&self.committed.accepted, self.keeper(), |book| self.is_whole(book))?;
         let authors = Authors::of(self.committed, self.books.registry);
         let mut summaries = BTreeMap::<&Name, BookSummary>::new();
         self.after.entry = Some(entry);
@@ -158,14 +159,14 @@ impl<'a> Pass<'_, 'a> {
             }
             summary.lacks_extracts |= found.is_none();
         }
-        found.iter().for_each(|found| summary.sums.add(&found.extract));
+        found.iter().for_each(|found| summary.sums.add(&found.extract.lines));
         if matches!(stage, Stage::Missing | Stage::Queued) {
             stage = found.map_or(Ok(Stage::Missing), |found| self.post(roots, found, replacement))?;
         }
         let progress =
             ExtractProgress { book: book.clone(), organisation: organisation.clone(), stage, replacement, missing };
         summary.lacks_records |= !expected.absent.is_empty();
-        summary.is_unchecked |= progress.is_unchecked();
+        summary.is_unchecked |= progress.is_unchecked() || stage == Stage::RootSkipped;
         summary.replacements.extend(replacement);
         self.after.extracts.insert(id.record, progress);
         Ok(())
@@ -289,12 +290,17 @@ impl<'a> Pass<'_, 'a> {
         }
         let when = (self.number, entry.moment());
         let outcome = self.books.post((book, organisation), (extract, secret), when, &mut self.rows.writes)?;
+        let has_other_root = outcome.root != *balances && !self.is_release();
         if outcome.breaks_rules {
             self.report(culprit, book, organisation, DifferenceKind::Rules);
-        } else if outcome.root != *balances && restated.is_none() && !self.is_release() {
+        } else if has_other_root && restated.is_none() {
             self.report(entry, book, organisation, DifferenceKind::Balances);
         }
         self.update.opened.extend(outcome.opened);
+        if has_other_root && restated.is_some() {
+            note_skipped_root(self.rows, book, organisation, entry.height)?;
+            return Ok(Stage::RootSkipped);
+        }
         Ok(Stage::Posted)
     }
 }

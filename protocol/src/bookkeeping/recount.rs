@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
-    audit::CommittedDecision,
     entry::{AbsentRecord, Obstacle},
     extract::{Drafts, Extract, ExtractLine},
     view::Bookkeeping,
@@ -12,7 +11,7 @@ use crate::{
     books::{Balance, BalanceId, OUTSTANDING},
     decimal::Decimal,
     state::StateError,
-    transaction::ExtractReaders,
+    transaction::{ExtractReaders, Transaction},
     types::Name,
 };
 
@@ -27,13 +26,14 @@ pub(super) struct Recount<'a> {
 impl<'a> Bookkeeping<'a> {
     pub(super) fn recount(
         &self,
-        committed: &CommittedDecision<'a>,
+        accepted: &[&'a Transaction],
+        keeper: &Name,
         is_whole: impl Fn(&Name) -> bool,
     ) -> Result<Recount<'a>, StateError> {
         let mut recount = Recount::default();
-        for transaction in &committed.accepted {
+        for transaction in accepted {
             match self.entries(transaction, &is_whole, &mut recount.absent) {
-                Ok(entries) => self.add(&mut recount.drafts, (transaction.id, &committed.author.organisation), entries),
+                Ok(entries) => self.add(&mut recount.drafts, (transaction.id, keeper), entries),
                 Err(Obstacle::State(error)) => return Err(error),
                 Err(Obstacle::Invalid) => transaction.add_extracts(&mut recount.invalid, self.registry),
             }
@@ -105,12 +105,22 @@ fn effect<'a>(lines: impl IntoIterator<Item = &'a ExtractLine>) -> Option<BTreeM
 pub(super) struct Sums(BTreeMap<String, Option<Decimal>>);
 
 impl Sums {
-    pub fn add(&mut self, extract: &Extract) {
-        for ExtractLine { account, asset, movement } in &extract.lines {
+    pub fn of<'a>(lines: impl IntoIterator<Item = &'a ExtractLine>) -> Self {
+        let mut sums = Self::default();
+        sums.add(lines);
+        sums
+    }
+
+    pub fn add<'a>(&mut self, lines: impl IntoIterator<Item = &'a ExtractLine>) {
+        for ExtractLine { account, asset, movement } in lines {
             let amount = if account == OUTSTANDING { -movement.amount } else { movement.amount };
             let sum = self.0.entry(asset.clone()).or_insert(Some(Decimal::ZERO));
             *sum = sum.and_then(|sum| sum.checked_add(amount).ok());
         }
+    }
+
+    pub fn creates_nothing(&self) -> bool {
+        self.0.values().all(|sum| sum.is_some_and(|sum| sum <= Decimal::ZERO))
     }
 
     pub fn is_balanced(&self) -> bool {

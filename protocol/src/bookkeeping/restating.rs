@@ -9,7 +9,7 @@ use super::{
     audit::BookUpdate,
     gaps::MAX_LISTED_GAPS,
     rows::{AccountsRow, Rows, Source, key},
-    view::{BookAudit, BookView, Bookkeeping, audit_key},
+    view::{BookAudit, BookView, Bookkeeping, Difference, audit_key},
     worksheet::{StatedExtract, StatedRecord},
 };
 use crate::{
@@ -17,6 +17,7 @@ use crate::{
     decimal::Decimal,
     decision::DecisionEntry,
     keyed::Moment,
+    private::private_id,
     restatement::{Release, Restatement},
     state::StateError,
     tagged::{Standing, TagEntry, TagTable},
@@ -24,7 +25,7 @@ use crate::{
     types::{Hash, Height, Name},
 };
 
-const BALANCES_AT_ONCE: usize = 256;
+pub(super) const BALANCES_AT_ONCE: usize = 256;
 
 /// A restatement of an organisation's accounts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -35,6 +36,43 @@ pub struct RestatedAccounts {
     pub height: Height,
 }
 
+/// The decisions whose roots of an organisation's balances cannot be checked: they depend on an extract that was
+/// restated later.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct SkippedRoots {
+    pub organisation: Name,
+    pub decisions: u64,
+    /// The block of the first of them.
+    pub first: Height,
+    /// The block of the last.
+    pub last: Height,
+}
+
+pub(super) fn note_skipped_root(
+    rows: &mut Rows<'_>,
+    book: &Name,
+    organisation: &Name,
+    height: Height,
+) -> Result<(), StateError> {
+    rows.change(key("skipped", book), |all: &mut BTreeMap<Name, SkippedRoots>| {
+        let none = SkippedRoots { organisation: organisation.clone(), decisions: 0, first: height, last: height };
+        let skipped = all.entry(organisation.clone()).or_insert(none);
+        skipped.decisions += 1;
+        skipped.last = height;
+    })
+}
+
+/// The row with the first difference of a book that a restatement has caused, and that another can correct.
+pub(super) fn correctable_key(book: &Name) -> Vec<u8> {
+    key("correctable", book)
+}
+
+/// The row with the id of the extract that has released a record.
+pub(super) fn release_key(book: &Name, organisation: &Name, record: &Hash) -> Vec<u8> {
+    key("release", format_args!("{book}/{organisation}/{record}"))
+}
+
 /// The row with the number of decisions that the ledger had when the node began to follow a keeper.
 pub(super) fn begun_key(keeper: &Name) -> Vec<u8> {
     key("begun", keeper)
@@ -42,9 +80,12 @@ pub(super) fn begun_key(keeper: &Name) -> Vec<u8> {
 
 pub(super) fn note_restatement(
     rows: &mut Rows<'_>,
-    Restatement { book, organisation, .. }: &Restatement<'_>,
+    restatement @ Restatement { book, organisation, .. }: &Restatement<'_>,
     DecisionEntry { transaction, height, .. }: DecisionEntry,
 ) -> Result<(), StateError> {
+    if let Some(record) = restatement.released() {
+        rows.put(release_key(book, organisation, &record), &Some(private_id(&transaction, Some(0))));
+    }
     rows.change(AccountsRow::key(book, organisation), |accounts: &mut AccountsRow| accounts.root = Some(transaction))?;
     rows.change(key("restatements", book), |all: &mut Vec<RestatedAccounts>| {
         all.insert(0, RestatedAccounts { organisation: (*organisation).clone(), transaction, height });
@@ -59,14 +100,19 @@ impl Bookkeeping<'_> {
         Ok(all.into_iter().filter(|restated| view.includes(&restated.organisation)).collect())
     }
 
+    pub fn skipped_roots(&self, book: &Name, view: &BookView) -> Result<Vec<SkippedRoots>, StateError> {
+        let all: BTreeMap<Name, SkippedRoots> = Rows::new(self.books).get(&key("skipped", book))?;
+        Ok(all.into_values().filter(|skipped| view.includes(&skipped.organisation)).collect())
+    }
+
     /// Whether the keeper has committed no root for these accounts since they were restated.
     pub fn awaits_root(&self, book: &Name, organisation: &Name) -> Result<bool, StateError> {
         let AccountsRow { root, .. } = Rows::new(self.books).get(&AccountsRow::key(book, organisation))?;
         Ok(self.restatements(book, &BookView::Whole)?.iter().any(|restated| Some(restated.transaction) == root))
     }
 
-    /// Whether this node has posted something that the restatement with this number replaces. It must then rebuild its
-    /// books before it goes on.
+    /// Whether this node has posted something that the restatement with this number replaces. It must then reset that
+    /// keeper's books before it goes on.
     pub fn is_superseded(&self, restatement: &Restatement<'_>, number: u64) -> Result<bool, StateError> {
         let Restatement { book, organisation, .. } = *restatement;
         let rows = Rows::new(self.books);
@@ -76,7 +122,7 @@ impl Bookkeeping<'_> {
         }
         for lost in restatement.replaced() {
             match rows.get(&Source::key(&lost))? {
-                Source::Nothing => {}
+                Source::Nothing | Source::Mark => {}
                 Source::Replacement(posted) if posted >= number => {}
                 Source::Original | Source::Replacement(_) => return Ok(true),
             }
@@ -90,8 +136,7 @@ impl Bookkeeping<'_> {
         let mut rows = Rows::new(self.books);
         for book in self.registry.books.keys() {
             let Some(difference) = self.audit(book)?.difference else { continue };
-            let restatements = self.restatements(book, &BookView::Whole)?;
-            if restatements.iter().all(|restated| restated.transaction != difference.decision) {
+            if rows.get::<Option<Difference>>(&correctable_key(book))?.as_ref() != Some(&difference) {
                 rows.put(audit_key(book), &BookAudit { difference: Some(difference), ..BookAudit::default() });
             }
         }

@@ -143,6 +143,8 @@ pub(super) enum Source {
     Nothing,
     /// From the restatement with this number.
     Replacement(u64),
+    /// The keeper's mark, which no restatement changes.
+    Mark,
 }
 
 impl Source {
@@ -197,6 +199,8 @@ pub(super) enum Stage {
     Posted,
     /// The keeper repeated its last root, so there is nothing to post.
     Marked,
+    /// Posted, but the keeper's root is from before a restatement, and cannot be checked.
+    RootSkipped,
 }
 
 impl ExtractProgress {

@@ -182,8 +182,9 @@ impl<'a> Bookkeeping<'a> {
             if roots.organisation == sheet.organisation {
                 stated.replaces = Some(record);
                 stated.readers.clone_from(&roots.readers);
-            } else if let Some(content) = (self.contents)(&ContentId { record, root: roots.root })? {
-                for line in Extract::of(&content).unwrap_or_default().lines {
+            } else {
+                let original = self.stored_extract(&ContentId { record, root: roots.root })?;
+                for line in original.or(self.replacement(roots, &record)?).unwrap_or_default().lines {
                     shown.entry(line.movement.key.clone()).or_default().push(transfer_of(&sheet.book, line));
                 }
             }

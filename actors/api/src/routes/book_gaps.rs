@@ -45,6 +45,7 @@ pub async fn gaps(state: web::Data<State>, By(caller): By, book: web::Path<Strin
             gaps.blocked = books.blocked(&book, &view)?;
             gaps.unchecked = books.unchecked(&book, &view)?;
             gaps.restatements = books.restatements(&book, &view)?;
+            gaps.skipped_roots = books.skipped_roots(&book, &view)?;
             Ok(gaps)
         })?)
     })

@@ -165,6 +165,12 @@ impl Problem {
         if let Some(one) = said.iter().find(|one| one.reason.kind == PrivateRefused::ATTACHMENTS) {
             return Self::new(Kind::AttachmentsOnTheirWay, format!("{} does not have all of them yet", one.peer));
         }
+        // Trying again helps only if no other organisation has refused.
+        if let Some(late) = said.iter().find(|answer| answer.reason.kind == "not-ready")
+            && said.iter().all(|answer| answer.peer.organisation == late.peer.organisation)
+        {
+            return Self::not_ready(format!("{}: {}", late.peer, late.reason.reason));
+        }
         let mut problem = Self::refused(refusal);
         if !said.is_empty() {
             let said = said.iter().take(ENDORSERS_NAMED);

@@ -97,7 +97,7 @@ impl BookStore {
         Ok(())
     }
 
-    /// How often it was cleared. What was read across a change of this is worthless.
+    /// How often it was cleared or reset. What was read across a change of this is worthless.
     pub fn generation(&self) -> u64 {
         self.generation.load(Ordering::SeqCst)
     }
@@ -112,8 +112,19 @@ impl BookStore {
         self.written.subscribe()
     }
 
+    /// Writes an update that empties some books.
+    pub fn reset(&self, update: &BookUpdate) -> io::Result<()> {
+        let _writing = self.writing.write();
+        self.generation.fetch_add(1, Ordering::SeqCst);
+        self.apply(update)
+    }
+
     pub fn write(&self, update: &BookUpdate) -> io::Result<()> {
         let _writing = self.writing.write();
+        self.apply(update)
+    }
+
+    fn apply(&self, update: &BookUpdate) -> io::Result<()> {
         if self.files().is_none() {
             *self.files.write().unwrap_or_else(PoisonError::into_inner) =
                 Some(Files::open(&self.path, &self.wrapping)?);

@@ -7,10 +7,11 @@ use std::{
 };
 
 use minidlt_protocol::{
-    bookkeeping::Bookkeeping,
+    bookkeeping::{Bookkeeping, RestatementError},
     contract::SharedReader,
+    crypto::NotSigned,
     limits::MAX_PROPOSED_BYTES,
-    private::{ContentId, PrivateContent, PrivateRecord, PrivateRefused},
+    private::{ContentId, PrivateContent, PrivateRecord},
     registry::{Registry, Tenants},
     restatement::Restatement,
     state::StateError,
@@ -108,10 +109,31 @@ impl Vault {
                 return Ok(Err(refusal));
             }
         }
+        if let Some(restatement) = transaction.restatement() {
+            return self.check_restatement(&restatement, contents, state, registry);
+        }
         Ok(self.check_decidable(transaction, (ids, contents), state, registry))
     }
 
-    /// Refuses what this keeper could not decide. Its author would otherwise wait until it expires.
+    fn check_restatement(
+        &self,
+        restatement: &Restatement<'_>,
+        contents: &[PrivateContent],
+        state: &SharedReader,
+        registry: &Registry,
+    ) -> Result<Result<(), Refusal>, VaultError> {
+        let _unchanged = self.books.hold();
+        match self.bookkeeping(state, registry, |books| books.review(restatement, contents, &**state)) {
+            Ok(()) => Ok(Ok(())),
+            Err(RestatementError::State(error)) if !self.books.is_damaged() => Err(self.failed(error)),
+            Err(RestatementError::State(_) | RestatementError::Behind) => {
+                Ok(Err(NotSigned(RestatementError::Behind.to_string()).into()))
+            }
+            Err(mistake) => Ok(Err(Refusal::Malformed(mistake.to_string()))),
+        }
+    }
+
+    /// Tells an author why this keeper cannot decide now. The extract may only be late, so the refusal is transient.
     fn check_decidable(
         &self,
         transaction: &Transaction,
@@ -129,12 +151,12 @@ impl Vault {
             return Ok(());
         }
         let why = if registry.rules < Restatement::SINCE {
-            "as its keeper lacks an extract of the book; the keeper must restore it (see minidlt status there), or the \
-             members upgrade, so that only the affected accounts wait (minidlt rules adopt 5)"
+            "the keeper lacks an extract of the book; try again. If this lasts, see minidlt status there; after \
+             minidlt rules adopt 5, only the affected accounts wait"
         } else {
-            "as its keeper lacks an extract of accounts that it moves; the keeper must restore or restate it (see \
-             minidlt status there)"
+            "the keeper lacks an extract of accounts that it moves; try again. If this lasts, the keeper must restore \
+             or restate it (see minidlt status there)"
         };
-        Err(PrivateRefused::Holder(self.own.clone(), why).into())
+        Err(NotSigned(why.into()).into())
     }
 }

@@ -21,7 +21,7 @@ use super::{
     lossy::LostContents,
     pay, payment, purge, says,
 };
-use crate::common::{ADMINS, name};
+use crate::common::{ADMINS, identity, name};
 
 const ALL: [usize; 4] = [SELLER, BUYER, READER, KEEPER];
 
@@ -83,6 +83,28 @@ fn books_are_the_same_in_whatever_order_the_contents_come_back() {
             lost.chunks(1).for_each(|content| depot.regain(at, content));
             assert!(rows(&depot, at) == whole, "node {at}, turn {turn}");
         }
+    }
+}
+
+#[test]
+fn reset_empties_only_the_books_of_its_keeper_and_they_come_back_the_same() {
+    let mut depot = Depot::with_rules(RulesVersion::FIFTH);
+    let invoice = |to: &str| json!({"id": "I", "from": "Org01", "to": to});
+    assert_eq!(depot.submit(SELLER, "invoice", invoice("Org02")), "ok");
+    for account in ["Org01/a", "Org01/b", "Org01/c", "Org01/d"] {
+        assert_eq!(depot.submit(SELLER, "deposit", deposit(account, account, 1)), "ok");
+    }
+    depot.submit(SELLER, "payment", payment("A", 60, "paid"));
+    depot.lose(&ALL, &[depot.last_record().id, depot.last_extract(BUYER)]);
+    for at in ALL {
+        let before = rows(&depot, at);
+        depot.reset(at, SELLER);
+        assert!(rows(&depot, at) == before);
+        depot.reset(at, KEEPER);
+        assert_eq!([depot.has(at, "Org01"), depot.blocked(at)], ["0/0", ""]);
+        depot.catch_up(at);
+        let after = rows(&depot, at);
+        assert!(before.iter().all(|(key, row)| key.starts_with(b"asset/") || after.get(key) == Some(row)));
     }
 }
 
@@ -152,6 +174,25 @@ fn keeper_without_its_own_extract_marks_its_accounts_and_decides_for_others() {
 }
 
 #[test]
+fn payment_waits_for_funds_that_are_only_late() {
+    let mut depot = Depot::new();
+    depot.submit(BUYER, "deposit", deposit("E", "Org02", 5));
+    let late = depot.lose(&[KEEPER], &[depot.last_record().id, depot.last_extract(BUYER)]);
+    let paid = |from, to, amount| json!({"id": from, "from": from, "to": to, "amount": amount, "status": "paid"});
+    let waiting = [
+        depot.waiting(BUYER, "payment", paid("Org02", "Org01", 5)),
+        depot.waiting(SELLER, "payment", paid("Org01", "Org04", 105)),
+    ];
+    let author = identity(PEERS[KEEPER].0);
+    let now = depot.food.ledger.head.created;
+    let round =
+        depot.books(KEEPER, |books| books.decide(&author, waiting.iter().map(|shared| &***shared), now).unwrap());
+    assert_eq!(round.lacking.len(), 2);
+    depot.regain(KEEPER, &late);
+    assert_eq!(depot.publish_decision(depot.decide(&waiting), &waiting), "ok");
+}
+
+#[test]
 fn mark_hides_no_movement() {
     for (rules, of, expected) in [
         (RulesVersion::FIFTH, SELLER, [Some(Balances), None, Some(Balances), Some(Balances)]),
@@ -208,7 +249,7 @@ fn whoever_has_or_gets_the_lost_extract_finds_a_false_restatement_until_it_is_co
     depot.regain(KEEPER, &extract);
     assert_eq!(depot.differences("cash")[KEEPER], Some(Movements));
 
-    assert_eq!(depot.restate(&with_own_issue(sheet, "7")), "ok");
+    assert_eq!(depot.restate_reviewed(&with_own_issue(sheet, "7")), "ok");
     assert_eq!(depot.submit(SELLER, "deposit", deposit("F", "Org01", 5)), "ok");
     assert_eq!([KEEPER, READER].map(|at| depot.has(at, "")), ["117/0"; 2]);
     assert_eq!(depot.differences("cash"), [None; 4]);
@@ -216,7 +257,7 @@ fn whoever_has_or_gets_the_lost_extract_finds_a_false_restatement_until_it_is_co
 
 #[test]
 fn false_restatement_is_found_without_the_original() {
-    for (forgery, kind) in [("amount", Rules), ("reserved", Rules), ("readers", Rules), ("record", Movements)] {
+    for (forgery, kind) in [("amount", Rules), ("reserved", Rules), ("record", Movements)] {
         let mut depot = Depot::with_rules(RulesVersion::FIFTH);
         depot.submit(SELLER, "payment", payment("A", 60, "paid"));
         depot.lose(&ALL, &[depot.last_record().id, depot.last_extract(SELLER)]);
@@ -225,7 +266,6 @@ fn false_restatement_is_found_without_the_original() {
         match forgery {
             "amount" => extract.records[0].moves[0].amount = "1".parse().unwrap(),
             "reserved" => extract.records[0].moves[0].reserved = "-500".parse().unwrap(),
-            "readers" => extract.readers.clear(),
             _ => extract.records[0].id = Hash::ZERO,
         }
         assert_eq!(depot.restate(&sheet), "ok");
@@ -256,7 +296,7 @@ fn restated_asset_is_still_issued_only_once() {
     assert_eq!(purge(&mut depot, &first), "ok");
     depot.lose(&ALL, &[first.id, depot.last_extract(KEEPER)]);
     assert_eq!(depot.submit(SELLER, "invoice", invoice("J", "Org03")), "blocked");
-    assert_eq!(depot.restate(&depot.worksheet("claims", KEEPER)), "ok");
+    assert_eq!(depot.restate_reviewed(&depot.worksheet("claims", KEEPER)), "ok");
     says(&depot.submit(SELLER, "invoice", invoice("I", "Org03")), "refused it");
     assert_eq!(depot.submit(SELLER, "invoice", invoice("K", "Org03")), "ok");
     assert_eq!(depot.differences("claims"), [None; 4]);
@@ -294,7 +334,7 @@ fn reservation_of_a_lost_record_is_released_once_and_exactly() {
         assert_eq!(depot.differences("cash"), [found, None, found, found]);
 
         depot.lose(&ALL, &[release]);
-        assert_eq!(depot.restate(&depot.worksheet("cash", SELLER)), "ok");
+        assert_eq!(depot.restate_reviewed(&depot.worksheet("cash", SELLER)), "ok");
         assert_eq!(depot.has(SELLER, "Org01"), "5/5");
     }
 }

@@ -35,6 +35,12 @@ impl Depot {
         self.nodes[at].contents.extend(visit.update.extracts);
     }
 
+    pub fn reset(&mut self, at: usize, keeper: usize) {
+        let update = self.books(at, |books| books.reset(&org(keeper)).unwrap());
+        self.nodes[at].books.extend(update.writes);
+        self.nodes[at].books.retain(|_, value| value.is_some());
+    }
+
     /// Follows new decisions and visits open ones, as a node does.
     pub fn catch_up(&mut self, at: usize) {
         let keeper = &org(KEEPER);
@@ -45,7 +51,7 @@ impl Depot {
             if restatement
                 .is_some_and(|restatement| self.books(at, |books| books.is_superseded(&restatement, number).unwrap()))
             {
-                self.nodes[at].books = self.books(at, |books| books.findings().unwrap().writes);
+                self.reset(at, KEEPER);
                 return self.catch_up(at);
             }
             self.visit(at, number);
@@ -155,6 +161,16 @@ impl Depot {
             return refusal.to_string();
         }
         self.publish(&[self.food.network.shared(&self.food.sign(signers, operation))], contents)
+    }
+
+    /// Restates only if an honest peer of the keeper endorses it.
+    pub fn restate_reviewed(&mut self, sheet: &Worksheet) -> String {
+        let ledger = &self.food.ledger;
+        let sealed = sheet.seal(&ledger.registry.books[&sheet.book], &identity(ADMINS[KEEPER].0), &ledger.head.hash);
+        let (decision, contents) = sealed.unwrap();
+        let review =
+            self.books(KEEPER, |books| books.review(&decision.restatement().unwrap(), &contents, &*ledger.state));
+        review.map_or_else(|error| error.to_string(), |()| self.restate(sheet))
     }
 
     pub fn restate(&mut self, sheet: &Worksheet) -> String {

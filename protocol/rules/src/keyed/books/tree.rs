@@ -137,6 +137,16 @@ impl<R: StateReader + ?Sized> BalanceTree<'_, R> {
         Ok(blinded(&row.salt(BLIND), &top))
     }
 
+    /// Removes the tree, which has these balances.
+    pub fn remove(&self, balances: &[BalanceId], writes: &mut Writes) -> Result<(), StateError> {
+        let Some(row) = self.row()? else { return Ok(()) };
+        for level in 0..=row.levels() {
+            writes.extend((0..=row.leaves >> level).map(|index| (self.node_key(level, index), None)));
+        }
+        writes.extend(balances.iter().map(leaf_key).chain([self.key()]).map(|key| (key, None)));
+        Ok(())
+    }
+
     /// `None` before its first extract.
     pub fn root(&self) -> Result<Option<Hash>, StateError> {
         self.row()?.map(|row| Ok(blinded(&row.salt(BLIND), &self.node(row.levels(), 0)?))).transpose()

@@ -39,6 +39,7 @@ pub enum ContentKind {
 
 /// What the ledger has of a private content.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[doc(hidden)]
 pub struct Commitment<'a> {
     pub id: Hash,
     pub kind: ContentKind,
@@ -47,6 +48,7 @@ pub struct Commitment<'a> {
 
 /// A content that an organisation must have, until it expires or is purged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[doc(hidden)]
 pub struct Holding {
     pub id: ContentId,
     pub kind: ContentKind,
@@ -54,6 +56,7 @@ pub struct Holding {
 
 /// One effect of a committed transaction on private contents.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[doc(hidden)]
 pub enum InventoryChange<'a> {
     /// Its holders and readers must have it.
     Store(Commitment<'a>),

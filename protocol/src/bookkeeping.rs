@@ -29,17 +29,15 @@ mod gaps;
 mod keeper;
 mod pass;
 mod recount;
-mod replaced;
 mod reset;
 mod restating;
 mod review;
 mod rows;
 mod view;
+mod visit;
 mod worksheet;
 
-pub(crate) use self::replaced::ReplacedDecision;
 pub use self::{
-    audit::{BookUpdate, CommittedDecision, Erased, Visit},
     charges::CONTENT_OVERHEAD_BYTES,
     extract::{Extract, ExtractLine},
     gaps::{BlockedAccounts, MAX_LISTED_GAPS, UncheckedDecision},
@@ -47,5 +45,6 @@ pub use self::{
     restating::{RestatedAccounts, SkippedRoots},
     review::RestatementError,
     view::{BookAudit, BookView, Bookkeeping, Difference, DifferenceKind, Position},
+    visit::{BookUpdate, CommittedDecision, Erased, Visit},
     worksheet::{StatedExtract, StatedRecord, Worksheet},
 };

@@ -10,6 +10,7 @@
 //! blocks of plain records cost the tree nothing, unless their type has a tally.
 
 mod contracts;
+mod replaced;
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -38,7 +39,7 @@ use minidlt_rules::{
     withdrawal::Withdrawal,
 };
 
-use crate::bookkeeping::ReplacedDecision;
+pub(crate) use self::replaced::ReplacedDecision;
 
 pub use minidlt_engine::{CommittedTransaction, RecordReader};
 pub use minidlt_rules::result::{ExecutionResult, ResultLeaf};

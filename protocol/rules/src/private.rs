@@ -5,11 +5,13 @@
 //! holders lack it.
 
 mod purge_consent;
+mod purges;
 mod refusal;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+pub use self::purges::Purges;
 pub use self::refusal::PrivateRefused;
 use crate::{
     keyed::{self, EditRefusal, RecordConsent},

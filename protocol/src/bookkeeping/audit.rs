@@ -3,55 +3,19 @@
 //!
 //! A missing content never stops this. The decision stays open, and is visited again when the content arrives.
 
-use std::collections::BTreeMap;
-
 use super::{
     gaps::note_progress,
     pass::Pass,
     restating::{begun_key, correctable_key, note_restatement},
     rows::{DecisionProgress, Evidence, Rows, Stage},
     view::{BookAudit, BookView, Bookkeeping, Difference, DifferenceKind, Position, audit_key, position_key},
+    visit::{Audits, BookUpdate, CommittedDecision, Erased, Visit},
 };
 use crate::{
-    books::BalanceId,
-    decision::{Decision, DecisionEntry, ExtractRoots, KeeperEntry},
-    private::{ContentId, PrivateContent},
-    state::{StateError, Writes},
-    transaction::Transaction,
-    types::{Hash, Identity, Name},
+    decision::{Decision, ExtractRoots, KeeperEntry},
+    state::StateError,
+    types::Name,
 };
-
-pub struct CommittedDecision<'a> {
-    pub entry: DecisionEntry,
-    pub author: &'a Identity,
-    pub decision: &'a Decision,
-    /// Its transactions that took effect, in order. Needed only if it [concerns](Bookkeeping::concerns) the node.
-    pub accepted: Vec<&'a Transaction>,
-}
-
-/// What a decision changes in a node's copy.
-#[derive(Default)]
-pub struct BookUpdate {
-    pub writes: Writes,
-    /// The balances that it opens.
-    pub opened: Vec<BalanceId>,
-    /// The extracts that were recomputed, and are those on the ledger.
-    pub extracts: Vec<(ContentId, PrivateContent)>,
-    /// Each with its book.
-    pub differences: Vec<(Name, Difference)>,
-}
-
-#[non_exhaustive]
-pub struct Visit {
-    pub update: BookUpdate,
-    /// Whether a record or an extract of this decision is missing.
-    pub lacks_contents: bool,
-}
-
-/// Whether the node has destroyed a record for good. After a restore, its ledger may not show the purge.
-pub type Erased<'a> = &'a dyn Fn(&Hash) -> Result<bool, StateError>;
-
-pub(super) type Audits<'a> = BTreeMap<&'a Name, BookAudit>;
 
 impl<'a> Bookkeeping<'a> {
     /// Whether it has an extract that this node gets, or one of a book that this has whole.

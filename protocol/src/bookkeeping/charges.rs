@@ -4,10 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
-    audit::CommittedDecision,
     extract::{Extract, ExtractLine},
     rows::{Rows, key},
     view::Bookkeeping,
+    visit::CommittedDecision,
 };
 use crate::{
     decision::ExtractRoots,

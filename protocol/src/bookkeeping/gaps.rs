@@ -6,9 +6,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    audit::Erased,
     rows::{DecisionProgress, ExtractProgress, NumberSet, Rows, Source, Stage, key, set_member},
     view::{BookView, Bookkeeping},
+    visit::Erased,
 };
 use crate::{
     private::ContentId,

@@ -11,13 +11,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
-    audit::{Audits, BookUpdate, CommittedDecision, Erased},
     charges::Authors,
     extract::Extract,
     recount::{Expectation, Recount, Sums, have_same_effect},
     restating::note_skipped_root,
     rows::{AccountsRow, DecisionProgress, Evidence, ExtractProgress, NumberSet, Rows, Stage},
     view::{Bookkeeping, Difference, DifferenceKind},
+    visit::{Audits, BookUpdate, CommittedDecision, Erased},
 };
 use crate::{
     books::BalanceTree,

@@ -6,12 +6,12 @@
 use std::collections::BTreeMap;
 
 use super::{
-    audit::BookUpdate,
     charges::charge_key,
     gaps::note_progress,
     restating::{BALANCES_AT_ONCE, correctable_key},
     rows::{AccountsRow, DecisionProgress, NumberSet, Rows, Source, key},
     view::{Bookkeeping, audit_key, position_key},
+    visit::BookUpdate,
 };
 use crate::{
     books::{BalanceId, BalanceTree, BookTable, OUTSTANDING},

@@ -6,10 +6,10 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    audit::BookUpdate,
     gaps::MAX_LISTED_GAPS,
     rows::{AccountsRow, Rows, Source, key},
     view::{BookAudit, BookView, Bookkeeping, Difference, audit_key},
+    visit::BookUpdate,
     worksheet::{StatedExtract, StatedRecord},
 };
 use crate::{

@@ -8,7 +8,6 @@ use thiserror::Error;
 use super::{
     extract::{Extract, ExtractLine},
     recount::{Expectation, Recount, Sums, have_same_effect},
-    replaced::ReplacedDecision,
     restating::release_key,
     rows::{Rows, Source},
     view::Bookkeeping,
@@ -20,7 +19,7 @@ use crate::{
     keyed::Moment,
     private::{ContentId, PrivateContent},
     restatement::{Release, Replacement, Restatement},
-    state::{RecordReader, StateError},
+    state::{RecordReader, ReplacedDecision, StateError},
     tagged::{Scope, TagTable},
     transaction::{Transaction, open},
     types::{Hash, Name},

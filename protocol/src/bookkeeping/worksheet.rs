@@ -8,11 +8,11 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::{
-    audit::CommittedDecision,
     entry::Obstacle,
     extract::{Extract, ExtractLine},
     rows::{NumberSet, Rows, Stage},
     view::Bookkeeping,
+    visit::CommittedDecision,
 };
 use crate::{
     books::{OUTSTANDING, RecordTransfers, Transfer, latest, movements, organisation_of},

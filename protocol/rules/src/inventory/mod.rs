@@ -9,20 +9,18 @@
 //! Attachments are listed in the content of their record, and go wherever that goes.
 
 mod gaps;
-mod purges;
 
 use std::{borrow::Cow, slice};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-pub use self::{
-    gaps::{Gap, Gaps, NAMED_GAPS},
-    purges::Purges,
-};
+pub use self::gaps::{Gap, Gaps, NAMED_GAPS};
+pub use crate::private::Purges;
 use crate::{
     decision::Decision,
     private::{ContentId, CustodyChange, PrivateRecord, Purge, Share},
+    tagged::Scope,
     transaction::{Body, Effect, Operation, Transaction},
 };
 use minidlt_core::types::{Hash, Name};
@@ -65,6 +63,13 @@ pub enum InventoryChange<'a> {
     Share(&'a Share),
     /// [`Purges`] says who erases what.
     Purge(&'a Purge),
+}
+
+impl Purges {
+    /// What all revisions of a record have in common. A purge names any one of them.
+    pub fn subject(id: &Hash, revision: &PrivateRecord) -> Hash {
+        Scope::record_of(revision).unwrap_or(*id)
+    }
 }
 
 impl Commitment<'_> {

@@ -4,11 +4,9 @@
 //! the policy replaces the admin only of a holder that has accepted it. An organisation accepts one revision of the
 //! policy by giving a user the role for it, which only its own admins can do.
 
+use super::purges::Purges;
 use super::{Purge, each};
-use crate::{
-    inventory::Purges,
-    registry::{NodeRole, Policy, PolicyEntry, Registry, Role, SignerRole, policies},
-};
+use crate::registry::{NodeRole, Policy, PolicyEntry, Registry, Role, SignerRole, policies};
 use minidlt_core::types::Name;
 
 const ACCEPTING: &str = "accepts-purge-";

@@ -7,9 +7,8 @@ use sha2::Sha256;
 
 use super::table::{Scope, Standing, TagEntry, TagTable};
 use crate::{
-    inventory::Purges,
     keyed::{EditRefusal, Lookup, Moment, RecordId, keyed_type, split_name},
-    private::{ContentId, PrivateRefused, without},
+    private::{ContentId, PrivateRefused, Purges, without},
     registry::Registry,
 };
 use minidlt_core::{

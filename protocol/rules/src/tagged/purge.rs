@@ -5,9 +5,8 @@ use crate::{
     keyed::{Moment, books::Moves, keyed_type},
     private::{PrivateRecord, PrivateRefused},
     registry::{Phase, Registry},
-    restatement::Restatement,
 };
-use minidlt_core::private::PrivateContent;
+use minidlt_core::{private::PrivateContent, types::RulesVersion};
 use minidlt_state::{StateError, StateReader};
 
 /// Nothing could release a reservation afterwards. `private` is the named revision, and `content` its content.
@@ -30,7 +29,7 @@ pub fn check_purge(
             Err(PrivateRefused::Custody("the record reserves an amount; settle or cancel it first"))
         }
         // Any holder that has the record refuses. If none has, a restatement releases what it reserves.
-        (_, None) if content.is_none() && registry.rules >= Restatement::SINCE => Ok(()),
+        (_, None) if content.is_none() && registry.rules >= RulesVersion::FIFTH => Ok(()),
         (_, None) => Err(PrivateRefused::NotHere),
     })
 }

@@ -7,9 +7,8 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
 use crate::{
-    inventory::Purges,
     keyed::{EditRefusal, Moment, Origin, RecordConsent, TAGS},
-    private::{ContentId, CustodyChange, PrivateEdit, PrivateRecord, PrivateRefused, Purge, private_id},
+    private::{ContentId, CustodyChange, PrivateEdit, PrivateRecord, PrivateRefused, Purge, Purges, private_id},
     registry::Registry,
 };
 use minidlt_core::{

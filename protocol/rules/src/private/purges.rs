@@ -16,7 +16,6 @@ use serde::{Deserialize, Serialize};
 use crate::{
     private::{PrivateRecord, Purge},
     registry::Registry,
-    tagged::Scope,
 };
 use minidlt_core::{
     codec,
@@ -39,11 +38,6 @@ pub struct Purges {
 impl Purges {
     /// The first version of the rules in which a purge binds only those who signed it.
     pub const CONSENT_SINCE: RulesVersion = RulesVersion::FIFTH;
-
-    /// What all revisions of a record have in common. A purge names any one of them.
-    pub fn subject(id: &Hash, revision: &PrivateRecord) -> Hash {
-        Scope::record_of(revision).unwrap_or(*id)
-    }
 
     /// Those after which nobody keeps anything.
     pub fn complete() -> Self {

@@ -1,9 +1,11 @@
 //! Finds the extract that a restatement replaces.
 
+use minidlt_engine::RecordReader;
+use minidlt_state::StateError;
+
 use crate::{
     decision::{Decision, ExtractRoots},
     private::ID_PREFIX_BYTES,
-    state::{RecordReader, StateError},
     transaction::{Operation, open},
     types::{Hash, Height},
 };

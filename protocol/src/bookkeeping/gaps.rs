@@ -67,7 +67,7 @@ impl BookView {
         if let Self::Accounts(own) = self { Some(own) } else { None }
     }
 
-    pub(super) fn includes(&self, organisation: &Name) -> bool {
+    pub fn includes(&self, organisation: &Name) -> bool {
         self.organisation().is_none_or(|own| own == organisation)
     }
 }

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     gaps::MAX_LISTED_GAPS,
     rows::{AccountsRow, Rows, Source, key},
-    view::{BookAudit, BookView, Bookkeeping, Difference, audit_key},
+    view::{BookAudit, BookView, Bookkeeping, Difference, DifferenceKind, audit_key},
     visit::BookUpdate,
     worksheet::{StatedExtract, StatedRecord},
 };
@@ -128,6 +128,12 @@ impl Bookkeeping<'_> {
             }
         }
         Ok(false)
+    }
+
+    /// A restatement that this node knows to be false. The balances of its organisation are wrong until it is corrected.
+    pub fn false_restatement(&self, book: &Name) -> Result<Option<Difference>, StateError> {
+        let found: Option<Difference> = Rows::new(self.books).get(&correctable_key(book))?;
+        Ok(found.filter(|difference| difference.kind == DifferenceKind::Movements))
     }
 
     /// What rebuilt books begin with: the differences that were found, because their evidence may be gone. Those of

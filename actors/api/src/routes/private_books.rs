@@ -4,7 +4,7 @@ use std::{cell::RefCell, collections::BTreeMap, time::Duration};
 
 use actix_web::web;
 use minidlt_protocol::{
-    bookkeeping::{BlockedAccounts, BookAudit, BookView, Bookkeeping},
+    bookkeeping::{BlockedAccounts, BookAudit, BookView, Bookkeeping, Difference},
     books::{Balance, BalanceId, BookTable, OUTSTANDING, organisation_of},
     decision::KeeperEntry,
     keyed::Moment,
@@ -31,6 +31,7 @@ pub struct BookAccess {
     pub records: Access,
     book: Name,
     blocked: Vec<BlockedAccounts>,
+    false_restatement: Option<Difference>,
     rules: RulesVersion,
     /// That of the node's books, before they were read.
     generation: u64,
@@ -46,14 +47,23 @@ impl BookAccess {
         let generation = state.api.vault.books.generation();
         caught_up(state, &keeper).await?;
         let (node, name, own) = (state.clone(), book.clone(), caller.organisation.clone());
-        let (view, blocked) = blocking(move || read(&node, |books| view_of(books, &own, &name))).await?;
+        let look = move |books: &Bookkeeping<'_>| Ok((view_of(books, &own, &name)?, books.false_restatement(&name)?));
+        let ((view, blocked), false_restatement) = blocking(move || read(&node, look)).await?;
         let rules = state.api.members.registry().rules;
-        Ok(Some(Self { keeper, view, records, book: book.clone(), blocked, rules, generation }))
+        Ok(Some(Self { keeper, view, records, book: book.clone(), blocked, false_restatement, rules, generation }))
     }
 
     /// Refuses to answer about blocked accounts: those of one organisation or of all, after a block or now.
     pub fn check_known(&self, organisation: Option<&Name>, height: Option<Height>) -> Result<(), Problem> {
         let Self { book, keeper, blocked, rules, .. } = self;
+        if let Some(Difference { organisation: restated, height, .. }) = &self.false_restatement
+            && organisation.map_or(self.view.includes(restated), |name| name == restated)
+        {
+            return Err(Problem::not_ready(format!(
+                "in book '{book}', the restatement of {restated} in block {height} contradicts this node's records; \
+                 have {keeper} correct it with minidlt book restate"
+            )));
+        }
         let mut asked = blocked.iter().filter(|gap| organisation.is_none_or(|name| *name == gap.organisation));
         let Some(gap) = asked.find(|gap| height.is_none_or(|height| gap.height <= height)) else { return Ok(()) };
         let others = if organisation.is_none() { "; meanwhile, ask for other accounts by name" } else { "" };

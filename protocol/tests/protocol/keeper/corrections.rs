@@ -52,6 +52,19 @@ fn second_side_must_match_the_first_even_while_a_third_is_lost() {
 }
 
 #[test]
+fn node_with_the_original_knows_wrong_balances_until_they_are_corrected() {
+    let (mut depot, lost) = lost_payment("paid", &ALL, &[SELLER, BUYER]);
+    let sheet = depot.worksheet("cash", SELLER);
+    let wrong = |depot: &Depot| depot.books(SELLER, |books| books.false_restatement(&name("cash")).unwrap());
+    assert_eq!(depot.restate_reviewed(&stating(&sheet, "3", "0")), "ok");
+    assert_eq!(wrong(&depot), None);
+    depot.regain(SELLER, &lost);
+    assert_eq!(wrong(&depot).unwrap().organisation, org(SELLER));
+    assert_eq!(depot.restate_reviewed(&stating(&sheet, "30", "0")), "ok");
+    assert_eq!(wrong(&depot), None);
+}
+
+#[test]
 fn typo_is_refused_by_the_other_side_or_by_the_original() {
     let (mut depot, lost) = lost_payment("paid", &ALL, &[BUYER]);
     let sheet = depot.worksheet("cash", BUYER);

@@ -51,6 +51,10 @@ impl Refill {
         Ok(wanted.map(|wanted| self.0.vault.receive(wanted)).transpose()?.flatten())
     }
 
+    pub fn has_room(&self) -> Result<bool, DiskError> {
+        Ok(self.0.vault.has_room()?)
+    }
+
     /// How many contents and attachments the ledger gives to the organisation, and the vault lacks.
     pub fn lacking(&self) -> Result<usize, DiskError> {
         Ok(self.0.vault.count_lacking(usize::MAX)?)

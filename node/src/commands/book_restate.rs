@@ -83,6 +83,16 @@ impl BookRestate {
         if sheet.book != self.book || sheet.organisation != self.organisation {
             return Err(wrong(format!("it restates the accounts of {} in book {}", sheet.organisation, sheet.book)));
         }
+        let records = sheet.extracts.iter().flat_map(|extract| &extract.records);
+        let empty = records.filter(|record| record.lost && record.moves.is_empty()).count();
+        if empty > 0 {
+            say::warn(format_args!(
+                "{} gives no moves for {}; that is right only if the accounts of {} did not change",
+                path.display(),
+                counted(empty, "lost record"),
+                sheet.organisation
+            ));
+        }
         Ok(sheet)
     }
 }

@@ -247,7 +247,7 @@ fn line(item: &InventoryItem) -> String {
     let of_type = item.record_type.as_ref().map(|name| format!(" of type {name}")).unwrap_or_default();
     let sources = match item.sources.as_slice() {
         _ if item.written_off => "written off".into(),
-        [] => "no other organisation's node has had it".into(),
+        [] => "no other organisation's node should have it".into(),
         sources => format!("nodes of {} should have it", names(sources)),
     };
     format!("{id}  block {height}  {what}{of_type}, for {}; {sources}", names(&item.organisations))

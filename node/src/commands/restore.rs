@@ -12,7 +12,7 @@ use minidlt_actors::{
     store::{CopyError, OpenError, open_copy, reader::Reader, verify::Options},
     succession::{FormerChain, PREDECESSORS, Succession, keep_predecessor, take_over},
 };
-use minidlt_client::archive::Archive;
+use minidlt_client::archive::{Archive, PrivateReader};
 use minidlt_config::{Flags, RecipientKey, Settings, typed};
 use minidlt_protocol::{registry::Registry, types::Height};
 use thiserror::Error;
@@ -85,6 +85,9 @@ impl Restore {
         let (source, own) = (Source::open(&self.from)?, &settings.identity.organisation);
         let key = self.private_key.as_deref().map(RecipientKey::load).transpose()?;
         source.0.check_network(&settings.genesis)?;
+        if key.is_none() && PrivateReader::exists(&self.from, own)? {
+            say::warn("the archive also has private records; run this again with --private-key to restore them");
+        }
         let has_documents = source.0.has_documents();
         let kept = if key.is_some() || has_documents { kept_registry(settings, &source.0)? } else { None };
         let open = |key| PrivateBackup::open(&self.from, &source.0, key, own, kept.as_deref(), self.skip_damaged);

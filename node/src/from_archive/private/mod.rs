@@ -22,7 +22,8 @@ use crate::failure::Failure;
 pub struct NoArchive;
 
 #[derive(Debug, Error)]
-#[error("{} has no private records for this --private-key; they are saved by minidlt archive --private", .0.display())]
+#[error("{} has no private records for this --private-key; it must be the key of the certificate that minidlt archive \
+     --private was given", .0.display())]
 struct WrongKey(PathBuf);
 
 /// A reader for each organisation that has archived to this key. There is at least one.

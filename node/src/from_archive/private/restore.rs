@@ -96,8 +96,11 @@ impl<'a> PrivateBackup<'a> {
         writeln!(say::out(), "restored {}", amounts(restorer.records, restorer.attachments))?;
         match restorer.refill.lacking().map_err(Failure::failed)? {
             0 => {}
+            lacking if !restorer.refill.has_room().map_err(Failure::failed)? => say::warn(format_args!(
+                "{lacking} private records or attachments are not restored; free some disk space, and run this again"
+            )),
             lacking => say::warn(format_args!(
-                "{lacking} private records or attachments are not in the archive, or the disk is full; the node asks \
+                "{lacking} private records or attachments are not in the archive; the node asks \
                  other holders, and minidlt private missing lists what it still lacks"
             )),
         }

@@ -86,6 +86,7 @@ fn verify_records(archive: &Archive, inventory: &Inventory, reader: &PrivateRead
     };
     let summary = format!("{} of {whose} can be decrypted", amounts(found.records, found.attachments));
     match gaps {
+        0 if first_unsaved.is_some() => writeln!(say::out(), "incomplete: {summary}")?,
         0 => writeln!(say::out(), "ok: {summary}")?,
         gaps => writeln!(say::out(), "incomplete: {summary}; {gaps} missing")?,
     }

@@ -41,11 +41,19 @@ pub fn advice(operation: &Operation) -> Option<String> {
         },
         Operation::Custody(change) => match &**change {
             CustodyChange::Purge(purge) => Some(format!(
-                "this destroys the copies of {}; former holders keep theirs only from rules version 5 on",
+                "this destroys the copies of {}; removed members keep theirs and, from rules version 5 on, so do \
+                 former holders",
                 Vec::from_iter(purge.holders.iter().map(ToString::to_string)).join(", ")
             )),
             CustodyChange::Share(_) => None,
         },
+        Operation::Decide(decision) => decision.restatement().map(|restated| {
+            format!(
+                "this restates the accounts of {} in book {}: its `lines` count in place of lost movements, and a lost \
+                 payment without a line counts as never made; compare them with your own documents",
+                restated.organisation, restated.book
+            )
+        }),
         Operation::Change(change) => match &**change {
             Change::Join(join) if join.request.replaces_recovery_key(JoinRequest::REPLACEMENT_SINCE) => Some(format!(
                 "whoever has this new recovery key controls {}; sign only if it has itself, not through its host, told you \

@@ -139,7 +139,7 @@ metrics! {
         pub endorsements_collecting: Gauge,
         /// Endorsements that this node got from others.
         pub endorsements_collected: Counter,
-        /// Private records that this node should hold and has not got yet, counted up to 10,000.
+        /// Private records that this node should hold and has not got yet, unless written off, counted up to 10,000.
         pub private_lacking: Gauge,
         /// On how many nodes this organisation keeps its private records; 0 if it has none.
         pub private_copies: Gauge,

@@ -143,7 +143,7 @@ impl Replicator {
     pub async fn count(self: Rc<Self>, metrics: Arc<Metrics>) {
         let mut changes = self.schedule.subscribe();
         loop {
-            let lacking = self.worker.blocking(|worker| Ok(worker.vault.count_lacking(COUNTED)?)).await;
+            let lacking = self.worker.blocking(|worker| worker.count_awaited(COUNTED)).await;
             metrics.private_lacking.set(lacking as i64);
             sleep(COUNT_EVERY).await;
             if changes.changed().await.is_err() {

@@ -69,6 +69,20 @@ impl Worker {
         self.reader.registry().tenants(&self.organisation).contains(organisation)
     }
 
+    /// How many contents and attachments are lacking and not written off, counted up to `limit`.
+    pub fn count_awaited(&self, limit: usize) -> Result<usize, DiskError> {
+        let mut accepted = 0;
+        for id in self.vault.with_write_offs()? {
+            let private = self.reader.private_record(&id)?.map(|found| found.record);
+            let mut recipients = private.as_ref().map_or(Ok(vec![]), |private| self.vault.recipients(&id, private))?;
+            recipients.retain(|recipient| self.serves(recipient));
+            for loss in self.vault.losses(&id, private.as_ref())? {
+                accepted += usize::from(self.vault.is_accepted(&loss, &self.organisation, &recipients)?);
+            }
+        }
+        Ok(self.vault.count_lacking(limit + accepted)?.saturating_sub(accepted))
+    }
+
     /// A committed private record, or the documents of a transaction.
     fn committed(&self, id: &Hash) -> Result<Option<CommittedRecord>, DiskError> {
         if let Some(CommittedPrivate { by, is_ok, record: mut private, .. }) = self.reader.private_record(id)? {

@@ -8,14 +8,16 @@ use serde::{Deserialize, Serialize};
 use crate::{Endpoint, ProblemKind, tagged};
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
-    let write_off = Endpoint::new("writeOffPrivate", "POST /v1/private/write-offs", "Accept the loss of private records")
-        .details(
-            "For admins, at each node that serves their organisation. Answers then count as complete without these \
-             records, and nothing waits for them. The node still keeps one that arrives. Secrets and extracts are refused.",
-        )
-        .takes::<WriteOff>()
-        .answers::<WriteOff>(200, "Those that are written off. The node has the others, or they are deleted.")
-        .problems([ProblemKind::NotFound, ProblemKind::Forbidden, ProblemKind::NotReady]);
+    let write_off =
+        Endpoint::new("writeOffPrivate", "POST /v1/private/write-offs", "Accept the loss of private records")
+            .details(
+                "For admins, at each node that serves their organisation. Answers then count as complete without these \
+             records, and nothing waits for them. The node still keeps one that arrives. It takes any id of \
+             `GET /v1/private/missing`, but what needs a lost secret, extract or file still fails.",
+            )
+            .takes::<WriteOff>()
+            .answers::<WriteOff>(200, "Those that are written off. The node has the others, or they are deleted.")
+            .problems([ProblemKind::NotFound, ProblemKind::Forbidden, ProblemKind::NotReady]);
     tagged("transactions", [write_off])
 }
 

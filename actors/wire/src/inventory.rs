@@ -72,7 +72,7 @@ pub struct InventoryItem {
     pub organisations: Vec<Name>,
     /// The other organisations whose nodes have had it. Empty for documents, which all nodes have.
     pub sources: Vec<Name>,
-    /// Whether it is missing, and all of `organisations` have accepted its loss.
+    /// Whether it is missing, and your organisation or all of `organisations` have accepted its loss.
     pub written_off: bool,
 }
 

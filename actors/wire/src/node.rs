@@ -85,7 +85,7 @@ pub struct Status {
     pub indexes: Indexes,
     /// The equivocations of validators that the ledger has recorded: of each the first 16, the oldest first.
     pub evidence: Vec<RecordedEvidence>,
-    /// Private records that the node should hold and has not got yet, counted up to 10,000.
+    /// Private records that the node should hold and has not got yet, unless written off, counted up to 10,000.
     #[serde(default)]
     pub private_lacking: u64,
     /// The private books. Left out if there are none.

@@ -1,17 +1,28 @@
 //! `minidlt private write-off`: accepts the loss of private records.
 
-use std::io::Write as _;
+use std::{collections::BTreeSet, io::Write as _};
 
 use minidlt_client::counted;
 use minidlt_protocol::types::Hash;
+use minidlt_wire::{InventoryItem, InventoryPage};
+use thiserror::Error;
 
 use crate::{failure::Failure, flags::connect::ConnectNode, say};
 
-/// Accept the loss of private records, so that your organisation's work no longer waits for them
+#[derive(Debug, Error)]
+#[error(
+    "{id} is not lost: {url} has it; nothing was written off. Check with minidlt status that your nodes are connected"
+)]
+struct NotLost {
+    id: Hash,
+    url: String,
+}
+
+/// Accept the loss of what `minidlt private missing` lists, so that your organisation's work no longer waits for them
 ///
 /// Needs an admin. It applies to each of your organisation's nodes in user.yaml, or to --node, and is logged there.
-/// Answers then count as complete without these records, and new records may repeat their keys. A record that turns
-/// up later is still accepted.
+/// It is refused if one of them has the item. Answers then count as complete without these records, and new records may
+/// repeat their keys. What needs a lost secret, extract or file still fails. An item that turns up later is accepted.
 #[derive(Debug, clap::Args)]
 pub struct WriteOff {
     #[command(flatten)]
@@ -25,16 +36,24 @@ impl WriteOff {
     pub async fn run(self) -> Result<(), Failure> {
         let mut session = self.connect.session()?;
         session.own_node().await?;
+        let ids = BTreeSet::from_iter(&self.ids);
+        let mut lists = Vec::new();
         for node in &session.nodes {
-            let url = node.url();
             match node.is_own().await {
-                Ok(true) => {}
-                Ok(false) => continue,
+                Ok(true) => lists.push((node, node.select_missing(|item| ids.contains(&item.id)).await?)),
+                Ok(false) => {}
                 Err(error) => {
-                    say::warn(format_args!("{error}; if that node serves your organisation, repeat this later"));
-                    continue;
+                    say::warn(format_args!("{error}; if that node serves your organisation, repeat this later"))
                 }
             }
+        }
+        for item in lists.iter().flat_map(|(_, missing)| &missing.items) {
+            if let Some((node, _)) = lists.iter().find(|(_, missing)| has(missing, item)) {
+                return Err(Failure::failed(NotLost { id: item.id, url: node.url().to_string() }));
+            }
+        }
+        for (node, _) in lists {
+            let url = node.url();
             let written_off = node.write_off(&self.ids).await?;
             for id in self.ids.iter().filter(|id| !written_off.contains(id)) {
                 say::note(format_args!("{url}: {id} is not missing"));
@@ -42,5 +61,34 @@ impl WriteOff {
             writeln!(say::out(), "{url}: {} written off", counted(written_off.len(), "private record"))?;
         }
         Ok(())
+    }
+}
+
+/// Whether the node with this list of missing items has an item. Without a record, it cannot list the attachments.
+fn has(missing: &InventoryPage, item: &InventoryItem) -> bool {
+    let covers = |listed: &InventoryItem| listed.id == item.id && (listed.leaf == item.leaf || !listed.attachment);
+    missing.height >= item.height && !missing.items.iter().any(covers)
+}
+
+#[cfg(test)]
+mod tests {
+    use minidlt_protocol::types::Height;
+
+    use super::*;
+
+    #[test]
+    fn node_has_what_it_knows_of_and_does_not_miss() {
+        let [record, file, other_file] = [0, 1, 2].map(|leaf| {
+            let mut item = InventoryItem::new(Hash::ZERO, Hash::from_bytes([leaf; 32]), Height::new(7));
+            item.attachment = leaf > 0;
+            item
+        });
+        let mut missing = InventoryPage::default();
+        assert!(!has(&missing, &record));
+        missing.height = record.height;
+        missing.items = vec![file.clone()];
+        assert!(has(&missing, &record) && has(&missing, &other_file) && !has(&missing, &file));
+        missing.items = vec![record.clone()];
+        assert!(!has(&missing, &record) && !has(&missing, &file));
     }
 }

@@ -3,7 +3,7 @@
 use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_protocol::{
     detail::ErrorDetail,
-    inventory::{ContentKind, NAMED_GAPS},
+    inventory::NAMED_GAPS,
     private::PrivateRefused,
     registry::Role,
     types::{Hash, Name},
@@ -11,7 +11,7 @@ use minidlt_protocol::{
 use minidlt_services::private_records::Access;
 use minidlt_storage::{
     ledger::reader::CommittedPrivate,
-    vault::{ARRIVAL_MILLIS, Visibility},
+    vault::{ARRIVAL_MILLIS, Loss, Visibility},
 };
 use minidlt_wire::{Gaps, WithGaps, WriteOff};
 
@@ -104,34 +104,37 @@ pub async fn write_off(
     let admin = caller.identity.clone();
     in_turn(&state.pages, &caller.identity, move || {
         let mut missing = Vec::new();
+        let mut all = Vec::new();
         for id in asked.records {
-            missing.extend(is_missing(&node, &access, &id)?.then_some(id));
+            let lost = losses(&node, &access, &id)?;
+            missing.extend((!lost.is_empty()).then_some(id));
+            all.extend(lost);
         }
-        node.api.vault.write_off(&missing, &admin.organisation)?;
+        node.api.vault.write_off(&all, &admin.organisation)?;
         missing.iter().for_each(|id| audit::note(&admin, format_args!("has written off the private record {id}")));
         encode(&WriteOff::new(missing))
     })
     .await
 }
 
-/// An error if it cannot be written off.
-fn is_missing(state: &State, access: &Access, id: &Hash) -> Result<bool, Problem> {
+/// What this node lacks under an id. An error if its list of missing contents would not show that id to this admin.
+fn losses(state: &State, access: &Access, id: &Hash) -> Result<Vec<Loss>, Problem> {
+    let api = &state.api;
     let view = access.view();
     let unknown = || Problem::not_found(format!("{id} is not a private record of {}", view.organisation));
-    let found = state.api.ledger.private_record(id)?.ok_or_else(unknown)?;
-    if !view.receives(id, &found.record)? {
+    let Some(CommittedPrivate { record, .. }) = api.ledger.private_record(id)? else {
+        let documents = api.vault.losses(id, None)?;
+        return if documents.is_empty() { Err(unknown()) } else { Ok(documents) };
+    };
+    let is_host = *view.organisation == api.me.organisation
+        && api.vault.recipients(id, &record)?.iter().any(|recipient| api.serves(recipient));
+    if !is_host && !view.receives(id, &record)? {
         return Err(unknown());
     }
-    if found.record.is_secret() {
-        return Err(Problem::bad_request(format!(
-            "{id} is a secret, which cannot be written off or replaced; without it, new records of its holders need a \
-             type with another name"
-        )));
+    let mut losses = api.vault.losses(id, Some(&record))?;
+    // Reading it also finds damage.
+    if matches!(view.content(id, &record)?, Visibility::NotHere) {
+        losses.push(Loss::new(*id, None));
     }
-    if found.kind == ContentKind::Extract {
-        return Err(Problem::bad_request(format!(
-            "{id} is an extract of a private book, which cannot be written off; see minidlt book restate"
-        )));
-    }
-    Ok(matches!(view.content(id, &found.record)?, Visibility::NotHere))
+    Ok(losses)
 }

@@ -9,6 +9,7 @@ use minidlt_protocol::{
     types::{Identity, Name},
 };
 use minidlt_services::{messages::sync::Progress, private_records::Sources, recovery::RecoveryStage};
+use minidlt_storage::vault::Loss;
 use minidlt_wire::{InventoryItem, InventoryPage, InventoryQuery, limits::PAGE_CONTENTS};
 use tokio::time::timeout;
 
@@ -41,10 +42,9 @@ pub async fn missing(
         let ids = || Ok(node.api.vault.lacking(after.as_ref(), PAGE_CONTENTS)?);
         page(&node, stage, ids, |item| {
             item.organisations.retain(|one| only.as_ref().is_none_or(|only| one == only));
-            item.written_off = !item.attachment && !item.organisations.is_empty();
-            for organisation in &item.organisations {
-                item.written_off &= node.api.vault.is_written_off(&item.id, organisation)?;
-            }
+            let loss = Loss::new(item.id, item.attachment.then_some(item.leaf));
+            let own = only.as_ref().unwrap_or(&node.api.me.organisation);
+            item.written_off = node.api.vault.is_accepted(&loss, own, &item.organisations)?;
             Ok(item.kind.is_none() || !item.organisations.is_empty())
         })
     })

@@ -1,4 +1,4 @@
-//! The contents that a request needs and the vault lacks, and those whose loss an organisation has accepted.
+//! The contents that a request needs and the vault lacks.
 
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
@@ -10,12 +10,10 @@ use minidlt_protocol::{
     tagged::{HoldingsError, Location, MAX_LOOKBACK, Scope, Standing, TagEntry, TagTable},
     types::{Hash, Name},
 };
-use rocksdb::WriteBatch;
 
 use super::{
-    IndexedContents, MemberView, Vault, VaultError,
+    IndexedContents, MemberView, VaultError,
     index::{AWAITED, AWAITED_AS_HOLDER, PRIVATE_INDEX_WAIT, location},
-    rows,
 };
 
 /// For so long after its block, a missing content is probably just on its way from the node that endorsed it.
@@ -27,19 +25,6 @@ const MAX_COUNTED: usize = 10_000;
 struct AwaitedRevision {
     gap: Gap,
     entry: Vec<u8>,
-}
-
-impl Vault {
-    /// Stops an organisation's work from waiting for these records. They are still fetched, and kept if they arrive.
-    pub fn write_off(&self, records: &[Hash], organisation: &Name) -> Result<(), VaultError> {
-        let mut batch = WriteBatch::default();
-        records.iter().for_each(|record| batch.put(rows::written_off(record, organisation.as_str()), []));
-        self.write(batch, true)
-    }
-
-    pub fn is_written_off(&self, record: &Hash, organisation: &Name) -> Result<bool, VaultError> {
-        self.there(&rows::written_off(record, organisation.as_str()))
-    }
 }
 
 impl MemberView<'_> {

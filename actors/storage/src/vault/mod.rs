@@ -32,6 +32,7 @@ pub mod sorted_set;
 #[cfg(test)]
 mod tests;
 mod wrapping;
+mod write_offs;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -69,6 +70,7 @@ pub use self::{
     disk_space::Limits,
     gaps::ARRIVAL_MILLIS,
     index::IndexedContents,
+    write_offs::Loss,
 };
 
 /// The names in the data directory.

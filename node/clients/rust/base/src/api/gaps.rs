@@ -1,7 +1,7 @@
 //! What answers lack of private records, and the write-off of lost ones.
 
 use minidlt_protocol::{inventory::NAMED_GAPS, types::Hash};
-use minidlt_wire::{Gaps, WithGaps, WriteOff};
+use minidlt_wire::{Gaps, InventoryItem, InventoryPage, WithGaps, WriteOff};
 use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::json;
 
@@ -34,6 +34,21 @@ impl NodeClient {
             self.notices.warn(found.gaps);
         }
         found.answer
+    }
+
+    /// All pages of [`Self::missing_contents`] as one, with only the wanted items.
+    pub async fn select_missing(
+        &self,
+        is_wanted: impl Fn(&InventoryItem) -> bool,
+    ) -> Result<InventoryPage, ClientError> {
+        let mut all = self.missing_contents(None).await?;
+        all.items.retain(&is_wanted);
+        while all.next.is_some() {
+            let page = self.missing_contents(all.next.take()).await?;
+            all.items.extend(page.items.into_iter().filter(&is_wanted));
+            all.next = page.next;
+        }
+        Ok(all)
     }
 
     /// Accepts the loss of private records, as an admin and at this node only. Returns those that it lacks.

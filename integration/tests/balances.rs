@@ -153,6 +153,7 @@ fn private_books_work_as_public_ones() {
     a_refusal_tells_no_balance_and_spares_other_rows(&market);
     each_party_sees_and_checks_its_own_accounts(&market);
     a_private_type_needs_a_private_book(&market);
+    an_unsent_row_holds_back_no_break(&mut market);
     market.0.kill_node(0);
     until("the keeper is missed", || expect(&market.0, HARBOUR, "status", 0, &[]).contains("so the book waits"));
 }
@@ -188,6 +189,14 @@ fn a_break_is_shown_to_both_and_corrected(market: &Market) {
     }
     market.load(HARBOUR, "trade", right, 0, &["1 signed"]);
     assert!(market.trades().ends_with("A-4:matched"));
+}
+
+fn an_unsent_row_holds_back_no_break(market: &mut Market) {
+    market.load(HARBOUR, "trade", "U-1,Harbour,Northwind,700,0.1,70", 0, &["1 new"]);
+    market.0.kill_node(3);
+    let rows = "U-1,Harbour,Northwind,70,0.1,7 U-2,Baltic,Northwind,70,0.1,7";
+    market.load(NORTHWIND, "trade", rows, 1, &["not sent"]);
+    market.run(NORTHWIND, "proposals list --breaks", 0, &["U-1"]);
 }
 
 fn agreed_terms_bind_both(market: &Market) {

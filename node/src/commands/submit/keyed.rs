@@ -10,7 +10,9 @@ use minidlt_client::{
     api::{attachments::AttachmentFile, record_types::fields},
     changes::write_new_draft,
     counted,
-    keyed::{Change, Counts, Holders, Load, LoadError, Objections, PrivateMatches, Sheet, Survey, SurveyOptions},
+    keyed::{
+        Change, Counts, Holders, Load, LoadError, Objections, PrivateMatches, Sending, Sheet, Survey, SurveyOptions,
+    },
     proofs::receipts::{ReceiptCounts, fetch_all},
     submission::input::InputFile,
 };
@@ -194,12 +196,14 @@ impl Submit {
         let (signer, most) =
             (self.signer(session, false).await?, self.records_per_transaction.unwrap_or(COMPARED_ROWS));
         let (mut interrupts, mut progress) = (Interrupts::listen()?, Amendments(Meter::new("records")));
-        let ended = interrupts.unless_told(load.run(&nodes, signer, (most, false), &mut progress)).await;
+        let sending = Sending { most, in_order: false, before_proposals: false };
+        let ended = interrupts.unless_told(load.send_possible(&nodes, signer, sending, &mut progress)).await;
         progress.0.finish();
         let (counts, left, mut out) = (load.counts, load.left(), say::out());
         let ended =
             ended.map_err(|signal| Failure::interrupted(signal, NotLoaded::Interrupted { signal, counts, left }));
-        let ended = ended?.map_err(|error| Failure::failed(NotLoaded::Stopped { error, counts, left }));
+        let stopped = |error| Failure::failed(NotLoaded::Stopped { error, counts, left });
+        let ended = ended?.map_err(stopped);
         // Also after an error: the next run skips these records.
         let mut receipts = ReceiptCounts::default();
         if let Some(directory) = &self.receipts {
@@ -213,6 +217,7 @@ impl Submit {
         if !breaks.is_empty() {
             self.propose_changes((breaks, &load.places), sheet.record_type, sheet.documents, session).await?;
         }
+        load.check_sent().map_err(stopped)?;
         if receipts.missing + receipts.bad > 0 {
             return Err(Failure::failed(NotLoaded::Receipts { receipts, counts }));
         }

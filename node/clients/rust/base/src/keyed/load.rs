@@ -198,6 +198,18 @@ impl<'a> Load<'a> {
         sending: Sending,
         progress: &mut dyn Progress,
     ) -> Result<(), LoadError> {
+        self.send_possible(nodes, signer, sending, progress).await?;
+        if sending.before_proposals { Ok(()) } else { self.check_sent() }
+    }
+
+    /// The same, but rows that were set aside are no error. Propose the breaks, then call [`Self::check_sent`].
+    pub async fn send_possible(
+        &mut self,
+        nodes: &[NodeClient],
+        signer: Signer,
+        sending: Sending,
+        progress: &mut dyn Progress,
+    ) -> Result<(), LoadError> {
         let Self { sheet, core, places, counts, ids } = self;
         let (total, before, mut by_row) = (core.left(), core.counts().total(), BTreeMap::new());
         let (signer, conflict) = (RefCell::new(signer), RefCell::new(None));
@@ -227,9 +239,7 @@ impl<'a> Load<'a> {
         *counts = core.counts();
         // In the order of the file, whichever was committed first.
         ids.splice(ids.len() - by_row.len().., by_row.into_values());
-        ended
-            .map_err(|error| conflict.take().filter(|_| error.is_conflict()).unwrap_or_else(|| self.error_of(error)))?;
-        if sending.before_proposals { Ok(()) } else { self.check_sent() }
+        ended.map_err(|error| conflict.take().filter(|_| error.is_conflict()).unwrap_or_else(|| self.error_of(error)))
     }
 
     fn row_edits(&self, changes: Vec<Change>) -> Vec<RowEdit> {

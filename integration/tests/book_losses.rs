@@ -9,13 +9,19 @@ use minidlt_integration::{
 };
 use serde_json::{Value, json};
 
-use crate::hosting::eventually;
+use crate::{clients::python_client, hosting::eventually};
 
 const KEEPER: &str = "admin-Org02";
 const NETWORK: &str = "
 organisations: [Org01, Org02, Org03]
 nodes: [{organisation: Org01}, {organisation: Org02, roles: [peer]}, {organisation: Org03, roles: [peer]}]
 ";
+/// Makes a mirror fail if its readers could have seen balances without an extract that it then copies.
+const REQUIRE_GAPS: &str = "
+import sqlite3, sys
+sqlite3.connect(sys.argv[1]).executescript('''
+create trigger was_gap before insert on ledger_private_extracts
+when new.id not in (select id from ledger_private_gaps) begin select raise(abort, 'it was no gap'); end''')";
 
 fn network(keeper_settings: &str) -> Cluster {
     let mut cluster = Cluster::init_from(NETWORK, 3, Mode::Bft);
@@ -102,6 +108,16 @@ fn keeper_that_lost_its_own_records_decides_for_others_and_restates_its_accounts
     expect(cluster, KEEPER, "status", 0, &["the accounts of Org02 are blocked"]);
     expect(cluster, KEEPER, "book check --timeout 100ms", 1, &["is not checked: this node lacks 1 record"]);
 
+    // Without its record, the marked extract of that payment cannot be computed again.
+    agree(cluster, 1, &["private", "purge", "payment", "P-12"], KEEPER, &["admin", "admin-Org03"]);
+    wipe_keeper(cluster);
+    wait_blocked(cluster, 1, KEEPER, "balances", "Org02");
+    let missing = expect(cluster, KEEPER, "private missing", 1, &["secret"]);
+    assert_eq!(missing.matches("  extract").count(), 3, "{missing}");
+    let ids = Vec::from_iter(missing.lines().filter_map(|line| Some(line.split_once("  block ")?.0)));
+    expect(cluster, KEEPER, &format!("private write-off {}", ids.join(" ")), 0, &[]);
+    wait_blocked(cluster, 1, KEEPER, "balances", "Org02");
+
     expect(cluster, "admin", "book restate cash Org01 --worksheet lost.json", 1, &["only Org02"]);
     expect(cluster, KEEPER, "book restate cash Org02 --worksheet lost.json", 0, &["2 lost records"]);
     let path = cluster.directory.path().join("lost.json");
@@ -145,8 +161,11 @@ fn keeper_that_lost_its_own_records_decides_for_others_and_restates_its_accounts
     );
     let query = "select balance || '/' || reserved as own from ledger_balances where account = 'Org02'";
     assert!(done(cluster, KEEPER, &["sql", "--private", query]).contains("7/0"));
+    run(python_client(cluster).args(["-c", REQUIRE_GAPS]).arg(cluster.directory.path().join("copy.db")));
     done(cluster, KEEPER, &["mirror", "--to", "copy.db", "--private", "--once"]);
     done(cluster, KEEPER, &["mirror", "--to", "copy.db", "--private", "--verify"]);
+    expect(cluster, KEEPER, "private missing", 0, &["lacks nothing else"]);
+    until("the alert ends", || cluster.get(1, "/v1/status")["private_lacking"] == 0);
     cluster.stop_and_verify(0);
 }
 

@@ -183,6 +183,33 @@ async fn delete(database: &Database, condition: &str) -> Result<(), MirrorError>
     Ok(())
 }
 
+/// Whether the decision at this place repeats the last root of these accounts, which says that their extract is empty.
+pub async fn is_marked(
+    database: &Database,
+    (height, position): Place,
+    (book, organisation): &Accounts,
+) -> Result<bool, MirrorError> {
+    let select = format!(
+        "select t.id, cast(t.details as text) from ledger_extracts e cross join ledger_transactions t
+         where e.book = {} and e.organisation = {} and (e.height, e.position) <= ({height}, {position})
+         and t.height = e.height and t.position = e.position order by e.height desc, e.position desc limit 2",
+        literal(book.as_str()),
+        literal(organisation.as_str())
+    );
+    let mut roots = Vec::<Hash>::new();
+    for row in &database.query(&select).await? {
+        let Ok(Operation::Decide(decision)) = serde_json::from_value(database.cell(row, 1)?) else { continue };
+        if decision.restatement().is_some() {
+            // It has no root, so its id stands for one.
+            roots.push(database.cell(row, 0)?);
+        } else {
+            let own = decision.extracts.iter().find(|roots| roots.book == *book && roots.organisation == *organisation);
+            roots.extend(own.map(|roots| roots.balances));
+        }
+    }
+    Ok(matches!(roots[..], [root, previous] if root == previous))
+}
+
 /// The postings of one extract. The database must have the earlier ones. `None` if no honest keeper wrote it.
 pub async fn rows(
     database: &Database,

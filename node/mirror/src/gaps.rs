@@ -1,5 +1,7 @@
 //! Keeps `ledger_private_gaps`: what the public tables give to an organisation, less what the copy has.
 
+use std::collections::BTreeSet;
+
 use minidlt_client_base::{Session, time::now};
 use minidlt_protocol::types::{Hash, Name};
 
@@ -7,7 +9,7 @@ use crate::{
     database::{Database, Dialect},
     error::MirrorError,
     extracts::IS_COPIED,
-    holding::PrivateStorage,
+    holding::{PAGE, PrivateStorage},
     layout::PRIVATE_GAPS_STEP,
     private::is_held,
 };
@@ -15,10 +17,6 @@ use crate::{
 pub const TABLE: &str = "ledger_private_gaps";
 /// How the error begins that a query gets from a book with a gap.
 pub const UNKNOWN_BALANCES: &str = "balances are unknown, because this copy lacks an extract of book ";
-/// After so many transactions whose records are still awaited, no further write-offs are looked for.
-const MAX_AWAITED: usize = 8;
-/// Limit: most transactions whose write-offs are looked up in one pass.
-const MAX_ASKED: usize = 10_000;
 
 pub async fn create(database: &Database, keeping: PrivateStorage) -> Result<(), MirrorError> {
     // Neither database lets a view raise an error, but both quote a malformed value. It is null for a record's gap.
@@ -48,47 +46,51 @@ pub async fn update(database: &Database, own: &Name, is_wanted: &str, after: u64
             and not exists (select 1 {extracts} and e.id = {TABLE}.id);
          insert into {TABLE} select c.id, h.height, c.type, null, false {records} and h.height > {after}
             on conflict do nothing;
-         insert into {TABLE} select e.id, e.height, null, e.book, false {extracts} and e.height > {after}
-            on conflict do nothing;"
+         {}",
+ insert_extracts(&format!("{is_wanted} and not {IS_COPIED} and e.height > {after}"))
     );
     database.execute_atomically(&script).await?;
     Ok(database.value("select max(height) from ledger_blocks").await?.unwrap_or_default())
 }
 
-/// Marks the records that a node of the organisation has written off.
+/// The statement that lists each extract `e` that meets a condition.
+pub fn insert_extracts(condition: &str) -> String {
+    format!(
+        "insert into {TABLE} select e.id, e.height, null, e.book, false from ledger_extracts e where {condition}
+         on conflict do nothing;"
+    )
+}
+
+/// Adds the missing extracts from this block on, within the caller's transaction.
+pub async fn add_extracts(database: &Database, is_wanted: &str, from: u64) -> Result<(), MirrorError> {
+    database.execute(&insert_extracts(&format!("{is_wanted} and not {IS_COPIED} and e.height >= {from}"))).await
+}
+
+/// Removes these gaps, within the caller's transaction.
+pub async fn close(database: &Database, ids: &[Hash]) -> Result<(), MirrorError> {
+    database.execute(&format!("delete from {TABLE} where {}", is_among(ids))).await
+}
+
+/// Marks the records that a node of the organisation has written off. An extract is needed until it is restated.
 pub async fn note_write_offs(database: &Database, session: &Session) -> Result<(), MirrorError> {
-    let select = format!(
-        "select distinct t.height, t.position, t.id from {TABLE} g cross join ledger_commitments c
-         cross join ledger_transactions t
-         where not g.written_off and c.id = g.id and t.height = c.height and t.position = c.position
-         order by 1, 2 limit {MAX_ASKED}"
-    );
     for node in &session.nodes {
-        let transactions = database.query(&select).await?;
-        if transactions.is_empty() || !node.is_own().await.unwrap_or(false) {
+        let rows = database.query(&format!("select id from {TABLE} where not written_off and book is null")).await?;
+        let awaited: BTreeSet<Hash> = rows.iter().map(|row| database.cell(row, 0)).collect::<Result<_, _>>()?;
+        if awaited.is_empty() || !node.is_own().await.unwrap_or(false) {
             continue;
         }
-        let mut awaited = 0;
-        for row in &transactions {
-            let transaction: Hash = database.cell(row, 2)?;
-            // Without an answer, its records still count as missing.
-            let Ok(found) = node.private_contents_with_gaps(&transaction, false, |_| None).await else { break };
-            let condition = if found.gaps.is_complete() && found.gaps.written_off > found.gaps.records.len() {
-                let height: u64 = database.cell(row, 0)?;
-                let position: u64 = database.cell(row, 1)?;
-                format!("id in (select id from ledger_commitments where height = {height} and position = {position})")
-            } else {
-                let ids = found.gaps.records.iter().filter(|gap| gap.written_off);
-                ids.fold("id in (''".to_owned(), |list, gap| format!("{list}, '{}'", gap.private_id)) + ")"
-            };
-            database.execute(&format!("update {TABLE} set written_off = true where {condition}")).await?;
-            awaited += usize::from(!found.gaps.is_complete());
-            if awaited == MAX_AWAITED {
-                break;
-            }
+        let found = node.select_missing(|item| item.written_off && !item.attachment && awaited.contains(&item.id));
+        // Without an answer, they still count as missing.
+        let Ok(found) = found.await else { continue };
+        for ids in Vec::from_iter(found.items.iter().map(|item| item.id)).chunks(PAGE) {
+            database.execute(&format!("update {TABLE} set written_off = true where {}", is_among(ids))).await?;
         }
     }
     Ok(())
+}
+
+fn is_among(ids: &[Hash]) -> String {
+    format!("id in ('{}')", Vec::from_iter(ids.iter().map(Hash::to_string)).join("', '"))
 }
 
 /// How many contents are missing, and not written off.

@@ -11,6 +11,7 @@ use minidlt_client_base::{ClientError, NodeClient, Progress, Session, counted, t
 use minidlt_protocol::{
     genesis::Lineage,
     private::PrivateContent,
+    restatement::Restatement,
     types::{Hash, Height, Name, Timestamp},
 };
 use serde_json::json;
@@ -24,7 +25,7 @@ use crate::{
     holding::{Holding, PAGE, PrivateStorage},
     layout::{EXTRACTS, HOLDERS, PRIVATE, PRIVATE_EXTRACTS, PRIVATE_KEYS_STEP, PRIVATE_POSTINGS, PRIVATE_STEP, PURGES},
     private_keys::{KeyedType, TYPE_COLUMNS, backfill},
-    purges,
+    purges, registry,
     row::{Cells, Place, SqlRow, cells_at, time_text},
     table::Table,
 };
@@ -53,6 +54,9 @@ pub struct Contents {
     /// The table of gaps covers the blocks up to this one.
     gaps_height: u64,
     are_gaps_current: bool,
+    /// Whether movements are being caught up or copied again. Then a new extract is a gap at once. Otherwise it is asked
+    /// for first, or each decision would make queries fail for a moment.
+    is_backfilling: bool,
     /// Whether nodes are to be asked what they have written off.
     needs_write_offs: bool,
     lacking: u64,
@@ -149,6 +153,8 @@ impl Contents {
         if !database.has(gaps::TABLE).await? {
             gaps::create(database, keeping).await?;
         }
+        let extracts = Extracts::of(database, own).await?;
+        gaps::add_extracts(database, &extracts.is_wanted(), 0).await?;
         let fetches = wanted.is_some();
         // A run that was killed may have left remains.
         Ok(Some(Self {
@@ -157,10 +163,11 @@ impl Contents {
             fetches,
             records: Search::new(fetches),
             movements: Search::new(fetches),
-            extracts: Extracts::of(database, own).await?,
+            extracts,
             stalled: BTreeSet::new(),
             gaps_height: 0,
             are_gaps_current: false,
+            is_backfilling: true,
             needs_write_offs: fetches,
             lacking: 0,
             expired_at: None,
@@ -196,6 +203,7 @@ impl Contents {
         }
         self.lacking = gaps::count(database).await?;
         self.are_gaps_current = true;
+        self.is_backfilling = !self.fetches;
         Ok(())
     }
 
@@ -205,17 +213,29 @@ impl Contents {
         if table == HOLDERS && self.fetches {
             self.records.due.get_or_insert_with(Instant::now);
         }
-        if table == EXTRACTS && self.extracts.restate(database, rows).await? {
-            self.movements = Search::new(self.fetches);
-            self.gaps_height = 0;
-            self.stalled.clear();
-        }
-        if table == EXTRACTS && self.extracts.heed(database, rows).await? && self.fetches {
-            self.movements.due.get_or_insert_with(Instant::now);
+        if table == EXTRACTS {
+            self.heed_extracts(database, rows).await?;
         }
         if let Some(first) = rows.first().filter(|_| table == PURGES) {
             let from = (Height::new(database.cell(first, 0)?), database.cell(first, 1)?);
             self.has_remains |= purges::apply(database, self.keeping, &self.own, from).await?;
+        }
+        Ok(())
+    }
+
+    async fn heed_extracts(&mut self, database: &Database, rows: &[SqlRow]) -> Result<(), MirrorError> {
+        let mut from = rows.first().map_or(Ok(0), |first| database.cell(first, 0))?;
+        if self.extracts.restate(database, rows).await? {
+            self.movements = Search::new(self.fetches);
+            self.stalled.clear();
+            self.is_backfilling = true;
+            from = 0;
+        }
+        if self.extracts.heed(database, rows).await? && self.fetches {
+            self.movements.due.get_or_insert_with(Instant::now);
+        }
+        if self.is_backfilling {
+            gaps::add_extracts(database, &self.extracts.is_wanted(), from).await?;
         }
         Ok(())
     }
@@ -300,20 +320,27 @@ impl Contents {
             }
             sleep(EXTRACT_WAITS.1).await;
         }
+        let may_have_marks = found.len() < page.len()
+            && registry::load(database, &Lineage::of(&session.user.genesis)).await?.rules >= Restatement::SINCE;
+        let mut copied = Vec::new();
         database.begin().await?;
         for (holding, accounts) in page.iter().zip(accounts) {
-            let rows = match found.get(&holding.id).filter(|_| !self.stalled.contains(&accounts)) {
+            let rows = match found.get(&holding.id) {
+                _ if self.stalled.contains(&accounts) => None,
                 Some(content) => extracts::rows(database, (holding, &accounts), content).await?,
+                None if may_have_marks => extracts::is_marked(database, holding.place, &accounts).await?.then(Vec::new),
                 None => None,
             };
             if let Some(rows) = rows {
                 database.insert(PRIVATE_POSTINGS, &rows).await?;
                 database.insert(PRIVATE_EXTRACTS, &[Cells::default().plain(holding.id).row()]).await?;
+                copied.push(holding.id);
             } else {
                 self.stalled.insert(accounts);
                 lacks += 1;
             }
         }
+        gaps::close(database, &copied).await?;
         database.execute("commit").await?;
         if self.movements.advance(&page, lacks).is_some() {
             let books = Vec::from_iter(BTreeSet::from_iter(self.stalled.iter().map(|(book, _)| book.as_str())));

@@ -7,6 +7,8 @@ use minidlt_protocol::{genesis::Lineage, types::Height};
 use crate::{
     database::{Database, Dialect},
     error::{Fault, MirrorError},
+    extracts::IS_COPIED,
+    gaps,
     purges::KEPT,
     table::Table,
 };
@@ -161,6 +163,9 @@ pub async fn delete_from(database: &Database, height: Height) -> Result<(), Mirr
         _ => format!("height >= {height}"),
     };
     let mut script: String = CHAIN.iter().map(|table| format!("delete from {} where {later};", table.name)).collect();
+    if database.has(gaps::TABLE).await? {
+        script += &gaps::insert_extracts(IS_COPIED);
+    }
     for Table { name, .. } in [PRIVATE, PRIVATE_EXTRACTS, PRIVATE_POSTINGS, KEPT] {
         if database.has(name).await? {
             script += &format!("delete from {name};");

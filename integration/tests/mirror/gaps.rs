@@ -25,6 +25,11 @@ try:
     minidlt.Ledger.open(sys.argv[1]).records('invoice').load([{'id': 'N', 'buyer': 'Org01', 'status': 'open'}])
 except minidlt.refusals.PrivateNotHere as error:
     print(error.unsent)";
+const FOLLOW_IN_PYTHON: &str = "
+import sys, minidlt
+ledger = minidlt.Ledger.open(sys.argv[1])
+blocks = zip(range(ledger.status()['height']), ledger.blocks(start=1))
+assert [found for _, block in blocks for found in block.transactions if found.lost]";
 
 /// Org02 sells to the two others. It loses its disk while Org03 is offline.
 struct Seller(Site);
@@ -147,7 +152,6 @@ fn answers_name_a_lost_record_until_it_is_written_off_or_arrives() {
     seller.run("record step invoice paid --check", 1, &lost);
 
     let secret = &said.split_once("lacks the secret ").unwrap().1[..64];
-    seller.run(&format!("private write-off {secret}"), 1, "cannot be written off");
     expect(&mut seller.0.command("admin", &["private", "write-off", &lost]), 1, "not a private record of Org01");
     seller.0.expect(&["private", "write-off", &lost], 1, "admin");
     seller.run(
@@ -161,6 +165,12 @@ fn answers_name_a_lost_record_until_it_is_written_off_or_arrives() {
     seller.0.cluster.wait_ready(1);
     seller.reads(&["--complete"], 0, "written off, and left out");
     assert_eq!(seller.run("private missing", 1, "lacks 1 item").matches("; written off").count(), 2);
+    seller.run(&format!("private write-off {secret}"), 0, "1 private record written off");
+    seller.run("private missing", 0, "lacks nothing else");
+    seller.load("D,Org03,a", 1, "lacks the secret");
+    seller.run("export records --out all.jsonl", 0, &format!("{lost} is skipped"));
+    let cluster = &seller.0.cluster;
+    run(python_client(cluster).args(["-c", FOLLOW_IN_PYTHON]).arg(cluster.user(SELLER)));
     seller.run("record show invoice C --private-to Org03", 0, "revision 2");
     seller.run(&mirror, 0, "has all blocks");
     seller.delivers_without(&lost, "patient", "1h");

@@ -16,6 +16,7 @@ use minidlt_client_base::{
 };
 use minidlt_import::workbook;
 use minidlt_protocol::{
+    inventory::Gaps,
     record_type::RecordType,
     types::{Hash, Height, Name, Timestamp},
 };
@@ -186,15 +187,24 @@ impl Export<'_> {
             }
             let id: Hash = transaction.id.parse().map_err(|_| self.node.unexpected("a transaction without its id"))?;
             if omitted.is_empty() {
-                if let Some(HeldContent { content: found, key, owner, .. }) = self.content(&id, gives_up).await? {
+                let mut found = self.content(&id, gives_up).await;
+                if found.as_ref().is_err_and(|error| error.is(ProblemKind::NotReady))
+                    && let Ok(all) = self.node.private_contents_with_gaps(&id, false, |_| None).await
+                    && are_written_off(&all.gaps)
+                {
+                    found = self.content(&id, true).await;
+                }
+                if let Some(HeldContent { content: found, key, owner, .. }) = found? {
                     (transaction.key, transaction.owner) = (key.map(Value::from), owner.map(|owner| json!(owner)));
                     transaction.attachments = (!found.attachments.is_empty()).then(|| json!(found.attachments));
                     transaction.content = Some(found.record.to_json().unwrap_or_default());
                 }
                 continue;
             }
-            let all = self.node.private_contents(&id, false, |id| omitted.get(id).map(|(_, root)| *root)).await?;
-            let mut all: BTreeMap<_, _> = all.records.into_iter().map(|held| (held.private_id, held)).collect();
+            let all =
+                self.node.private_contents_with_gaps(&id, false, |id| omitted.get(id).map(|(_, root)| *root)).await?;
+            let gives_up = gives_up || are_written_off(&all.gaps);
+            let mut all: BTreeMap<_, _> = all.answer.records.into_iter().map(|held| (held.private_id, held)).collect();
             for (id, (at, _)) in omitted {
                 // A request for the record alone tells why it is missing.
                 let found = match all.remove(&id) {
@@ -288,6 +298,10 @@ impl Export<'_> {
         put_rows(text, table, &rows)?;
         Ok((rows.len(), private))
     }
+}
+
+fn are_written_off(gaps: &Gaps) -> bool {
+    gaps.is_complete() && gaps.written_off > 0
 }
 
 /// Asks a busy node again. `ask` is told how often it has failed.

@@ -4,7 +4,7 @@ import unittest
 from dataclasses import replace
 
 from fake_node import FakeNode, status, user
-from test_seeing import HERE, RECORD, Chain, private
+from test_seeing import HERE, NOT_HERE, RECORD, Chain, private
 
 from minidlt import Ledger, LedgerError
 
@@ -42,6 +42,12 @@ class Gaps(unittest.TestCase):
     def test_written_off_records_stop_nothing(self):
         for read in self.lists({**GAPS, "missing": 0, "written_off": 1}):
             self.assertEqual(len(read()), 1)
+
+    def test_blocks_go_on_without_written_off_records(self):
+        chain = Chain(private("aa", "Org01"), aa=NOT_HERE)
+        page = {"next": None, "gaps": {**GAPS, "missing": 0, "written_off": 1}}
+        node = FakeNode(self, lambda *request: (200, page) if "/contents" in request[1] else chain(*request))
+        self.assertTrue(next(self.open(user(node)).blocks(start=7)).transactions[0].lost)
 
     def test_hosted_member_searches_at_its_host(self):
         record = private("aa", "Farm")

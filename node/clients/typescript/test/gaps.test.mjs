@@ -46,6 +46,13 @@ test("written-off records stop nothing", async () => {
   for (const read of await lists({ ...GAPS, missing: 0, written_off: 1 })) assert.equal((await read()).length, 1);
 });
 
+test("a transaction does not wait for a written-off record", async () => {
+  const gaps = { ...GAPS, missing: 0, written_off: 1 };
+  const found = { status: "committed", ...placed({ ...record, content: null }) };
+  const own = await serving((path) => (path.includes("/contents") ? { gaps } : found), "Org01");
+  assert.equal((await open([own]).transaction("aa")).lost, true);
+});
+
 test("a hosted member searches at its host", async (t) => {
   const nodes = [{ organisation: "Org01" }];
   const other = await serving(

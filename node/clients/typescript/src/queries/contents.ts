@@ -55,7 +55,7 @@ export class Contents {
    * Returns committed transactions, as a node has told them, with the private records that they lack. What still has none
    * was destroyed, or is not for this user.
    *
-   * Throws if no node of the organisation shows one of them in time.
+   * Throws if no node of the organisation shows one of them in time, unless it is written off.
    */
   async complete(node: string, told: api.Transaction[], options: CompletionOptions = {}): Promise<api.Transaction[]> {
     const transactions = await this.believed(node, told);
@@ -141,6 +141,7 @@ export class Contents {
         const found = await this.#connection.json<Outcome>(route`/v1/transactions/${one.id}`, request);
         if (found.status === "committed" && found.transaction) {
           const shown = { ...found.transaction, ...(one.result && { result: one.result }) };
+          if (lacksContent(shown) && (await this.#isWrittenOff(shown, request))) return shown;
           for (const [at, view] of privateViewsOf(shown).entries()) {
             const held = view.content === null && (await this.#contentOf(view.private_id, request, lostAt));
             if (!held) continue;
@@ -158,6 +159,29 @@ export class Contents {
       if (performance.now() > end) throw new Unreachable("they have not got its block yet");
       await pause(BEHIND_MS, signal ?? this.#connection.closing);
     }
+  }
+
+  /** Whether all records that an own node left out of a transaction are written off. */
+  async #isWrittenOff(shown: api.Transaction, request: Request): Promise<boolean> {
+    const views = privateViewsOf(shown);
+    let left = views.filter(({ content }) => content === null).length;
+    let from = 0;
+    try {
+      while (left > 0 && from < views.length) {
+        const path = route`/v1/transactions/${shown.id}/contents`;
+        const page = await this.#connection.json<api.HeldContents>(path, {
+          ...request,
+          query: { from },
+          patienceMs: 0,
+        });
+        left -= page.gaps?.written_off ?? 0;
+        from = Math.max(page.next ?? views.length, from + 1);
+      }
+    } catch (error) {
+      // Without an answer, they are waited for. Nodes before release 0.4 have no such route.
+      if (!(error instanceof NotFound) && !mayPass(error)) throw error;
+    }
+    return left <= 0;
   }
 
   /** Returns a private record. If `lostAt` tells its block, and it does not come in time, returns `undefined`. */

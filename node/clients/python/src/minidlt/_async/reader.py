@@ -14,7 +14,7 @@ from .. import api
 from ..errors import LedgerError, Unreachable
 from ..gaps import GapHandler, GapReport
 from ..refusals import NotFound
-from ..rows import lacks_content, private_ids_of, private_records_in
+from ..rows import lacks_content, private_ids_of, private_records_in, private_views_of
 from ..verifier import ask as ask_core
 from .connection import AsyncConnection, route
 from .io import aside, sleep
@@ -73,6 +73,7 @@ class AsyncReader:
 
         `source` is the organisation whose node told of the transactions. Raise `Unreachable` if no own node shows the
         records in time. With the time at which they were `committed`, go on without lost ones: their content is null.
+        Those that are written off are never waited for.
         """
         private = [one for one in transactions if private_records_in(one["operation"])]
         if source == self._own:
@@ -98,7 +99,7 @@ class AsyncReader:
             if not found or found.get("status") != "committed":
                 raise Unreachable("it does not have this block yet")
             transaction = cast(api.Committed, found)["transaction"]
-            if lacks_content(transaction):
+            if lacks_content(transaction) and not await _is_written_off(node, transaction):
                 incomplete = transaction
                 raise Unreachable(
                     "it is still getting the record; if no holder has it, "
@@ -216,6 +217,22 @@ class AsyncReader:
             return await node.json("GET", path, params=params), await node.owner(), node
 
         return await self._connection.first(ask, only=only)
+
+
+async def _is_written_off(node: AsyncNode, transaction: api.Transaction) -> bool:
+    """Whether the node has written off all records that it left out of a transaction."""
+    views = private_views_of(transaction)
+    left = sum(view.get("content", view) is None for view in views)
+    start = 0
+    while left > 0 and start < len(views):
+        try:
+            page = await node.json("GET", f"{_PATH}/{transaction['id']}/contents", params={"from": start})
+        except NotFound:
+            # Nodes before release 0.4 have no such route.
+            return False
+        left -= page.get("gaps", {}).get("written_off", 0)
+        start = max(page.get("next") or len(views), start + 1)
+    return left <= 0
 
 
 def _drop_contents(transactions: Sequence[api.Transaction]) -> None:

@@ -15,7 +15,7 @@ from .. import api
 from ..errors import LedgerError, Unreachable
 from ..gaps import GapHandler, GapReport
 from ..refusals import NotFound
-from ..rows import lacks_content, private_ids_of, private_records_in
+from ..rows import lacks_content, private_ids_of, private_records_in, private_views_of
 from ..verifier import ask as ask_core
 from .connection import Connection, route
 from .io import aside, sleep
@@ -74,6 +74,7 @@ class Reader:
 
         `source` is the organisation whose node told of the transactions. Raise `Unreachable` if no own node shows the
         records in time. With the time at which they were `committed`, go on without lost ones: their content is null.
+        Those that are written off are never waited for.
         """
         private = [one for one in transactions if private_records_in(one["operation"])]
         if source == self._own:
@@ -99,7 +100,7 @@ class Reader:
             if not found or found.get("status") != "committed":
                 raise Unreachable("it does not have this block yet")
             transaction = cast(api.Committed, found)["transaction"]
-            if lacks_content(transaction):
+            if lacks_content(transaction) and not _is_written_off(node, transaction):
                 incomplete = transaction
                 raise Unreachable(
                     "it is still getting the record; if no holder has it, "
@@ -217,6 +218,22 @@ class Reader:
             return node.json("GET", path, params=params), node.owner(), node
 
         return self._connection.first(ask, only=only)
+
+
+def _is_written_off(node: Node, transaction: api.Transaction) -> bool:
+    """Whether the node has written off all records that it left out of a transaction."""
+    views = private_views_of(transaction)
+    left = sum(view.get("content", view) is None for view in views)
+    start = 0
+    while left > 0 and start < len(views):
+        try:
+            page = node.json("GET", f"{_PATH}/{transaction['id']}/contents", params={"from": start})
+        except NotFound:
+            # Nodes before release 0.4 have no such route.
+            return False
+        left -= page.get("gaps", {}).get("written_off", 0)
+        start = max(page.get("next") or len(views), start + 1)
+    return left <= 0
 
 
 def _drop_contents(transactions: Sequence[api.Transaction]) -> None:

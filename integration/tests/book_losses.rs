@@ -75,6 +75,14 @@ fn wipe_keeper(cluster: &mut Cluster) {
     cluster.wait_ready(1);
 }
 
+/// Returns the list of what the keeper lacks.
+fn write_off_all(cluster: &Cluster) -> String {
+    let missing = expect(cluster, KEEPER, "private missing", 1, &["secret"]);
+    let ids = Vec::from_iter(missing.lines().filter_map(|line| Some(line.split_once("  block ")?.0)));
+    expect(cluster, KEEPER, &format!("private write-off {}", ids.join(" ")), 0, &[]);
+    missing
+}
+
 /// Waits until a node says that these accounts are blocked.
 fn wait_blocked(cluster: &Cluster, node: usize, user: &str, query: &str, organisation: &str) {
     until(&format!("{query} is refused"), || {
@@ -98,6 +106,14 @@ fn keeper_that_lost_its_own_records_decides_for_others_and_restates_its_accounts
     }
     submit(cluster, "admin", "payment", &payment("Org01", "Org03", 12, "paid"));
     expect(cluster, KEEPER, "balance list cash --account Org01", 0, &["988"]);
+
+    // Without its record, the marked extract of that payment cannot be computed again.
+    agree(cluster, 1, &["private", "purge", "payment", "P-12"], KEEPER, &["admin", "admin-Org03"]);
+    wipe_keeper(cluster);
+    wait_blocked(cluster, 1, KEEPER, "balances", "Org02");
+    assert_eq!(write_off_all(cluster).matches("  extract").count(), 3);
+    wait_blocked(cluster, 1, KEEPER, "balances", "Org02");
+
     let fee = payment("Org01", "Org02/fees", 5, "paid");
     fs::write(cluster.directory.path().join("fee.json"), fee.to_string()).expect("written");
     let mut command = program(&[]);
@@ -107,16 +123,6 @@ fn keeper_that_lost_its_own_records_decides_for_others_and_restates_its_accounts
     retrying.wait_for("lacks an extract of accounts that it moves", PATIENCE);
     expect(cluster, KEEPER, "status", 0, &["the accounts of Org02 are blocked"]);
     expect(cluster, KEEPER, "book check --timeout 100ms", 1, &["is not checked: this node lacks 1 record"]);
-
-    // Without its record, the marked extract of that payment cannot be computed again.
-    agree(cluster, 1, &["private", "purge", "payment", "P-12"], KEEPER, &["admin", "admin-Org03"]);
-    wipe_keeper(cluster);
-    wait_blocked(cluster, 1, KEEPER, "balances", "Org02");
-    let missing = expect(cluster, KEEPER, "private missing", 1, &["secret"]);
-    assert_eq!(missing.matches("  extract").count(), 3, "{missing}");
-    let ids = Vec::from_iter(missing.lines().filter_map(|line| Some(line.split_once("  block ")?.0)));
-    expect(cluster, KEEPER, &format!("private write-off {}", ids.join(" ")), 0, &[]);
-    wait_blocked(cluster, 1, KEEPER, "balances", "Org02");
 
     expect(cluster, "admin", "book restate cash Org01 --worksheet lost.json", 1, &["only Org02"]);
     expect(cluster, KEEPER, "book restate cash Org02 --worksheet lost.json", 0, &["2 lost records"]);

@@ -50,7 +50,7 @@ test("a transaction does not wait for a written-off record", async () => {
   const gaps = { ...GAPS, missing: 0, written_off: 1 };
   const found = { status: "committed", ...placed({ ...record, content: null }) };
   const own = await serving((path) => (path.includes("/contents") ? { gaps } : found), "Org01");
-  assert.equal((await open([own]).transaction("aa")).lost, true);
+  assert.equal((await open([own]).transaction("aa")).isLost, true);
 });
 
 test("a hosted member searches at its host", async (t) => {

@@ -141,7 +141,8 @@ export class Contents {
         const found = await this.#connection.json<Outcome>(route`/v1/transactions/${one.id}`, request);
         if (found.status === "committed" && found.transaction) {
           const shown = { ...found.transaction, ...(one.result && { result: one.result }) };
-          if (lacksContent(shown) && (await this.#isWrittenOff(shown, request))) return shown;
+          const wouldWait = lacksContent(shown) && (lostAt === undefined || lostAt > this.#lostUpTo);
+          if (wouldWait && (await this.#isWrittenOff(shown, request))) return shown;
           for (const [at, view] of privateViewsOf(shown).entries()) {
             const held = view.content === null && (await this.#contentOf(view.private_id, request, lostAt));
             if (!held) continue;

@@ -224,6 +224,7 @@ async def _is_written_off(node: AsyncNode, transaction: api.Transaction) -> bool
     views = private_views_of(transaction)
     left = sum(view.get("content", view) is None for view in views)
     start = 0
+    page: dict[str, Any]
     while left > 0 and start < len(views):
         try:
             page = await node.json("GET", f"{_PATH}/{transaction['id']}/contents", params={"from": start})

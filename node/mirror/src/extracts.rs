@@ -22,10 +22,10 @@ use serde_json::json;
 use crate::{
     database::{Database, Dialect, literal},
     error::MirrorError,
+    fetch::contents,
     holding::{Holding, PAGE, PrivateStorage},
     layout::{BALANCES_VIEW, PRIVATE_BOOKS_STEP, PRIVATE_EXTRACTS, PRIVATE_POSTINGS},
     postings::{self, balances_before},
-    private::contents,
     row::{Cells, Place, SqlRow},
 };
 

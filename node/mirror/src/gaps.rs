@@ -11,7 +11,7 @@ use crate::{
     extracts::IS_COPIED,
     holding::{PAGE, PrivateStorage},
     layout::PRIVATE_GAPS_STEP,
-    private::is_held,
+    purges::is_held,
 };
 
 pub const TABLE: &str = "ledger_private_gaps";

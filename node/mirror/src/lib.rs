@@ -29,6 +29,7 @@ mod database;
 mod error;
 mod extracts;
 mod feed;
+mod fetch;
 mod gaps;
 mod holding;
 mod layout;

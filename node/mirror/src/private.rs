@@ -6,13 +6,12 @@ use std::{
     time::Duration,
 };
 
-use futures_util::{StreamExt as _, stream};
-use minidlt_client_base::{ClientError, NodeClient, Progress, Session, counted, time::now, wire::ProblemKind};
+use minidlt_client_base::{ClientError, Progress, Session, counted, time::now};
 use minidlt_protocol::{
     genesis::Lineage,
     private::PrivateContent,
     restatement::Restatement,
-    types::{Hash, Height, Name, Timestamp},
+    types::{Hash, Height, Name},
 };
 use serde_json::json;
 use tokio::time::{Instant, sleep};
@@ -21,17 +20,17 @@ use crate::{
     database::{Database, literal},
     error::MirrorError,
     extracts::{self, Accounts, Extracts, IS_COPIED},
+    fetch::contents,
     gaps,
     holding::{Holding, PAGE, PrivateStorage},
     layout::{EXTRACTS, HOLDERS, PRIVATE, PRIVATE_EXTRACTS, PRIVATE_KEYS_STEP, PRIVATE_POSTINGS, PRIVATE_STEP, PURGES},
     private_keys::{KeyedType, TYPE_COLUMNS, backfill},
-    purges, registry,
+    purges::{self, is_held},
+    registry,
     row::{Cells, Place, SqlRow, cells_at, time_text},
     table::Table,
 };
 
-/// Limit: contents that are asked for at the same time.
-const AT_ONCE: usize = 4;
 /// Limit: the pause after nodes have failed, and the longest before contents that none of them had are asked for again.
 const AFTER_FAILURE: Duration = Duration::from_secs(10);
 const AFTER_LACK: Duration = Duration::from_secs(60);
@@ -368,16 +367,6 @@ pub async fn purges(database: &Database, purges: &[(Place, Hash)]) -> Result<Vec
     Ok(purges.iter().map(row).collect())
 }
 
-/// Whether an organisation holds the commitment `c` at a time, if the row `h` of `ledger_holders` is about it.
-pub async fn is_held(database: &Database, organisation: &Name, time: Timestamp) -> Result<String, MirrorError> {
-    Ok(format!(
-        "h.organisation = {} and (c.until is null or c.until > {}) and {}",
-        literal(organisation.as_str()),
-        literal(&time_text(time)),
-        purges::is_spared(database).await?
-    ))
-}
-
 /// The next page of what an organisation holds, as far as it meets a condition. It ends with a whole transaction.
 pub async fn holdings(
     database: &Database,
@@ -413,60 +402,6 @@ pub async fn rows(session: &Session, holdings: &[Holding]) -> (BTreeMap<Hash, Sq
     let mut found = BTreeMap::new();
     let failure = contents(session, holdings, &mut found).await.err();
     (holdings.iter().filter_map(|one| Some((one.id, row(one, &found.remove(&one.id)?)))).collect(), failure)
-}
-
-/// Adds those that the organisation's nodes give, each checked against its root. An error if no such node answers.
-pub async fn contents(
-    session: &Session,
-    holdings: &[Holding],
-    found: &mut BTreeMap<Hash, PrivateContent>,
-) -> Result<(), ClientError> {
-    let (mut failure, mut has_answer) = (None, false);
-    for node in &session.nodes {
-        if holdings.iter().all(|holding| found.contains_key(&holding.id)) {
-            return Ok(());
-        }
-        match ask(node, holdings, found).await {
-            Ok(is_own) => has_answer |= is_own,
-            Err(error) => failure = Some(error),
-        }
-    }
-    let own = &session.user.identity.organisation;
-    let none = || {
-        ClientError::Usage(format!(
-            "--private: only nodes of {own} can provide private records; specify one with --node"
-        ))
-    };
-    if has_answer { Ok(()) } else { Err(failure.unwrap_or_else(none)) }
-}
-
-/// Returns whether this is a node of the user's organisation.
-async fn ask(
-    node: &NodeClient,
-    holdings: &[Holding],
-    found: &mut BTreeMap<Hash, PrivateContent>,
-) -> Result<bool, ClientError> {
-    if !node.is_own().await? {
-        return Ok(false);
-    }
-    node.height_from(holdings.last().map_or(Height::GENESIS, |last| last.place.0)).await?;
-    let missing = holdings.iter().filter(|holding| !found.contains_key(&holding.id));
-    let (wanted, batched): (Vec<&Holding>, Vec<&Holding>) = missing.partition(|one| one.id == one.transaction);
-    for batch in batched.chunk_by(|one, next| one.transaction == next.transaction) {
-        let by_id: BTreeMap<Hash, &Holding> = batch.iter().map(|one| (one.id, *one)).collect();
-        let held = node.private_contents(&batch[0].transaction, false, |id| by_id.get(id).map(|one| one.root)).await?;
-        found.extend(held.records.into_iter().map(|held| (held.private_id, held.content)));
-    }
-    let contents = stream::iter(&wanted).map(|one| node.checked_private(&one.id, &one.root)).buffered(AT_ONCE);
-    let mut contents = std::pin::pin!(contents.zip(stream::iter(&wanted)));
-    while let Some((content, holding)) = contents.next().await {
-        match content {
-            Ok(content) => drop(found.insert(holding.id, content)),
-            Err(error) if error.is(ProblemKind::NotFound) || error.is(ProblemKind::NotReady) => {}
-            Err(error) => return Err(error),
-        }
-    }
-    Ok(true)
 }
 
 fn row(holding: &Holding, PrivateContent { record, attachments, .. }: &PrivateContent) -> SqlRow {

@@ -6,14 +6,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use minidlt_protocol::{
     inventory::Purges,
     private::Purge,
-    types::{Name, RulesVersion},
+    types::{Name, RulesVersion, Timestamp},
 };
 
 use crate::{
-    database::{Database, Dialect},
+    database::{Database, Dialect, literal},
     error::{Fault, MirrorError},
     holding::PrivateStorage,
-    row::{Place, SqlRow},
+    row::{Place, SqlRow, time_text},
     table::Table,
 };
 
@@ -120,4 +120,14 @@ async fn read(database: &Database, records: &str) -> Result<BTreeMap<SqlRow, Pur
 
 fn unreadable(database: &Database) -> MirrorError {
     database.fault(Fault::Edited("the holders of a purged record cannot be read".into()))
+}
+
+/// Whether an organisation holds the commitment `c` at a time, if the row `h` of `ledger_holders` is about it.
+pub async fn is_held(database: &Database, organisation: &Name, time: Timestamp) -> Result<String, MirrorError> {
+    Ok(format!(
+        "h.organisation = {} and (c.until is null or c.until > {}) and {}",
+        literal(organisation.as_str()),
+        literal(&time_text(time)),
+        is_spared(database).await?
+    ))
 }

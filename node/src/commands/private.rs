@@ -18,7 +18,7 @@ use crate::{
     say,
 };
 
-/// Show, share and purge private records, and find those that are missing or have one copy
+/// Show, share and purge private records, and check copies
 #[derive(Debug, clap::Args)]
 pub struct PrivateCommand {
     #[command(subcommand)]

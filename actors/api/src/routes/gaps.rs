@@ -76,7 +76,7 @@ pub fn explain(state: &State, id: &Hash, own: &Name) -> Result<Option<ErrorDetai
              have lost it, their new records need a type with another name"
         )
     } else if state.api.vault.is_written_off(id, own)? {
-        format!("it needs the private record {id} of {holders}, which is written off; use another key")
+        format!("it needs the private record {id} of {holders}, which is written off; a new record needs another key")
     } else {
         format!(
             "this node lacks the private record {id} of {holders}, which is needed or may have this key; try again \

@@ -73,7 +73,8 @@ impl PagedQuery {
                 "order" => question.order = order(text)?,
                 "limit" => limit = page_of(text)?,
                 "after" => after = Some(text),
-                _ => return Err(wrong(name, text, KNOWN)),
+                // The handler has taken `complete` out already.
+                _ => return Err(wrong(name, text, format_args!("{KNOWN}, complete"))),
             }
         }
         match (field, value) {
@@ -104,7 +105,7 @@ impl PagedQuery {
 }
 
 const KNOWN: &str = "not known; known are where, field, value, author, organisation, operation, type, contract, from, to, \
-                     since, until, order, limit, after, complete";
+                     since, until, order, limit, after";
 
 fn number(name: &str, text: &str) -> Result<u64, Problem> {
     text.parse().map_err(|_| wrong(name, text, "a whole number from 0 on is expected"))

@@ -29,9 +29,6 @@ use crate::{
     row::{Cells, Place, SqlRow},
 };
 
-/// Whether the copy has the extract `e`.
-pub const IS_COPIED: &str = "exists (select 1 from ledger_private_extracts x where x.id = e.id)";
-
 /// A book, and the organisation whose accounts an extract has.
 pub type Accounts = (Name, Name);
 

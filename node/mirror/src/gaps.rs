@@ -8,20 +8,18 @@ use minidlt_protocol::types::{Hash, Name};
 use crate::{
     database::{Database, Dialect},
     error::MirrorError,
-    extracts::IS_COPIED,
     holding::{PAGE, PrivateStorage},
-    layout::PRIVATE_GAPS_STEP,
+    layout::{GAPS, IS_COPIED, PRIVATE_GAPS_STEP, insert_extract_gaps},
     purges::is_held,
 };
 
-pub const TABLE: &str = "ledger_private_gaps";
 /// How the error begins that a query gets from a book with a gap.
 pub const UNKNOWN_BALANCES: &str = "balances are unknown, because this copy lacks an extract of book ";
 
 pub async fn create(database: &Database, keeping: PrivateStorage) -> Result<(), MirrorError> {
     // Neither database lets a view raise an error, but both quote a malformed value. It is null for a record's gap.
     // Without the id, SQLite would take it for a constant in a query of one book, and evaluate it even without a gap.
-    let message = format!("'{UNKNOWN_BALANCES}' || book || ' (' || id || '); see {TABLE}'");
+    let message = format!("'{UNKNOWN_BALANCES}' || book || ' (' || id || '); see {GAPS}'");
     let script = match database.dialect() {
         Dialect::Postgres => PRIVATE_GAPS_STEP.replace("FAILURE", &format!("cast({message} as integer)")),
         Dialect::Sqlite => PRIVATE_GAPS_STEP
@@ -42,39 +40,31 @@ pub async fn update(database: &Database, own: &Name, is_wanted: &str, after: u64
     );
     let extracts = format!("from ledger_extracts e where {is_wanted} and not {IS_COPIED}");
     let script = format!(
-        "delete from {TABLE} where not exists (select 1 {records} and h.height = {TABLE}.height and h.record = {TABLE}.id)
-            and not exists (select 1 {extracts} and e.id = {TABLE}.id);
-         insert into {TABLE} select c.id, h.height, c.type, null, false {records} and h.height > {after}
+        "delete from {GAPS} where not exists (select 1 {records} and h.height = {GAPS}.height and h.record = {GAPS}.id)
+            and not exists (select 1 {extracts} and e.id = {GAPS}.id);
+         insert into {GAPS} select c.id, h.height, c.type, null, false {records} and h.height > {after}
             on conflict do nothing;
          {}",
- insert_extracts(&format!("{is_wanted} and not {IS_COPIED} and e.height > {after}"))
+        insert_extract_gaps(&format!("{is_wanted} and not {IS_COPIED} and e.height > {after}"))
     );
     database.execute_atomically(&script).await?;
     Ok(database.value("select max(height) from ledger_blocks").await?.unwrap_or_default())
 }
 
-/// The statement that lists each extract `e` that meets a condition.
-pub fn insert_extracts(condition: &str) -> String {
-    format!(
-        "insert into {TABLE} select e.id, e.height, null, e.book, false from ledger_extracts e where {condition}
-         on conflict do nothing;"
-    )
-}
-
 /// Adds the missing extracts from this block on, within the caller's transaction.
 pub async fn add_extracts(database: &Database, is_wanted: &str, from: u64) -> Result<(), MirrorError> {
-    database.execute(&insert_extracts(&format!("{is_wanted} and not {IS_COPIED} and e.height >= {from}"))).await
+    database.execute(&insert_extract_gaps(&format!("{is_wanted} and not {IS_COPIED} and e.height >= {from}"))).await
 }
 
 /// Removes these gaps, within the caller's transaction.
 pub async fn close(database: &Database, ids: &[Hash]) -> Result<(), MirrorError> {
-    database.execute(&format!("delete from {TABLE} where {}", is_among(ids))).await
+    database.execute(&format!("delete from {GAPS} where {}", is_among(ids))).await
 }
 
 /// Marks the records that a node of the organisation has written off. An extract is needed until it is restated.
 pub async fn note_write_offs(database: &Database, session: &Session) -> Result<(), MirrorError> {
     for node in &session.nodes {
-        let rows = database.query(&format!("select id from {TABLE} where not written_off and book is null")).await?;
+        let rows = database.query(&format!("select id from {GAPS} where not written_off and book is null")).await?;
         let awaited: BTreeSet<Hash> = rows.iter().map(|row| database.cell(row, 0)).collect::<Result<_, _>>()?;
         if awaited.is_empty() || !node.is_own().await.unwrap_or(false) {
             continue;
@@ -83,7 +73,7 @@ pub async fn note_write_offs(database: &Database, session: &Session) -> Result<(
         // Without an answer, they still count as missing.
         let Ok(found) = found.await else { continue };
         for ids in Vec::from_iter(found.items.iter().map(|item| item.id)).chunks(PAGE) {
-            database.execute(&format!("update {TABLE} set written_off = true where {}", is_among(ids))).await?;
+            database.execute(&format!("update {GAPS} set written_off = true where {}", is_among(ids))).await?;
         }
     }
     Ok(())
@@ -95,5 +85,5 @@ fn is_among(ids: &[Hash]) -> String {
 
 /// How many contents are missing, and not written off.
 pub async fn count(database: &Database) -> Result<u64, MirrorError> {
-    Ok(database.value(&format!("select count(*) from {TABLE} where not written_off")).await?.unwrap_or_default())
+    Ok(database.value(&format!("select count(*) from {GAPS} where not written_off")).await?.unwrap_or_default())
 }

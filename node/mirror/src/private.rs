@@ -19,11 +19,14 @@ use tokio::time::{Instant, sleep};
 use crate::{
     database::{Database, literal},
     error::MirrorError,
-    extracts::{self, Accounts, Extracts, IS_COPIED},
+    extracts::{self, Accounts, Extracts},
     fetch::contents,
     gaps,
     holding::{Holding, PAGE, PrivateStorage},
-    layout::{EXTRACTS, HOLDERS, PRIVATE, PRIVATE_EXTRACTS, PRIVATE_KEYS_STEP, PRIVATE_POSTINGS, PRIVATE_STEP, PURGES},
+    layout::{
+        EXTRACTS, GAPS, HOLDERS, IS_COPIED, PRIVATE, PRIVATE_EXTRACTS, PRIVATE_KEYS_STEP, PRIVATE_POSTINGS,
+        PRIVATE_STEP, PURGES,
+    },
     private_keys::{KeyedType, TYPE_COLUMNS, backfill},
     purges::{self, is_held},
     registry,
@@ -149,7 +152,7 @@ impl Contents {
         if !database.has(PRIVATE_POSTINGS.name).await? {
             extracts::create(database, keeping).await?;
         }
-        if !database.has(gaps::TABLE).await? {
+        if !database.has(GAPS).await? {
             gaps::create(database, keeping).await?;
         }
         let extracts = Extracts::of(database, own).await?;
@@ -299,7 +302,7 @@ impl Contents {
             let count = counted(lacking, "private record");
             session.notices.warn(format_args!(
                 "none of your nodes has the content of {count}; they will be requested again, and are listed in {}",
-                gaps::TABLE
+                GAPS
             ));
         }
         Ok(())

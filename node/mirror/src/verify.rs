@@ -12,9 +12,9 @@ use minidlt_protocol::{
 use crate::{
     database::{Access, Database, Dialect, Target, literal},
     error::{Fault, MirrorError},
-    extracts::{self, Extracts, IS_COPIED},
+    extracts::{self, Extracts},
     feed::{Delivery, Feed, FeedEvent},
-    layout::{self, BLOCKS, CHAIN, PRIVATE, PRIVATE_POSTINGS},
+    layout::{self, BLOCKS, CHAIN, IS_COPIED, PRIVATE, PRIVATE_POSTINGS},
     private::{holdings, rows},
     purges::is_held,
     purges::{KEPT, kept},

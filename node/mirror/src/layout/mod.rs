@@ -7,11 +7,13 @@ use minidlt_protocol::{genesis::Lineage, types::Height};
 use crate::{
     database::{Database, Dialect},
     error::{Fault, MirrorError},
-    extracts::IS_COPIED,
-    gaps,
     purges::KEPT,
     table::Table,
 };
+
+pub const GAPS: &str = "ledger_private_gaps";
+/// Whether the copy has the extract `e`.
+pub const IS_COPIED: &str = "exists (select 1 from ledger_private_extracts x where x.id = e.id)";
 
 /// Each step makes the next layout, and writes its number to `ledger_mirror`: for PostgreSQL, and for SQLite.
 const STEPS: [[&str; 2]; 2] = [
@@ -156,6 +158,14 @@ pub async fn position(database: &Database) -> Result<Option<Position>, MirrorErr
     last.first().map(read).transpose()
 }
 
+/// The statement that lists each extract `e` that meets a condition as a gap.
+pub fn insert_extract_gaps(condition: &str) -> String {
+    format!(
+        "insert into {GAPS} select e.id, e.height, null, e.book, false from ledger_extracts e where {condition}
+         on conflict do nothing;"
+    )
+}
+
 /// Deletes the rows of this block and all later ones. Views and their columns stay.
 pub async fn delete_from(database: &Database, height: Height) -> Result<(), MirrorError> {
     let later = match height {
@@ -163,8 +173,8 @@ pub async fn delete_from(database: &Database, height: Height) -> Result<(), Mirr
         _ => format!("height >= {height}"),
     };
     let mut script: String = CHAIN.iter().map(|table| format!("delete from {} where {later};", table.name)).collect();
-    if database.has(gaps::TABLE).await? {
-        script += &gaps::insert_extracts(IS_COPIED);
+    if database.has(GAPS).await? {
+        script += &insert_extract_gaps(IS_COPIED);
     }
     for Table { name, .. } in [PRIVATE, PRIVATE_EXTRACTS, PRIVATE_POSTINGS, KEPT] {
         if database.has(name).await? {

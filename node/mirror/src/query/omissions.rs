@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use minidlt_protocol::inventory::{Gap, Gaps};
 use rusqlite::{Connection, Error};
 
-use crate::gaps::TABLE;
+use crate::layout::GAPS;
 
 #[derive(Debug, Default)]
 pub struct Omissions {
@@ -21,7 +21,7 @@ impl Omissions {
     pub(super) fn of(connection: &Connection, query: &str, sources: &BTreeSet<String>) -> Result<Self, Error> {
         let has = |table: &str| connection.prepare(&format!("select 1 from {table}")).is_ok();
         let mut omissions = Self::default();
-        if sources.contains("ledger_private") && has(TABLE) {
+        if sources.contains("ledger_private") && has(GAPS) {
             omissions.gaps = gaps(connection, query, sources)?;
         }
         if sources.contains("ledger_postings") && has("ledger_extracts") && !has("ledger_private_postings") {
@@ -42,7 +42,7 @@ fn gaps(connection: &Connection, query: &str, sources: &BTreeSet<String>) -> Res
     let views = BTreeSet::from_iter(views.filter(|name| *name != "ledger"));
     let reads_all = views.is_empty() || query.to_ascii_lowercase().contains("ledger_private");
     let mut select = connection.prepare(&format!(
-        "select g.id, g.type, g.written_off, v.name from {TABLE} g left join ledger_views v on v.type = g.type
+        "select g.id, g.type, g.written_off, v.name from {GAPS} g left join ledger_views v on v.type = g.type
          where g.book is null order by g.height"
     ))?;
     let mut rows = select.query([])?;

@@ -148,6 +148,60 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/archive/attachments/{id}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** An attachment, for an archive */
+        get: operations["getArchivedAttachment"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/archive/contents": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Private contents, for an archive
+         * @description Secrets, and the contents of hosted members for their host, are encrypted to the certificate. That must be the node's `private.archive_to`, unless the caller is an admin of a hosted member.
+         */
+        get: operations["getArchivedContents"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/archive/logins": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The node's logins, for an archive */
+        get: operations["getArchivedLogins"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/blocks": {
         parameters: {
             query?: {
@@ -251,6 +305,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/books/{book}/gaps": {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** What this node lacks of a private book */
+        get: operations["getBookGaps"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/books/{book}/history": {
         parameters: {
             query?: {
@@ -300,6 +374,26 @@ export interface paths {
         };
         /** The proof of a balance */
         get: operations["getBalanceProof"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/books/{book}/worksheet": {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** What the keeper still knows of lost extracts, for a restatement */
+        get: operations["getWorksheet"];
         put?: never;
         post?: never;
         delete?: never;
@@ -965,7 +1059,7 @@ export interface paths {
         put?: never;
         /**
          * Accept the loss of private records
-         * @description For admins, at each node that serves their organisation. Answers then count as complete without these records, and nothing waits for them. The node still keeps one that arrives. Secrets and extracts are refused.
+         * @description For admins, at each node that serves their organisation. Answers then count as complete without these records, and nothing waits for them. The node still keeps one that arrives. It takes any id of `GET /v1/private/missing`, but what needs a lost secret, extract or file still fails.
          */
         post: operations["writeOffPrivate"];
         delete?: never;
@@ -1644,6 +1738,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/transactions/{id}/kept": {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The revisions that a purge leaves you */
+        get: operations["getKeptRevisions"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/transactions/{id}/private": {
         parameters: {
             query?: {
@@ -1978,6 +2092,14 @@ export interface components {
             /** @description Only in the first block after a recovery of the network. */
             recovery?: components["schemas"]["Recovery"];
         };
+        /** @description An organisation's accounts in a book, which a node knows only up to an extract that it lacks. */
+        BlockedAccounts: {
+            /** @description The private id of the first missing extract. */
+            extract: components["schemas"]["Hash"];
+            /** @description The block of its decision. Earlier balances are known. */
+            height: number;
+            organisation: components["schemas"]["Name"];
+        };
         /** @description A page of blocks. */
         Blocks: {
             blocks: (components["schemas"]["Block"] | components["schemas"]["GenesisBlock"])[];
@@ -2019,6 +2141,15 @@ export interface components {
             kind: "rules" | "movements" | "balances";
             /** @description Whose accounts. */
             organisation: components["schemas"]["Name"];
+        };
+        /** @description What a node lacks of a private book, and what was restated. */
+        BookGaps: {
+            blocked: components["schemas"]["BlockedAccounts"][];
+            /** @description The last 100, the latest first. */
+            restatements: components["schemas"]["RestatedAccounts"][];
+            skipped_roots: components["schemas"]["SkippedRoots"][];
+            /** @description The first 100. */
+            unchecked: components["schemas"]["UncheckedDecision"][];
         };
         Books: {
             books: (components["schemas"]["Book"] & Record<string, unknown>)[];
@@ -2327,9 +2458,9 @@ export interface components {
         };
         /** @description A change of who holds the content of a private record that is on the ledger. */
         CustodyChange: {
-            /** @description Has all who hold the content destroy it, with all revisions if it has a key. A peer of each holder endorses this, and promises to do so. */
+            /** @description Has its holders destroy the content, with all revisions if it has a key. A peer of each endorses this, and promises to do so. From version 5 of the rules on, a former holder keeps its revisions until it signs a purge, too. */
             purge?: {
-                /** @description The record's current holders. */
+                /** @description The record's current holders. Once they have purged it, any holders of the named revision. */
                 holders: components["schemas"]["Name"][];
                 /** @description The record's id: that of its transaction, or its `private_id` in a batch. */
                 record: components["schemas"]["Hash"];
@@ -2343,7 +2474,7 @@ export interface components {
                 with: components["schemas"]["Name"];
             };
         };
-        /** @description A keeper's verdict on the transactions that follow it in its block. Its author is a peer of the keeper. */
+        /** @description A keeper's verdict on the transactions that follow it in its block. Its author is a peer of the keeper. Without transactions it is a restatement, by an admin of the keeper. */
         Decision: {
             /** @description One for each book and holder of the others, in that order. */
             extracts: components["schemas"]["ExtractRoots"][];
@@ -2915,7 +3046,7 @@ export interface components {
             /** @description The other organisations whose nodes have had it. Empty for documents, which all nodes have. */
             sources: components["schemas"]["Name"][];
             type: components["schemas"]["Name"] | null;
-            /** @description Whether it is missing, and all of `organisations` have accepted its loss. */
+            /** @description Whether it is missing, and your organisation or all of `organisations` have accepted its loss. */
             written_off: boolean;
         };
         /** @description A page of a node's private contents. */
@@ -2979,12 +3110,19 @@ export interface components {
             /** @description Whether it is a hosted member already. Its other users are then suspended, because the host may have their keys. */
             moves?: boolean;
             network: components["schemas"]["Hash"];
-            /** @description For a move: replaces the recovery key, which the old host's console may have seen. */
+            /** @description For a move: replaces the recovery key, which the old host's console may have seen. From version 5 of the rules on, if it equals `recovery_key`, the request only replaces a lost key, and names the current host and admin. */
             next_recovery_key?: components["schemas"]["PublicKey"];
             organisation: components["schemas"]["Name"];
             recovery_key?: components["schemas"]["PublicKey"];
             /** @description Whether `majority` is to count it. A move does not change that. */
             votes?: boolean;
+        };
+        /** @description What your organisation need not erase of a record, as of the block of a purge. */
+        KeptRevisions: {
+            /** @description The private ids of those revisions, whether or not you have received them. */
+            keep: components["schemas"]["Hash"][];
+            /** @description Where the next page begins. */
+            next: number | null;
         };
         /** @description The rules of a type whose records have a key. A field is named as in queries: `number`, or `lines.lot`. */
         KeyRules: {
@@ -3403,7 +3541,7 @@ export interface components {
         };
         /** @description A private book, and what this node has found in checking its keeper. */
         PrivateBook: {
-            /** @description The keeper's decisions that this node has yet to follow. */
+            /** @description The keeper's decisions that this node has yet to follow, or cannot check for lack of a record or an extract. */
             behind: number;
             /** @description The decisions on this book that it has checked against their records. */
             checked: number;
@@ -3856,6 +3994,12 @@ export interface components {
             certificate: string;
             request: components["schemas"]["AdminRequest"];
         };
+        /** @description A restatement of an organisation's accounts. */
+        RestatedAccounts: {
+            height: number;
+            organisation: components["schemas"]["Name"];
+            transaction: components["schemas"]["Hash"];
+        };
         /** @description The execution result of a committed transaction. */
         Result: {
             events?: components["schemas"]["Event"][];
@@ -4099,6 +4243,15 @@ export interface components {
             result: components["schemas"]["Result"];
             writes: components["schemas"]["StateEntry"][];
         };
+        /** @description The decisions whose roots of an organisation's balances cannot be checked: they depend on an extract that was restated later. */
+        SkippedRoots: {
+            decisions: number;
+            /** @description The block of the first of them. */
+            first: number;
+            /** @description The block of the last. */
+            last: number;
+            organisation: components["schemas"]["Name"];
+        };
         /**
          * @description Whether a member may act. Entries are never removed: what a member signed stays on the ledger, and nobody else may get its name. `suspended`: Inactive for now. It can become active again. `revoked`: Inactive for ever.
          * @enum {string}
@@ -4137,6 +4290,25 @@ export interface components {
             /** @description The changes of validators up to the header, the oldest first. */
             voter_changes?: components["schemas"]["VoterChange"][];
         };
+        StatedExtract: {
+            readers: components["schemas"]["Name"][];
+            records: components["schemas"]["StatedRecord"][];
+            /** @description The private id of the lost extract. Left out if it releases what its record reserves. */
+            replaces?: components["schemas"]["Hash"];
+        };
+        /** @description What one revision did to the accounts. */
+        StatedRecord: {
+            /** @description Only for the keeper's accounts: the name under which it became an asset. */
+            asset?: string;
+            /** @description Its private id. */
+            id: components["schemas"]["Hash"];
+            /** @description Whether the node lacks it. Then `moves` has only what the extracts of others show, and people must complete it. */
+            lost: boolean;
+            moves: components["schemas"]["Transfer"][];
+            revision: number;
+            transaction: components["schemas"]["Hash"];
+            type: components["schemas"]["Name"];
+        };
         /** @description The values that a field goes through. */
         States: {
             /** @description A field at the top level. */
@@ -4174,7 +4346,7 @@ export interface components {
             peers: components["schemas"]["Peer"][];
             /** @description After a recovery: the network that this one carries on. */
             predecessor: components["schemas"]["Origin"] | null;
-            /** @description Private records that the node should hold and has not got yet, counted up to 10,000. */
+            /** @description Private records that the node should hold and has not got yet, unless written off, counted up to 10,000. */
             private_lacking: number;
             /** @description Where this chain continued under another id, the oldest first. */
             recoveries?: components["schemas"]["Recovery"][];
@@ -4314,6 +4486,13 @@ export interface components {
             /** @description Any JSON. */
             schema: unknown;
             tally?: boolean;
+        };
+        /** @description A decision that a node could not check in full. */
+        UncheckedDecision: {
+            decision: components["schemas"]["Hash"];
+            height: number;
+            /** @description The private ids of the records that it lacks. Empty if it waits only for an extract. */
+            records: components["schemas"]["Hash"][];
         };
         /** @description Updates a contract. Fields that are left out stay as they are. If the signers meet the current policy of the contract, the update is in force at once. Otherwise, it is only proposed. */
         UpdateContract: {
@@ -4542,6 +4721,12 @@ export interface components {
             /** @constant */
             status: "withdrawn";
         };
+        /** @description What a restatement says about one organisation's accounts in one book. */
+        Worksheet: {
+            book: components["schemas"]["Name"];
+            extracts: components["schemas"]["StatedExtract"][];
+            organisation: components["schemas"]["Name"];
+        };
         WriteOff: {
             /** @description Private ids. */
             records: components["schemas"]["Hash"][];
@@ -4597,10 +4782,12 @@ export type BatchRecord = components['schemas']['BatchRecord'];
 export type Block = components['schemas']['Block'];
 export type BlockHash = components['schemas']['BlockHash'];
 export type BlockIds = components['schemas']['BlockIds'];
+export type BlockedAccounts = components['schemas']['BlockedAccounts'];
 export type Blocks = components['schemas']['Blocks'];
 export type Book = components['schemas']['Book'];
 export type BookAtHeight = components['schemas']['BookAtHeight'];
 export type BookDifference = components['schemas']['BookDifference'];
+export type BookGaps = components['schemas']['BookGaps'];
 export type Books = components['schemas']['Books'];
 export type Call = components['schemas']['Call'];
 export type Caller = components['schemas']['Caller'];
@@ -4692,6 +4879,7 @@ export type Invocation = components['schemas']['Invocation'];
 export type InvokeOperation = components['schemas']['InvokeOperation'];
 export type Join = components['schemas']['Join'];
 export type JoinRequest = components['schemas']['JoinRequest'];
+export type KeptRevisions = components['schemas']['KeptRevisions'];
 export type KeyRules = components['schemas']['KeyRules'];
 export type KeyedRecord = components['schemas']['KeyedRecord'];
 export type LinkToken = components['schemas']['LinkToken'];
@@ -4776,6 +4964,7 @@ export type Rejected = components['schemas']['Rejected'];
 export type RemoveOrganisation = components['schemas']['RemoveOrganisation'];
 export type RenewalStatus = components['schemas']['RenewalStatus'];
 export type ReplaceAdmin = components['schemas']['ReplaceAdmin'];
+export type RestatedAccounts = components['schemas']['RestatedAccounts'];
 export type Result = components['schemas']['Result'];
 export type ReviseOperation = components['schemas']['ReviseOperation'];
 export type RevisionStatus = components['schemas']['RevisionStatus'];
@@ -4800,10 +4989,13 @@ export type SignedTransaction = components['schemas']['SignedTransaction'];
 export type SignedVote = components['schemas']['SignedVote'];
 export type SignerRole = components['schemas']['SignerRole'];
 export type Simulation = components['schemas']['Simulation'];
+export type SkippedRoots = components['schemas']['SkippedRoots'];
 export type Standing = components['schemas']['Standing'];
 export type StateEntry = components['schemas']['StateEntry'];
 export type StatePage = components['schemas']['StatePage'];
 export type StateProof = components['schemas']['StateProof'];
+export type StatedExtract = components['schemas']['StatedExtract'];
+export type StatedRecord = components['schemas']['StatedRecord'];
 export type States = components['schemas']['States'];
 export type Status = components['schemas']['Status'];
 export type Step = components['schemas']['Step'];
@@ -4821,6 +5013,7 @@ export type Transfer = components['schemas']['Transfer'];
 export type TwoProposals = components['schemas']['TwoProposals'];
 export type TwoVotes = components['schemas']['TwoVotes'];
 export type TypeDefinition = components['schemas']['TypeDefinition'];
+export type UncheckedDecision = components['schemas']['UncheckedDecision'];
 export type UpdateContract = components['schemas']['UpdateContract'];
 export type User = components['schemas']['User'];
 export type UserAtHeight = components['schemas']['UserAtHeight'];
@@ -4839,6 +5032,7 @@ export type WithdrawContract = components['schemas']['WithdrawContract'];
 export type WithdrawOperation = components['schemas']['WithdrawOperation'];
 export type Withdrawal = components['schemas']['Withdrawal'];
 export type WithdrawnProposal = components['schemas']['WithdrawnProposal'];
+export type Worksheet = components['schemas']['Worksheet'];
 export type WriteOff = components['schemas']['WriteOff'];
 export type ResponseBusy = components['responses']['Busy'];
 export type ResponseProblem = components['responses']['Problem'];
@@ -5083,6 +5277,128 @@ export interface operations {
             default: components["responses"]["Problem"];
         };
     };
+    getArchivedAttachment: {
+        parameters: {
+            query?: {
+                /** @description The archive's certificate, in PEM. */
+                certificate?: string;
+                /** @description The attachment's position in its record, from 0. */
+                index?: number;
+                /** @description Which 4 MiB of the file, from 0. */
+                part?: number;
+            };
+            header?: never;
+            path: {
+                /** @description The id of its private record. */
+                id: components["schemas"]["Hash"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description One part of the file, in a CMS message. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/octet-stream": string;
+                };
+            };
+            /** @description Such as `forbidden`. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    getArchivedContents: {
+        parameters: {
+            query?: {
+                /** @description The archive's certificate, in PEM. */
+                certificate?: string;
+                /** @description The ids of private records, separated by commas. */
+                ids?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description `{contents, encrypted}`, for as many of the ids as fit into a page. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/cbor": string;
+                };
+            };
+            /** @description Such as `forbidden`. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    getArchivedLogins: {
+        parameters: {
+            query?: {
+                /** @description The archive's certificate, in PEM. */
+                certificate?: string;
+                /** @description The name of the last list that the caller got. If it is current, the answer is empty. */
+                known?: components["schemas"]["Hash"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description `{buckets, list}`, encrypted to the node's `private.archive_to`. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/cbor": string;
+                };
+            };
+            /** @description Such as `forbidden`. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
     listBlocks: {
         parameters: {
             query?: {
@@ -5313,6 +5629,72 @@ export interface operations {
             default: components["responses"]["Problem"];
         };
     };
+    getBookGaps: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path: {
+                /** @description A book. */
+                book: components["schemas"]["Name"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description For the accounts that the caller's organisation sees. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["BookGaps"];
+                };
+            };
+            /** @description Such as `forbidden`. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `ambiguous-key`. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            /** @description Such as `not-ready`. */
+            503: {
+                headers: {
+                    /** @description Seconds after which to try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            default: components["responses"]["Problem"];
+        };
+    };
     getBookHistory: {
         parameters: {
             query?: {
@@ -5490,6 +5872,76 @@ export interface operations {
                 };
             };
             429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    getWorksheet: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+                /** @description Whose accounts are restated. */
+                organisation?: components["schemas"]["Name"];
+                /** @description Instead of replacing extracts, release what this purged record reserves: the private id of its last revision. */
+                release?: components["schemas"]["Hash"];
+            };
+            header?: never;
+            path: {
+                /** @description A book. */
+                book: components["schemas"]["Name"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The oldest extracts, as many as one restatement holds. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Worksheet"];
+                };
+            };
+            /** @description Such as `forbidden`. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `ambiguous-key`. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            /** @description Such as `not-ready`. */
+            503: {
+                headers: {
+                    /** @description Seconds after which to try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             default: components["responses"]["Problem"];
         };
     };
@@ -8668,6 +9120,45 @@ export interface operations {
             };
             /** @description Such as `forbidden`. */
             403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    getKeptRevisions: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+                /** @description The first revision to look at: `next` of the previous page. */
+                from?: number;
+            };
+            header?: never;
+            path: {
+                /** @description The id of the purge's transaction. */
+                id: components["schemas"]["Hash"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description A page of revisions. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["KeptRevisions"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
                 headers: {
                     [name: string]: unknown;
                 };

@@ -184,6 +184,15 @@ class Indexes(TypedDict):
     state: IndexState
 
 
+class KeptRevisions(TypedDict):
+    """What your organisation need not erase of a record, as of the block of a purge."""
+
+    keep: list[Hash]
+    """The private ids of those revisions, whether or not you have received them."""
+    next: int | None
+    """Where the next page begins."""
+
+
 class LinkToken(TypedDict):
     token: str
     """The last part of a link."""
@@ -384,6 +393,14 @@ class RemoveOrganisation(TypedDict):
     revision: int
 
 
+class RestatedAccounts(TypedDict):
+    """A restatement of an organisation's accounts."""
+
+    height: int
+    organisation: Name
+    transaction: Hash
+
+
 class RevisionStatus(TypedDict):
     """A revision that a transaction made, and what has become of its record."""
 
@@ -433,6 +450,17 @@ Signature: TypeAlias = str
 
 SignerRole: TypeAlias = str
 """A role of a user, or one of a node: `peer` or `orderer`."""
+
+
+class SkippedRoots(TypedDict):
+    """The decisions whose roots of an organisation's balances cannot be checked: they depend on an extract that was restated later."""
+
+    decisions: int
+    first: int
+    """The block of the first of them."""
+    last: int
+    """The block of the last."""
+    organisation: Name
 
 
 Standing: TypeAlias = Literal["active", "suspended", "revoked"]
@@ -495,6 +523,15 @@ Transfer = TypedDict(
         "to": NotRequired[str],
     },
 )
+
+
+class UncheckedDecision(TypedDict):
+    """A decision that a node could not check in full."""
+
+    decision: Hash
+    height: int
+    records: list[Hash]
+    """The private ids of the records that it lacks. Empty if it waits only for an extract."""
 
 
 UserRole: TypeAlias = str
@@ -662,6 +699,16 @@ class BlockHash(TypedDict):
     height: int
 
 
+class BlockedAccounts(TypedDict):
+    """An organisation's accounts in a book, which a node knows only up to an extract that it lacks."""
+
+    extract: Hash
+    """The private id of the first missing extract."""
+    height: int
+    """The block of its decision. Earlier balances are known."""
+    organisation: Name
+
+
 class BookDifference(TypedDict):
     """A decision that the records contradict."""
 
@@ -671,6 +718,17 @@ class BookDifference(TypedDict):
     """`rules`: the keeper accepted an overdraft, a repeated asset or an invalid move. `movements`: its movements are not those of the records. `balances`: its balances are not the sum of the movements."""
     organisation: Name
     """Whose accounts."""
+
+
+class BookGaps(TypedDict):
+    """What a node lacks of a private book, and what was restated."""
+
+    blocked: list[BlockedAccounts]
+    restatements: list[RestatedAccounts]
+    """The last 100, the latest first."""
+    skipped_roots: list[SkippedRoots]
+    unchecked: list[UncheckedDecision]
+    """The first 100."""
 
 
 class ChangeOrganisation(TypedDict):
@@ -683,10 +741,10 @@ class ChangeOrganisation(TypedDict):
 
 
 class CustodyChangePurge(TypedDict):
-    """Has all who hold the content destroy it, with all revisions if it has a key. A peer of each holder endorses this, and promises to do so."""
+    """Has its holders destroy the content, with all revisions if it has a key. A peer of each endorses this, and promises to do so. From version 5 of the rules on, a former holder keeps its revisions until it signs a purge, too."""
 
     holders: list[Name]
-    """The record's current holders."""
+    """The record's current holders. Once they have purged it, any holders of the named revision."""
     record: Hash
     """The record's id: that of its transaction, or its `private_id` in a batch."""
 
@@ -705,7 +763,7 @@ class CustodyChange(TypedDict):
     """A change of who holds the content of a private record that is on the ledger."""
 
     purge: NotRequired[CustodyChangePurge]
-    """Has all who hold the content destroy it, with all revisions if it has a key. A peer of each holder endorses this, and promises to do so."""
+    """Has its holders destroy the content, with all revisions if it has a key. A peer of each endorses this, and promises to do so. From version 5 of the rules on, a former holder keeps its revisions until it signs a purge, too."""
     share: NotRequired[CustodyChangeShare]
     """Gives the content to a further organisation. A peer of it endorses this, when it has the content."""
 
@@ -875,7 +933,7 @@ class InventoryItem(TypedDict):
     """The other organisations whose nodes have had it. Empty for documents, which all nodes have."""
     type: Name | None
     written_off: bool
-    """Whether it is missing, and all of `organisations` have accepted its loss."""
+    """Whether it is missing, and your organisation or all of `organisations` have accepted its loss."""
 
 
 class InventoryPage(TypedDict):
@@ -903,7 +961,7 @@ class JoinRequest(TypedDict):
     """Whether it is a hosted member already. Its other users are then suspended, because the host may have their keys."""
     network: Hash
     next_recovery_key: NotRequired[PublicKey]
-    """For a move: replaces the recovery key, which the old host's console may have seen."""
+    """For a move: replaces the recovery key, which the old host's console may have seen. From version 5 of the rules on, if it equals `recovery_key`, the request only replaces a lost key, and names the current host and admin."""
     organisation: Name
     recovery_key: NotRequired[PublicKey]
     votes: NotRequired[bool]
@@ -1169,7 +1227,7 @@ class PrivateBook(TypedDict):
     """A private book, and what this node has found in checking its keeper."""
 
     behind: int
-    """The keeper's decisions that this node has yet to follow."""
+    """The keeper's decisions that this node has yet to follow, or cannot check for lack of a record or an extract."""
     checked: int
     """The decisions on this book that it has checked against their records."""
     difference: NotRequired[BookDifference]
@@ -1593,6 +1651,21 @@ class Simulation(TypedDict):
     writes: list[StateEntry]
 
 
+class StatedRecord(TypedDict):
+    """What one revision did to the accounts."""
+
+    asset: NotRequired[str]
+    """Only for the keeper's accounts: the name under which it became an asset."""
+    id: Hash
+    """Its private id."""
+    lost: bool
+    """Whether the node lacks it. Then `moves` has only what the extracts of others show, and people must complete it."""
+    moves: list[Transfer]
+    revision: int
+    transaction: Hash
+    type: Name
+
+
 Step = TypedDict(
     "Step",
     {
@@ -2002,7 +2075,7 @@ class Contracts(TypedDict):
 
 
 class Decision(TypedDict):
-    """A keeper's verdict on the transactions that follow it in its block. Its author is a peer of the keeper."""
+    """A keeper's verdict on the transactions that follow it in its block. Its author is a peer of the keeper. Without transactions it is a restatement, by an admin of the keeper."""
 
     extracts: list[ExtractRoots]
     """One for each book and holder of the others, in that order."""
@@ -2412,6 +2485,13 @@ class SignedTransaction(TypedDict):
     """The author's: Ed25519 over the message, or ECDSA with SHA-256 over it, which is ECDSA over the digest. 64 bytes; for ECDSA R and S, or DER."""
 
 
+class StatedExtract(TypedDict):
+    readers: list[Name]
+    records: list[StatedRecord]
+    replaces: NotRequired[Hash]
+    """The private id of the lost extract. Left out if it releases what its record reserves."""
+
+
 class States(TypedDict):
     """The values that a field goes through."""
 
@@ -2441,6 +2521,14 @@ class WithdrawOperation(TypedDict):
     lifetime_s: NotRequired[int]
     """One hour if it is left out. More than a day needs version 3 of the rules."""
     withdraw: Withdrawal
+
+
+class Worksheet(TypedDict):
+    """What a restatement says about one organisation's accounts in one book."""
+
+    book: Name
+    extracts: list[StatedExtract]
+    organisation: Name
 
 
 class Acceptance(TypedDict):
@@ -2660,7 +2748,7 @@ class Status(TypedDict):
     predecessor: Origin | None
     """After a recovery: the network that this one carries on."""
     private_lacking: int
-    """Private records that the node should hold and has not got yet, counted up to 10,000."""
+    """Private records that the node should hold and has not got yet, unless written off, counted up to 10,000."""
     recoveries: NotRequired[list[Recovery]]
     """Where this chain continued under another id, the oldest first."""
     rules: RulesStatus

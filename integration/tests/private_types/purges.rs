@@ -43,7 +43,7 @@ fn former_holder_keeps_its_revisions_until_it_purges_them() {
     }
     has(&market, READER, &ids, 3);
     market.fails(BUYER, "private purge invoice A", 1, &["a former one can purge after"]);
-    market.commit(SELLER, "private purge invoice A", &["destroys the copies of Org01;"]);
+    market.commit(SELLER, "private purge invoice A", &["purged in block"]);
     market.fails(SELLER, LOAD, 2, &["its key stays taken"]);
     has(&market, SELLER, &ids, 0);
     has(&market, READER, &ids, 2);
@@ -62,7 +62,7 @@ fn former_holder_keeps_its_revisions_until_it_purges_them() {
     market.run(BUYER, "statement --type invoice --key A --disclose note --out history", &[]);
     market.verifies("history", &["NOTE-agreed", "1 of these is purged"]);
 
-    market.commit(BUYER, "private purge invoice A", &["destroys the copies of Org02;"]);
+    market.commit(BUYER, "private purge invoice A", &["purged in block"]);
     has(&market, BUYER, &ids, 0);
     has(&market, READER, &ids, 0);
     let mut receiver = Receiver::in_javascript(&market.0);

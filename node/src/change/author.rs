@@ -131,8 +131,10 @@ impl Delivery {
 
     pub async fn carry_out(self, session: Session, node: &NodeClient, operation: Operation) -> Result<(), Failure> {
         check_ca(&operation, node).await?;
-        // Who approves a contract has seen what is proposed: its id is given.
-        if let Some(advice) = advice(&operation).filter(|_| !matches!(operation, Operation::Contract(_))) {
+        // Who approves a contract has seen what is proposed: its id is given. Who purges has named the record.
+        if let Some(advice) =
+            advice(&operation).filter(|_| !matches!(operation, Operation::Contract(_) | Operation::Custody(_)))
+        {
             say::note(advice);
         }
         warn_if_cut_off(&operation, node).await;

@@ -69,8 +69,8 @@ export function Custody({ id, row: { terms: secret, key, owner }, again }: Custo
           Destroy
         </button>
         <span class="quiet small">
-          Permanently deletes the record {isKeyed && "and all its revisions "}from its current holders. An admin of each
-          must approve: {holders.join(", ")}.
+          Permanently deletes the record {isKeyed && "and all its revisions "}from all holders. An admin of each must
+          approve: {holders.join(", ")}. {isKeyed && "From rules version 5 on, former holders keep their revisions."}
         </span>
       </div>
     </section>

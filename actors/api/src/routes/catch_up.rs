@@ -29,7 +29,7 @@ const RECOVERY_WAIT: Duration = Duration::from_secs(1);
 /// What the answers of a route are made from.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Basis {
-    /// Committed transactions, with those private contents that are here.
+    /// Transactions, with those private contents that are here.
     Chain,
     /// All records, so that an answer would be silently short while they arrive.
     Records,
@@ -44,6 +44,7 @@ impl Basis {
             ("listBlocks" | "getBlock" | "watch" | "getTransaction" | "getReceipt" | "findTransactions", _) => {
                 Some(Self::Chain)
             }
+            ("getProposals" | "getProposal" | "getProposalAttachment", _) => Some(Self::Chain),
             ("compareRecords", _) => Some(Self::Records),
             (_, "transactions" | "records") if endpoint.method == "GET" => Some(Self::Records),
             _ => None,

@@ -21,6 +21,7 @@ use super::{
     contents::key_and_owner,
     private_books::BookAccess,
     records::{ambiguous, cursor::Pages, selection::Selection},
+    wait,
 };
 use crate::{
     State,
@@ -51,6 +52,9 @@ pub async fn balances(
         return Err(Problem::bad_request("outstanding with account: give one of them"));
     }
     let (book, decimals) = find_book(&state, &book, account.as_deref())?;
+    if let Some(height) = height {
+        wait::block(&state, height).await;
+    }
     let pages = Pages::<BalanceId>::of(&state, &request, RecordQuery { height, time }, after.as_deref())?;
     let (node, who, AsOf { moment, height }) = (state.clone(), caller.identity.clone(), pages.as_of);
     let private = BookAccess::of(&state, &who, &book).await?;

@@ -4,7 +4,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use actix_web::web;
-use minidlt_protocol::types::{Hash, Identity};
+use minidlt_protocol::types::{Hash, Height, Identity};
 use minidlt_services::private_records::Access;
 use minidlt_storage::ledger::reader::Inclusion;
 use minidlt_wire::{SubmitQuery, limits::COMMITTED_WAIT};
@@ -56,6 +56,12 @@ pub async fn committed(state: &web::Data<State>, ids: Vec<Hash>, time: Duration)
 /// Waits a moment for a transaction or a private record, of whose commit another node may have told the caller.
 pub async fn known(state: &web::Data<State>, id: Hash) -> Result<(), Problem> {
     until_found(state, vec![id], COMMITTED_WAIT, transaction_of).await.map(drop)
+}
+
+/// The same for a block. The caller reports it if that does not come.
+pub async fn block(state: &State, height: Height) {
+    let mut heads = state.api.ledger.heads();
+    drop(tokio::time::timeout(COMMITTED_WAIT, heads.wait_for(|head| head.height >= height)).await);
 }
 
 /// The caller's right to see private records. Waits a moment if the transaction is not committed here yet.

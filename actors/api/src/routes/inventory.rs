@@ -36,7 +36,8 @@ pub async fn missing(
         true => None,
         false => Some(state.private.access(&caller.identity)?.view().organisation.clone()),
     };
-    let (node, after) = (state.clone(), cursor(&query)?);
+    let after = cursor(&query)?;
+    let node = state.clone();
     let stage = stage(&state).await;
     in_turn(&state.pages, &caller.identity, move || {
         let ids = || Ok(node.api.vault.lacking(after.as_ref(), PAGE_CONTENTS)?);
@@ -60,7 +61,8 @@ pub async fn stored(
         let own = &state.api.me.organisation;
         return Err(Problem::forbidden(format!("this node lists its private contents only to admins of {own}")));
     }
-    let (node, after) = (state.clone(), cursor(&query)?);
+    let after = cursor(&query)?;
+    let node = state.clone();
     let stage = stage(&state).await;
     in_turn(&state.pages, &caller.identity, move || {
         let vault = &node.api.vault;
@@ -73,7 +75,8 @@ pub async fn stored(
 }
 
 fn is_own_admin(state: &State, caller: &Identity) -> bool {
-    let (own, registry) = (&state.api.me.organisation, state.api.members.registry());
+    let own = &state.api.me.organisation;
+    let registry = state.api.members.registry();
     caller.organisation == *own && registry.reader_at(caller, own).is_some_and(|user| user.roles.contains(&Role::Admin))
 }
 
@@ -128,7 +131,8 @@ fn page(
 
 /// `None` if it is of a block that a restored ledger does not have.
 fn describe(state: &State, id: &ContentId, sources: &mut Sources<'_>) -> Result<Option<InventoryItem>, Problem> {
-    let (ledger, own) = (&state.api.ledger, &state.api.me.organisation);
+    let ledger = &state.api.ledger;
+    let own = &state.api.me.organisation;
     let private = ledger.private_record(&id.record)?;
     let transaction = private.as_ref().map_or(id.record, |private| private.transaction);
     let Some(inclusion) = ledger.locate(&transaction)? else { return Ok(None) };

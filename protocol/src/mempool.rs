@@ -54,7 +54,7 @@ impl BlockBudget {
 }
 
 /// The waiting transactions of one author.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Own {
     by_arrival: BTreeMap<u64, SharedTransaction>,
     bytes: usize,
@@ -86,13 +86,14 @@ struct Usage {
     bytes: usize,
 }
 
+#[derive(Clone)]
 struct Entry {
     transaction: SharedTransaction,
     arrival: u64,
 }
 
 /// All waiting transactions.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Mempool {
     bounds: Bounds,
     /// By id, and by leaf hash. These are hash maps, because each transaction is looked up often. Nothing iterates over

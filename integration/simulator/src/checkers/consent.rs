@@ -1,0 +1,197 @@
+//! Promise 2: whoever loses or issues an amount has signed that revision, or an earlier one whose terms allow it.
+
+use crate::{
+    model::{Breach, Check, Commit, Definitions, Fields, Member, Model, Org, Record, Role, Transition},
+    violation::{KnownFault, Promise::Consent, Violation},
+};
+
+pub const UNSIGNED_ISSUE: &str = "an amount is issued without its issuer";
+
+/// Why a signature does not cover a later revision. `None` unless the cause is known.
+type Cause = Option<KnownFault>;
+
+/// Checks the current revision of a record.
+pub fn check(record: &Record, model: &Model) -> Vec<Violation> {
+    let mut violations = Vec::new();
+    for (route, change) in record.last_change() {
+        let spender =
+            |account: &str| Org::of(account).map(|owner| owner.member(model.definitions.books[&route.book].spend));
+        if change.posted > 0 || change.reserved > 0 {
+            violations.extend(match &route.from {
+                Some(account) => spender(account).and_then(|payer| check_payment(record, payer, model)),
+                None => check_issue(record, &route.book, model),
+            });
+        }
+        if change.posted < 0 {
+            violations.extend(match &route.to {
+                Some(account) => spender(account).and_then(|receiver| check_reversal(record, receiver)),
+                None => check_issuer(record, &route.book, model),
+            });
+        }
+    }
+    violations.extend(check_succession(record));
+    if is_vouched_for(record, model) || model.has_dishonest_keeper(record) {
+        violations.extend(check_type(record, model));
+        violations.extend(check_parties(record, model));
+    }
+    violations
+}
+
+/// Whether an honest node has seen the revision, and the one before.
+fn is_vouched_for(record: &Record, model: &Model) -> bool {
+    let revision = record.current();
+    let Some(custody) = &revision.private else { return true };
+    let has_checked = |holder: &Org| {
+        let has_signed =
+            model.hosts.get(holder).is_some_and(|host| host.member(Role::Peer).is_among(&revision.origin.signers));
+        has_signed && model.has_honest_node(*holder) && !custody.joining.contains(holder)
+    };
+    custody.holders.iter().any(has_checked)
+}
+
+fn check_payment(record: &Record, payer: Member, model: &Model) -> Option<Violation> {
+    let is_allowed = |transition: &Transition<'_>, signed: &Signature<'_>| match transition.check(model) {
+        _ if !transition.keeps_terms() => Err(None),
+        Err(Breach::Check(Check::LinkIsDone)) if record.tag.is_some() => {
+            Err(Some(KnownFault::PrivateReferenceUnchecked))
+        }
+        Err(_) => Err(None),
+        Ok(()) => check_link(transition, signed, model),
+    };
+    let cause = trace(record, payer, is_allowed).err()?;
+    let detail = format!("{} takes an amount of {}", record.name, payer.organisation);
+    Some(Consent.violation("a payer has not agreed", detail).caused_by(cause, model.rules))
+}
+
+/// What somebody saw when they signed.
+struct Signature<'a> {
+    signer: Member,
+    sequence: usize,
+    definitions: &'a Definitions,
+}
+
+/// Finds a signer's last signature on a record, and judges all later revisions by the type as it was then.
+fn trace(
+    record: &Record,
+    signer: Member,
+    is_allowed: impl Fn(&Transition<'_>, &Signature<'_>) -> Result<(), Cause>,
+) -> Result<(), Cause> {
+    let signed = record.revisions.iter().rposition(|revision| signer.is_among(&revision.origin.signers)).ok_or(None)?;
+    let origin = &record.revisions[signed].origin;
+    let signature = Signature { signer, sequence: origin.sequence, definitions: &origin.definitions };
+    let terms = record.type_in(&origin.definitions);
+    (signed + 1..record.revisions.len()).try_for_each(|later| is_allowed(&record.transition(later, terms), &signature))
+}
+
+/// The record that a check reads must have got there in a way that the payer could foresee.
+fn check_link(transition: &Transition<'_>, signed: &Signature<'_>, model: &Model) -> Result<(), Cause> {
+    if !transition.checks().contains(&Check::LinkIsDone) {
+        return Ok(());
+    }
+    let [(target, count)] = transition.targets("link", model)[..] else { return Ok(()) };
+    if target.revisions[count - 1].is_cancelled {
+        return Err(Some(KnownFault::CheckReadsCancelledRecord));
+    }
+    for (index, revision) in target.revisions[..count].iter().enumerate() {
+        let origin = &revision.origin;
+        let foreseen = target.transition(index, target.type_in(signed.definitions));
+        let changes_state = foreseen.before.is_none_or(|before| before.content.state() != revision.content.state());
+        let is_unseen = origin.sequence > signed.sequence && !signed.signer.is_among(&origin.signers);
+        let is_valid_now = || target.transition(index, target.type_in(&origin.definitions)).check(model).is_ok();
+        let is_unforeseen = || foreseen.check(model).is_err_and(|breach| breach != Breach::Suspension);
+        if is_unseen && changes_state && is_unforeseen() && is_valid_now() {
+            return Err(Some(KnownFault::MajorityOpensEscrow));
+        }
+    }
+    Ok(())
+}
+
+fn check_reversal(record: &Record, receiver: Member) -> Option<Violation> {
+    let detail = || format!("{} takes an amount of {}", record.name, receiver.organisation);
+    (!receiver.is_among(&record.current().origin.signers))
+        .then(|| Consent.violation("a payment is taken back without its receiver", detail()))
+}
+
+fn check_issue(record: &Record, book: &str, model: &Model) -> Option<Violation> {
+    check_issuer(record, book, model).or_else(|| check_owner(record, book, model))
+}
+
+fn check_issuer(record: &Record, book: &str, model: &Model) -> Option<Violation> {
+    let origin = &record.current().origin;
+    let issuer = origin.definitions.books.get(book)?.issue.as_ref()?;
+    let people = Vec::from_iter(origin.signers.iter().copied().filter(|signer| signer.role != Role::Peer));
+    let content = &Fields::default();
+    if issuer.is_met(&people, content) {
+        return None;
+    }
+    let mut former = model.issuers[book].iter();
+    let cause = if issuer.is_met(&origin.signers, content) {
+        Some(KnownFault::PeerIssuesForAnyone)
+    } else {
+        let has_former =
+            former.any(|policy| policy.as_ref().is_none_or(|policy| policy.is_met(&origin.signers, content)));
+        (has_former && record.tag.is_some()).then_some(KnownFault::FormerIssuerIssues)
+    };
+    Some(Consent.violation(UNSIGNED_ISSUE, &record.name).caused_by(cause, model.rules))
+}
+
+/// In a book that began without an issuer, each record's owner issues it.
+fn check_owner(record: &Record, book: &str, model: &Model) -> Option<Violation> {
+    if record.revisions[0].origin.definitions.books.get(book)?.issue.is_some() {
+        return None;
+    }
+    let is_allowed = |transition: &Transition<'_>, _: &Signature<'_>| {
+        let definitions = &transition.after.origin.definitions;
+        let amount = transition.after.content.amount("/amount");
+        let is_raised = transition.before.is_some_and(|before| before.content.amount("/amount") < amount);
+        match transition.check(model) {
+            _ if is_raised => Err(definitions.books[book].issue.as_ref().map(|_| KnownFault::MajorityBecomesIssuer)),
+            Ok(()) => Ok(()),
+            Err(_) => Err((record.type_in(definitions) != transition.terms).then_some(KnownFault::MajorityPostsIssue)),
+        }
+    };
+    let cause = trace(record, record.owner.member(Role::Submitter), is_allowed).err()?;
+    Some(
+        Consent
+            .violation("a record issues what its owner has not agreed to", &record.name)
+            .caused_by(cause, model.rules),
+    )
+}
+
+/// A signature is for one revision of a record that is still open.
+fn check_succession(record: &Record) -> Option<Violation> {
+    let has_ended = record.is_purged || record.previous().is_some_and(|previous| previous.is_cancelled);
+    (has_ended || record.current().replaces + 1 != record.revisions.len())
+        .then(|| Consent.violation("an edit replaces another revision than its signers saw", &record.name))
+}
+
+fn check_type(record: &Record, model: &Model) -> Option<Violation> {
+    let breach = record.last_transition().check(model).err()?;
+    let is_unchecked = breach == Breach::Check(Check::LinkIsDone) && record.tag.is_some();
+    let violation = Consent.violation("a type does not allow an edit", format!("{}: {breach:?}", record.name));
+    Some(violation.caused_by(is_unchecked.then_some(KnownFault::PrivateReferenceUnchecked), model.rules))
+}
+
+/// Consent is given by a signature, and what was agreed changes only with all who agreed.
+fn check_parties(record: &Record, model: &Model) -> Option<Violation> {
+    let transition = record.last_transition();
+    let earlier = transition.before.map_or(&[][..], |before| &before.consent);
+    let mut parties = [earlier, &transition.after.consent].concat();
+    if transition.step().is_some_and(|step| step.is_match) {
+        let accounts = record.moves(transition.after).into_iter().flat_map(|(route, _)| [route.from, route.to]);
+        parties.extend(accounts.filter_map(|account| Org::of(&account?)));
+    }
+    let is_carried =
+        |party: &Org| earlier.contains(party) && transition.after.consent.contains(party) && transition.keeps_terms();
+    let has_signed = |party: &Org| party.member(Role::Submitter).is_among(&transition.after.origin.signers);
+    let missing = parties.iter().find(|party| model.is_member(**party) && !has_signed(party) && !is_carried(party))?;
+    Some(Consent.violation("a party's consent is assumed", format!("{missing} has not signed {}", record.name)))
+}
+
+/// Only an issuer hands over its book.
+pub fn check_issuer_change(commit: &Commit, model: &Model) -> Option<Violation> {
+    let book = commit.operation["change"]["set_book"]["name"].as_str()?;
+    let former = model.issuers.get(book)?.iter().nth_back(1)?.as_ref()?;
+    (!former.is_met(&commit.origin.signers, &Fields::default()))
+        .then(|| Consent.violation("an issuer is replaced without its signature", book))
+}

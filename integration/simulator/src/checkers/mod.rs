@@ -1,0 +1,55 @@
+//! One checker for each promise. They compare the model with what nodes do and answer.
+
+mod accountability;
+mod consent;
+mod conservation;
+mod no_veto;
+
+use minidlt_sandbox::Result;
+
+use self::accountability::Accountability;
+use crate::{
+    history::Action,
+    model::{Commit, Model},
+    violation::Violation,
+    world::World,
+};
+
+#[derive(Default)]
+pub struct Checkers {
+    pub violations: Vec<Violation>,
+    accountability: Accountability,
+}
+
+impl Checkers {
+    /// Runs when the model has read a transaction, which has revised the records at these positions.
+    pub fn after_commit(&mut self, commit: &Commit, revised: &[usize], model: &Model) {
+        self.violations.extend(consent::check_issuer_change(commit, model));
+        for record in revised.iter().map(|position| &model.records[*position]) {
+            let violations =
+                conservation::check_revision(record, model).into_iter().chain(consent::check(record, model));
+            if model.has_dishonest_keeper(record) {
+                self.accountability.note(record, violations);
+            } else {
+                self.violations.extend(violations);
+            }
+        }
+    }
+
+    /// Runs when the model has read all that an action has committed. A probe that does not apply is refused.
+    pub fn after_action(&mut self, action: &Action, world: &World, model: &Model) -> Result<()> {
+        if let Action::Probe { record, state } = action {
+            self.violations.extend(no_veto::check(record, state.as_deref(), world, model)?);
+            return Ok(());
+        }
+        self.violations.extend(conservation::check_books(world, model)?);
+
+        self.violations.extend(self.accountability.check(world, model)?);
+        Ok(())
+    }
+
+    /// Runs once, with the checks that are too slow for every action.
+    pub fn at_end(&mut self, _world: &World, _model: &Model) -> Result<()> {
+        Ok(())
+    }
+}

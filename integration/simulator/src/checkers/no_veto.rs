@@ -1,0 +1,125 @@
+//! Promise 3: a step that the signed terms allow stays possible. It is tried in a copy of the world, in which nobody
+//! else signs, and then also with the others' nodes switched off.
+
+use std::collections::BTreeSet;
+
+use minidlt_protocol::calendar::rfc3339;
+use minidlt_sandbox::{Error, Result};
+
+use crate::{
+    history::{Row, RowChange, Transaction, listed},
+    model::{Check, Fields, Model, Org, Origin, Record, RecordName, Revision, Role},
+    violation::{KnownFault, Promise::NoVeto, Violation},
+    world::World,
+};
+
+pub fn check(name: &RecordName, state: Option<&str>, world: &World, model: &Model) -> Result<Option<Violation>> {
+    let not_promised = || Error::refusal("not-promised", "the promise does not cover it");
+    let record = model.record(name).filter(|record| is_agreed(record, model)).ok_or_else(not_promised)?;
+    let signers = signers(&after_step(record, state, world), model).ok_or_else(not_promised)?;
+    let author = signers.first().ok_or_else(not_promised)?.member(Role::Admin);
+    let change = state.map_or(RowChange::Cancel, |state| RowChange::Set(Fields::default().with("status", state)));
+    let mut transaction = Transaction::new(author, Row { record: name.clone(), change }.into());
+    transaction.refusing = &BTreeSet::from(Org::ALL) - &signers;
+
+    let mut together = world.clone();
+    together.network.mempool = Default::default();
+    together.network.nodes.values_mut().for_each(|node| node.is_running = true);
+    together.network.catch_up()?;
+    // What losses may stop is a matter of promise 6.
+    if record.tag.is_some() && together.network.nodes.values().any(|node| !node.vault.lacking().is_empty()) {
+        return Err(not_promised());
+    }
+    let mut alone = together.clone();
+    let keeper = model.definitions.keeper_of(&name.record_type);
+    let needed = BTreeSet::from_iter(signers.iter().chain(&keeper).map(|member| model.hosts[member].name()));
+    alone.network.nodes.iter_mut().for_each(|(host, node)| node.is_running = needed.contains(host));
+
+    let Some(refusal) = attempt(alone, &transaction, model)? else { return Ok(None) };
+    let (refusal, cause) = match attempt(together, &transaction, model)? {
+        None if record.tag.is_some() => (refusal, Some(KnownFault::PartyVetoesSettlement)),
+        other => (other.unwrap_or(refusal), changed_terms(record, model)),
+    };
+    let violation =
+        NoVeto.violation("an agreed step is refused", format!("{} would sign, but {refusal}", listed(&signers)));
+    Ok(Some(violation.caused_by(cause, model.rules)))
+}
+
+/// Why it is refused, if it is.
+fn attempt(mut world: World, transaction: &Transaction, model: &Model) -> Result<Option<String>> {
+    match world.submit(transaction, model) {
+        Err(Error::Refusal(objection)) => Ok(Some(objection.detail)),
+        other => other.map(|()| None),
+    }
+}
+
+fn is_agreed(record: &Record, model: &Model) -> bool {
+    record.is_open() && !record.current().consent.is_empty() && !model.has_dishonest_keeper(record)
+}
+
+/// The record as it would be if everybody signed the step today, under the terms of its last revision.
+fn after_step(record: &Record, state: Option<&str>, world: &World) -> Record {
+    let current = record.current();
+    let origin = Origin {
+        sequence: usize::MAX,
+        signers: Org::ALL.iter().flat_map(|organisation| Role::ALL.map(|role| organisation.member(role))).collect(),
+        day: rfc3339(world.network.now)[..10].into(),
+        ..Origin::clone(&current.origin)
+    };
+    let mut revision = Revision { is_cancelled: state.is_none(), origin: origin.into(), ..Revision::clone(current) };
+    revision.content.0.extend(state.map(|state| ("status".into(), state.into())));
+    let mut stepped = record.clone();
+    stepped.revisions.push(revision.into());
+    stepped
+}
+
+/// Whom the terms name for the last revision. `None` if they do not allow it, or an exception of the promise applies.
+fn signers(record: &Record, model: &Model) -> Option<BTreeSet<Org>> {
+    let transition = record.last_transition();
+    let Revision { content, consent, is_cancelled, .. } = transition.after;
+    transition.check(model).ok()?;
+    let mut signers =
+        BTreeSet::from_iter(transition.policy().members(content).iter().map(|member| member.organisation));
+    if *is_cancelled {
+        signers.extend(consent);
+    } else if transition.step()?.is_match {
+        return None;
+    }
+    let flows = record.last_change();
+    for (route, change) in &flows {
+        let grows = change.posted > 0 || change.reserved > 0;
+        let shrinks = change.posted < 0;
+        signers.extend(route.from.as_deref().and_then(Org::of).filter(|payer| grows && !consent.contains(payer)));
+        signers.extend(route.to.as_deref().and_then(Org::of).filter(|_| shrinks));
+        if (grows && route.from.is_none()) || (shrinks && route.to.is_none()) {
+            let issuers = model.definitions.books[&route.book].issue.iter().flat_map(|issue| issue.members(content));
+            signers.extend(issuers.map(|issuer| issuer.organisation));
+        }
+    }
+
+    let mut balances = model.balances.clone();
+    balances.apply(&flows);
+    let holders = record.holders();
+    let accounts = record.moves(transition.after).into_iter().flat_map(|(route, _)| [route.from, route.to]);
+    let mut involved = accounts.filter_map(|account| Org::of(&account?)).chain(signers.iter().chain(&holders).copied());
+    let are_members = involved.all(|member| model.hosts.get(&member).is_some_and(|host| model.is_member(*host)));
+    let can_read =
+        |record: &Record| record.tag.is_none() || signers.iter().all(|signer| record.holders().contains(signer));
+    let has_link = !transition.checks().contains(&Check::LinkIsDone)
+        || matches!(transition.targets("link", model)[..], [(target, _)] if target.is_open() && can_read(target));
+    (are_members && can_read(record) && has_link && balances.overdraft(&flows).is_none()).then_some(signers)
+}
+
+fn changed_terms(record: &Record, model: &Model) -> Option<KnownFault> {
+    let current = record.current();
+    let record_type = record.type_in(&model.definitions);
+    if record_type.is_suspended() {
+        Some(KnownFault::SuspensionStopsAgreedStep)
+    } else if record_type.revision == record.type_in(&current.origin.definitions).revision {
+        None
+    } else if record.flows(current).values().any(|flow| flow.reserved > 0) {
+        Some(KnownFault::TypeChangeLocksReservation)
+    } else {
+        Some(KnownFault::TypeChangeVoidsConsent)
+    }
+}

@@ -1,0 +1,44 @@
+//! What a history may contain. Each seed switches on only some features, so that their combinations are common.
+
+macro_rules! features {
+    ($($(#[$doc:meta])* $name:ident,)*) => {
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+        pub enum Feature {
+            $($(#[$doc])* $name,)*
+        }
+
+        impl Feature {
+            pub const ALL: &[Self] = &[$(Self::$name,)*];
+        }
+    };
+}
+
+features! {
+    Adoption,
+    Batches,
+    BookChanges,
+    Cancellations,
+    /// Time passes, and checks read it.
+    Deadlines,
+    Dishonesty,
+    Hosting,
+    Lines,
+    /// Wiped disks, and archives.
+    Losses,
+    Matching,
+    Outages,
+    PartyChanges,
+    Privacy,
+    Proposals,
+    Purges,
+    /// Transactions that were prepared from the same state share a block.
+    Races,
+    Readers,
+    RecordAssets,
+    Recovery,
+    References,
+    Removals,
+    Reservations,
+    Sheets,
+    TypeChanges,
+}

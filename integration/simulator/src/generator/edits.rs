@@ -1,0 +1,221 @@
+//! New records, steps, amendments and cancellations.
+
+use serde_json::{Value, json};
+
+use super::{Generator, definitions::STATES};
+use crate::{
+    feature::Feature,
+    history::{Action, Request, Row, RowChange},
+    model::{Check, Fields, Model, Org, Record, RecordType, Step},
+    world::World,
+};
+
+impl Generator {
+    pub(super) fn edit(&mut self, _: &World, model: &Model) -> Option<Action> {
+        let (author, first) = self.row(model)?;
+        let mut rows = vec![first];
+        // Few rows have the same author and holders.
+        for _ in 0..if self.sometimes(Feature::Batches, 30) { 12 } else { 0 } {
+            if let Some((other, row)) = self.row(model)
+                && other == author
+                && holders(&row, model) == holders(&rows[0], model)
+                && rows.iter().all(|earlier| earlier.record != row.record)
+            {
+                rows.push(row);
+            }
+        }
+        rows.truncate(3);
+        let author = self.person(author);
+        Some(self.submit(author, Request::Edit { rows, forgeries: vec![] }))
+    }
+
+    /// An edit, and who might make it.
+    pub(super) fn row(&mut self, model: &Model) -> Option<(Org, Row)> {
+        if self.chance(if model.records.len() < 6 { 80 } else { 25 }) {
+            let name = self.type_to_create(model)?;
+            return self.creation(name, model);
+        }
+        let (record, change) = match self.random.u32(..100) {
+            ..62 => self.stepping(model)?,
+            62..70 if self.has(Feature::Cancellations) => (self.record(model, |_| true)?, RowChange::Cancel),
+            _ => {
+                let record = self.record(model, |_| true)?;
+                (record, RowChange::Set(self.amendment(record.type_in(&model.definitions), model)))
+            }
+        };
+        let author =
+            self.pick(record.holders()).filter(|_| self.chance(97)).unwrap_or_else(|| self.organisation(model));
+        Some((author, Row { record: record.name.clone(), change }))
+    }
+
+    /// Deposits come first, so that payments are covered.
+    pub(super) fn type_to_create<'a>(&mut self, model: &'a Model) -> Option<&'a str> {
+        let funded = model.balances.0.keys().filter(|account| account.book == "cash").count();
+        if funded < 4 && self.chance(50) {
+            return Some("deposit");
+        }
+        self.pick(model.definitions.types.keys().map(String::as_str).chain(["payment"]))
+    }
+
+    pub(super) fn creation(&mut self, name: &str, model: &Model) -> Option<(Org, Row)> {
+        let record_type = model.definitions.types.get(name)?;
+        let mut fields = Fields::default();
+        for field in fields_of(record_type) {
+            fields = fields.with(field, self.value(field, model));
+        }
+        if let Some(states) = &record_type.keyed.states {
+            let state = if self.chance(3) { self.one_of(STATES) } else { self.pick(&states.first)? };
+            fields = fields.with("status", state);
+        }
+        if self.chance(92) {
+            fields = self.plausible(fields, record_type, model)?;
+        }
+        fields.0.retain(|_, value| !value.is_null());
+        let party = fields.party(self.one_of(["/from", "/from", "/to"]))?;
+        let author = if self.chance(92) { party } else { self.organisation(model) };
+        let taken = self.pick(model.records.iter().filter(|record| record.name.record_type == name));
+        let key = match taken.filter(|_| self.chance(6)) {
+            Some(record) => record.name.key.clone(),
+            None => format!("{}{}", name[..1].to_uppercase(), self.number()),
+        };
+        let record = model.name_of(name, &Fields::default().with("id", key), author)?;
+        Some((author, Row { record, change: RowChange::Create(fields) }))
+    }
+
+    /// Gives a payment a payer with funds, and makes holders of those who must sign or be paid.
+    fn plausible(&mut self, mut fields: Fields, record_type: &RecordType, model: &Model) -> Option<Fields> {
+        let Some(main) = record_type.keyed.moves.first() else { return Some(fields) };
+        let is_private = record_type.keyed.private.is_some();
+        if main.from.is_none() {
+            let issuer = model.definitions.books[&main.book].issue.as_ref().filter(|_| is_private);
+            if let Some(issuer) = issuer.and_then(|issue| issue.members(&fields).pop_first()) {
+                fields = fields.with("from", issuer.organisation.as_str());
+            }
+            return Some(fields.with("amount", self.random.u32(40..=90)));
+        }
+        let accounts = model.balances.0.iter().filter(|(account, balance)| {
+            account.book == main.book && !account.name.is_empty() && balance.available() >= 1_000
+        });
+        let (account, _) = self.pick(accounts)?;
+        fields = fields.with("from", account.name.as_str());
+        if let Some(field) = main.asset.as_ref().and_then(|asset| asset.strip_prefix('/')) {
+            fields = fields.with(field, account.asset.as_str());
+        }
+        if record_type.keyed.references.contains_key("link") {
+            let payer = Org::of(&account.name)?;
+            let is_known = |order: &Record| order.tag.is_none() || order.holders().contains(&payer);
+            let order = self.record(model, |order| order.name.record_type == "order" && is_known(order))?;
+            fields = fields.with("link", order.name.reference());
+        }
+        if is_private && let Some(Value::Array(lines)) = fields.0.get_mut("lines") {
+            lines.iter_mut().filter_map(Value::as_object_mut).for_each(|line| drop(line.remove("to")));
+        }
+        Some(fields)
+    }
+
+    fn stepping<'a>(&mut self, model: &'a Model) -> Option<(&'a Record, RowChange)> {
+        let mut record = self.record(model, |record| !next_steps(record, model).is_empty())?;
+        let mut step = self.pick(next_steps(record, model))?;
+        // Whoever waits for another record works on that.
+        if step.checks.contains(&Check::LinkIsDone)
+            && let Some((target, _)) = record.last_transition().targets("link", model).pop()
+            && target.current().content.state() != "done"
+            && self.chance(80)
+        {
+            record = target;
+            step = self.pick(next_steps(target, model).into_iter().filter(|step| step.to != "void"))?;
+        }
+        let state = if self.chance(4) { self.one_of(STATES) } else { &step.to };
+        let mut fields = Fields::default();
+        if self.chance(8) {
+            fields = self.amendment(record.type_in(&model.definitions), model);
+        }
+        for field in self.some_of::<_, Vec<_>>(&step.fields, 50) {
+            fields = fields.with(field, self.value(field, model));
+        }
+        Some((record, RowChange::Set(fields.with("status", state))))
+    }
+
+    pub(super) fn amendment(&mut self, record_type: &RecordType, model: &Model) -> Fields {
+        let mut fields = fields_of(record_type);
+        fields.retain(|field| self.has(Feature::PartyChanges) || !["from", "to", "agent"].contains(field));
+        let field = self.pick(fields).filter(|_| self.chance(80)).unwrap_or("amount");
+        let issues = record_type.keyed.moves.iter().any(|rule| rule.from.is_none());
+        let value =
+            if field == "amount" && issues { self.random.u32(30..120).into() } else { self.value(field, model) };
+        Fields::default().with(field, value)
+    }
+
+    pub(super) fn value(&mut self, field: &str, model: &Model) -> Value {
+        let mut reference = |target| {
+            self.record(model, |record| record.name.record_type == target).map(|record| record.name.reference())
+        };
+        match field {
+            "link" => json!(reference("order")),
+            "lot" => json!(reference("lot")),
+            "from" | "to" if self.chance(8) => json!(format!("{}/savings", self.organisation(model))),
+            "from" | "to" => json!(self.organisation(model)),
+            "agent" => json!(self.chance(50).then(|| self.organisation(model))),
+            "amount" | "fee" if self.chance(10) => {
+                self.one_of([json!(0), json!(0), json!(2.5), json!(-3), json!(60), json!(95)])
+            }
+            "amount" => json!(self.random.u32(1..=15)),
+            "fee" => json!(self.random.u32(..3)),
+            "asset" => json!(self.one_of(["EUR", "EUR", "EUR", "USD"])),
+            "status" => json!(self.one_of(STATES)),
+            "until" => json!(self.one_of(["2020-01-01", "2030-01-01", "2030-01-02", "2030-01-04", "2100-01-01"])),
+            "lines" => {
+                let count = self.random.u32(1..=3);
+                (0..count).map(|_| json!({"to": self.value("to", model), "amount": self.random.u32(..8)})).collect()
+            }
+            _ => json!(self.chance(85).then(|| format!("text {}", self.number()))),
+        }
+    }
+
+    pub(super) fn probe(&mut self, _: &World, model: &Model) -> Option<Action> {
+        let cancels = self.chance(20);
+        let has_way = |record: &Record| cancels || !next_steps(record, model).is_empty();
+        let record = self.record(model, |record| !record.current().consent.is_empty() && has_way(record))?;
+        let steps = record.last_transition().terms.steps().iter();
+        let step = self.pick(steps.filter(|step| step.from == record.current().content.state() && !step.is_match));
+        Some(Action::Probe {
+            record: record.name.clone(),
+            state: step.filter(|_| !cancels).map(|step| step.to.clone()),
+        })
+    }
+
+    pub(super) fn purge(&mut self, _: &World, model: &Model) -> Option<Action> {
+        let record = self.pick(model.records.iter().filter(|record| record.tag.is_some() && !record.is_purged))?;
+        let author = self.pick(record.holders())?.member(crate::model::Role::Admin);
+        Some(self.submit(author, Request::Purge(record.name.clone())))
+    }
+}
+
+/// The fields that its records have, besides the key and the state.
+fn fields_of(record_type: &RecordType) -> Vec<&str> {
+    let rules = &record_type.keyed;
+    let of_moves = rules.moves.iter().flat_map(|rule| rule.asset.iter().chain(&rule.each).chain([&rule.amount]));
+    let pointers = of_moves.chain(rules.private.iter().flat_map(|privacy| &privacy.holders));
+    let mut fields = vec!["from", "to", "amount", "note", "until"];
+    fields.extend(pointers.filter_map(|pointer| pointer.strip_prefix('/')));
+    fields.extend(rules.references.keys().map(String::as_str));
+    fields.sort_unstable();
+    fields.dedup();
+    fields
+}
+
+fn next_steps<'a>(record: &Record, model: &'a Model) -> Vec<&'a Step> {
+    let steps = record.type_in(&model.definitions).steps().iter();
+    steps.filter(|step| step.from == record.current().content.state()).collect()
+}
+
+/// Those of a row's record. Empty if it is public.
+fn holders(row: &Row, model: &Model) -> std::collections::BTreeSet<Org> {
+    let privacy = &model.definitions.types[&row.record.record_type].keyed.private;
+    match &row.change {
+        RowChange::Create(fields) => {
+            privacy.iter().flat_map(|privacy| &privacy.holders).filter_map(|holder| fields.party(holder)).collect()
+        }
+        _ => model.record(&row.record).into_iter().flat_map(Record::holders).collect(),
+    }
+}

@@ -1,0 +1,154 @@
+//! Makes a history from a seed. It looks at the model, so that most actions make sense, but follows no scenario.
+
+mod definitions;
+mod edits;
+mod forgeries;
+mod governance;
+mod nodes;
+mod proposals;
+
+use std::collections::BTreeSet;
+
+use minidlt_protocol::types::RulesVersion;
+
+use crate::{
+    feature::Feature,
+    history::{Action, Request, Setup, Timing, Transaction},
+    model::{Member, Model, Org, Record, Role},
+    world::World,
+};
+
+/// The first version of the rules with books.
+const OLDEST_RULES: u32 = 4;
+
+/// Makes one kind of action, if it is possible now.
+type Source = fn(&mut Generator, &World, &Model) -> Option<Action>;
+
+/// Each with its weight, and the features that it needs.
+const SOURCES: &[(Source, u32, &[Feature])] = &[
+    (Generator::edit, 120, &[]),
+    (Generator::probe, 12, &[]),
+    (Generator::forgery, 30, &[Feature::Dishonesty]),
+    //
+    (Generator::send, 14, &[Feature::Proposals]),
+    (Generator::withdraw, 3, &[Feature::Proposals]),
+    //
+    (Generator::change_type, 16, &[Feature::TypeChanges]),
+    (Generator::accept_type, 6, &[Feature::TypeChanges, Feature::Privacy]),
+    (Generator::set_issuer, 4, &[Feature::BookChanges]),
+    (Generator::host, 20, &[Feature::Hosting]),
+    (Generator::remove, 1, &[Feature::Removals]),
+    (Generator::adopt_rules, 4, &[Feature::Adoption]),
+    //
+    (Generator::wait, 5, &[Feature::Deadlines]),
+    (Generator::outage, 30, &[Feature::Outages]),
+    (Generator::wipe, 3, &[Feature::Losses, Feature::Privacy]),
+    (Generator::purge, 6, &[Feature::Purges, Feature::Privacy]),
+];
+
+pub struct Generator {
+    pub features: BTreeSet<Feature>,
+    rules: u32,
+    random: fastrand::Rng,
+    /// Numbers keys and proposals.
+    counter: u32,
+}
+
+impl Generator {
+    /// With `rules`, the history stays under that version.
+    pub fn new(seed: u64, rules: Option<u32>) -> Self {
+        let mut random = fastrand::Rng::with_seed(seed);
+        // Most other features mean little without privacy.
+        let percent = |feature| if feature == Feature::Privacy { 67 } else { 50 };
+        let mut features = BTreeSet::from_iter(Feature::ALL.iter().copied());
+        features.retain(|feature| random.u32(..100) < percent(*feature));
+        features.retain(|feature| *feature != Feature::Adoption || rules.is_none());
+        let first_rules = if features.contains(&Feature::Adoption) { OLDEST_RULES } else { RulesVersion::LATEST.get() };
+        Self { features, rules: rules.unwrap_or(first_rules), random, counter: 0 }
+    }
+
+    pub fn setup(&mut self) -> Setup {
+        let dishonest = if self.has(Feature::Dishonesty) { self.some_of(Org::FOUNDERS, 40) } else { BTreeSet::new() };
+        Setup { rules: self.rules, definitions: self.definitions(), dishonest }
+    }
+
+    pub fn action(&mut self, world: &World, model: &Model) -> Action {
+        let sources =
+            Vec::from_iter(SOURCES.iter().filter(|(.., needs)| needs.iter().all(|feature| self.has(*feature))));
+        let total: u32 = sources.iter().map(|(_, weight, _)| weight).sum();
+        loop {
+            let drawn = self.random.u32(..total);
+            let mut sum = 0;
+            let chosen = sources.iter().find(|(_, weight, _)| {
+                sum += weight;
+                drawn < sum
+            });
+            if let Some(action) = chosen.and_then(|(source, ..)| source(self, world, model)) {
+                return action;
+            }
+        }
+    }
+
+    /// Has it signed by all who are needed, or not, and sent now or later.
+    fn submit(&mut self, author: Member, request: Request) -> Action {
+        let mut transaction = Transaction::new(author, request);
+        if self.chance(10) {
+            transaction.refusing = self.some_of(Org::ALL, 40);
+        }
+        if self.sometimes(Feature::Races, 20) {
+            transaction.timing = Timing::NextBlock;
+        } else if self.sometimes(Feature::Proposals, 10) {
+            transaction.timing = Timing::Proposal(self.number());
+        }
+        Action::Submit(transaction)
+    }
+
+    fn has(&self, feature: Feature) -> bool {
+        self.features.contains(&feature)
+    }
+
+    fn chance(&mut self, percent: u32) -> bool {
+        self.random.u32(..100) < percent
+    }
+
+    fn sometimes(&mut self, feature: Feature, percent: u32) -> bool {
+        self.has(feature) && self.chance(percent)
+    }
+
+    fn number(&mut self) -> u32 {
+        self.counter += 1;
+        self.counter
+    }
+
+    fn pick<T>(&mut self, items: impl IntoIterator<Item = T>) -> Option<T> {
+        let mut items = Vec::from_iter(items);
+        (!items.is_empty()).then(|| items.swap_remove(self.random.u32(..items.len() as u32) as usize))
+    }
+
+    fn one_of<T: Clone, const N: usize>(&mut self, items: [T; N]) -> T {
+        items[self.random.u32(..N as u32) as usize].clone()
+    }
+
+    fn some_of<T, C: FromIterator<T>>(&mut self, items: impl IntoIterator<Item = T>, percent: u32) -> C {
+        items.into_iter().filter(|_| self.chance(percent)).collect()
+    }
+
+    /// Rarely one that is no member.
+    fn organisation(&mut self, model: &Model) -> Org {
+        let anybody = self.one_of(Org::ALL);
+        if self.chance(2) { anybody } else { self.pick(model.hosts.keys().copied()).unwrap_or(anybody) }
+    }
+
+    fn person(&mut self, organisation: Org) -> Member {
+        organisation.member(if organisation == Org::Shop || self.chance(30) { Role::Admin } else { Role::Submitter })
+    }
+
+    /// Prefers open and recent ones, so that much happens to the same record.
+    fn record<'a>(&mut self, model: &'a Model, is_wanted: impl Fn(&Record) -> bool) -> Option<&'a Record> {
+        let may_have_ended = self.chance(3);
+        let recent = self.one_of([3, 8, usize::MAX]);
+        let records =
+            model.records.iter().rev().filter(|record| (may_have_ended || record.is_open()) && is_wanted(record));
+        self.pick(records.take(recent))
+    }
+}

@@ -1,0 +1,154 @@
+//! A history as plain data. It names records by their keys, and states only what changes, so it still makes sense when
+//! parts are left out, or when it runs on real nodes.
+
+mod story;
+mod type_change;
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+pub use self::{
+    story::{listed, plain},
+    type_change::TypeChange,
+};
+use crate::model::{Definitions, Fields, Member, Org, Policy, RecordName};
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct History {
+    pub setup: Setup,
+    pub actions: Vec<Action>,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Setup {
+    pub rules: u32,
+    pub definitions: Definitions,
+    /// Their nodes check nothing.
+    pub dishonest: BTreeSet<Org>,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub enum Action {
+    Submit(Transaction),
+    /// Sends the transaction that was [proposed](Timing::Proposal) under this number.
+    Send(u32),
+    Wait {
+        hours: u64,
+    },
+
+    Stop(Org),
+    Start(Org),
+    /// Replaces the disk of its node.
+    Wipe(Org),
+
+    /// In a copy of the world, those whom the signed terms name take a step, or cancel if there is no state.
+    Probe {
+        record: RecordName,
+        state: Option<String>,
+    },
+}
+
+/// People sign it only if the ledger asks for them. So a rule that asks too little shows at once.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Transaction {
+    pub author: Member,
+    pub request: Request,
+    /// The organisations whose people do not sign even then.
+    pub refusing: BTreeSet<Org>,
+    #[serde(default)]
+    pub timing: Timing,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Timing {
+    #[default]
+    Now,
+    /// It stays in the mempool until another transaction is committed.
+    NextBlock,
+    /// It is signed now, and sent later.
+    Proposal(u32),
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub enum Request {
+    Edit {
+        rows: Vec<Row>,
+        forgeries: Vec<Forgery>,
+    },
+    Withdraw {
+        proposal: u32,
+    },
+
+    ChangeType {
+        name: String,
+        changes: Vec<TypeChange>,
+    },
+    /// The author's organisation accepts the holders and readers that were added.
+    AcceptType {
+        name: String,
+    },
+    SetIssuer {
+        book: String,
+        issue: Policy,
+    },
+
+    /// The shop joins there, or moves there.
+    Host(Org),
+    Remove(Org),
+    AdoptRules(u32),
+
+    Purge(RecordName),
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Row {
+    pub record: RecordName,
+    pub change: RowChange,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub enum RowChange {
+    Create(Fields),
+    /// Null removes a field.
+    Set(Fields),
+    Cancel,
+}
+
+/// What a dishonest author alters in the first row, after an honest client has prepared it.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub enum Forgery {
+    Content(Fields),
+    /// Misquotes the content that it replaces.
+    Before(Fields),
+    Consent(BTreeSet<Org>),
+    /// Claims that these had consented already.
+    EarlierConsent(BTreeSet<Org>),
+    /// Claims that the earlier consent was given to the current terms.
+    EarlierTerms,
+    Owner(Org),
+    Replaces(u64),
+    /// Has the row twice.
+    Repetition,
+    /// Claims that a private record needs no further signatures.
+    NoNeeds,
+    /// Hides a private record's key from the ledger's test for duplicates.
+    Tag,
+    Readers(BTreeSet<Org>),
+    /// Leaves a holder out.
+    Without(Org),
+    /// Makes a holder leave.
+    Expulsion(Org),
+}
+
+impl Transaction {
+    pub fn new(author: Member, request: Request) -> Self {
+        Self { author, request, refusing: BTreeSet::new(), timing: Timing::Now }
+    }
+}
+
+impl From<Row> for Request {
+    fn from(row: Row) -> Self {
+        Self::Edit { rows: vec![row], forgeries: vec![] }
+    }
+}

@@ -1,0 +1,135 @@
+//! A history in words.
+
+use std::fmt::{Display, Formatter, Result};
+
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use super::{Action, Forgery, Request, Row, RowChange, Setup, Timing, Transaction};
+use crate::model::compact;
+
+pub fn listed(items: impl IntoIterator<Item = impl ToString>) -> String {
+    Vec::from_iter(items.into_iter().map(|item| item.to_string())).join(", ")
+}
+
+/// As in a type file.
+pub fn plain(value: &impl Serialize) -> String {
+    match json!(value) {
+        Value::String(text) => text,
+        Value::Array(items) => format!("[{}]", listed(items.iter().map(plain))),
+        Value::Object(members) => {
+            format!("{{{}}}", listed(members.iter().map(|(name, value)| format!("{name}: {}", plain(value)))))
+        }
+        other => other.to_string(),
+    }
+}
+
+impl Display for Setup {
+    fn fmt(&self, f: &mut Formatter<'_>) -> Result {
+        writeln!(f, "A network begins under rules {}.", self.rules)?;
+        for organisation in &self.dishonest {
+            writeln!(f, "  {organisation} is dishonest.")?;
+        }
+        for (name, book) in &self.definitions.books {
+            writeln!(f, "  book {name}: {}", plain(&compact(book)))?;
+        }
+        for (name, record_type) in &self.definitions.types {
+            writeln!(f, "  type {name}")?;
+            let Value::Object(mut options) = compact(record_type) else { continue };
+            for group in ["keyed", "states"] {
+                if let Some(Value::Object(nested)) = options.remove(group) {
+                    options.extend(nested);
+                }
+            }
+            options.iter().try_for_each(|(option, value)| writeln!(f, "    {option}: {}", plain(value)))?;
+        }
+        Ok(())
+    }
+}
+
+impl Display for Action {
+    fn fmt(&self, f: &mut Formatter<'_>) -> Result {
+        match self {
+            Self::Submit(transaction) => transaction.fmt(f),
+            Self::Send(number) => write!(f, "Proposal {number} is sent"),
+            Self::Wait { hours } => write!(f, "{hours} hours pass"),
+
+            Self::Stop(organisation) => write!(f, "{organisation} stops its node"),
+            Self::Start(organisation) => write!(f, "{organisation} starts its node"),
+            Self::Wipe(organisation) => write!(f, "{organisation} loses its disk"),
+
+            Self::Probe { record, state: Some(state) } => {
+                write!(f, "Those whom {record} names try the step to {state}")
+            }
+            Self::Probe { record, state: None } => write!(f, "Those whom {record} names try to cancel it"),
+        }
+    }
+}
+
+impl Display for Transaction {
+    fn fmt(&self, f: &mut Formatter<'_>) -> Result {
+        write!(f, "{} {}", self.author, self.request)?;
+        if !self.refusing.is_empty() {
+            write!(f, ", without {}", listed(&self.refusing))?;
+        }
+        match self.timing {
+            Timing::Now => Ok(()),
+            Timing::NextBlock => f.write_str(", for the next block"),
+            Timing::Proposal(number) => write!(f, ", as proposal {number}"),
+        }
+    }
+}
+
+impl Display for Request {
+    fn fmt(&self, f: &mut Formatter<'_>) -> Result {
+        match self {
+            Self::Edit { rows, forgeries } => {
+                f.write_str(&listed(rows))?;
+                forgeries.iter().try_for_each(|forgery| write!(f, ", but {forgery}"))
+            }
+            Self::Withdraw { proposal } => write!(f, "withdraws from proposal {proposal}"),
+
+            Self::ChangeType { name, changes } => {
+                write!(f, "gives the type {name} {}", listed(changes.iter().map(plain)))
+            }
+            Self::AcceptType { name } => write!(f, "accepts the new holders and readers of {name}"),
+            Self::SetIssuer { book, issue } => write!(f, "gives the book {book} the issuer {}", plain(issue)),
+
+            Self::Host(host) => write!(f, "has {host} host the shop"),
+            Self::Remove(organisation) => write!(f, "removes {organisation}"),
+            Self::AdoptRules(version) => write!(f, "adopts rules {version}"),
+
+            Self::Purge(record) => write!(f, "purges {record}"),
+        }
+    }
+}
+
+impl Display for Row {
+    fn fmt(&self, f: &mut Formatter<'_>) -> Result {
+        match &self.change {
+            RowChange::Create(fields) => write!(f, "creates {} {}", self.record, plain(fields)),
+            RowChange::Set(fields) => write!(f, "sets {} in {}", plain(fields), self.record),
+            RowChange::Cancel => write!(f, "cancels {}", self.record),
+        }
+    }
+}
+
+impl Display for Forgery {
+    fn fmt(&self, f: &mut Formatter<'_>) -> Result {
+        match self {
+            Self::Content(fields) => write!(f, "slips in {}", plain(fields)),
+            Self::Before(fields) => write!(f, "claims that it had {}", plain(fields)),
+            Self::Consent(parties) => write!(f, "states the consent of {}", plain(parties)),
+            Self::EarlierConsent(parties) => write!(f, "claims the earlier consent of {}", plain(parties)),
+            Self::EarlierTerms => f.write_str("claims earlier consent to today's terms"),
+            Self::Owner(owner) => write!(f, "names {owner} as its owner"),
+            Self::Replaces(revision) => write!(f, "replaces revision {revision}"),
+            Self::Repetition => f.write_str("has that row twice"),
+            Self::NoNeeds => f.write_str("claims that nobody else must sign"),
+            Self::Tag => f.write_str("invents its tag"),
+            Self::Readers(readers) => write!(f, "names the readers {}", plain(readers)),
+            Self::Without(holder) => write!(f, "leaves out the holder {holder}"),
+            Self::Expulsion(holder) => write!(f, "makes the holder {holder} leave"),
+        }
+    }
+}

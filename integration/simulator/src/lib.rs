@@ -1,0 +1,15 @@
+//! Looks for histories that break a promise of the ledger. See the README.
+
+#![forbid(unsafe_code)]
+
+pub mod checkers;
+pub mod coverage;
+pub mod feature;
+pub mod generator;
+pub mod history;
+pub mod model;
+pub mod search;
+pub mod shrink;
+pub mod simulation;
+pub mod violation;
+pub mod world;

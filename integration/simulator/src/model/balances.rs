@@ -1,0 +1,125 @@
+//! A balance is the sum of what all current revisions move.
+
+use std::collections::BTreeMap;
+
+use super::{
+    definitions::Move,
+    fields::{Amount, Fields},
+    record::{Record, Revision},
+};
+
+/// The way of an amount. Without `from` it is issued, and without `to` consumed.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Route {
+    pub book: String,
+    pub asset: String,
+    pub from: Option<String>,
+    pub to: Option<String>,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Balance {
+    pub posted: Amount,
+    pub reserved: Amount,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Account {
+    pub book: String,
+    /// Empty for the amount outstanding.
+    pub name: String,
+    pub asset: String,
+}
+
+pub type Flows = BTreeMap<Route, Balance>;
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Balances(pub BTreeMap<Account, Balance>);
+
+impl Balance {
+    pub fn available(self) -> Amount {
+        self.posted - self.reserved
+    }
+
+    fn add(&mut self, other: Self) {
+        self.posted += other.posted;
+        self.reserved += other.reserved;
+    }
+}
+
+impl Balances {
+    pub fn apply(&mut self, flows: &Flows) {
+        for (route, &Balance { posted, reserved }) in flows {
+            let mut add = |name: &Option<String>, gain: Amount, reserved: Amount| {
+                let posted = if name.is_some() { gain } else { -gain };
+                let name = name.clone().unwrap_or_default();
+                let account = Account { book: route.book.clone(), name, asset: route.asset.clone() };
+                self.0.entry(account).or_default().add(Balance { posted, reserved });
+            };
+            add(&route.from, -posted, reserved);
+            add(&route.to, posted, 0);
+        }
+        self.0.retain(|_, balance| *balance != Balance::default());
+    }
+
+    /// An account of these flows that has less than nothing available.
+    pub fn overdraft(&self, flows: &Flows) -> Option<(&Account, &Balance)> {
+        let is_moved =
+            |account: &Account| flows.keys().any(|route| route.book == account.book && route.asset == account.asset);
+        self.0.iter().find(|(account, balance)| balance.available() < 0 && is_moved(account))
+    }
+}
+
+impl Record {
+    /// The amounts that a revision states, whatever its state.
+    pub fn moves(&self, revision: &Revision) -> Vec<(Route, Amount)> {
+        let content = &revision.content;
+        let mut moves = Vec::new();
+        for rule in &self.type_in(&revision.origin.definitions).keyed.moves {
+            let Some(list) = &rule.each else {
+                moves.extend(self.stated(rule, content));
+                continue;
+            };
+            let lines = content.0.get(&list[1..]).and_then(|lines| lines.as_array()).into_iter().flatten();
+            moves.extend(lines.filter_map(|line| self.stated(rule, &content.merged(line.as_object()?))));
+        }
+        moves
+    }
+
+    fn stated(&self, rule: &Move, content: &Fields) -> Option<(Route, Amount)> {
+        let read = |source: &Option<String>| match source {
+            Some(source) => Some(Some(content.text(source)?.to_owned())),
+            None => Some(None),
+        };
+        let asset = read(&rule.asset)?.unwrap_or_else(|| self.name.reference());
+        let route = Route { book: rule.book.clone(), asset, from: read(&rule.from)?, to: read(&rule.to)? };
+        Some((route, content.amount(&rule.amount)?))
+    }
+
+    /// What a revision posts and reserves while it is current.
+    pub fn flows(&self, revision: &Revision) -> Flows {
+        let states = self.type_in(&revision.origin.definitions).keyed.states.as_ref();
+        let state = revision.content.state().to_owned();
+        let is_posted = states.is_none_or(|states| states.posted.contains(&state));
+        let is_pending = states.is_some_and(|states| states.pending.contains(&state));
+        let mut flows = Flows::new();
+        for (route, amount) in self.moves(revision).into_iter().filter(|_| !revision.is_cancelled) {
+            if is_posted {
+                flows.entry(route).or_default().posted += amount;
+            } else if is_pending && route.from.is_some() {
+                flows.entry(route).or_default().reserved += amount;
+            }
+        }
+        flows
+    }
+
+    /// What its current revision has changed.
+    pub fn last_change(&self) -> Flows {
+        let mut flows = self.flows(self.current());
+        for (route, old) in self.previous().map(|previous| self.flows(previous)).unwrap_or_default() {
+            flows.entry(route).or_default().add(Balance { posted: -old.posted, reserved: -old.reserved });
+        }
+        flows.retain(|_, change| *change != Balance::default());
+        flows
+    }
+}

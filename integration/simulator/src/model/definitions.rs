@@ -1,0 +1,178 @@
+//! Types and books, in the ledger's JSON.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::{
+    members::{Org, Role},
+    policy::Policy,
+};
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Definitions {
+    pub books: BTreeMap<String, Book>,
+    pub types: BTreeMap<String, RecordType>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Book {
+    pub decimals: u32,
+    pub issue: Option<Policy>,
+    pub spend: Role,
+    pub assets: Option<String>,
+    pub keeper: Option<Org>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct RecordType {
+    /// The one that it replaces.
+    pub revision: Option<u64>,
+    pub schema: Schema,
+    pub policy: Option<Policy>,
+    pub standing: Option<String>,
+    pub keyed: KeyRules,
+    pub indexes: Vec<String>,
+    pub tally: bool,
+    pub checks: Vec<Check>,
+}
+
+/// All types have the same fields.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Schema {
+    pub title: Option<String>,
+    pub required: Vec<String>,
+}
+
+/// The key is always `id`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct KeyRules {
+    pub common: bool,
+    pub amend: Option<Policy>,
+    pub cancel: Option<Policy>,
+    pub fixed: Vec<String>,
+    pub references: BTreeMap<String, String>,
+    pub states: Option<States>,
+    pub private: Option<Privacy>,
+    pub moves: Vec<Move>,
+}
+
+/// Their field is always `status`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct States {
+    pub first: Vec<String>,
+    pub steps: Vec<Step>,
+    pub pending: Vec<String>,
+    pub posted: Vec<String>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Step {
+    pub from: String,
+    pub to: String,
+    pub policy: Option<Policy>,
+    pub fields: Vec<String>,
+    pub checks: Vec<Check>,
+    #[serde(rename = "match")]
+    pub is_match: bool,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Privacy {
+    pub holders: Vec<String>,
+    pub readers: Vec<Org>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Move {
+    pub book: String,
+    pub asset: Option<String>,
+    pub from: Option<String>,
+    pub to: Option<String>,
+    pub amount: String,
+    pub each: Option<String>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "rule")]
+pub enum Check {
+    #[serde(rename = "self.amount <= 90")]
+    SmallAmount,
+    #[serde(rename = "self.amount >= oldSelf.amount")]
+    NoReduction,
+    #[serde(rename = "now > self.until")]
+    AfterDeadline,
+    #[serde(rename = "now <= self.until")]
+    BeforeDeadline,
+    #[serde(rename = "refs.link.status == 'done'")]
+    LinkIsDone,
+}
+
+impl Definitions {
+    pub fn keeper_of(&self, record_type: &str) -> Option<Org> {
+        self.books.get(&self.types.get(record_type)?.keyed.moves.first()?.book)?.keeper
+    }
+}
+
+impl RecordType {
+    pub fn is_suspended(&self) -> bool {
+        self.standing.as_deref() == Some("suspended")
+    }
+
+    pub fn steps(&self) -> &[Step] {
+        self.keyed.states.as_ref().map_or(&[], |states| &states.steps)
+    }
+
+    pub fn step(&self, from: &str, to: &str) -> Option<&Step> {
+        self.steps().iter().find(|step| step.from == from && step.to == to)
+    }
+
+    /// With what all types have in common.
+    pub fn to_json(&self) -> Value {
+        let mut whole = compact(self);
+        let text = json!({"type": "string"});
+        let number = json!({"type": "number"});
+        whole["schema"]["type"] = "object".into();
+        whole["schema"]["properties"] = json!({
+            "id": text, "status": text, "from": text, "to": text, "agent": text, "note": text,
+            "asset": text, "lot": text, "link": text, "amount": number, "fee": number,
+            "until": {"type": "string", "format": "date"},
+            "lines": {"type": "array", "items": {"type": "object", "properties": {"to": text, "amount": number}}},
+        });
+        whole["keyed"]["key"] = json!(["id"]);
+        if self.keyed.states.is_some() {
+            whole["keyed"]["states"]["field"] = "status".into();
+        }
+        whole
+    }
+}
+
+/// Its JSON without the members that are null, false or empty.
+pub fn compact(value: &impl Serialize) -> Value {
+    let mut value = json!(value);
+    prune(&mut value);
+    value
+}
+
+/// Returns whether anything is left.
+fn prune(value: &mut Value) -> bool {
+    match value {
+        Value::Null | Value::Bool(false) => false,
+        Value::Array(items) => {
+            items.retain_mut(prune);
+            !items.is_empty()
+        }
+        Value::Object(members) => {
+            members.retain(|_, member| prune(member));
+            !members.is_empty()
+        }
+        _ => true,
+    }
+}

@@ -1,0 +1,74 @@
+//! What has happened, as an observer sees it who can read every committed transaction and every private content. It
+//! predicts nothing, and shares no code with the ledger: it reads JSON, and knows the rules from the manual.
+
+mod balances;
+mod definitions;
+mod fields;
+mod members;
+mod observer;
+mod policy;
+mod record;
+mod terms;
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
+
+pub use self::{
+    balances::{Account, Balance, Balances, Flows, Route},
+    definitions::{Book, Check, Definitions, KeyRules, Move, Privacy, RecordType, Schema, States, Step, compact},
+    fields::{Amount, Fields},
+    members::{Member, Org, Role},
+    observer::Commit,
+    policy::Policy,
+    record::{Custody, Origin, Record, RecordName, Revision},
+    terms::{Breach, Transition},
+};
+
+#[derive(Debug, Clone, Default)]
+pub struct Model {
+    pub rules: u32,
+    pub definitions: Arc<Definitions>,
+    /// All that each book has had, the first one first.
+    pub issuers: BTreeMap<String, Vec<Option<Policy>>>,
+    /// The current members, each with the organisation whose node serves it.
+    pub hosts: BTreeMap<Org, Org>,
+    pub dishonest: BTreeSet<Org>,
+    pub records: Vec<Record>,
+    pub balances: Balances,
+    /// The number of transactions that took effect.
+    pub commits: usize,
+}
+
+impl Model {
+    pub fn new(rules: u32, definitions: Definitions, dishonest: BTreeSet<Org>) -> Self {
+        Self {
+            rules,
+            issuers: definitions.books.iter().map(|(name, book)| (name.clone(), vec![book.issue.clone()])).collect(),
+            definitions: definitions.into(),
+            hosts: Org::FOUNDERS.map(|founder| (founder, founder)).into(),
+            dishonest,
+            ..Self::default()
+        }
+    }
+
+    pub fn is_member(&self, organisation: Org) -> bool {
+        self.hosts.contains_key(&organisation)
+    }
+
+    pub fn has_honest_node(&self, organisation: Org) -> bool {
+        self.hosts.get(&organisation).is_some_and(|host| self.is_member(*host) && !self.dishonest.contains(host))
+    }
+
+    /// Whether it moves books whose keeper is dishonest. Of promises 1 to 4, only the last then holds.
+    pub fn has_dishonest_keeper(&self, record: &Record) -> bool {
+        self.definitions.keeper_of(&record.name.record_type).is_some_and(|keeper| self.dishonest.contains(&keeper))
+    }
+
+    /// `None` unless exactly one record has this name.
+    pub fn record(&self, name: &RecordName) -> Option<&Record> {
+        let mut namesakes = self.records.iter().filter(|record| record.name == *name);
+        namesakes.next().filter(|_| namesakes.next().is_none())
+    }
+}

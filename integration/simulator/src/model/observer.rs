@@ -1,0 +1,120 @@
+//! Reads committed transactions into the model.
+
+use std::sync::Arc;
+
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+
+use super::{
+    Model,
+    definitions::Book,
+    fields::Fields,
+    members::Org,
+    record::{Custody, Origin, Record, RecordName, Revision},
+};
+
+/// A transaction that took effect.
+pub struct Commit {
+    pub origin: Arc<Origin>,
+    /// As the API shows it.
+    pub operation: Value,
+    /// Its private records, each with its `id` and `content`.
+    pub private: Vec<Value>,
+}
+
+fn read<T: DeserializeOwned>(value: &Value) -> Option<T> {
+    T::deserialize(value).ok()
+}
+
+impl Model {
+    /// Returns the positions of the records that have got a revision.
+    pub fn observe(&mut self, commit: &Commit) -> Vec<usize> {
+        self.commits += 1;
+        let Commit { origin, operation, private } = commit;
+        self.observe_change(&operation["change"]);
+        if let Some(id) = operation["custody"]["purge"]["record"].as_str() {
+            let is_named = |revision: &Arc<Revision>| revision.private.as_ref().is_some_and(|custody| custody.id == id);
+            self.records.iter_mut().for_each(|record| record.is_purged |= record.revisions.iter().any(is_named));
+        }
+        let edits = operation["revise"].as_array().or(operation["batch"]["edits"].as_array());
+        let mut revised =
+            Vec::from_iter(edits.into_iter().flatten().filter_map(|edit| self.observe_edit(edit, origin)));
+        revised.extend(private.iter().filter_map(|record| self.observe_private(record, origin)));
+        revised
+    }
+
+    fn observe_change(&mut self, change: &Value) -> Option<()> {
+        let (kind, change) = change.as_object()?.iter().next()?;
+        match kind.as_str() {
+            "set_record_type" => {
+                change.get("keyed")?;
+                Arc::make_mut(&mut self.definitions).types.insert(read(&change["name"])?, read(change)?);
+            }
+            "set_book" => {
+                let name: String = read(&change["name"])?;
+                let book: Book = read(change)?;
+                self.issuers.entry(name.clone()).or_default().push(book.issue.clone());
+                Arc::make_mut(&mut self.definitions).books.insert(name, book);
+            }
+            "join" => {
+                let member = read(&change["request"]["organisation"])?;
+                self.hosts.insert(member, read(&change["request"]["host"]).unwrap_or(member));
+            }
+            "remove_organisation" => {
+                self.hosts.remove(&read(&change["organisation"])?);
+            }
+            _ => {}
+        }
+        Some(())
+    }
+
+    fn observe_edit(&mut self, edit: &Value, origin: &Arc<Origin>) -> Option<usize> {
+        let revision = Revision {
+            content: read(edit.get("content").unwrap_or(&edit["before"]))?,
+            is_cancelled: edit["content"].is_null(),
+            replaces: read(&edit["replaces"]).unwrap_or_default(),
+            consent: read(&edit["consent"]["after"]["parties"]).unwrap_or_default(),
+            private: None,
+            origin: origin.clone(),
+        };
+        let owner = read(&edit["owner"]).unwrap_or(origin.signers.first()?.organisation);
+        let before: Option<Fields> = read(&edit["before"]);
+        let name = self.name_of(edit["type"].as_str()?, before.as_ref().unwrap_or(&revision.content), owner)?;
+        Some(self.add(Record { name, owner, tag: None, revisions: vec![revision.into()], is_purged: false }))
+    }
+
+    fn observe_private(&mut self, private: &Value, origin: &Arc<Origin>) -> Option<usize> {
+        let (kind, keyed) = private["keyed"].as_object()?.iter().next()?;
+        let revision = Revision {
+            content: read(&private["content"])?,
+            is_cancelled: kind == "cancel",
+            replaces: read(&keyed["replaces"]).unwrap_or_default(),
+            consent: read(&private["consent"]["parties"]).unwrap_or_default(),
+            private: Some(read::<Custody>(private)?),
+            origin: origin.clone(),
+        };
+        let owner = origin.signers.first()?.organisation;
+        let name = self.name_of(private["type"].as_str()?, &revision.content, owner)?;
+        let first_holders = private.get("first_holders").unwrap_or(&private["holders"]);
+        let tag = Some(format!("{} {first_holders} {}", name.record_type, keyed["tag"]));
+        Some(self.add(Record { name, owner, tag, revisions: vec![revision.into()], is_purged: false }))
+    }
+
+    pub fn name_of(&self, record_type: &str, content: &Fields, owner: Org) -> Option<RecordName> {
+        let is_common = self.definitions.types.get(record_type)?.keyed.common;
+        let key = content.text("/id").unwrap_or_default().into();
+        Some(RecordName { record_type: record_type.into(), key, owner: (!is_common).then_some(owner) })
+    }
+
+    /// Adds a record, or its revision to the one that exists.
+    fn add(&mut self, new: Record) -> usize {
+        let is_same = |known: &Record| known.tag == new.tag && (new.tag.is_some() || known.name == new.name);
+        let position = self.records.iter().position(is_same).unwrap_or(self.records.len());
+        match self.records.get_mut(position) {
+            Some(known) => known.revisions.extend(new.revisions),
+            None => self.records.push(new),
+        }
+        self.balances.apply(&self.records[position].last_change());
+        position
+    }
+}

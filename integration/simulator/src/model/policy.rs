@@ -1,0 +1,46 @@
+//! Whose signatures meet a policy.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::{
+    fields::Fields,
+    members::{Member, Role},
+};
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(untagged)]
+pub enum Policy {
+    Any { any: Vec<Policy> },
+    All { all: Vec<Policy> },
+    AtLeast { at_least: usize, of: Vec<Policy> },
+    Party { organisation_in: String, role: Role },
+    Member(Member),
+}
+
+impl Policy {
+    /// A field that names nobody asks for nobody.
+    pub fn is_met(&self, signers: &[Member], content: &Fields) -> bool {
+        let count = |parts: &[Policy]| parts.iter().filter(|part| part.is_met(signers, content)).count();
+        match self {
+            Self::Any { any } => count(any) > 0,
+            Self::All { all } => count(all) == all.len(),
+            Self::AtLeast { at_least, of } => count(of) >= *at_least,
+            Self::Party { .. } | Self::Member(_) => self.members(content).iter().all(|member| member.is_among(signers)),
+        }
+    }
+
+    /// All whom it names.
+    pub fn members(&self, content: &Fields) -> BTreeSet<Member> {
+        match self {
+            Self::Any { any: parts } | Self::All { all: parts } | Self::AtLeast { of: parts, .. } => {
+                parts.iter().flat_map(|part| part.members(content)).collect()
+            }
+            Self::Party { organisation_in, role } => {
+                content.party(organisation_in).map(|party| party.member(*role)).into_iter().collect()
+            }
+            Self::Member(member) => [*member].into(),
+        }
+    }
+}

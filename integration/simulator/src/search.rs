@@ -1,0 +1,36 @@
+//! Runs one seed after another.
+
+use std::collections::BTreeMap;
+
+use minidlt_sandbox::Result;
+
+use crate::{coverage::Coverage, generator::Generator, simulation::Simulation, violation::KnownFault};
+
+/// The length of a history. Longer ones have more records, but the same combinations.
+pub const ACTIONS: usize = 100;
+
+#[derive(Default)]
+pub struct Search {
+    /// Keeps all histories under this version of the rules.
+    pub rules: Option<u32>,
+    pub operations: usize,
+    pub coverage: Coverage,
+    pub known_faults: BTreeMap<KnownFault, Occurrences>,
+}
+
+pub struct Occurrences {
+    pub first_seed: u64,
+    pub count: usize,
+}
+
+impl Search {
+    pub fn run(&mut self, seed: u64) -> Result<Simulation> {
+        let mut simulation = Simulation::generate(Generator::new(seed, self.rules), ACTIONS)?;
+        self.operations += simulation.outcomes.len();
+        self.coverage.merge(std::mem::take(&mut simulation.coverage));
+        for fault in simulation.violations().iter().filter_map(|violation| violation.fault) {
+            self.known_faults.entry(fault).or_insert(Occurrences { first_seed: seed, count: 0 }).count += 1;
+        }
+        Ok(simulation)
+    }
+}

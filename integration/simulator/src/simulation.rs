@@ -1,0 +1,174 @@
+//! One history: performs each action, shows the model what was committed, and runs the checkers.
+
+use std::{
+    fmt,
+    panic::{AssertUnwindSafe, catch_unwind},
+    sync::Arc,
+};
+
+use minidlt_protocol::{calendar::rfc3339, transaction::Transaction, types::Height};
+use minidlt_sandbox::{CommittedBlock, Error, Result};
+use serde_json::json;
+
+use crate::{
+    checkers::Checkers,
+    coverage::Coverage,
+    generator::Generator,
+    history::{Action, History, Setup, listed},
+    model::{Commit, Member, Model, Origin, Role},
+    violation::{Promise, Violation},
+    world::World,
+};
+
+pub struct Simulation {
+    pub history: History,
+    /// One for each action.
+    pub outcomes: Vec<Outcome>,
+    pub world: World,
+    pub model: Model,
+    pub coverage: Coverage,
+    checkers: Checkers,
+    observed: Height,
+}
+
+pub struct Outcome {
+    pub result: Result<()>,
+    /// The people who signed the action's transaction, if it was committed at once.
+    pub signers: Vec<Member>,
+}
+
+impl Simulation {
+    pub fn new(setup: &Setup) -> Result<Self> {
+        Ok(Self {
+            history: History { setup: setup.clone(), actions: vec![] },
+            outcomes: vec![],
+            world: World::new(setup)?,
+            model: Model::new(setup.rules, setup.definitions.clone(), setup.dishonest.clone()),
+            coverage: Coverage::default(),
+            checkers: Checkers::default(),
+            observed: Height::GENESIS,
+        })
+    }
+
+    pub fn generate(mut generator: Generator, actions: usize) -> Result<Self> {
+        let mut simulation = Self::new(&generator.setup())?;
+        while simulation.outcomes.len() < actions && simulation.failure().is_none() {
+            simulation.perform(generator.action(&simulation.world, &simulation.model));
+        }
+        Ok(simulation.finish())
+    }
+
+    pub fn replay(history: &History) -> Result<Self> {
+        let mut simulation = Self::new(&history.setup)?;
+        for action in &history.actions {
+            if simulation.failure().is_none() {
+                simulation.perform(action.clone());
+            }
+        }
+        Ok(simulation.finish())
+    }
+
+    pub fn violations(&self) -> &[Violation] {
+        &self.checkers.violations
+    }
+
+    /// The first violation that is not expected. It ends a history.
+    pub fn failure(&self) -> Option<&Violation> {
+        self.violations().iter().find(|violation| violation.fault.is_none())
+    }
+
+    pub fn perform(&mut self, action: Action) -> &Outcome {
+        self.world.last_commit = None;
+        let result = self.contain(|simulation| simulation.perform_and_check(&action));
+        let committed = self.world.last_commit.and_then(|id| self.world.network.chain.transaction(&id));
+        let signers = committed.into_iter().flat_map(|(transaction, _)| transaction.signed_by().filter_map(Member::of));
+        let signers = signers.filter(|signer| signer.role != Role::Peer).collect();
+        self.coverage.count_action(&action, &result);
+        self.history.actions.push(action);
+        self.outcomes.push(Outcome { result, signers });
+        &self.outcomes[self.outcomes.len() - 1]
+    }
+
+    fn perform_and_check(&mut self, action: &Action) -> Result<()> {
+        let result = self.world.perform(action, &self.model);
+        if matches!(result, Err(Error::Fault(_))) {
+            return result;
+        }
+        let blocks = self.world.network.chain.blocks_after(self.observed).to_vec();
+        blocks.iter().try_for_each(|block| self.observe(block))?;
+        if result.is_ok() || !blocks.is_empty() {
+            self.checkers.after_action(action, &self.world, &self.model)?;
+        }
+        result
+    }
+
+    fn finish(mut self) -> Self {
+        if self.failure().is_none() {
+            let _reported =
+                self.contain(|Self { checkers, world, model, .. }| checkers.at_end(world, model).map_err(Error::fault));
+        }
+        self
+    }
+
+    /// Makes a violation of a panic, and of an error that would stop a node.
+    fn contain(&mut self, work: impl FnOnce(&mut Self) -> Result<()>) -> Result<()> {
+        let result = catch_unwind(AssertUnwindSafe(|| work(self))).unwrap_or_else(|_| Err(Error::fault("a panic")));
+        if let Err(Error::Fault(cause)) = &result {
+            self.checkers.violations.push(Promise::NoVeto.violation("a node stops", cause));
+        }
+        result
+    }
+
+    fn observe(&mut self, block: &CommittedBlock) -> Result<()> {
+        self.observed = block.header.height;
+        self.model.rules = block.header.rules.get();
+        let definitions = self.model.definitions.clone();
+        for (transaction, _) in block.transactions.iter().zip(&block.results).filter(|(_, result)| result.is_ok()) {
+            let origin = Origin {
+                id: transaction.id.to_string(),
+                sequence: self.model.commits,
+                signers: transaction.signed_by().filter_map(Member::of).collect(),
+                day: rfc3339(block.header.created)[..10].into(),
+                definitions: definitions.clone(),
+            };
+            let commit = self.reveal(transaction, origin)?;
+            let revised = self.model.observe(&commit);
+            self.checkers.after_commit(&commit, &revised, &self.model);
+        }
+        Ok(())
+    }
+
+    fn reveal(&self, transaction: &Transaction, origin: Origin) -> Result<Commit> {
+        let private = transaction.private_ids().map(|(id, record)| {
+            let mut shown = json!(record);
+            shown["id"] = json!(id);
+            shown["content"] = json!(self.world.network.transcript.get(&record.root).map(|content| &content.record));
+            shown
+        });
+        Ok(Commit {
+            origin: Arc::new(origin),
+            operation: json!(transaction.body()?.operation),
+            private: private.collect(),
+        })
+    }
+}
+
+/// The story.
+impl fmt::Display for Simulation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.history.setup.fmt(f)?;
+        for ((action, outcome), number) in self.history.actions.iter().zip(&self.outcomes).zip(1..) {
+            writeln!(f, "{number:>3}. {action}.")?;
+            match (&outcome.result, &outcome.signers[..]) {
+                (Err(error), _) => writeln!(f, "     No effect: {error}.")?,
+                (Ok(()), [] | [_]) => {}
+                (Ok(()), [_, others @ ..]) => writeln!(f, "     Also signed by {}.", listed(others))?,
+            }
+        }
+        for violation in self.violations() {
+            let known = violation.fault.map(|fault| format!(" This is the known fault {fault:?}."));
+            writeln!(f, "Broken promise: {violation}.{}", known.unwrap_or_default())?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,93 @@
+//! What checkers report.
+
+use std::fmt;
+
+/// As in `node/docs/promises.md`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Promise {
+    Conservation,
+    Consent,
+    NoVeto,
+    Accountability,
+    OneMeaning,
+    Durability,
+    Confidentiality,
+    Completeness,
+    Repetition,
+    Reproducibility,
+}
+
+/// The expected failures. A checker names one only after it has established this cause.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, clap::ValueEnum)]
+pub enum KnownFault {
+    /// A book without an issuer gets one, who then issues in the name of a record's owner.
+    MajorityBecomesIssuer,
+    /// A changed type lets others post the amount that a record issues.
+    MajorityPostsIssue,
+    /// A payment waits for another record, and the type of that one changes.
+    MajorityOpensEscrow,
+    /// A cancelled record satisfies a check.
+    CheckReadsCancelledRecord,
+    /// The holders of a private record check a reference before the commit, or not at all.
+    PrivateReferenceUnchecked,
+    /// A private transaction keeps the issuer that its book had when it was endorsed.
+    FormerIssuerIssues,
+    /// A book's issuer is a node, which signs for anybody.
+    PeerIssuesForAnyone,
+    /// A changed type takes away a step of a record that reserves an amount.
+    TypeChangeLocksReservation,
+    /// The same for any other record.
+    TypeChangeVoidsConsent,
+    /// Suspending a type also stops its open records.
+    SuspensionStopsAgreedStep,
+    /// An agreed private step needs the node of a holder that need not sign it.
+    PartyVetoesSettlement,
+    /// The audit does not ask whether the issuer has signed.
+    KeeperIssuesUnnoticed,
+    /// Nor does it repeat the holders' other checks.
+    AuditSkipsTerms,
+    /// A purge destroys the copy of a holder that has not signed it.
+    PurgeWithoutHolder,
+}
+
+impl KnownFault {
+    /// The first version of the rules without it.
+    pub fn fixed_in(self) -> Option<u32> {
+        match self {
+            Self::PurgeWithoutHolder => Some(5),
+            _ => None,
+        }
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Violation {
+    pub promise: Promise,
+    /// What went wrong, without names. Shrinking preserves it.
+    pub summary: &'static str,
+    pub detail: String,
+    pub fault: Option<KnownFault>,
+}
+
+impl Promise {
+    pub fn violation(self, summary: &'static str, detail: impl ToString) -> Violation {
+        Violation { promise: self, summary, detail: detail.to_string(), fault: None }
+    }
+}
+
+impl Violation {
+    /// Makes it expected, if these rules have that fault.
+    pub fn caused_by(self, fault: Option<KnownFault>, rules: u32) -> Self {
+        Self { fault: fault.filter(|fault| fault.fixed_in().is_none_or(|fixed| rules < fixed)), ..self }
+    }
+
+    pub fn is_like(&self, other: &Self) -> bool {
+        self.promise == other.promise && self.summary == other.summary && self.fault == other.fault
+    }
+}
+
+impl fmt::Display for Violation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:?}: {}: {}", self.promise, self.summary, self.detail)
+    }
+}

@@ -1,0 +1,103 @@
+//! Carries out actions on a network in memory.
+
+mod forgery;
+mod genesis;
+mod names;
+mod requests;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use minidlt_protocol::{
+    limits::PROPOSAL_LIFETIME_MILLIS,
+    types::{Hash, Identity},
+};
+use minidlt_sandbox::{Error, Network, Node, Result, Submission};
+
+pub use self::names::convert;
+use crate::{
+    history::{Action, Setup, Timing, Transaction},
+    model::{Model, Org, Role},
+};
+
+#[derive(Clone)]
+pub struct World {
+    pub network: Network,
+    pub proposals: BTreeMap<u32, Submission>,
+    /// The last transaction that an action has waited for.
+    pub last_commit: Option<Hash>,
+}
+
+impl World {
+    pub fn new(setup: &Setup) -> Result<Self> {
+        Ok(Self { network: genesis::found(setup)?, proposals: BTreeMap::new(), last_commit: None })
+    }
+
+    /// `model` stands for what the actors know.
+    pub fn perform(&mut self, action: &Action, model: &Model) -> Result<()> {
+        match action {
+            Action::Submit(transaction) => self.submit(transaction, model),
+            Action::Send(number) => self.commit(&self.proposal(*number)?.clone()),
+            Action::Wait { hours } => {
+                self.network.now = self.network.now.plus_millis(hours * 3_600_000);
+                self.network.settle()
+            }
+
+            Action::Stop(organisation) => self.operate(*organisation, |node| node.is_running = false),
+            Action::Start(organisation) => self.operate(*organisation, |node| node.is_running = true),
+            Action::Wipe(organisation) => self.operate(*organisation, Node::wipe),
+
+            // Its checker does that.
+            Action::Probe { .. } => Ok(()),
+        }
+    }
+
+    pub fn submit(&mut self, transaction: &Transaction, model: &Model) -> Result<()> {
+        let mut draft = self.draft(transaction.author, &transaction.request, model)?;
+        if matches!(transaction.timing, Timing::Proposal(_)) && draft.contents.is_empty() {
+            draft.lifetime_millis = PROPOSAL_LIFETIME_MILLIS;
+        }
+        let mut submission = self.network.sign(&transaction.author.identity(), draft)?;
+        self.network.endorse(&mut submission, &people_except(&transaction.refusing))?;
+        match transaction.timing {
+            Timing::Now => self.commit(&submission),
+            Timing::NextBlock => self.network.submit(&submission),
+            Timing::Proposal(number) => {
+                self.proposals.insert(number, submission);
+                Ok(())
+            }
+        }
+    }
+
+    fn commit(&mut self, submission: &Submission) -> Result<()> {
+        self.network.submit(submission)?;
+        self.network.settle()?;
+        self.last_commit = Some(submission.id);
+        self.network.result_of(&submission.id)
+    }
+
+    fn proposal(&self, number: u32) -> Result<&Submission> {
+        self.proposals.get(&number).ok_or_else(|| absent("proposal"))
+    }
+
+    pub fn is_committed(&self, id: &Hash) -> bool {
+        self.network.chain.transaction(id).is_some()
+    }
+
+    fn operate(&mut self, organisation: Org, change: impl FnOnce(&mut Node)) -> Result<()> {
+        change(self.network.nodes.get_mut(&organisation.name()).ok_or_else(|| absent("node"))?);
+        self.network.catch_up()?;
+        self.network.settle()
+    }
+}
+
+/// Clerks come first, so that an admin signs only where that role is needed.
+fn people_except(refusing: &BTreeSet<Org>) -> Vec<Identity> {
+    let willing = || Org::ALL.into_iter().filter(|organisation| !refusing.contains(organisation));
+    let with_role = |role| willing().map(move |organisation| organisation.member(role).identity());
+    with_role(Role::Submitter).chain(with_role(Role::Admin)).collect()
+}
+
+/// Shrinking may have removed what an action is about.
+fn absent(what: &str) -> Error {
+    Error::refusal("not-found", format!("there is no such {what}"))
+}

@@ -1,0 +1,106 @@
+//! Makes the ledger's operation for a request.
+
+use minidlt_protocol::{
+    governance::{AcceptRecordType, Change, Join, JoinRequest},
+    registry::Agreement,
+    transaction::Operation,
+    types::{Height, Name, RulesVersion},
+};
+use minidlt_sandbox::{Draft, Result, RowEdit};
+use serde_json::{Value, json};
+
+use super::{World, absent, forgery::forge, names::convert};
+use crate::{
+    history::{Request, Row, RowChange},
+    model::{Book, Fields, Member, Model, Org, compact},
+};
+
+impl World {
+    pub(super) fn draft(&mut self, author: Member, request: &Request, model: &Model) -> Result<Draft> {
+        let registry = self.network.chain.registry.clone();
+        let operation = match request {
+            Request::Edit { rows, forgeries } => {
+                let rows = rows.iter().map(row_edit).collect::<Result<Vec<_>>>()?;
+                return forgeries.iter().try_fold(self.network.prepare(&author.identity(), &rows)?, forge);
+            }
+            Request::Withdraw { proposal } => {
+                convert(json!({"withdraw": {"proposal": self.proposal(*proposal)?.id, "user": author.identity()}}))?
+            }
+
+            Request::ChangeType { name, changes } => {
+                let mut record_type = model.definitions.types.get(name).ok_or_else(|| absent("type"))?.clone();
+                changes.iter().for_each(|change| change.clone().apply(&mut record_type));
+                let mut set = record_type.to_json();
+                set["name"] = json!(name);
+                set["revision"] = json!(registry.record_types[&convert::<Name>(name)?].revision);
+                change("set_record_type", set)?
+            }
+            Request::AcceptType { name } => {
+                let name: Name = convert(name)?;
+                let privacy = registry.privacy(&name).ok_or_else(|| absent("private type"))?;
+                let pending = AcceptRecordType::pending(name.clone(), author.organisation.name(), privacy);
+                change("accept_record_type", json!(pending.ok_or_else(|| absent("addition"))?))?
+            }
+            Request::SetIssuer { book: name, issue } => {
+                let book = model.definitions.books.get(name).ok_or_else(|| absent("book"))?;
+                let mut set = compact(&Book { issue: Some(issue.clone()), ..book.clone() });
+                set["name"] = json!(name);
+                set["revision"] = json!(registry.books[&convert::<Name>(name)?].revision);
+                change("set_book", set)?
+            }
+
+            Request::Host(host) => Operation::Change(Change::Join(self.join(*host, model)?.into()).into()),
+            Request::Remove(organisation) => {
+                let entry = registry.organisations.get(&organisation.name()).ok_or_else(|| absent("member"))?;
+                change("remove_organisation", json!({"organisation": organisation, "revision": entry.revision}))?
+            }
+            Request::AdoptRules(version) => {
+                let (name, policy) = Agreement { version: RulesVersion::new(*version), from: Height::GENESIS }.policy();
+                change("set_policy", json!({"name": name, "policy": policy}))?
+            }
+
+            Request::Purge(name) => {
+                let record = model.record(name).ok_or_else(|| absent("record"))?;
+                let custody = record.current().private.as_ref().ok_or_else(|| absent("private record"))?;
+                convert(json!({"custody": {"purge": {"record": custody.id, "holders": record.holders()}}}))?
+            }
+        };
+        Ok(operation.into())
+    }
+
+    fn join(&mut self, host: Org, model: &Model) -> Result<Join> {
+        let label = self.network.next_seed().to_string();
+        let request = JoinRequest {
+            network: self.network.chain.network,
+            created: self.network.now,
+            organisation: Org::Shop.name(),
+            admin: convert("admin")?,
+            admin_key: self.network.keyring.generate(&label)?,
+            host: Some(host.name()),
+            recovery_key: Some(self.network.keyring.generate("recovery")?),
+            first_node: None,
+            votes: false,
+            moves: model.is_member(Org::Shop),
+            next_recovery_key: None,
+        };
+        let signature = self.network.keyring.get(&request.signer())?.sign(&request.statement());
+        Ok(Join { request, signature })
+    }
+}
+
+fn change(kind: &str, content: Value) -> Result<Operation> {
+    convert(json!({"change": {kind: content}}))
+}
+
+fn row_edit(Row { record, change }: &Row) -> Result<RowEdit> {
+    let fields = match change {
+        RowChange::Create(fields) | RowChange::Set(fields) => fields.clone(),
+        RowChange::Cancel => Fields::default(),
+    };
+    Ok(RowEdit {
+        record_type: convert(&record.record_type)?,
+        owner: record.owner.map(Org::name),
+        fields: fields.with("id", record.key.as_str()).0,
+        cancels: *change == RowChange::Cancel,
+    })
+}

@@ -1,0 +1,46 @@
+//! Why something has no effect.
+
+use minidlt_protocol::{rows::Objection, state::StateError, tagged::HoldingsError, transaction::Refusal};
+
+pub type Result<T> = std::result::Result<T, Error>;
+
+#[derive(Debug, Clone, thiserror::Error)]
+pub enum Error {
+    /// An ordinary answer to a user.
+    #[error("{}", .0.detail)]
+    Refusal(Objection),
+    /// A real node would stop.
+    #[error("a node fails: {0}")]
+    Fault(String),
+}
+
+impl Error {
+    pub fn refusal(kind: &str, detail: impl ToString) -> Self {
+        Self::Refusal(Objection { kind: kind.into(), detail: detail.to_string(), errors: vec![] })
+    }
+
+    pub fn fault(cause: impl ToString) -> Self {
+        Self::Fault(cause.to_string())
+    }
+}
+
+impl From<Refusal> for Error {
+    fn from(refusal: Refusal) -> Self {
+        Self::Refusal((&refusal).into())
+    }
+}
+
+impl From<StateError> for Error {
+    fn from(error: StateError) -> Self {
+        Self::fault(error)
+    }
+}
+
+impl From<HoldingsError> for Error {
+    fn from(error: HoldingsError) -> Self {
+        match error {
+            HoldingsError::State(error) => error.into(),
+            HoldingsError::Refused(refused) => Refusal::from(refused).into(),
+        }
+    }
+}

@@ -1,0 +1,27 @@
+//! A whole network in memory: no disk, sockets, threads or clock. It runs the rules and the client core of real nodes and
+//! clients, and replaces only what carries their data. A [`Network`] can be copied, to try something out.
+//!
+//! ```text
+//! edits ─▶ Draft ─ people sign ─▶ Submission ─ peers check and sign ─▶ mempool ─ keepers decide ─▶ block
+//!                                                                                                    │
+//!                  each node's books ◀─ audit ─ its private contents ◀─ fetch and erase ─ inventory ◀┘
+//! ```
+//!
+//! Consensus is left out: all nodes share one [`Chain`].
+
+#![forbid(unsafe_code)]
+
+mod chain;
+mod error;
+mod keyring;
+mod network;
+mod node;
+mod state;
+
+pub use self::{
+    chain::{Chain, CommittedBlock},
+    error::{Error, Result},
+    keyring::Keyring,
+    network::{Draft, Network, RowEdit, Submission},
+    node::Node,
+};

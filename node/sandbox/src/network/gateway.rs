@@ -1,0 +1,87 @@
+//! The way of a transaction into the mempool.
+
+use minidlt_protocol::{
+    block::SharedTransaction,
+    endorsement::{Collection, Next, Reason, Verdict},
+    private::PrivateContent,
+    rows::Objection,
+    transaction::{Refusal, Transaction},
+    types::Identity,
+};
+
+use super::{Network, signing::Submission};
+use crate::error::{Error, Result};
+
+impl Network {
+    /// Submits it at the node of its author, which collects the endorsements of peers.
+    pub fn submit(&mut self, submission: &Submission) -> Result<()> {
+        let registry = self.chain.registry.clone();
+        let transaction = self.verify(submission)?;
+        let gateway = self.node_of(&transaction.author.organisation)?;
+        transaction.check_change(&registry, self.now)?;
+        if gateway.is_honest
+            && let Some(conflict) = transaction.conflict(&*self.chain.state, &registry, self.now)?
+        {
+            return Err(conflict.into());
+        }
+        let endorsed = self.collect(&gateway.identity.clone(), &transaction, &submission.contents)?;
+        if let Some(refusal) = endorsed.withdrawn(&*self.chain.state, &registry)? {
+            return Err(refusal.into());
+        }
+        Ok(self.mempool.insert(endorsed, self.now)?)
+    }
+
+    /// The checks that every node makes on arrival.
+    pub fn verify(&self, submission: &Submission) -> Result<SharedTransaction> {
+        if self.chain.transaction(&submission.id).is_some() {
+            return Err(Refusal::AlreadyCommitted.into());
+        }
+        let transaction = Transaction::parse((&submission.transaction).into(), &self.chain.network)?;
+        transaction.check_time(self.now)?;
+        transaction.authorise(&self.chain.registry, None)?;
+        Ok(transaction.verify(&self.chain.registry)?.into())
+    }
+
+    fn collect(
+        &mut self,
+        gateway: &Identity,
+        transaction: &SharedTransaction,
+        contents: &[PrivateContent],
+    ) -> Result<SharedTransaction> {
+        let registry = self.chain.registry.clone();
+        let running =
+            Vec::from_iter(self.nodes.values().filter(|node| node.is_running).map(|node| node.identity.clone()));
+        let is_running = |peer: &Identity| running.contains(peer);
+        let mut collection = Collection::new(transaction);
+        loop {
+            let peers = match collection.next(&registry, gateway, is_running) {
+                Next::Ask(peers) => peers,
+                Next::Complete(endorsed) => return Ok(endorsed),
+                Next::Unsatisfiable(refusal) => {
+                    let mut objection = Objection::from(&refusal);
+                    for answer in collection.said(&registry, is_running, true) {
+                        objection.detail += &format!("; {}: {}", answer.peer, answer.reason.reason);
+                    }
+                    return Err(Error::Refusal(objection));
+                }
+            };
+            for peer in peers {
+                let verdict = self.ask(&peer, transaction, contents)?;
+                collection.answered(&peer, verdict, &registry).map_err(Error::fault)?;
+                // No node lacks a block, so there is nothing to wait for.
+                collection.silent(&peer);
+            }
+        }
+    }
+
+    fn ask(&mut self, peer: &Identity, transaction: &Transaction, contents: &[PrivateContent]) -> Result<Verdict> {
+        let node = self.nodes.get_mut(&peer.organisation).ok_or_else(|| Error::fault(format!("there is no {peer}")))?;
+        match node.hold(transaction, contents, &self.chain) {
+            Ok(()) => {
+                Ok(Verdict::Endorsed(self.keyring.of(peer, &self.chain.registry)?.sign(&transaction.statement())))
+            }
+            Err(Error::Refusal(objection)) => Ok(Verdict::Refused(Reason::new(&objection.kind, &objection.detail))),
+            Err(fault) => Err(fault),
+        }
+    }
+}

@@ -1,0 +1,53 @@
+//! The keepers' decisions on the transactions that wait for them.
+
+use std::collections::BTreeSet;
+
+use minidlt_protocol::{
+    bookkeeping::DecisionDraft,
+    decision::KeeperEntry,
+    private::ContentId,
+    transaction::Operation,
+    types::{Identity, Name},
+};
+
+use super::{Network, signing::Draft};
+use crate::error::Result;
+
+impl Network {
+    pub(super) fn decide_all(&mut self) -> Result<()> {
+        let registry = self.chain.registry.clone();
+        let waiting = self.mempool.undecided().filter_map(|transaction| transaction.keeper(&registry));
+        for keeper in BTreeSet::from_iter(waiting) {
+            if let Some(draft) = self.draft_decision(keeper)? {
+                self.send_decision(&self.node_of(keeper)?.identity.clone(), draft)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// What an honest keeper would decide now.
+    pub fn draft_decision(&self, keeper: &Name) -> Result<Option<DecisionDraft>> {
+        let Ok(node) = self.node_of(keeper) else { return Ok(None) };
+        let waiting = self.mempool.undecided().map(|shared| &***shared);
+        let waiting = Vec::from_iter(waiting.filter(|transaction| transaction.check_time(self.now).is_ok()));
+        Ok(node.bookkeeping(&self.chain, |books| books.decide(&node.identity, waiting, self.now))?.draft)
+    }
+
+    pub fn send_decision(
+        &mut self,
+        author: &Identity,
+        DecisionDraft { decision, extracts }: DecisionDraft,
+    ) -> Result<()> {
+        let keeper = &author.organisation;
+        let draft = Draft { contents: extracts, ..Operation::Decide(decision.clone().into()).into() };
+        let submission = self.sign(author, draft)?;
+        let transaction = self.verify(&submission)?;
+        if let Some(node) = self.nodes.get_mut(keeper) {
+            for ((record, private), extract) in decision.records(submission.id, keeper).zip(submission.contents) {
+                node.vault.keep(ContentId { record, root: private.root }, extract);
+            }
+        }
+        self.mempool.set_follows(keeper.clone(), KeeperEntry::read(&*self.chain.state, keeper)?.last);
+        Ok(self.mempool.insert(transaction, self.now)?)
+    }
+}

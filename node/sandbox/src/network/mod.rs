@@ -1,0 +1,74 @@
+//! The nodes of a network, and what goes between them.
+
+mod blocks;
+mod edits;
+mod gateway;
+mod keepers;
+mod replication;
+mod signing;
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use minidlt_protocol::{
+    genesis::Genesis,
+    mempool::Mempool,
+    merkle::leaf_hash,
+    private::PrivateContent,
+    types::{Hash, Name, Timestamp},
+};
+
+pub use self::{
+    edits::RowEdit,
+    signing::{Draft, Submission},
+};
+use crate::{
+    chain::Chain,
+    error::{Error, Result},
+    keyring::Keyring,
+    node::Node,
+};
+
+#[derive(Clone)]
+pub struct Network {
+    pub chain: Chain,
+    pub keyring: Keyring,
+    /// By organisation.
+    pub nodes: BTreeMap<Name, Node>,
+    pub mempool: Mempool,
+    pub now: Timestamp,
+    /// Each private content that was ever sent, by its root. It is for observers: no node reads it.
+    pub transcript: BTreeMap<Hash, Arc<PrivateContent>>,
+    nonce: u64,
+}
+
+impl Network {
+    pub fn new(genesis: Genesis, keyring: Keyring) -> Result<Self> {
+        let nodes = genesis.nodes.iter().map(|node| (node.organisation.clone(), Node::new(node.identity())));
+        Ok(Self {
+            nodes: nodes.collect(),
+            now: genesis.created,
+            chain: Chain::new(genesis)?,
+            keyring,
+            mempool: Mempool::default(),
+            transcript: BTreeMap::new(),
+            nonce: 0,
+        })
+    }
+
+    /// The running node that serves an organisation: its own, or its host's.
+    pub fn node_of(&self, organisation: &Name) -> Result<&Node> {
+        let node = self.nodes.get(self.chain.registry.host_of(organisation)).filter(|node| node.is_running);
+        node.ok_or_else(|| Error::refusal("not-connected", format!("no node of {organisation} is running")))
+    }
+
+    /// Stands for a random value.
+    pub fn next_seed(&mut self) -> Hash {
+        self.nonce += 1;
+        leaf_hash(&self.nonce.to_be_bytes())
+    }
+
+    fn transcribe(&mut self, contents: &[PrivateContent]) {
+        let rooted = contents.iter().filter_map(|content| Some((content.root().ok()?, content.clone().into())));
+        self.transcript.extend(rooted);
+    }
+}

@@ -10,6 +10,8 @@
 
 pub mod bookkeeping;
 pub mod contract;
+#[doc(hidden)]
+pub mod custody;
 pub mod display_names;
 pub mod endorsement;
 pub mod genesis;

@@ -1,4 +1,4 @@
-//! What a node checks of a content before it keeps it, and so before it endorses its record.
+//! Runs a [holder's checks](ContentCheck) on the vault.
 
 use std::{
     collections::VecDeque,
@@ -7,15 +7,13 @@ use std::{
 };
 
 use minidlt_protocol::{
-    bookkeeping::{Bookkeeping, RestatementError},
+    bookkeeping::Bookkeeping,
     contract::SharedReader,
-    crypto::NotSigned,
-    limits::MAX_PROPOSED_BYTES,
-    private::{ContentId, PrivateContent, PrivateRecord},
+    custody::{ContentCheck, HolderStore, checked_for},
+    private::{ContentId, PrivateContent, PrivateRecord, PrivateRefused},
     registry::{Registry, Tenants},
-    restatement::Restatement,
     state::StateError,
-    tagged::{Holdings, check_purge},
+    tagged::{Contents, check_purge},
     transaction::{Refusal, Transaction},
     types::{Hash, Name},
 };
@@ -69,15 +67,9 @@ impl Vault {
         read(&Bookkeeping { own: &self.own, ledger, registry, books: &self.books, contents })
     }
 
-    /// The holders whose checks are made for a user of this organisation. A refusal may show what a holder knows, so those
-    /// of the host's other members wait until the node endorses.
+    /// See [`checked_for`].
     pub fn checker<'a>(&'a self, caller: &'a Name, transaction: &Transaction, registry: &'a Registry) -> Tenants<'a> {
-        let all = registry.tenants(&self.own);
-        if all.contains(caller) && transaction.holders().is_some_and(|holders| holders.contains(caller)) {
-            caller.into()
-        } else {
-            all
-        }
+        checked_for(caller, transaction, registry.tenants(&self.own))
     }
 
     /// Checks contents against their transaction, their types, the revisions that they replace, and this node's limits.
@@ -89,74 +81,33 @@ impl Vault {
         state: &SharedReader,
         registry: &Registry,
     ) -> Result<Result<(), Refusal>, VaultError> {
-        let size = transaction.size() + contents.iter().map(PrivateContent::size).sum::<usize>();
-        if size > MAX_PROPOSED_BYTES {
-            return Ok(Err(Refusal::Oversized { size, limit: MAX_PROPOSED_BYTES }));
-        }
-        if let Err(refusal) = transaction.check_contents(ids, contents, registry) {
-            return Ok(Err(refusal));
-        }
-        for (at, content) in contents.iter().enumerate() {
-            if let Err(refused) = self.check_attachments(content) {
-                return Ok(Err(refused.in_row(transaction.row(at)).into()));
-            }
-        }
-        // Each holder is checked as its own node would, so a host's members cannot tell that they share one.
-        for holder in transaction.holders().unwrap_or_default().iter().filter(|holder| tenants.contains(holder)) {
-            let held = self.contents(holder, state);
-            let checked = transaction.check_held(contents, &Holdings::new(state, &held, holder, registry));
-            if let Err(refusal) = checked.map_err(|error| self.failed(error))? {
-                return Ok(Err(refusal));
-            }
-        }
-        if let Some(restatement) = transaction.restatement() {
-            return self.check_restatement(&restatement, contents, state, registry);
-        }
-        Ok(self.check_decidable(transaction, (ids, contents), state, registry))
+        let checked = self.bookkeeping(state, registry, |books| {
+            let check = ContentCheck { transaction, ids, contents, ledger: &**state, books };
+            check.run(tenants, &DiskStore { vault: self, state })
+        });
+        checked.map_err(|error| self.failed(error))
+    }
+}
+
+struct DiskStore<'a> {
+    vault: &'a Vault,
+    state: &'a SharedReader,
+}
+
+impl HolderStore for DiskStore<'_> {
+    fn contents_of<'a>(&'a self, holder: &'a Name) -> impl Contents {
+        self.vault.contents(holder, self.state)
     }
 
-    fn check_restatement(
-        &self,
-        restatement: &Restatement<'_>,
-        contents: &[PrivateContent],
-        state: &SharedReader,
-        registry: &Registry,
-    ) -> Result<Result<(), Refusal>, VaultError> {
-        let _unchanged = self.books.hold();
-        match self.bookkeeping(state, registry, |books| books.review(restatement, contents, &**state)) {
-            Ok(()) => Ok(Ok(())),
-            Err(RestatementError::State(error)) if !self.books.is_damaged() => Err(self.failed(error)),
-            Err(RestatementError::State(_) | RestatementError::Behind) => {
-                Ok(Err(NotSigned(RestatementError::Behind.to_string()).into()))
-            }
-            Err(mistake) => Ok(Err(Refusal::Malformed(mistake.to_string()))),
-        }
+    fn check_attachments(&self, content: &PrivateContent) -> Result<(), PrivateRefused> {
+        self.vault.check_attachments(content)
     }
 
-    /// Tells an author why this keeper cannot decide now. The extract may only be late, so the refusal is transient.
-    fn check_decidable(
-        &self,
-        transaction: &Transaction,
-        (ids, given): (&[ContentId], &[PrivateContent]),
-        ledger: &SharedReader,
-        registry: &Registry,
-    ) -> Result<(), Refusal> {
-        let contents = &|id: &ContentId| match ids.iter().zip(given).find(|(known, _)| *known == id) {
-            Some((_, content)) => Ok(Some(content.clone())),
-            None => self.get(id).map_err(|error| StateError(error.to_string())),
-        };
-        let books = Bookkeeping { own: &self.own, ledger, registry, books: &self.books, contents };
-        // Books that cannot be read are being rebuilt, and the decision comes after that.
-        if !books.is_blocked(transaction).unwrap_or(false) {
-            return Ok(());
-        }
-        let why = if registry.rules < Restatement::SINCE {
-            "the keeper lacks an extract of the book; try again. If this lasts, see minidlt status there; after \
-             minidlt rules adopt 5, only the affected accounts wait"
-        } else {
-            "the keeper lacks an extract of accounts that it moves; try again. If this lasts, the keeper must restore \
-             or restate it (see minidlt status there)"
-        };
-        Err(NotSigned(why.into()).into())
+    fn lock_books(&self) -> impl Sized {
+        self.vault.books.hold()
+    }
+
+    fn are_books_damaged(&self) -> bool {
+        self.vault.books.is_damaged()
     }
 }

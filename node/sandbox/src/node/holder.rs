@@ -1,14 +1,22 @@
 //! What a node does before it endorses.
 
 use minidlt_protocol::{
+    custody::{ContentCheck, HolderStore},
     private::{ContentId, CustodyChange, PrivateContent},
     state::RecordReader as _,
-    tagged::{Holdings, check_purge},
+    tagged::{Contents, check_purge},
     transaction::{Effect, Refusal, Transaction},
+    types::Name,
 };
 
 use super::Node;
 use crate::{chain::Chain, error::Result};
+
+impl HolderStore for Node {
+    fn contents_of<'a>(&'a self, holder: &'a Name) -> impl Contents {
+        self.vault.view(holder)
+    }
+}
 
 impl Node {
     /// Checks and stores the contents that are meant for this node.
@@ -19,11 +27,9 @@ impl Node {
             self.check_purge(transaction, chain)?;
         }
         if self.is_honest && !ids.is_empty() {
-            transaction.check_contents(&ids, contents, &chain.registry)?;
-            for holder in transaction.holders().unwrap_or_default().iter().filter(|holder| tenants.contains(holder)) {
-                let held = self.vault.view(holder);
-                transaction.check_held(contents, &Holdings::new(&*chain.state, &held, holder, &chain.registry))??;
-            }
+            self.bookkeeping(chain, |books| {
+                ContentCheck { transaction, ids: &ids, contents, ledger: &*chain.state, books }.run(tenants, self)
+            })??;
         }
         ids.into_iter().zip(contents).for_each(|(id, content)| self.vault.keep(id, content.clone()));
         Ok(())

@@ -41,6 +41,10 @@ pub enum Action {
     Start(Org),
     /// Replaces the disk of its node.
     Wipe(Org),
+    /// Brings the archive of its node up to date.
+    Archive(Org),
+    /// Replaces the disk of its node, and restores its archive, which may be older.
+    Restore(Org),
 
     /// In a copy of the world, those whom the signed terms name take a step, or cancel if there is no state.
     Probe {

@@ -57,6 +57,8 @@ impl Display for Action {
             Self::Stop(organisation) => write!(f, "{organisation} stops its node"),
             Self::Start(organisation) => write!(f, "{organisation} starts its node"),
             Self::Wipe(organisation) => write!(f, "{organisation} loses its disk"),
+            Self::Archive(organisation) => write!(f, "{organisation} updates its archive"),
+            Self::Restore(organisation) => write!(f, "{organisation} loses its disk, and restores its archive"),
 
             Self::Probe { record, state: Some(state) } => {
                 write!(f, "Those whom {record} names try the step to {state}")

@@ -45,6 +45,8 @@ impl World {
             Action::Stop(organisation) => self.operate(*organisation, |node| node.is_running = false),
             Action::Start(organisation) => self.operate(*organisation, |node| node.is_running = true),
             Action::Wipe(organisation) => self.operate(*organisation, Node::wipe),
+            Action::Archive(organisation) => self.operate(*organisation, Node::archive),
+            Action::Restore(organisation) => self.operate(*organisation, Node::restore),
 
             // Its checker does that.
             Action::Probe { .. } => Ok(()),

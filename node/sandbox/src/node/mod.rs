@@ -15,12 +15,31 @@ pub struct Node {
     /// If not, it passes on and endorses anything.
     pub is_honest: bool,
     pub vault: Vault,
+    archive: Vault,
     books: Books,
 }
 
 impl Node {
     pub fn new(identity: Identity) -> Self {
-        Self { identity, is_running: true, is_honest: true, vault: Vault::default(), books: Books::default() }
+        Self {
+            identity,
+            is_running: true,
+            is_honest: true,
+            vault: Vault::default(),
+            archive: Vault::default(),
+            books: Books::default(),
+        }
+    }
+
+    /// Brings its archive up to date.
+    pub fn archive(&mut self) {
+        self.archive = self.vault.clone();
+    }
+
+    /// Fills an empty disk from its archive.
+    pub fn restore(&mut self) {
+        self.wipe();
+        self.vault = self.archive.clone();
     }
 
     /// Replaces its disk by an empty one.

@@ -18,6 +18,8 @@ features! {
     Batches,
     BookChanges,
     Cancellations,
+    /// All work against one party, which signs nothing.
+    Collusion,
     /// Time passes, and checks read it.
     Deadlines,
     Dishonesty,

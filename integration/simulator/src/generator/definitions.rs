@@ -52,7 +52,7 @@ impl Generator {
     }
 
     pub(super) fn issuer(&mut self) -> Policy {
-        let role = if self.chance(5) { Role::Peer } else { self.role() };
+        let role = if self.chance(2) { Role::Peer } else { self.role() };
         Policy::Member(self.one_of(Org::FOUNDERS).member(role))
     }
 
@@ -79,7 +79,7 @@ impl Generator {
         new.indexes = self.some_of(strings(["to"]), 20);
         new.keyed.common = self.chance(25);
         new.keyed.fixed = self.fixed_fields();
-        if book.map_or_else(|| self.sometimes(Feature::Privacy, 60), |book| book.keeper.is_some()) {
+        if book.map_or_else(|| self.sometimes(Feature::Privacy, 50), |book| book.keeper.is_some()) {
             new.keyed.private = Some(self.privacy(book.and_then(|book| book.keeper), readers));
         }
         if moves.iter().any(|rule| rule.asset.as_deref() == Some("/lot")) {
@@ -134,7 +134,7 @@ impl Generator {
         };
         match named.filter(|_| self.chance(35)) {
             Some(organisation) => Policy::Member(organisation.member(role)),
-            None => Policy::Party { organisation_in: self.one_of(["/from", "/to"]).into(), role },
+            None => Policy::Party { organisation_in: self.one_of(["/from", "/to", "/to"]).into(), role },
         }
     }
 

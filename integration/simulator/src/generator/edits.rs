@@ -31,7 +31,7 @@ impl Generator {
 
     /// An edit, and who might make it.
     pub(super) fn row(&mut self, model: &Model) -> Option<(Org, Row)> {
-        if self.chance(if model.records.len() < 6 { 80 } else { 25 }) {
+        if self.chance(if model.records.len() < 6 { 80 } else { 35 }) {
             let name = self.type_to_create(model)?;
             return self.creation(name, model);
         }
@@ -39,7 +39,8 @@ impl Generator {
             ..62 => self.stepping(model)?,
             62..70 if self.has(Feature::Cancellations) => (self.record(model, |_| true)?, RowChange::Cancel),
             _ => {
-                let record = self.record(model, |_| true)?;
+                let may_be_deposit = self.chance(40);
+                let record = self.record(model, |record| may_be_deposit || record.name.record_type != "deposit")?;
                 (record, RowChange::Set(self.amendment(record.type_in(&model.definitions), model)))
             }
         };
@@ -54,7 +55,11 @@ impl Generator {
         if funded < 4 && self.chance(50) {
             return Some("deposit");
         }
-        self.pick(model.definitions.types.keys().map(String::as_str).chain(["payment"]))
+        let is_due = |order: &Record| order.name.record_type == "order" && is_under_way(order);
+        if !model.records.iter().any(is_due) && self.sometimes(Feature::References, 50) {
+            return Some("order");
+        }
+        self.pick(model.definitions.types.keys().map(String::as_str).chain(["payment", "payment", "payment", "trade"]))
     }
 
     pub(super) fn creation(&mut self, name: &str, model: &Model) -> Option<(Org, Row)> {
@@ -98,14 +103,23 @@ impl Generator {
         });
         let (account, _) = self.pick(accounts)?;
         fields = fields.with("from", account.name.as_str());
+        if fields.party("/to") == fields.party("/from") {
+            fields = fields.with("to", self.value("to", model));
+        }
         if let Some(field) = main.asset.as_ref().and_then(|asset| asset.strip_prefix('/')) {
             fields = fields.with(field, account.asset.as_str());
         }
         if record_type.keyed.references.contains_key("link") {
             let payer = Org::of(&account.name)?;
             let is_known = |order: &Record| order.tag.is_none() || order.holders().contains(&payer);
-            let order = self.record(model, |order| order.name.record_type == "order" && is_known(order))?;
+            let may_be_over = self.chance(25);
+            let is_due = |order: &Record| may_be_over || is_under_way(order);
+            let order =
+                self.record(model, |order| order.name.record_type == "order" && is_known(order) && is_due(order))?;
             fields = fields.with("link", order.name.reference());
+            if let Some(other) = self.pick(order.holders().into_iter().filter(|holder| *holder != payer)) {
+                fields = fields.with("to", other.as_str());
+            }
         }
         if is_private && let Some(Value::Array(lines)) = fields.0.get_mut("lines") {
             lines.iter_mut().filter_map(Value::as_object_mut).for_each(|line| drop(line.remove("to")));
@@ -118,13 +132,16 @@ impl Generator {
         let mut step = self.pick(next_steps(record, model))?;
         // Whoever waits for another record works on that.
         if step.checks.contains(&Check::LinkIsDone)
-            && let Some((target, _)) = record.last_transition().targets("link", model).pop()
-            && target.current().content.state() != "done"
+            && let Some(target) = awaited(record, model)
             && self.chance(80)
         {
             record = target;
             step = self.pick(next_steps(target, model).into_iter().filter(|step| step.to != "void"))?;
         }
+        Some((record, RowChange::Set(self.step_fields(step, record, model))))
+    }
+
+    pub(super) fn step_fields(&mut self, step: &Step, record: &Record, model: &Model) -> Fields {
         let state = if self.chance(4) { self.one_of(STATES) } else { &step.to };
         let mut fields = Fields::default();
         if self.chance(8) {
@@ -133,16 +150,16 @@ impl Generator {
         for field in self.some_of::<_, Vec<_>>(&step.fields, 50) {
             fields = fields.with(field, self.value(field, model));
         }
-        Some((record, RowChange::Set(fields.with("status", state))))
+        fields.with("status", state)
     }
 
     pub(super) fn amendment(&mut self, record_type: &RecordType, model: &Model) -> Fields {
         let mut fields = fields_of(record_type);
         fields.retain(|field| self.has(Feature::PartyChanges) || !["from", "to", "agent"].contains(field));
-        let field = self.pick(fields).filter(|_| self.chance(80)).unwrap_or("amount");
         let issues = record_type.keyed.moves.iter().any(|rule| rule.from.is_none());
+        let field = self.pick(fields).filter(|_| self.chance(if issues { 50 } else { 80 })).unwrap_or("amount");
         let value =
-            if field == "amount" && issues { self.random.u32(30..120).into() } else { self.value(field, model) };
+            if field == "amount" && issues { self.random.u32(30..150).into() } else { self.value(field, model) };
         Fields::default().with(field, value)
     }
 
@@ -163,7 +180,8 @@ impl Generator {
             "fee" => json!(self.random.u32(..3)),
             "asset" => json!(self.one_of(["EUR", "EUR", "EUR", "USD"])),
             "status" => json!(self.one_of(STATES)),
-            "until" => json!(self.one_of(["2020-01-01", "2030-01-01", "2030-01-02", "2030-01-04", "2100-01-01"])),
+            "until" if self.chance(50) => json!("2100-01-01"),
+            "until" => json!(self.one_of(["2020-01-01", "2030-01-01", "2030-01-02", "2030-01-04"])),
             "lines" => {
                 let count = self.random.u32(1..=3);
                 (0..count).map(|_| json!({"to": self.value("to", model), "amount": self.random.u32(..8)})).collect()
@@ -189,6 +207,16 @@ impl Generator {
         let author = self.pick(record.holders())?.member(crate::model::Role::Admin);
         Some(self.submit(author, Request::Purge(record.name.clone())))
     }
+}
+
+fn is_under_way(record: &Record) -> bool {
+    record.is_open() && matches!(record.current().content.state(), "open" | "held")
+}
+
+/// The record to which this one is linked, if that can still be done.
+pub(super) fn awaited<'a>(record: &Record, model: &'a Model) -> Option<&'a Record> {
+    let (target, _) = record.last_transition().targets("link", model).pop()?;
+    is_under_way(target).then_some(target)
 }
 
 /// The fields that its records have, besides the key and the state.

@@ -30,8 +30,8 @@ impl Generator {
             return self.govern(Request::ChangeType { name: name.clone(), changes }, model);
         }
         let name = self.record(model, |_| true)?.name.record_type.clone();
-        let count = self.random.u32(1..=3);
-        let changes = (0..count).filter_map(|_| self.type_change(&name, model)).collect();
+        let count = self.one_of([1, 1, 2]);
+        let changes = (0..100).filter_map(|_| self.type_change(&name, model)).take(count).collect();
         self.govern(Request::ChangeType { name, changes }, model)
     }
 
@@ -45,7 +45,7 @@ impl Generator {
             3 => TypeChange::Policy(policy),
             4..9 => TypeChange::Amend(policy),
             9 => TypeChange::Cancel(policy),
-            10..16 => TypeChange::Fixed(self.fixed_fields()),
+            10..13 => TypeChange::Fixed(self.fixed_fields()),
             16..18 => TypeChange::Checks(self.type_checks()),
             18 => TypeChange::NoStep { from: step?.from.clone(), to: step?.to.clone() },
             19 => TypeChange::Standing("suspended".into()),

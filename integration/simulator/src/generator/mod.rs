@@ -1,5 +1,6 @@
 //! Makes a history from a seed. It looks at the model, so that most actions make sense, but follows no scenario.
 
+mod collusion;
 mod definitions;
 mod edits;
 mod forgeries;
@@ -27,6 +28,7 @@ type Source = fn(&mut Generator, &World, &Model) -> Option<Action>;
 /// Each with its weight, and the features that it needs.
 const SOURCES: &[(Source, u32, &[Feature])] = &[
     (Generator::edit, 120, &[]),
+    (Generator::begin_collusion, 60, &[Feature::Collusion]),
     (Generator::probe, 12, &[]),
     (Generator::forgery, 30, &[Feature::Dishonesty]),
     //
@@ -35,7 +37,7 @@ const SOURCES: &[(Source, u32, &[Feature])] = &[
     //
     (Generator::change_type, 16, &[Feature::TypeChanges]),
     (Generator::accept_type, 6, &[Feature::TypeChanges, Feature::Privacy]),
-    (Generator::set_issuer, 4, &[Feature::BookChanges]),
+    (Generator::set_issuer, 2, &[Feature::BookChanges]),
     (Generator::host, 20, &[Feature::Hosting]),
     (Generator::remove, 1, &[Feature::Removals]),
     (Generator::adopt_rules, 4, &[Feature::Adoption]),
@@ -52,19 +54,22 @@ pub struct Generator {
     random: fastrand::Rng,
     /// Numbers keys and proposals.
     counter: u32,
+    collusion: Option<collusion::Collusion>,
 }
 
 impl Generator {
     /// With `rules`, the history stays under that version.
     pub fn new(seed: u64, rules: Option<u32>) -> Self {
         let mut random = fastrand::Rng::with_seed(seed);
-        // Most other features mean little without privacy.
-        let percent = |feature| if feature == Feature::Privacy { 67 } else { 50 };
+        // These meet most other features.
+        let percent = |feature| {
+            if matches!(feature, Feature::Privacy | Feature::TypeChanges | Feature::BookChanges) { 67 } else { 50 }
+        };
         let mut features = BTreeSet::from_iter(Feature::ALL.iter().copied());
         features.retain(|feature| random.u32(..100) < percent(*feature));
         features.retain(|feature| *feature != Feature::Adoption || rules.is_none());
         let first_rules = if features.contains(&Feature::Adoption) { OLDEST_RULES } else { RulesVersion::LATEST.get() };
-        Self { features, rules: rules.unwrap_or(first_rules), random, counter: 0 }
+        Self { features, rules: rules.unwrap_or(first_rules), random, counter: 0, collusion: None }
     }
 
     pub fn setup(&mut self) -> Setup {
@@ -73,6 +78,11 @@ impl Generator {
     }
 
     pub fn action(&mut self, world: &World, model: &Model) -> Action {
+        if self.chance(85)
+            && let Some(action) = self.collude(model)
+        {
+            return action;
+        }
         let sources =
             Vec::from_iter(SOURCES.iter().filter(|(.., needs)| needs.iter().all(|feature| self.has(*feature))));
         let total: u32 = sources.iter().map(|(_, weight, _)| weight).sum();

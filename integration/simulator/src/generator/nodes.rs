@@ -16,7 +16,7 @@ impl Generator {
     pub(super) fn outage(&mut self, world: &World, model: &Model) -> Option<Action> {
         match world.network.nodes.iter().find(|(_, node)| !node.is_running) {
             Some((name, _)) => Org::of(name.as_str()).map(Action::Start),
-            None => self.founder(model).filter(|_| self.chance(15)).map(Action::Stop),
+            None => self.founder(model).filter(|_| self.chance(10)).map(Action::Stop),
         }
     }
 

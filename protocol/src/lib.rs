@@ -18,6 +18,8 @@ pub mod genesis;
 pub mod mempool;
 pub mod message;
 pub mod proposals;
+#[doc(hidden)]
+pub mod proving;
 pub mod state;
 pub mod view;
 

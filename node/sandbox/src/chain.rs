@@ -3,12 +3,13 @@
 use std::sync::{Arc, LazyLock};
 
 use minidlt_protocol::{
-    block::{self, Head, Header, SharedTransaction, check_against_state},
+    block::{self, CertifiedBlock, DecidedBlock, Head, Header, SharedTransaction, check_against_state},
     contract::Engine,
-    genesis::{self, Genesis},
-    registry::Registry,
+    genesis::{self, Genesis, Lineage},
+    registry::{EntryKey, Registry},
     state::{self, CommittedTransaction, ExecutionResult},
     types::{Hash, Height, Round, RulesVersion, Timestamp},
+    vote::ValidatorSet,
 };
 
 use crate::{
@@ -22,6 +23,7 @@ static ENGINE: LazyLock<Engine> = LazyLock::new(Engine::default);
 #[derive(Clone)]
 pub struct Chain {
     pub genesis: Arc<Genesis>,
+    pub lineage: Lineage,
     /// What transactions are signed for.
     pub network: Hash,
     pub head: Head,
@@ -29,28 +31,55 @@ pub struct Chain {
     pub registry: Arc<Registry>,
     /// From height 1.
     pub blocks: Vec<Arc<CommittedBlock>>,
+    /// The first height of each set of validators that a block has determined.
+    pub(crate) validator_changes: Vec<Height>,
 }
 
 pub struct CommittedBlock {
     pub header: Header,
     pub transactions: Vec<SharedTransaction>,
     pub results: Vec<ExecutionResult>,
+    pub validators: Arc<ValidatorSet>,
+    /// The version of the state after it.
+    pub state_version: u64,
 }
 
 impl Chain {
+    /// It has no blocks yet, even with a recovery genesis.
     pub fn new(genesis: Genesis) -> Result<Self> {
         genesis::check(&genesis).map_err(|error| Error::refusal("bad-genesis", error))?;
         let (head, update) = state::genesis_head(&genesis)?;
         let mut state = MemoryState::default();
         state.apply(update);
+        let genesis = Arc::new(genesis);
+        let lineage = Lineage::shared(genesis.clone());
         Ok(Self {
-            network: genesis.id(),
-            registry: genesis.registry().into(),
-            genesis: genesis.into(),
+            network: lineage.network(),
+            registry: lineage.founding().registry().into(),
+            genesis,
+            lineage,
             head,
             state: state.into(),
             blocks: vec![],
+            validator_changes: vec![],
         })
+    }
+
+    /// Continues under a recovery genesis that was made from the last block.
+    pub(crate) fn recover(&mut self, genesis: Genesis) -> Result<()> {
+        genesis::check(&genesis).map_err(|error| Error::refusal("bad-genesis", error))?;
+        let registry = genesis::succeed(&genesis, &self.head, &self.registry);
+        self.registry = registry.map_err(|error| Error::refusal("bad-genesis", error))?.into();
+        self.genesis = genesis.into();
+        self.lineage = Lineage::shared(self.genesis.clone());
+        self.network = self.lineage.network();
+        Ok(())
+    }
+
+    /// The registry that a node reads from its state when it starts.
+    pub fn stored_registry(&self) -> Result<Arc<Registry>> {
+        let stored = state::registry(&self.state, self.head.state_version, self.genesis.consensus)?;
+        genesis::carry_on(&self.genesis, &self.head, stored.into()).map_err(Error::fault)
     }
 
     pub fn blocks_after(&self, height: Height) -> &[Arc<CommittedBlock>] {
@@ -74,6 +103,14 @@ impl Chain {
         self.execute(header, transactions)
     }
 
+    /// Commits a block that others have decided, as a node does that catches up.
+    pub fn append_certified(&mut self, block: CertifiedBlock) -> Result<()> {
+        let network = self.lineage.network_at(self.head.height.next());
+        let decided = DecidedBlock::certified(block, &network, &self.head, &self.registry);
+        let decided = decided.map_err(|error| Error::refusal("invalid-block", error))?;
+        self.execute(decided.header, decided.transactions)
+    }
+
     fn validate(&self, header: &Header, transactions: &[SharedTransaction]) -> Result<()> {
         if transactions.iter().any(|transaction| self.transaction(&transaction.id).is_some()) {
             return Err(Error::refusal("invalid-block", "it repeats a committed transaction"));
@@ -86,10 +123,15 @@ impl Chain {
     fn execute(&mut self, header: Header, transactions: Vec<SharedTransaction>) -> Result<()> {
         let parsed = transactions.iter().map(|shared| &***shared);
         let execution = state::execute(&self.state, &self.registry, &self.head, &header, parsed, &ENGINE)?;
-        self.registry = execution.registry;
+        let validators = self.registry.validators_at(header.height).clone();
+        for (key, _) in &execution.changed {
+            if let EntryKey::ValidatorSet(from) = key {
+                self.validator_changes.push(*from);
+            }
+        }
         self.head = Head {
             height: header.height,
-            hash: header.hash(&self.network),
+            hash: header.hash(&self.lineage.network_at(header.height)),
             created: header.created,
             results_root: execution.results_root,
             certified_version: self.head.state_version,
@@ -112,7 +154,11 @@ impl Chain {
             };
             Arc::make_mut(&mut self.state).transactions.insert(transaction.id, committed);
         }
-        self.blocks.push(CommittedBlock { header, transactions, results: execution.outcomes }.into());
+        self.registry = genesis::carry_on(&self.genesis, &self.head, execution.registry).map_err(Error::fault)?;
+        let state_version = self.head.state_version;
+        self.blocks.push(
+            CommittedBlock { header, transactions, results: execution.outcomes, validators, state_version }.into(),
+        );
         Ok(())
     }
 }

@@ -16,6 +16,7 @@ mod error;
 mod keyring;
 mod network;
 mod node;
+mod prover;
 mod state;
 
 pub use self::{
@@ -24,4 +25,5 @@ pub use self::{
     keyring::Keyring,
     network::{Draft, Network, RowEdit, Submission},
     node::Node,
+    prover::Prover,
 };

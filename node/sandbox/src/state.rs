@@ -7,7 +7,7 @@ use minidlt_protocol::{
     types::Hash,
 };
 
-#[derive(Clone, Default)]
+#[derive(Clone, Default, PartialEq)]
 pub struct MemoryState {
     /// Copies share the values.
     rows: BTreeMap<(Table, Vec<u8>), Arc<[u8]>>,

@@ -7,6 +7,7 @@ mod forgeries;
 mod governance;
 mod nodes;
 mod proposals;
+mod recovery;
 
 use std::collections::BTreeSet;
 
@@ -41,6 +42,7 @@ const SOURCES: &[(Source, u32, &[Feature])] = &[
     (Generator::host, 20, &[Feature::Hosting]),
     (Generator::remove, 1, &[Feature::Removals]),
     (Generator::adopt_rules, 4, &[Feature::Adoption]),
+    (Generator::recover, 4, &[Feature::Recovery]),
     //
     (Generator::wait, 5, &[Feature::Deadlines]),
     (Generator::outage, 30, &[Feature::Outages]),

@@ -1,6 +1,7 @@
 //! A history as plain data. It names records by their keys, and states only what changes, so it still makes sense when
 //! parts are left out, or when it runs on real nodes.
 
+mod recovery;
 mod story;
 mod type_change;
 
@@ -9,6 +10,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 pub use self::{
+    recovery::Recovery,
     story::{listed, plain},
     type_change::TypeChange,
 };
@@ -31,6 +33,7 @@ pub struct Setup {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum Action {
     Submit(Transaction),
+    Recover(Recovery),
     /// Sends the transaction that was [proposed](Timing::Proposal) under this number.
     Send(u32),
     Wait {

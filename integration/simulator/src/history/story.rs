@@ -51,6 +51,7 @@ impl Display for Action {
     fn fmt(&self, f: &mut Formatter<'_>) -> Result {
         match self {
             Self::Submit(transaction) => transaction.fmt(f),
+            Self::Recover(recovery) => recovery.fmt(f),
             Self::Send(number) => write!(f, "Proposal {number} is sent"),
             Self::Wait { hours } => write!(f, "{hours} hours pass"),
 

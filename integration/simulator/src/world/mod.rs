@@ -3,6 +3,7 @@
 mod forgery;
 mod genesis;
 mod names;
+mod recovery;
 mod requests;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -36,6 +37,7 @@ impl World {
     pub fn perform(&mut self, action: &Action, model: &Model) -> Result<()> {
         match action {
             Action::Submit(transaction) => self.submit(transaction, model),
+            Action::Recover(recovery) => self.recover(recovery),
             Action::Send(number) => self.commit(&self.proposal(*number)?.clone()),
             Action::Wait { hours } => {
                 self.network.now = self.network.now.plus_millis(hours * 3_600_000);

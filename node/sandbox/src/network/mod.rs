@@ -4,6 +4,7 @@ mod blocks;
 mod edits;
 mod gateway;
 mod keepers;
+mod recovery;
 mod replication;
 mod signing;
 

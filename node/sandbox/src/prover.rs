@@ -1,0 +1,95 @@
+//! Certificates, and the proofs that rest on them. Validators sign a block only when somebody asks for its certificate.
+
+use minidlt_protocol::{
+    block::{Block, CertifiedBlock},
+    genesis::Lineage,
+    proving::{CertifiedChain, ReceiptParts, leads_to},
+    receipt::{CertifiedHeader, Receipt},
+    registry::EntryKey,
+    state_proof::{CertifiedHead, ProvenEntry},
+    transaction::Transaction,
+    types::{Hash, Height},
+    validator_history::ValidatorSetChange,
+    vote::{Certificate, CommitSignature},
+};
+
+use crate::{
+    chain::{Chain, CommittedBlock},
+    error::{Error, Result},
+    keyring::Keyring,
+};
+
+#[derive(Clone, Copy)]
+pub struct Prover<'a> {
+    pub chain: &'a Chain,
+    pub keyring: &'a Keyring,
+}
+
+impl Prover<'_> {
+    /// What a node that catches up receives.
+    pub fn certified_block(&self, height: Height) -> Result<CertifiedBlock> {
+        let CertifiedHeader { header, certificate, .. } = self.header(height)?;
+        let transactions = self.block(height)?.transactions.iter().map(|transaction| transaction.bytes.clone());
+        Ok(CertifiedBlock { block: Block { header, transactions: transactions.collect() }, certificate })
+    }
+
+    /// It certifies the state before the last block.
+    pub fn certified_head(&self) -> Result<CertifiedHead> {
+        let head = &self.chain.head;
+        Ok(CertifiedHead {
+            network: self.chain.lineage.network_at(head.height),
+            voter_changes: self.validator_changes(head.height)?,
+            header: self.header(head.height)?,
+            version: head.certified_version,
+        })
+    }
+
+    /// A block must follow that of the transaction.
+    pub fn receipt(&self, id: &Hash) -> Result<Receipt> {
+        let unknown = || Error::refusal("not-found", format!("transaction {id} is not committed"));
+        let result_of = |id: &Hash| Ok(self.chain.transaction(id).ok_or_else(unknown)?.1.clone());
+        let place = self.chain.state.transactions.get(id).ok_or_else(unknown)?;
+        let transactions = self.block(place.height)?.transactions.iter().map(|shared| Transaction::clone(shared));
+        let parts = ReceiptParts::new(self, place.height, transactions.collect(), result_of)?;
+        parts.receipt(self, &self.chain.registry, place.position as usize, result_of(id)?)?.ok_or_else(unknown)
+    }
+
+    pub fn block(&self, height: Height) -> Result<&CommittedBlock> {
+        let block = height.previous().and_then(|previous| self.chain.blocks_after(previous).first());
+        Ok(block.ok_or_else(|| Error::refusal("nothing-certified", format!("block {height} has no certificate")))?)
+    }
+}
+
+impl CertifiedChain for Prover<'_> {
+    type Error = Error;
+
+    fn lineage(&self) -> &Lineage {
+        &self.chain.lineage
+    }
+
+    fn header(&self, height: Height) -> Result<CertifiedHeader> {
+        let CommittedBlock { header, validators, .. } = self.block(height)?;
+        let network = self.chain.lineage.network_at(height);
+        let mut certificate =
+            Certificate { height, round: header.round, block: header.hash(&network), signatures: vec![] };
+        let statement = certificate.vote().statement(&network);
+        for validator in validators.as_slice().iter().take(validators.quorum()) {
+            let signature = self.keyring.get(&validator.key)?.sign(&statement);
+            certificate.signatures.push(CommitSignature { voter: validator.identity.clone(), signature });
+        }
+        Ok(CertifiedHeader::new(&network, header.clone(), certificate, validators))
+    }
+
+    fn version(&self, height: Height) -> Result<u64> {
+        if height == Height::GENESIS { Ok(0) } else { Ok(self.block(height)?.state_version) }
+    }
+
+    fn entry(&self, key: &EntryKey, version: u64) -> Result<ProvenEntry> {
+        Ok(ProvenEntry::of(&*self.chain.state, version, &key.to_string())?)
+    }
+
+    fn validator_changes(&self, height: Height) -> Result<Vec<ValidatorSetChange>> {
+        let needed = self.chain.validator_changes.iter().filter(|from| leads_to(**from, height, &self.chain.lineage));
+        needed.map(|from| self.validator_change(*from)).collect()
+    }
+}

@@ -12,6 +12,7 @@
 //! | `extract` | what a decision does to one organisation's accounts in one book |
 //! | `keeper` | makes a decision |
 //! | `audit` | follows a committed one, and compares it with the records |
+//! | `following` | whose decisions a node follows, and when it begins again |
 //! | `pass`, `recount` | its work on each extract, and on the records |
 //! | `gaps`, `rows` | what is missing, and where to continue when it arrives |
 //! | `worksheet`, `restating` | prepare a restatement, and follow one |
@@ -25,6 +26,7 @@ mod audit;
 mod charges;
 mod entry;
 mod extract;
+mod following;
 mod gaps;
 mod keeper;
 mod pass;
@@ -37,6 +39,8 @@ mod view;
 mod visit;
 mod worksheet;
 
+#[doc(hidden)]
+pub use self::following::{Advance, Course};
 pub use self::{
     charges::CONTENT_OVERHEAD_BYTES,
     extract::{Extract, ExtractLine},

@@ -8,7 +8,7 @@ use std::{
 };
 
 use minidlt_protocol::{
-    bookkeeping::{BookUpdate, BookView, Bookkeeping, Visit},
+    bookkeeping::{Advance, BookUpdate, BookView, Bookkeeping, Course},
     decision::{DecisionEntry, KeeperEntry},
     state::StateError,
     types::{Hash, Height, Name},
@@ -111,28 +111,21 @@ impl Follower {
         true
     }
 
-    /// Rebuilds books that are sound, and keeps the differences that were found.
-    fn replay(&mut self, books: &Bookkeeping<'_>, reason: &str) -> Result<bool, Failure> {
-        let findings = books.findings()?;
-        self.rebuild(reason);
-        self.vault.books.write(&findings)?;
-        Ok(true)
-    }
-
     fn follow_all(&mut self, books: &Bookkeeping<'_>, searched: Height) -> Result<bool, Failure> {
         let mut has_more = false;
         for keeper in BTreeSet::from_iter(books.registry.books.values().flat_map(|book| &book.keeper)) {
-            let position = books.position(keeper)?;
-            if books.is_outdated(&position) {
-                return self.replay(books, "hosted members have moved");
-            }
-            if !self.keepers.contains(keeper) {
-                if position.last != DecisionEntry::read(books.ledger, keeper, position.decisions)? {
-                    return Ok(self.rebuild("they have a decision that the ledger lacks"));
+            match books.course(keeper, self.keepers.contains(keeper))? {
+                Course::Ignore => {}
+                Course::Follow => {
+                    self.keepers.insert(keeper.clone());
+                    has_more |= self.follow(books, keeper, searched)?;
                 }
-                self.keepers.extend(books.follows(keeper)?.then(|| keeper.clone()));
+                Course::Rebuild { reason, kept } => {
+                    self.rebuild(reason);
+                    self.vault.books.write(&kept)?;
+                    return Ok(true);
+                }
             }
-            has_more |= self.keepers.contains(keeper) && self.follow(books, keeper, searched)?;
         }
         let private = books.registry.books.iter().filter(|(_, book)| book.keeper.is_some());
         let audits = private.map(|(name, _)| books.audit(name)).collect::<Result<Vec<_>, _>>()?;
@@ -180,20 +173,16 @@ impl Follower {
             let entry = DecisionEntry::read(books.ledger, keeper, number)?.filter(|entry| entry.height <= searched);
             let Some(entry) = entry else { return Ok(false) };
             let stored = self.decisions().read(entry, books)?;
-            if let Some(restatement) = stored.decision.restatement()
-                && books.is_superseded(&restatement, number)?
-            {
-                log::warn!("the private books of {keeper} are rebuilt: an extract was restated");
-                self.vault.books.reset(&books.reset(keeper)?)?;
-                self.has_charges = false;
-                return Ok(true);
+            match books.visit_next(&stored.committed(), number, &|id| self.is_erased(id))? {
+                Advance::Visit(visit) if visit.lacks_contents && self.waits_for(keeper, number, last) => break,
+                Advance::Visit(visit) => self.store(books, &stored, visit.update)?,
+                Advance::Reset(update) => {
+                    log::warn!("the private books of {keeper} are rebuilt: an extract was restated");
+                    self.vault.books.reset(&update)?;
+                    self.has_charges = false;
+                    return Ok(true);
+                }
             }
-            let Visit { update, lacks_contents, .. } =
-                books.visit(&stored.committed(), number, &|id| self.is_erased(id))?;
-            if lacks_contents && self.waits_for(keeper, number, last) {
-                break;
-            }
-            self.store(books, &stored, update)?;
         }
         self.sweep(books, keeper)
     }

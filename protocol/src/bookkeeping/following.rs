@@ -1,0 +1,56 @@
+//! Whether a node follows a keeper's decisions, and when it must begin again.
+
+use super::{
+    view::Bookkeeping,
+    visit::{BookUpdate, CommittedDecision, Erased, Visit},
+};
+use crate::{decision::DecisionEntry, state::StateError, types::Name};
+
+/// What a node does about one keeper.
+pub enum Course {
+    Ignore,
+    Follow,
+    /// It empties the books of all keepers, and then writes `kept`.
+    Rebuild {
+        reason: &'static str,
+        kept: BookUpdate,
+    },
+}
+
+/// What the next decision of a keeper does to a node's books.
+pub enum Advance {
+    Visit(Visit),
+    /// It replaces an extract that is posted. The node then follows this keeper from its first decision.
+    Reset(BookUpdate),
+}
+
+impl<'a> Bookkeeping<'a> {
+    /// `is_followed` says whether the node has followed this keeper since it started.
+    #[doc(hidden)]
+    pub fn course(&self, keeper: &Name, is_followed: bool) -> Result<Course, StateError> {
+        let position = self.position(keeper)?;
+        if self.is_outdated(&position) {
+            return Ok(Course::Rebuild { reason: "hosted members have moved", kept: self.findings()? });
+        }
+        if !is_followed && position.last != DecisionEntry::read(self.ledger, keeper, position.decisions)? {
+            let reason = "they have a decision that the ledger lacks";
+            return Ok(Course::Rebuild { reason, kept: BookUpdate::default() });
+        }
+        Ok(if is_followed || self.follows(keeper)? { Course::Follow } else { Course::Ignore })
+    }
+
+    #[doc(hidden)]
+    pub fn visit_next(
+        &self,
+        committed: &CommittedDecision<'a>,
+        number: u64,
+        is_erased: Erased<'_>,
+    ) -> Result<Advance, StateError> {
+        if let Some(restatement) = committed.decision.restatement()
+            && self.is_superseded(&restatement, number)?
+        {
+            return self.reset(&committed.author.organisation).map(Advance::Reset);
+        }
+        self.visit(committed, number, is_erased).map(Advance::Visit)
+    }
+}

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use minidlt_protocol::{
-    bookkeeping::{BookUpdate, Bookkeeping, CommittedDecision},
+    bookkeeping::{Advance, BookUpdate, Bookkeeping, CommittedDecision, Course},
     decision::{DecisionEntry, KeeperEntry},
     private::ContentId,
     state::{Entry, StateError, StateReader, Table, encode_row},
@@ -15,15 +15,19 @@ use super::Node;
 use crate::chain::Chain;
 
 #[derive(Clone, Default)]
-pub(super) struct Books(BTreeMap<Vec<u8>, Vec<u8>>);
+pub(super) struct Books {
+    rows: BTreeMap<Vec<u8>, Vec<u8>>,
+    /// The keepers whose decisions the node follows.
+    followed: BTreeSet<Name>,
+}
 
 impl StateReader for Books {
     fn get(&self, _: Table, key: &[u8]) -> Result<Option<Vec<u8>>, StateError> {
-        Ok(self.0.get(key).cloned())
+        Ok(self.rows.get(key).cloned())
     }
 
     fn range(&self, _: Table, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<Entry>, StateError> {
-        let rows = self.0.range(from.to_vec()..to.to_vec()).take(limit);
+        let rows = self.rows.range(from.to_vec()..to.to_vec()).take(limit);
         Ok(rows.map(|(key, row)| (key.clone(), row.clone())).collect())
     }
 }
@@ -42,42 +46,87 @@ impl Node {
     /// Posts and checks the decisions that are new, or whose contents have arrived.
     pub(crate) fn audit(&mut self, chain: &Chain) -> Result<(), StateError> {
         for keeper in BTreeSet::from_iter(chain.registry.books.values().flat_map(|book| &book.keeper)) {
-            let position = self.bookkeeping(chain, |books| books.position(keeper))?;
-            if self.bookkeeping(chain, |books| books.is_outdated(&position)) {
-                let findings = self.bookkeeping(chain, |books| books.findings())?;
-                self.books = Books::default();
-                self.store(findings);
-                return self.audit(chain);
-            }
-            for number in position.decisions + 1..=KeeperEntry::read(&*chain.state, keeper)?.decisions {
-                self.visit(keeper, number, chain)?;
-            }
-            let mut last = 0;
-            while let Some(number) = self.bookkeeping(chain, |books| books.next_open(keeper, last))? {
-                if self.bookkeeping(chain, |books| books.is_due(keeper, number, &|id| Ok(self.vault.is_erased(id))))? {
-                    self.visit(keeper, number, chain)?;
+            match self.bookkeeping(chain, |books| books.course(keeper, self.books.followed.contains(keeper)))? {
+                Course::Ignore => {}
+                Course::Follow => {
+                    self.books.followed.insert(keeper.clone());
+                    self.follow(keeper, chain)?;
+                    self.sweep(keeper, chain)?;
                 }
-                last = number;
+                Course::Rebuild { kept, .. } => {
+                    self.books.rows.clear();
+                    self.store(kept);
+                    return self.audit(chain);
+                }
             }
         }
         Ok(())
     }
 
-    fn visit(&mut self, keeper: &Name, number: u64, chain: &Chain) -> Result<(), StateError> {
+    /// As after damage to their files. The node rebuilds them from its contents.
+    pub fn lose_books(&mut self) {
+        self.books = Books::default();
+    }
+
+    fn follow(&mut self, keeper: &Name, chain: &Chain) -> Result<(), StateError> {
+        let last = KeeperEntry::read(&*chain.state, keeper)?.decisions;
+        let mut was_reset = false;
+        loop {
+            let number = self.bookkeeping(chain, |books| books.position(keeper))?.decisions + 1;
+            if number > last {
+                return Ok(());
+            }
+            let committed = self.decision(keeper, number, chain)?;
+            let is_erased = |id: &_| Ok(self.vault.is_erased(id));
+            match self.bookkeeping(chain, |books| books.visit_next(&committed, number, &is_erased))? {
+                Advance::Visit(visit) => self.store(visit.update),
+                Advance::Reset(_) if was_reset => {
+                    return Err(StateError(format!("the books of {keeper} are rebuilt without end")));
+                }
+                Advance::Reset(update) => {
+                    was_reset = true;
+                    self.store(update);
+                }
+            }
+        }
+    }
+
+    /// Visits the open decisions whose contents have arrived.
+    fn sweep(&mut self, keeper: &Name, chain: &Chain) -> Result<(), StateError> {
+        let mut last = 0;
+        while let Some(number) = self.bookkeeping(chain, |books| books.next_open(keeper, last))? {
+            let is_erased = |id: &_| Ok(self.vault.is_erased(id));
+            if self.bookkeeping(chain, |books| books.is_due(keeper, number, &is_erased))? {
+                let committed = self.decision(keeper, number, chain)?;
+                let visit = self.bookkeeping(chain, |books| books.visit(&committed, number, &is_erased))?;
+                self.store(visit.update);
+            }
+            last = number;
+        }
+        Ok(())
+    }
+
+    /// Its transactions are left out unless it concerns this node.
+    pub fn decision<'a>(
+        &self,
+        keeper: &Name,
+        number: u64,
+        chain: &'a Chain,
+    ) -> Result<CommittedDecision<'a>, StateError> {
         let entry = DecisionEntry::read(&*chain.state, keeper, number)?;
         let committed = entry.and_then(|entry| committed_decision(entry, chain));
-        let committed = committed.ok_or_else(|| StateError(format!("decision {number} of {keeper} is missing")))?;
-        let visit =
-            self.bookkeeping(chain, |books| books.visit(&committed, number, &|id| Ok(self.vault.is_erased(id))))?;
-        self.store(visit.update);
-        Ok(())
+        let mut committed = committed.ok_or_else(|| StateError(format!("decision {number} of {keeper} is missing")))?;
+        if !self.bookkeeping(chain, |books| books.concerns(committed.decision))? {
+            committed.accepted.clear();
+        }
+        Ok(committed)
     }
 
     fn store(&mut self, update: BookUpdate) {
         for (key, value) in update.writes {
             match value {
-                Some(value) => self.books.0.insert(key.clone(), encode_row(&key, 0, Some(&value))),
-                None => self.books.0.remove(&key),
+                Some(value) => self.books.rows.insert(key.clone(), encode_row(&key, 0, Some(&value))),
+                None => self.books.rows.remove(&key),
             };
         }
         update.extracts.into_iter().for_each(|(id, content)| self.vault.keep(id, content));

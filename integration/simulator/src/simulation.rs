@@ -3,23 +3,22 @@
 use std::{
     fmt,
     panic::{AssertUnwindSafe, catch_unwind},
-    sync::Arc,
 };
 
-use minidlt_protocol::{calendar::rfc3339, transaction::Transaction, types::Height};
+use minidlt_protocol::types::Height;
 use minidlt_sandbox::{CommittedBlock, Error, Result};
-use serde_json::json;
 
 use crate::{
     checkers::Checkers,
     coverage::Coverage,
     generator::Generator,
     history::{Action, History, Setup, listed},
-    model::{Commit, Member, Model, Origin, Role},
+    model::{Member, Model, Role},
     violation::{Promise, Violation},
     world::World,
 };
 
+#[derive(Clone)]
 pub struct Simulation {
     pub history: History,
     /// One for each action.
@@ -31,6 +30,7 @@ pub struct Simulation {
     observed: Height,
 }
 
+#[derive(Clone)]
 pub struct Outcome {
     pub result: Result<()>,
     /// The people who signed the action's transaction, if it was committed at once.
@@ -53,9 +53,32 @@ impl Simulation {
     pub fn generate(mut generator: Generator, actions: usize) -> Result<Self> {
         let mut simulation = Self::new(&generator.setup())?;
         while simulation.outcomes.len() < actions && simulation.failure().is_none() {
-            simulation.perform(generator.action(&simulation.world, &simulation.model));
+            let action = generator.action(&simulation.world, &simulation.model);
+            match generator.branch_length(&action) {
+                Some(length) => simulation.explore(action, length, &mut generator),
+                None => _ = simulation.perform(action),
+            }
         }
         Ok(simulation.finish())
+    }
+
+    /// Performs a lie and what follows it in a copy, which takes this one's place only if it fails.
+    fn explore(&mut self, lie: Action, length: u32, generator: &mut Generator) {
+        let mut branch = self.clone();
+        let is_told = branch.perform(lie).result.is_ok();
+        for _ in 0..length {
+            if is_told
+                && branch.failure().is_none()
+                && let Some(action) = generator.cover_up(&branch.world, &branch.model)
+            {
+                branch.perform(action);
+            }
+        }
+        if branch.failure().is_some() {
+            *self = branch;
+        } else {
+            self.coverage = branch.coverage;
+        }
     }
 
     pub fn replay(history: &History) -> Result<Self> {
@@ -79,6 +102,7 @@ impl Simulation {
 
     pub fn perform(&mut self, action: Action) -> &Outcome {
         self.world.last_commit = None;
+        self.world.last_submission = None;
         let result = self.contain(|simulation| simulation.perform_and_check(&action));
         let committed = self.world.last_commit.and_then(|id| self.world.network.chain.transaction(&id));
         let signers = committed.into_iter().flat_map(|(transaction, _)| transaction.signed_by().filter_map(Member::of));
@@ -98,6 +122,8 @@ impl Simulation {
         blocks.iter().try_for_each(|block| self.observe(block))?;
         if result.is_ok() || !blocks.is_empty() {
             self.checkers.after_action(action, &self.world, &self.model)?;
+        } else if let Err(Error::Refusal(objection)) = &result {
+            self.checkers.after_refusal(action, objection, &self.world, &self.model)?;
         }
         result
     }
@@ -123,33 +149,16 @@ impl Simulation {
         self.observed = block.header.height;
         self.model.rules = block.header.rules.get();
         let definitions = self.model.definitions.clone();
-        for (transaction, _) in block.transactions.iter().zip(&block.results).filter(|(_, result)| result.is_ok()) {
-            let origin = Origin {
-                id: transaction.id.to_string(),
-                sequence: self.model.commits,
-                signers: transaction.signed_by().filter_map(Member::of).collect(),
-                day: rfc3339(block.header.created)[..10].into(),
-                definitions: definitions.clone(),
-            };
-            let commit = self.reveal(transaction, origin)?;
+        for (transaction, result) in block.transactions.iter().zip(&block.results) {
+            if !result.is_ok() {
+                self.checkers.after_failure(transaction, result, &self.world, &self.model)?;
+                continue;
+            }
+            let commit = self.world.reveal(transaction, block.header.created, &definitions, self.model.commits)?;
             let revised = self.model.observe(&commit);
             self.checkers.after_commit(&commit, &revised, &self.model);
         }
         Ok(())
-    }
-
-    fn reveal(&self, transaction: &Transaction, origin: Origin) -> Result<Commit> {
-        let private = transaction.private_ids().map(|(id, record)| {
-            let mut shown = json!(record);
-            shown["id"] = json!(id);
-            shown["content"] = json!(self.world.network.transcript.get(&record.root).map(|content| &content.record));
-            shown
-        });
-        Ok(Commit {
-            origin: Arc::new(origin),
-            operation: json!(transaction.body()?.operation),
-            private: private.collect(),
-        })
     }
 }
 

@@ -19,6 +19,8 @@ use crate::{
     world::{World, convert},
 };
 
+pub const MISFIT: &str = "an amount does not fit its book";
+
 pub fn check_revision(record: &Record, model: &Model) -> Option<Violation> {
     let name = &record.name;
     let flows = record.last_change();
@@ -30,7 +32,7 @@ pub fn check_revision(record: &Record, model: &Model) -> Option<Violation> {
     for (route, amount) in record.moves(record.current()) {
         let book = &model.definitions.books[&route.book];
         if amount < 0 || (book.decimals == 0 && amount % 100 != 0) {
-            return Some(Conservation.violation("an amount does not fit its book", name));
+            return Some(Conservation.violation(MISFIT, name));
         }
         let is_asset = book.assets.as_ref() == Some(&name.record_type);
         if is_asset && record.previous().is_none() && model.record(name).is_none() {

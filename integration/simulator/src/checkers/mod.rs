@@ -5,6 +5,7 @@ mod consent;
 mod conservation;
 mod no_veto;
 
+use minidlt_protocol::{rows::Objection, state::ExecutionResult, transaction::Transaction};
 use minidlt_sandbox::Result;
 
 use self::accountability::Accountability;
@@ -15,7 +16,7 @@ use crate::{
     world::World,
 };
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Checkers {
     pub violations: Vec<Violation>,
     accountability: Accountability,
@@ -25,6 +26,7 @@ impl Checkers {
     /// Runs when the model has read a transaction, which has revised the records at these positions.
     pub fn after_commit(&mut self, commit: &Commit, revised: &[usize], model: &Model) {
         self.violations.extend(consent::check_issuer_change(commit, model));
+        self.violations.extend(self.accountability.after_commit(commit, model));
         for record in revised.iter().map(|position| &model.records[*position]) {
             let violations =
                 conservation::check_revision(record, model).into_iter().chain(consent::check(record, model));
@@ -36,6 +38,30 @@ impl Checkers {
         }
     }
 
+    /// Runs for a transaction that has failed in its block, when the model has read those before it.
+    pub fn after_failure(
+        &mut self,
+        transaction: &Transaction,
+        result: &ExecutionResult,
+        world: &World,
+        model: &Model,
+    ) -> Result<()> {
+        self.violations.extend(Accountability::after_failure(transaction, result, world, model)?);
+        Ok(())
+    }
+
+    /// Runs for an action that is refused, and has committed nothing.
+    pub fn after_refusal(
+        &mut self,
+        action: &Action,
+        objection: &Objection,
+        world: &World,
+        model: &Model,
+    ) -> Result<()> {
+        self.violations.extend(Accountability::after_refusal(action, objection, world, model)?);
+        Ok(())
+    }
+
     /// Runs when the model has read all that an action has committed. A probe that does not apply is refused.
     pub fn after_action(&mut self, action: &Action, world: &World, model: &Model) -> Result<()> {
         if let Action::Probe { record, state } = action {
@@ -44,7 +70,7 @@ impl Checkers {
         }
         self.violations.extend(conservation::check_books(world, model)?);
 
-        self.violations.extend(self.accountability.check(world, model)?);
+        self.violations.extend(self.accountability.check(action, world, model)?);
         Ok(())
     }
 

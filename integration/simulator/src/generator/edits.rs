@@ -238,7 +238,7 @@ fn next_steps<'a>(record: &Record, model: &'a Model) -> Vec<&'a Step> {
 }
 
 /// Those of a row's record. Empty if it is public.
-fn holders(row: &Row, model: &Model) -> std::collections::BTreeSet<Org> {
+pub(super) fn holders(row: &Row, model: &Model) -> std::collections::BTreeSet<Org> {
     let privacy = &model.definitions.types[&row.record.record_type].keyed.private;
     match &row.change {
         RowChange::Create(fields) => {

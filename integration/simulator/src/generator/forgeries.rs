@@ -58,7 +58,7 @@ impl Generator {
         }
     }
 
-    fn false_fields(&mut self, row: &Row, model: &Model) -> Fields {
+    pub(super) fn false_fields(&mut self, row: &Row, model: &Model) -> Fields {
         let record_type = &row.record.record_type;
         match self.pick(model.records.iter().filter(|record| record.name.record_type == *record_type)) {
             Some(other) if self.chance(15) => Fields::default().with("id", other.name.key.as_str()),

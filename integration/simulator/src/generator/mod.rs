@@ -5,9 +5,11 @@ mod definitions;
 mod edits;
 mod forgeries;
 mod governance;
+mod lies;
 mod nodes;
 mod proposals;
 mod recovery;
+mod restatements;
 
 use std::collections::BTreeSet;
 
@@ -32,6 +34,15 @@ const SOURCES: &[(Source, u32, &[Feature])] = &[
     (Generator::begin_collusion, 60, &[Feature::Collusion]),
     (Generator::probe, 12, &[]),
     (Generator::forgery, 30, &[Feature::Dishonesty]),
+    //
+    (Generator::excess, 5, &[Feature::Privacy]),
+    (Generator::inside_forgery, 20, &[Feature::Dishonesty, Feature::Privacy]),
+    (Generator::lie, 60, &[Feature::Dishonesty, Feature::Privacy]),
+    (Generator::flawed_block, 20, &[Feature::Dishonesty, Feature::Privacy]),
+    (Generator::book_loss, 10, &[Feature::Losses, Feature::Privacy]),
+    (Generator::restate_missing, 150, &[Feature::Losses, Feature::Privacy]),
+    (Generator::restate_again, 25, &[Feature::Losses, Feature::Privacy]),
+    (Generator::release, 60, &[Feature::Losses, Feature::Privacy]),
     //
     (Generator::send, 14, &[Feature::Proposals]),
     (Generator::withdraw, 3, &[Feature::Proposals]),
@@ -75,8 +86,9 @@ impl Generator {
     }
 
     pub fn setup(&mut self) -> Setup {
-        let dishonest = if self.has(Feature::Dishonesty) { self.some_of(Org::FOUNDERS, 40) } else { BTreeSet::new() };
-        Setup { rules: self.rules, definitions: self.definitions(), dishonest }
+        let mut definitions = self.definitions();
+        let dishonest = if self.has(Feature::Dishonesty) { self.dishonest(&mut definitions) } else { BTreeSet::new() };
+        Setup { rules: self.rules, definitions, dishonest }
     }
 
     pub fn action(&mut self, world: &World, model: &Model) -> Action {

@@ -1,6 +1,7 @@
 //! A history as plain data. It names records by their keys, and states only what changes, so it still makes sense when
 //! parts are left out, or when it runs on real nodes.
 
+mod keeping;
 mod recovery;
 mod story;
 mod type_change;
@@ -10,6 +11,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 pub use self::{
+    keeping::{BlockFlaw, BookLoss, Lie, Mistake, Restatement, Subject},
     recovery::Recovery,
     story::{listed, plain},
     type_change::TypeChange,
@@ -48,6 +50,14 @@ pub enum Action {
     Archive(Org),
     /// Replaces the disk of its node, and restores its archive, which may be older.
     Restore(Org),
+
+    /// These transactions join those that wait for a keeper, and a dishonest node makes a block of them.
+    Lie {
+        liar: Org,
+        transactions: Vec<Transaction>,
+        lies: Vec<Lie>,
+    },
+    LoseBooks(BookLoss),
 
     /// In a copy of the world, those whom the signed terms name take a step, or cancel if there is no state.
     Probe {
@@ -99,6 +109,8 @@ pub enum Request {
         book: String,
         issue: Policy,
     },
+
+    Restate(Restatement),
 
     /// The shop joins there, or moves there.
     Host(Org),

@@ -61,6 +61,12 @@ impl Display for Action {
             Self::Archive(organisation) => write!(f, "{organisation} updates its archive"),
             Self::Restore(organisation) => write!(f, "{organisation} loses its disk, and restores its archive"),
 
+            Self::Lie { liar, transactions, lies } => {
+                transactions.iter().try_for_each(|transaction| write!(f, "{transaction}. "))?;
+                write!(f, "{liar} {}", if lies.is_empty() { "makes a block".into() } else { listed(lies) })
+            }
+            Self::LoseBooks(loss) => loss.fmt(f),
+
             Self::Probe { record, state: Some(state) } => {
                 write!(f, "Those whom {record} names try the step to {state}")
             }
@@ -97,6 +103,8 @@ impl Display for Request {
             }
             Self::AcceptType { name } => write!(f, "accepts the new holders and readers of {name}"),
             Self::SetIssuer { book, issue } => write!(f, "gives the book {book} the issuer {}", plain(issue)),
+
+            Self::Restate(restatement) => restatement.fmt(f),
 
             Self::Host(host) => write!(f, "has {host} host the shop"),
             Self::Remove(organisation) => write!(f, "removes {organisation}"),

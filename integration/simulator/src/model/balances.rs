@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::{
     definitions::Move,
     fields::{Amount, Fields},
+    members::Org,
     record::{Record, Revision},
 };
 
@@ -36,12 +37,26 @@ pub type Flows = BTreeMap<Route, Balance>;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Balances(pub BTreeMap<Account, Balance>);
 
+impl Route {
+    /// Whose accounts a change on it moves. The amount outstanding is the keeper's.
+    pub fn owners(&self, change: Balance, keeper: Org) -> Vec<Org> {
+        let sides = [(change != Balance::default()).then_some(&self.from), (change.posted != 0).then_some(&self.to)];
+        sides.into_iter().flatten().map(|account| account.as_deref().and_then(Org::of).unwrap_or(keeper)).collect()
+    }
+
+    fn debits(&self, change: Balance, account: &Account) -> bool {
+        let is_payer = self.from.as_ref() == Some(&account.name) && (change.posted > 0 || change.reserved > 0);
+        let pays_back = self.to.as_ref() == Some(&account.name) && change.posted < 0;
+        self.book == account.book && self.asset == account.asset && (is_payer || pays_back)
+    }
+}
+
 impl Balance {
     pub fn available(self) -> Amount {
         self.posted - self.reserved
     }
 
-    fn add(&mut self, other: Self) {
+    pub fn add(&mut self, other: Self) {
         self.posted += other.posted;
         self.reserved += other.reserved;
     }
@@ -62,11 +77,10 @@ impl Balances {
         self.0.retain(|_, balance| *balance != Balance::default());
     }
 
-    /// An account of these flows that has less than nothing available.
+    /// An account from which these flows take, and that has less than nothing available.
     pub fn overdraft(&self, flows: &Flows) -> Option<(&Account, &Balance)> {
-        let is_moved =
-            |account: &Account| flows.keys().any(|route| route.book == account.book && route.asset == account.asset);
-        self.0.iter().find(|(account, balance)| balance.available() < 0 && is_moved(account))
+        let is_debited = |account: &Account| flows.iter().any(|(route, change)| route.debits(*change, account));
+        self.0.iter().find(|(account, balance)| balance.available() < 0 && is_debited(account))
     }
 }
 

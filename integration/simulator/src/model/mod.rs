@@ -2,7 +2,9 @@
 //! predicts nothing, and shares no code with the ledger: it reads JSON, and knows the rules from the manual.
 
 mod balances;
+mod decisions;
 mod definitions;
+mod extract;
 mod fields;
 mod members;
 mod observer;
@@ -17,7 +19,9 @@ use std::{
 
 pub use self::{
     balances::{Account, Balance, Balances, Flows, Route},
+    decisions::{Decisions, ListedExtract},
     definitions::{Book, Check, Definitions, KeyRules, Move, Privacy, RecordType, Schema, States, Step, compact},
+    extract::{ContentName, Effect, Entry, Extract, Root, Statement},
     fields::{Amount, Fields},
     members::{Member, Org, Role},
     observer::Commit,
@@ -37,6 +41,7 @@ pub struct Model {
     pub dishonest: BTreeSet<Org>,
     pub records: Vec<Record>,
     pub balances: Balances,
+    pub decisions: Decisions,
     /// The number of transactions that took effect.
     pub commits: usize,
 }

@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::{
     Model,
+    decisions::ListedExtract,
     definitions::Book,
     fields::Fields,
     members::Org,
@@ -20,6 +21,7 @@ pub struct Commit {
     pub operation: Value,
     /// Its private records, each with its `id` and `content`.
     pub private: Vec<Value>,
+    pub extracts: Vec<ListedExtract>,
 }
 
 fn read<T: DeserializeOwned>(value: &Value) -> Option<T> {
@@ -30,7 +32,8 @@ impl Model {
     /// Returns the positions of the records that have got a revision.
     pub fn observe(&mut self, commit: &Commit) -> Vec<usize> {
         self.commits += 1;
-        let Commit { origin, operation, private } = commit;
+        let Commit { origin, operation, private, extracts } = commit;
+        self.decisions.observe(&operation["decide"], extracts, origin, &mut self.balances);
         self.observe_change(&operation["change"]);
         if let Some(id) = operation["custody"]["purge"]["record"].as_str() {
             let is_named = |revision: &Arc<Revision>| revision.private.as_ref().is_some_and(|custody| custody.id == id);
@@ -115,6 +118,7 @@ impl Model {
             None => self.records.push(new),
         }
         self.balances.apply(&self.records[position].last_change());
+        self.decisions.accept(position, &self.records[position]);
         position
     }
 }

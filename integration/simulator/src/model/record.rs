@@ -48,6 +48,7 @@ pub struct Revision {
 #[serde(default)]
 pub struct Custody {
     pub id: String,
+    pub root: String,
     /// With those that join or leave.
     pub holders: Vec<Org>,
     pub readers: Vec<Org>,

@@ -2,9 +2,11 @@
 
 mod forgery;
 mod genesis;
+mod keeping;
 mod names;
 mod recovery;
 mod requests;
+mod reveal;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,11 +28,18 @@ pub struct World {
     pub proposals: BTreeMap<u32, Submission>,
     /// The last transaction that an action has waited for.
     pub last_commit: Option<Hash>,
+    /// The same, even if it was refused.
+    pub last_submission: Option<Submission>,
 }
 
 impl World {
     pub fn new(setup: &Setup) -> Result<Self> {
-        Ok(Self { network: genesis::found(setup)?, proposals: BTreeMap::new(), last_commit: None })
+        Ok(Self {
+            network: genesis::found(setup)?,
+            proposals: BTreeMap::new(),
+            last_commit: None,
+            last_submission: None,
+        })
     }
 
     /// `model` stands for what the actors know.
@@ -49,6 +58,9 @@ impl World {
             Action::Wipe(organisation) => self.operate(*organisation, Node::wipe),
             Action::Archive(organisation) => self.operate(*organisation, Node::archive),
             Action::Restore(organisation) => self.operate(*organisation, Node::restore),
+
+            Action::Lie { liar, transactions, lies } => self.lie(*liar, transactions, lies, model),
+            Action::LoseBooks(loss) => self.lose_books(loss, model),
 
             // Its checker does that.
             Action::Probe { .. } => Ok(()),
@@ -73,6 +85,7 @@ impl World {
     }
 
     fn commit(&mut self, submission: &Submission) -> Result<()> {
+        self.last_submission = Some(submission.clone());
         self.network.submit(submission)?;
         self.network.settle()?;
         self.last_commit = Some(submission.id);

@@ -49,6 +49,8 @@ impl World {
                 change("set_book", set)?
             }
 
+            Request::Restate(restatement) => return self.restate(author, restatement, model),
+
             Request::Host(host) => Operation::Change(Change::Join(self.join(*host, model)?.into()).into()),
             Request::Remove(organisation) => {
                 let entry = registry.organisations.get(&organisation.name()).ok_or_else(|| absent("member"))?;

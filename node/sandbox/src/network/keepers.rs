@@ -10,7 +10,10 @@ use minidlt_protocol::{
     types::{Identity, Name},
 };
 
-use super::{Network, signing::Draft};
+use super::{
+    Network,
+    signing::{Draft, Submission},
+};
 use crate::error::Result;
 
 impl Network {
@@ -33,21 +36,28 @@ impl Network {
         Ok(node.bookkeeping(&self.chain, |books| books.decide(&node.identity, waiting, self.now))?.draft)
     }
 
-    pub fn send_decision(
+    fn send_decision(&mut self, author: &Identity, draft: DecisionDraft) -> Result<()> {
+        let keeper = &author.organisation;
+        let submission = self.sign_decision(author, draft)?;
+        self.mempool.set_follows(keeper.clone(), KeeperEntry::read(&*self.chain.state, keeper)?.last);
+        Ok(self.mempool.insert(self.verify(&submission)?, self.now)?)
+    }
+
+    /// Also stores its extracts at the author's node.
+    pub fn sign_decision(
         &mut self,
         author: &Identity,
         DecisionDraft { decision, extracts }: DecisionDraft,
-    ) -> Result<()> {
+    ) -> Result<Submission> {
         let keeper = &author.organisation;
         let draft = Draft { contents: extracts, ..Operation::Decide(decision.clone().into()).into() };
         let submission = self.sign(author, draft)?;
-        let transaction = self.verify(&submission)?;
         if let Some(node) = self.nodes.get_mut(keeper) {
-            for ((record, private), extract) in decision.records(submission.id, keeper).zip(submission.contents) {
+            for ((record, private), extract) in decision.records(submission.id, keeper).zip(submission.contents.clone())
+            {
                 node.vault.keep(ContentId { record, root: private.root }, extract);
             }
         }
-        self.mempool.set_follows(keeper.clone(), KeeperEntry::read(&*self.chain.state, keeper)?.last);
-        Ok(self.mempool.insert(transaction, self.now)?)
+        Ok(submission)
     }
 }

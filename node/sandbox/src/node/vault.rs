@@ -50,6 +50,12 @@ impl Vault {
         self.contents.insert(id, content.into());
     }
 
+    /// As if its file were destroyed. The node then tries to fetch it.
+    pub fn lose(&mut self, id: &ContentId) {
+        self.contents.remove(id);
+        self.searched = Height::GENESIS;
+    }
+
     pub(crate) fn search(&mut self, own: &Name, chain: &Chain) {
         let tenants = chain.registry.tenants(own);
         if std::mem::replace(&mut self.arrivals, tenants.arrivals()) != tenants.arrivals() {

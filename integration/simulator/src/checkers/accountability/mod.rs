@@ -1,0 +1,201 @@
+//! Promise 4: an audit reports each violation that its contents show, and lists what it could not check. An honest keeper
+//! is never accused, and stops no transaction without a cause.
+
+mod auditor;
+mod offences;
+mod report;
+mod restatements;
+mod service;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use minidlt_protocol::{bookkeeping::Difference, rows::Objection, state::ExecutionResult, transaction};
+use minidlt_sandbox::Result;
+
+use self::{
+    auditor::Auditor,
+    offences::{Offence, Replay},
+    report::Report,
+};
+use super::{consent::UNSIGNED_ISSUE, conservation::MISFIT};
+use crate::{
+    history::{Action, Lie, Mistake, Request, Restatement, Transaction},
+    model::{Commit, Extract, Model, Org, Record},
+    violation::{KnownFault, Promise, Violation},
+    world::World,
+};
+
+#[derive(Clone, Default)]
+pub struct Accountability {
+    /// The keepers that have committed a decision with a lie. Other dishonest ones must not be accused either.
+    liars: BTreeSet<Org>,
+    /// The books in which people have tampered with the readers of a restatement.
+    tampered: BTreeSet<String>,
+    /// What a node has had to report in a book. It must go on doing so when the evidence is gone.
+    findings: BTreeMap<(Org, String), Violation>,
+    /// What dishonest holders have endorsed since the last check, by the private id of the revision.
+    breaches_of_terms: Vec<(String, Violation)>,
+    /// The number of restatements since the last check.
+    new_restatements: usize,
+}
+
+impl Accountability {
+    /// Notes what the current revision of a record would have violated with an honest keeper.
+    pub fn note(&mut self, record: &Record, violations: impl Iterator<Item = Violation>) {
+        let Some(custody) = &record.current().private else { return };
+        let of_terms =
+            violations.filter(|violation| violation.promise == Promise::Consent || violation.summary == MISFIT);
+        let unexplained = of_terms.filter(|violation| violation.fault.is_none());
+        self.breaches_of_terms.extend(unexplained.map(|violation| (custody.id.clone(), violation)));
+    }
+
+    pub fn after_commit(&mut self, commit: &Commit, model: &Model) -> Option<Violation> {
+        self.new_restatements += usize::from(model.decisions.restatements.contains_key(&commit.origin.id));
+        restatements::check_commit(commit, model)
+    }
+
+    /// For a transaction that has failed in its block.
+    pub fn after_failure(
+        transaction: &transaction::Transaction,
+        result: &ExecutionResult,
+        world: &World,
+        model: &Model,
+    ) -> Result<Option<Violation>> {
+        let is_refused = result.details().iter().any(|error| error.code == "refused-by-keeper");
+        if is_refused { service::check_refused(transaction, world, model) } else { Ok(None) }
+    }
+
+    /// For an action that is refused.
+    pub fn after_refusal(
+        action: &Action,
+        objection: &Objection,
+        world: &World,
+        model: &Model,
+    ) -> Result<Option<Violation>> {
+        match action {
+            Action::Submit(Transaction { author, request: Request::Restate(restatement), .. }) => {
+                Ok(restatements::check_refusal(*author, restatement, world, model))
+            }
+            _ if objection.detail.contains("the keeper lacks an extract") => service::check_turned_away(world, model),
+            _ if objection.kind == "pending" => {
+                let keepers = model.definitions.books.values().filter_map(|book| book.keeper);
+                let mut running = keepers.filter(|keeper| world.network.node_of(&keeper.name()).is_ok());
+                running.find_map(|keeper| service::check_waiting(keeper, world, model).transpose()).transpose()
+            }
+            _ => Ok(None),
+        }
+    }
+
+    pub fn check(&mut self, action: &Action, world: &World, model: &Model) -> Result<Vec<Violation>> {
+        let mut violations = Vec::from_iter(self.note_action(action, world));
+        let is_auditing = |node: &Org| model.has_honest_node(*node) && world.network.node_of(&node.name()).is_ok();
+        for (book, definition) in &model.definitions.books {
+            let Some(keeper) = definition.keeper else { continue };
+            let is_suspect = model.dishonest.contains(&keeper) || !model.decisions.restatements.is_empty();
+            let replay = is_suspect.then(|| Replay::of(book, model));
+            for node in Org::FOUNDERS.into_iter().filter(is_auditing) {
+                let auditor = Auditor::new(node, book, world, model);
+                let report = auditor.report()?;
+                violations.extend(auditor.check_gaps(&report));
+                if has_lost_books(node, action) {
+                    violations.extend(auditor.check_listing(&report));
+                }
+                let due = replay.as_ref().and_then(|replay| self.due_finding(&auditor, &report, replay));
+                match &report.difference {
+                    None => violations.extend(due.into_iter().chain(self.unnoticed_breaches(&auditor))),
+                    Some(_) if self.liars.contains(&keeper) => {}
+                    Some(difference) => violations.extend(self.check_accusation(&auditor, difference)),
+                }
+                if node == keeper {
+                    violations.extend(service::check_waiting(keeper, world, model)?);
+                    // Restatements in one block are reviewed without each other.
+                    let reviewed = world.last_commit.filter(|_| self.new_restatements == 1);
+                    violations.extend(reviewed.and_then(|id| restatements::check_review(&auditor, &id.to_string())));
+                }
+            }
+        }
+        self.breaches_of_terms.clear();
+        self.new_restatements = 0;
+        Ok(violations)
+    }
+
+    fn note_action(&mut self, action: &Action, world: &World) -> Option<Violation> {
+        match action {
+            Action::Lie { liar, lies, .. } => {
+                world.last_commit?;
+                self.liars.insert(*liar);
+                let flaw = lies.iter().find_map(Lie::flaw)?;
+                return Some(
+                    Promise::Accountability.violation("validators accept an invalid block", format!("it has {flaw}")),
+                );
+            }
+            Action::Submit(Transaction { request, .. }) => {
+                if let Request::Restate(Restatement { book, mistake: Some(Mistake::Reader(_)), .. }) = request {
+                    self.tampered.insert(book.clone());
+                }
+            }
+            Action::Send(_) | Action::Wait { .. } | Action::Stop(_) | Action::Start(_) => {}
+            // Anything else may have cost a node its books.
+            _ => self.findings.clear(),
+        }
+        None
+    }
+
+    /// What is violated unless the auditor reports a difference.
+    fn due_finding(&mut self, auditor: &Auditor<'_>, report: &Report, replay: &Replay) -> Option<Violation> {
+        let key = (auditor.node, auditor.book.to_owned());
+        if let Some(finding) = self.findings.get(&key) {
+            return Some(Violation { summary: "an audit forgets a difference", ..finding.clone() });
+        }
+        let mut evidence = auditor.evidence(replay, &report.skipped);
+        let is_new = |extract: &&Extract| {
+            auditor.world.last_commit.is_some_and(|id| id.to_string() == extract.original.transaction)
+        };
+        let hidden = auditor.first_hidden().filter(|extract| extract.is_release && auditor.is_reader());
+        evidence.extend(hidden.filter(is_new).map(|extract| (Offence::HiddenRelease, extract)));
+        let (offence, extract) = evidence.into_iter().min_by_key(|(offence, _)| !offence.is_final())?;
+        let finding = auditor
+            .violation(offence.summary(), format!("for {} in decision {}", extract.organisation, extract.number));
+        if offence.is_final() || auditor.model.decisions.restatements.is_empty() {
+            self.findings.insert(key, finding.clone());
+        }
+        Some(finding)
+    }
+
+    /// For an auditor without a difference: the breaches in records that it has, and whose movements it has checked.
+    fn unnoticed_breaches(&self, auditor: &Auditor<'_>) -> Vec<Violation> {
+        let is_shown = |id: &str| {
+            auditor
+                .extracts()
+                .flat_map(|extract| &extract.entries)
+                .any(|entry| entry.content.id == id && auditor.knows(entry))
+        };
+        let violations = self.breaches_of_terms.iter().filter(|(id, _)| is_shown(id)).map(|(_, breach)| {
+            let cause = match breach.summary {
+                UNSIGNED_ISSUE => KnownFault::KeeperIssuesUnnoticed,
+                _ => KnownFault::AuditSkipsTerms,
+            };
+            auditor.violation("an audit misses a breach of terms", breach).caused_by(Some(cause), auditor.model.rules)
+        });
+        violations.collect()
+    }
+
+    /// Without a lie, only a restatement can be at fault: it is false, or it shows that a wrong balance was spent.
+    fn check_accusation(&self, auditor: &Auditor<'_>, difference: &Difference) -> Option<Violation> {
+        let Auditor { book, model, .. } = *auditor;
+        if !model.decisions.restatements.contains_key(&difference.decision.to_string()) {
+            return Some(auditor.violation("an honest keeper is accused", difference));
+        }
+        let has_cause = model.decisions.of(book).any(|extract| extract.misstatement().is_some())
+            || Replay::of(book, model).has_deficit
+            || (self.tampered.contains(book) && auditor.first_hidden().is_some_and(|extract| extract.is_release));
+        (!has_cause).then(|| auditor.violation("a true or corrected restatement is reported", difference))
+    }
+}
+
+fn has_lost_books(node: Org, action: &Action) -> bool {
+    match action {
+        Action::LoseBooks(loss) => !loss.spared.contains(&node),
+        _ => *action == Action::Wipe(node),
+    }
+}

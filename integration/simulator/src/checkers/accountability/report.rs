@@ -1,0 +1,84 @@
+//! What `book check` would say at a node, and whether its gaps are the true ones.
+
+use minidlt_protocol::bookkeeping::{BlockedAccounts, BookView, Difference, SkippedRoots, UncheckedDecision};
+use minidlt_sandbox::Result;
+
+use super::auditor::Auditor;
+use crate::{
+    model::{Entry, Extract, Org, Root},
+    violation::{Promise::Accountability, Violation},
+    world::convert,
+};
+
+pub(super) struct Report {
+    pub difference: Option<Difference>,
+    pub skipped: Vec<SkippedRoots>,
+    is_whole: bool,
+    blocked: Vec<BlockedAccounts>,
+    unchecked: Vec<UncheckedDecision>,
+}
+
+impl Auditor<'_> {
+    /// For the node's own users and those of its hosted members together.
+    pub fn report(&self) -> Result<Report> {
+        let book = convert(self.book)?;
+        let network = &self.world.network;
+        network.node_of(&self.node.name())?.bookkeeping(&network.chain, |books| {
+            let mut report = Report {
+                difference: books.audit(&book)?.difference,
+                is_whole: books.view(&book)? == BookView::Whole,
+                skipped: vec![],
+                blocked: vec![],
+                unchecked: vec![],
+            };
+            for (member, _) in self.model.hosts.iter().filter(|(_, host)| **host == self.node) {
+                let view = books.view_for(&member.name(), &book)?;
+                report.skipped.extend(books.skipped_roots(&book, &view)?);
+                report.blocked.extend(books.blocked(&book, &view)?);
+                report.unchecked.extend(books.unchecked(&book, &view)?);
+            }
+            Ok(report)
+        })
+    }
+
+    pub fn violation(&self, summary: &'static str, detail: impl std::fmt::Display) -> Violation {
+        Accountability.violation(summary, format!("in {} at {}, {detail}", self.book, self.node))
+    }
+
+    /// It gives up only on what it lacks.
+    pub fn check_gaps(&self, report: &Report) -> Option<Violation> {
+        if report.is_whole != self.is_whole {
+            let detail = if self.is_whole { "only its own accounts" } else { "the whole book" };
+            return Some(self.violation("an audit has the wrong scope", detail));
+        }
+        let is_gap = |extract: &Extract| {
+            let is_valid_mark = extract.root != Root::Mark || self.model.rules > 4;
+            extract.is_false() || !is_valid_mark || self.sees(extract).is_none()
+        };
+        for gap in &report.blocked {
+            let owner = Org::of(gap.organisation.as_str());
+            if !self.extracts().any(|extract| Some(extract.organisation) == owner && is_gap(extract)) {
+                return Some(self.violation("accounts are blocked without cause", gap));
+            }
+        }
+        let is_checkable = |listed: &&UncheckedDecision| {
+            let id = listed.decision.to_string();
+            self.extracts()
+                .filter(|extract| extract.original.transaction == id)
+                .all(|extract| self.can_recompute(extract))
+        };
+        let listed = report.unchecked.iter().filter(|_| report.blocked.is_empty()).find(is_checkable)?;
+        Some(self.violation("a decision stays unchecked without cause", format!("block {}", listed.height)))
+    }
+
+    /// Books that were just rebuilt list each decision of which a record is missing.
+    pub fn check_listing(&self, report: &Report) -> Option<Violation> {
+        let is_missing = |entry: &Entry| !self.model.records[entry.record].is_purged && !self.holds(&entry.content);
+        let is_listed = |extract: &Extract| {
+            report.unchecked.iter().any(|listed| listed.decision.to_string() == extract.original.transaction)
+        };
+        let mut incomplete = self.extracts().filter(|extract| extract.entries.iter().any(|entry| is_missing(entry)));
+        let unlisted = incomplete.find(|extract| !is_listed(extract))?;
+        Some(self.violation("an unchecked decision is not listed", format!("decision {}", unlisted.number)))
+    }
+}

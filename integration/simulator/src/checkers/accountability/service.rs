@@ -1,0 +1,99 @@
+//! An honest keeper refuses or delays a transaction only for a cause.
+
+use minidlt_protocol::transaction::Transaction;
+use minidlt_sandbox::Result;
+
+use crate::{
+    model::{Entry, Model, Org},
+    violation::{Promise::Accountability, Violation},
+    world::World,
+};
+
+/// What would be if a transaction of an honest keeper took effect.
+struct Forecast {
+    keeper: Org,
+    model: Model,
+    entries: Vec<Entry>,
+}
+
+impl Forecast {
+    fn of(transaction: &Transaction, world: &World, model: &Model) -> Result<Option<Self>> {
+        let keeper = transaction.keeper(&world.network.chain.registry).and_then(|keeper| Org::of(keeper.as_str()));
+        let Some(keeper) = keeper.filter(|keeper| model.has_honest_node(*keeper)) else { return Ok(None) };
+        let commit = world.reveal(transaction, world.network.now, &model.definitions, model.commits)?;
+        let mut model = model.clone();
+        let revised = model.observe(&commit);
+        let entries =
+            revised.into_iter().filter_map(|position| Entry::of(position, &model.records[position])).collect();
+        Ok(Some(Self { keeper, model, entries }))
+    }
+
+    fn violation(&self, summary: &'static str) -> Option<Violation> {
+        Some(Accountability.violation(summary, &self.model.records[self.entries.first()?.record].name))
+    }
+
+    fn breaks_rules(&self) -> bool {
+        self.entries.iter().any(|entry| {
+            let is_repeated =
+                entry.asset.is_some() && self.model.record(&self.model.records[entry.record].name).is_none();
+            is_repeated || self.model.balances.overdraft(&entry.flows).is_some()
+        })
+    }
+
+    /// Before rules 5, it is enough that their owner holds a record.
+    fn needs_blocked_accounts(&self, world: &World) -> Result<bool> {
+        for entry in &self.entries {
+            let record = &self.model.records[entry.record];
+            for rule in &record.type_in(&self.model.definitions).keyed.moves {
+                let flows = entry.flows.iter().filter(|(route, _)| route.book == rule.book);
+                let mut needed = Vec::from_iter(flows.flat_map(|(route, change)| route.owners(*change, self.keeper)));
+                needed.extend(entry.asset.as_ref().map(|_| self.keeper));
+                if self.model.rules < 5 {
+                    needed.extend(record.holders().iter().chain(&entry.earlier_holders));
+                }
+                if world.blocked(&rule.book, self.keeper)?.iter().any(|owner| needed.contains(owner)) {
+                    return Ok(true);
+                }
+            }
+        }
+        Ok(false)
+    }
+
+    fn lacks_contents(&self, world: &World) -> bool {
+        let mut contents = self.entries.iter().flat_map(|entry| entry.previous.iter().chain([&entry.content]));
+        contents.any(|content| !world.holds(self.keeper, content))
+    }
+}
+
+/// For a transaction that has failed with `refused-by-keeper`.
+pub(super) fn check_refused(transaction: &Transaction, world: &World, model: &Model) -> Result<Option<Violation>> {
+    let forecast = Forecast::of(transaction, world, model)?.filter(|forecast| !forecast.breaks_rules());
+    Ok(forecast.and_then(|forecast| forecast.violation("an honest keeper refuses a valid transaction")))
+}
+
+/// For the last submission, which its keeper has not endorsed for lack of an extract.
+pub(super) fn check_turned_away(world: &World, model: &Model) -> Result<Option<Violation>> {
+    let Some(submission) = &world.last_submission else { return Ok(None) };
+    match Forecast::of(&*world.network.verify(submission)?, world, model)? {
+        Some(forecast) if !forecast.needs_blocked_accounts(world)? => {
+            Ok(forecast.violation("an honest keeper turns away a transaction whose accounts are not blocked"))
+        }
+        _ => Ok(None),
+    }
+}
+
+/// For a running keeper. A transaction without cover may wait for an earlier one.
+pub(super) fn check_waiting(keeper: Org, world: &World, model: &Model) -> Result<Option<Violation>> {
+    let waiting = world.waiting_for(keeper);
+    if waiting.is_empty() || world.network.draft_decision(&keeper.name())?.is_some() {
+        return Ok(None);
+    }
+    for (position, transaction) in waiting.iter().enumerate() {
+        let Some(forecast) = Forecast::of(transaction, world, model)? else { continue };
+        let awaits_cover = position > 0 && forecast.breaks_rules();
+        if !awaits_cover && !forecast.lacks_contents(world) && !forecast.needs_blocked_accounts(world)? {
+            return Ok(forecast.violation("an honest keeper stalls"));
+        }
+    }
+    Ok(None)
+}

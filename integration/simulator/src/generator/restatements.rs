@@ -1,0 +1,117 @@
+//! Losses that private books cannot make up for, and what people do about them.
+
+use super::Generator;
+use crate::{
+    history::{Action, BookLoss, Mistake, Request, Restatement, Subject},
+    model::{Extract, Model, Org, Record, Role},
+    world::World,
+};
+
+/// The first version of the rules with restatements.
+const RESTATING_RULES: u32 = 5;
+
+impl Generator {
+    pub(super) fn book_loss(&mut self, world: &World, model: &Model) -> Option<Action> {
+        // Without restatements, little can happen afterwards.
+        if model.rules < RESTATING_RULES && self.chance(85) {
+            return None;
+        }
+        let must_reserve = self.chance(50);
+        let record = self.record(model, |record| {
+            record.tag.is_some() && record.last_change().values().any(|change| change.reserved > 0 || !must_reserve)
+        })?;
+        let percent = self.one_of([0, 60, 100, 100]);
+        Some(self.loss_of(record, percent, world))
+    }
+
+    /// A node that is down is spared, so what is lost may come back.
+    fn loss_of(&mut self, record: &Record, percent_of_extracts: u32, world: &World) -> Action {
+        let spared = Org::FOUNDERS.into_iter().filter(|founder| world.network.node_of(&founder.name()).is_err());
+        let extracts = self.some_of(record.holders(), percent_of_extracts);
+        Action::LoseBooks(BookLoss { record: record.name.clone(), extracts, spared: spared.collect() })
+    }
+
+    /// Something that might hide what the last decision has done.
+    pub fn cover_up(&mut self, world: &World, model: &Model) -> Option<Action> {
+        let extract = self.pick(model.decisions.extracts.iter().rev().take(2))?;
+        let record = &model.records[self.pick(&extract.entries)?.record];
+        match self.random.u32(..10) {
+            0..4 => Some(self.loss_of(record, 15, world)),
+            4 | 5 => self.purge_by_keeper(record, model),
+            6 | 7 => self.restate(extract, Subject::Record(record.name.clone()), 20),
+            8 if model.is_member(Org::Shop) => {
+                let host = self.founder(model)?;
+                Some(self.submit(host.member(Role::Admin), Request::Host(host)))
+            }
+            _ => self.founder(model).map(Action::Wipe),
+        }
+    }
+
+    pub(super) fn restate_missing(&mut self, world: &World, model: &Model) -> Option<Action> {
+        let (name, book) = self.pick(&model.definitions.books)?;
+        let blocked = self.pick(world.blocked(name, book.keeper?).ok()?)?;
+        let extract = model.decisions.of(name).find(|extract| extract.organisation == blocked)?;
+        self.restate(extract, Subject::Missing, 45).filter(|_| model.rules >= RESTATING_RULES || self.chance(5))
+    }
+
+    /// Mostly corrects a false restatement, and sometimes restates what needs none.
+    pub(super) fn restate_again(&mut self, _: &World, model: &Model) -> Option<Action> {
+        let (is_wanted, percent_mistaken): (fn(&Extract) -> bool, _) = match self.random.u32(..10) {
+            0 => (|extract| !extract.truth.changes.is_empty(), 60),
+            1 | 2 => (|extract| extract.replacement.is_some() || extract.is_release, 80),
+            _ => (|extract| extract.misstatement().is_some(), 20),
+        };
+        let extract = self.pick(model.decisions.extracts.iter().filter(|extract| is_wanted(extract)))?;
+        let record = &model.records[self.pick(&extract.entries)?.record];
+        self.restate(extract, Subject::Record(record.name.clone()), percent_mistaken)
+    }
+
+    /// Purges a lost record that reserves an amount, or releases that: sometimes too early, or a second time.
+    pub(super) fn release(&mut self, world: &World, model: &Model) -> Option<Action> {
+        let is_careless = self.chance(15);
+        let extracts = &model.decisions.extracts;
+        let reserving = extracts.iter().filter(|extract| extract.truth.all().any(|(_, change)| change.reserved > 0));
+        let entries = reserving.flat_map(|extract| extract.entries.iter().map(move |entry| (extract, entry)));
+        let is_any = is_careless && self.chance(30);
+        let lost = entries.filter(|(extract, entry)| is_any || !world.holds(extract.keeper, &entry.content));
+        let (extract, entry) = self.pick(lost).filter(|_| model.rules >= RESTATING_RULES)?;
+        let record = &model.records[entry.record];
+        let is_released = model.decisions.releases(&extract.book, extract.organisation, entry.record) > 0;
+        let reserves = record.flows(record.current()).values().any(|flow| flow.reserved > 0);
+        if !reserves || (is_released && !is_careless) {
+            None
+        } else if record.is_purged || is_careless {
+            self.restate(extract, Subject::Release(record.name.clone()), 30)
+        } else {
+            self.purge_by_keeper(record, model)
+        }
+    }
+
+    fn purge_by_keeper(&mut self, record: &Record, model: &Model) -> Option<Action> {
+        let keeper = model.definitions.keeper_of(&record.name.record_type).filter(|_| !record.is_purged)?;
+        Some(self.submit(keeper.member(Role::Admin), Request::Purge(record.name.clone())))
+    }
+
+    /// For the accounts of this extract.
+    fn restate(&mut self, extract: &Extract, subject: Subject, percent_mistaken: u32) -> Option<Action> {
+        let anybody = self.one_of(Org::FOUNDERS);
+        let mistake = match self.random.u32(..12) {
+            0..3 if subject == Subject::Missing => Mistake::Uncompleted,
+            0 if matches!(subject, Subject::Record(_)) => Mistake::WithoutRelease,
+            0..5 => Mistake::Reserved(self.one_of([-1, 2])),
+            5..9 => Mistake::Amount(self.one_of([-30, -1, 1, 200])),
+            9 => Mistake::Receiver(anybody),
+            10 => Mistake::Reader(self.pick(extract.readers.iter().copied()).unwrap_or(anybody)),
+            _ => Mistake::Target(anybody),
+        };
+        let author = match self.random.u32(..20) {
+            0 => extract.keeper.member(Role::Submitter),
+            1 => extract.organisation.member(Role::Admin),
+            _ => extract.keeper.member(Role::Admin),
+        };
+        let mistake = self.chance(percent_mistaken).then_some(mistake);
+        let restatement =
+            Restatement { book: extract.book.clone(), organisation: extract.organisation, subject, mistake };
+        Some(self.submit(author, Request::Restate(restatement)))
+    }
+}

@@ -1,0 +1,22 @@
+//! Lying keepers, lost extracts and restatements.
+
+mod false_blocks;
+mod false_decisions;
+mod losses;
+mod restatements;
+
+use minidlt_protocol::types::Name;
+use minidlt_sandbox::Error;
+
+use crate::model::Org;
+
+fn inapplicable() -> Error {
+    Error::refusal("not-applicable", "there is nothing to falsify in that way")
+}
+
+fn add_or_remove(readers: &mut Vec<Name>, reader: Org) {
+    match readers.binary_search(&reader.name()) {
+        Ok(position) => drop(readers.remove(position)),
+        Err(position) => readers.insert(position, reader.name()),
+    }
+}

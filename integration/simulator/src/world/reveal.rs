@@ -1,0 +1,56 @@
+//! Shows the model a transaction with all its private contents.
+
+use std::sync::Arc;
+
+use minidlt_protocol::{
+    calendar::rfc3339,
+    transaction::{Effect, Transaction},
+    types::{Hash, Timestamp},
+};
+use minidlt_sandbox::Result;
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use super::{World, convert};
+use crate::model::{Commit, Definitions, ListedExtract, Member, Origin};
+
+impl World {
+    /// `time` is that of its block, and `definitions` are those before it.
+    pub fn reveal(
+        &self,
+        transaction: &Transaction,
+        time: Timestamp,
+        definitions: &Arc<Definitions>,
+        sequence: usize,
+    ) -> Result<Commit> {
+        let origin = Origin {
+            id: transaction.id.to_string(),
+            sequence,
+            signers: transaction.signed_by().filter_map(Member::of).collect(),
+            day: rfc3339(time)[..10].into(),
+            definitions: definitions.clone(),
+        };
+        Ok(Commit {
+            origin: Arc::new(origin),
+            operation: json!(transaction.body()?.operation),
+            private: transaction
+                .private_ids()
+                .map(|(id, record)| self.with_content(record, id, &record.root))
+                .collect(),
+            extracts: self.listed_extracts(transaction)?,
+        })
+    }
+
+    fn listed_extracts(&self, transaction: &Transaction) -> Result<Vec<ListedExtract>> {
+        let Effect::Decide(decision) = &transaction.effect else { return Ok(vec![]) };
+        let extracts = decision.extracts.iter().zip(decision.records(transaction.id, &transaction.author.organisation));
+        extracts.map(|(roots, (id, _))| convert(self.with_content(roots, id, &roots.root))).collect()
+    }
+
+    fn with_content(&self, public: &impl Serialize, id: Hash, root: &Hash) -> Value {
+        let mut shown = json!(public);
+        shown["id"] = json!(id);
+        shown["content"] = json!(self.network.transcript.get(root).map(|content| &content.record));
+        shown
+    }
+}

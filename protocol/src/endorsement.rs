@@ -24,6 +24,7 @@ use crate::{
     limits::{MAX_PROPOSED, MAX_PROPOSED_BYTES, MAX_REFUSAL_BYTES},
     private::WithContent,
     registry::{NodeRole, Registry},
+    state::{StateError, StateReader},
     transaction::{Effect, Endorsement, Refusal, Transaction, TransactionBytes},
     types::{Hash, Identity, Name},
 };
@@ -379,6 +380,22 @@ pub fn lacks_only_peers(transaction: &Transaction, registry: &Registry) -> bool 
         hoped.endorsements.extend(peers.map(as_if_signed));
     }
     hoped.explain(registry).iter().all(|(_, policy)| policy.met)
+}
+
+/// Removes its withdrawn endorsements. If it needs them it stays as it is, so that the refusal names the cause.
+pub fn without_withdrawn(
+    transaction: SharedTransaction,
+    state: &dyn StateReader,
+    registry: &Registry,
+) -> Result<SharedTransaction, StateError> {
+    let left = transaction.not_withdrawn(&transaction.endorsements, state, registry)?;
+    if left.len() < transaction.endorsements.len()
+        && let Ok(stripped) = Transaction::endorsed(&transaction, &left, registry)
+        && lacks_only_peers(&stripped, registry)
+    {
+        return Ok(stripped.into());
+    }
+    Ok(transaction)
 }
 
 /// Whether the policies would be met if everybody signed who may, except these people.

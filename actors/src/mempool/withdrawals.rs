@@ -3,7 +3,7 @@
 
 use minidlt_protocol::{
     block::{DecidedBlock, SharedTransaction},
-    endorsement::lacks_only_peers,
+    endorsement::without_withdrawn,
     state::StateReader,
     transaction::{Effect, Refusal, Transaction},
     types::Timestamp,
@@ -30,21 +30,12 @@ impl Mempool {
         withdrawn.unwrap_or_else(|error| fatal::stop(error)).map_or(Ok(()), Err)
     }
 
-    /// Removes its withdrawn endorsements. If it needs them it stays as it is, so that the refusal names the cause.
     pub(super) fn without_withdrawn(
         &self,
         transaction: SharedTransaction,
         state: &dyn StateReader,
     ) -> SharedTransaction {
-        let left = transaction.not_withdrawn(&transaction.endorsements, state, &self.registry);
-        let left = left.unwrap_or_else(|error| fatal::stop(error));
-        if left.len() < transaction.endorsements.len()
-            && let Ok(stripped) = Transaction::endorsed(&transaction, &left, &self.registry)
-            && lacks_only_peers(&stripped, &self.registry)
-        {
-            return stripped.into();
-        }
-        transaction
+        without_withdrawn(transaction, state, &self.registry).unwrap_or_else(|error| fatal::stop(error))
     }
 
     /// Checks again the waiting transactions that the withdrawals of this block name.

@@ -9,6 +9,8 @@
 #![forbid(unsafe_code)]
 
 pub mod bookkeeping;
+#[doc(hidden)]
+pub mod comparison;
 pub mod contract;
 #[doc(hidden)]
 pub mod custody;

@@ -11,6 +11,7 @@ use super::{
     visit::Erased,
 };
 use crate::{
+    books::{BalanceId, organisation_of},
     private::ContentId,
     restatement::{Replacement, Restatement},
     state::StateError,
@@ -69,6 +70,15 @@ impl BookView {
 
     pub fn includes(&self, organisation: &Name) -> bool {
         self.organisation().is_none_or(|own| own == organisation)
+    }
+}
+
+impl BookView {
+    /// Whether it has this balance, and none of these gaps affects that.
+    pub fn knows(&self, id: &BalanceId, blocked: &[BlockedAccounts]) -> bool {
+        let is_unaffected =
+            |gap: &BlockedAccounts| organisation_of(&id.account).is_some_and(|name| name != gap.organisation);
+        self.has(id) && blocked.iter().all(is_unaffected)
     }
 }
 

@@ -5,7 +5,7 @@ use std::{cell::RefCell, collections::BTreeMap, time::Duration};
 use actix_web::web;
 use minidlt_protocol::{
     bookkeeping::{BlockedAccounts, BookAudit, BookView, Bookkeeping, Difference},
-    books::{Balance, BalanceId, BookTable, OUTSTANDING, organisation_of},
+    books::{Balance, BalanceId, BookTable, OUTSTANDING},
     decision::KeeperEntry,
     keyed::Moment,
     state::StateError,
@@ -144,9 +144,7 @@ pub fn balances(
         let view =
             views.entry(id.book.clone()).or_insert_with(|| read(state, |books| view_of(books, own, &id.book)).ok());
         let table = BookTable::at(&state.api.vault.books, moment);
-        let is_unaffected =
-            |gap: &BlockedAccounts| organisation_of(&id.account).is_some_and(|name| name != gap.organisation);
-        let known = view.as_ref().filter(|(view, blocked)| view.has(id) && blocked.iter().all(is_unaffected));
+        let known = view.as_ref().filter(|(view, blocked)| view.knows(id, blocked));
         Ok(known.and_then(|_| table.balance(id).ok()))
     }
 }

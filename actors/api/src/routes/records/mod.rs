@@ -4,7 +4,6 @@ pub mod compare;
 pub mod cursor;
 pub mod history;
 pub mod lists;
-mod new_keys;
 mod references;
 pub mod selection;
 

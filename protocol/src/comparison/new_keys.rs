@@ -3,9 +3,10 @@
 
 use std::collections::BTreeMap;
 
-use minidlt_protocol::{keyed::RecordId, registry::KeyRules};
 use minidlt_rules::lookalikes::{damage, is_digits, plain};
 use unicode_normalization::UnicodeNormalization as _;
+
+use crate::{keyed::RecordId, registry::KeyRules};
 
 /// The longest usual code with leading zeros: that of a shipping container (SSCC).
 const MAX_PADDED_DIGITS: usize = 18;

@@ -1,0 +1,14 @@
+//! A node's whole answer to a client that compares a sheet with the ledger: the verdict on each row, who must sign it,
+//! and what it would move. It is advice, and no rule of blocks.
+
+mod keyed_rows;
+mod new_keys;
+mod request;
+mod signers;
+mod verdicts;
+
+pub use self::{
+    keyed_rows::compare_keyed,
+    request::{ComparingNode, Request},
+    signers::compare_unkeyed,
+};

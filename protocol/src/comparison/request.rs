@@ -1,0 +1,55 @@
+//! What a comparison needs besides the records.
+
+use crate::{
+    books::{Balance, BalanceId},
+    detail::ErrorDetail,
+    registry::Registry,
+    rows::Rows,
+    state::StateError,
+    tagged::{HoldingsError, ViewedRecord},
+    types::{Height, Identity, Name, RulesVersion, Timestamp},
+};
+
+pub struct Request<'a> {
+    pub caller: &'a Identity,
+    pub record_type: &'a Name,
+    pub asked: Rows,
+    /// Whether suspicious keys are refused. `None` leaves that to the version of the rules.
+    pub check_keys: Option<bool>,
+    pub registry: &'a Registry,
+    /// The last block that counts.
+    pub height: Height,
+    pub now: Timestamp,
+}
+
+impl Request<'_> {
+    /// Whether rows may mean private records.
+    pub fn has_private(&self) -> bool {
+        self.asked.private || !self.asked.holders.is_empty()
+    }
+
+    pub(super) fn checks_keys(&self) -> bool {
+        // Libraries of 0.3.0 cannot confirm a key.
+        let is_wanted = self.check_keys.unwrap_or(self.registry.rules >= RulesVersion::FOURTH);
+        is_wanted && !self.asked.insist && !self.asked.accept_keys
+    }
+}
+
+/// What depends on the node that answers.
+pub trait ComparingNode {
+    type Error: From<HoldingsError>;
+    /// An answer ends when so much was read for it. The client then asks for the other rows.
+    const MAX_READ_BYTES: usize;
+
+    /// A balance in a private book, if the node knows it and the caller may see it.
+    fn private_balance(&self, id: &BalanceId) -> Result<Option<Balance>, StateError>;
+
+    /// Why the node lacks the content that the current row needs. `None` if it is about to arrive.
+    fn explain_missing(&mut self) -> Result<Option<ErrorDetail>, Self::Error>;
+
+    /// Is called after each row.
+    fn finish_row(&mut self) {}
+
+    /// Is called for each private revision that is read for the caller, and for some public ones.
+    fn log_read(&self, _: &ViewedRecord) {}
+}

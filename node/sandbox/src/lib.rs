@@ -12,6 +12,7 @@
 #![forbid(unsafe_code)]
 
 mod chain;
+mod client;
 mod error;
 mod keyring;
 mod network;
@@ -21,9 +22,10 @@ mod state;
 
 pub use self::{
     chain::{Chain, CommittedBlock},
+    client::Client,
     error::{Error, Result},
     keyring::Keyring,
-    network::{Draft, Network, RowEdit, Submission},
+    network::{Draft, InboxEntry, Network, RowEdit, Submission},
     node::Node,
     prover::Prover,
 };

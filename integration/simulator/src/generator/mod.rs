@@ -10,6 +10,7 @@ mod nodes;
 mod proposals;
 mod recovery;
 mod restatements;
+mod sheets;
 
 use std::collections::BTreeSet;
 
@@ -44,8 +45,14 @@ const SOURCES: &[(Source, u32, &[Feature])] = &[
     (Generator::restate_again, 25, &[Feature::Losses, Feature::Privacy]),
     (Generator::release, 60, &[Feature::Losses, Feature::Privacy]),
     //
-    (Generator::send, 14, &[Feature::Proposals]),
-    (Generator::withdraw, 3, &[Feature::Proposals]),
+    (Generator::send, 20, &[Feature::Proposals]),
+    (Generator::propose, 6, &[Feature::Proposals]),
+    (Generator::withdraw, 6, &[Feature::Proposals]),
+    (Generator::own_block, 12, &[Feature::Proposals, Feature::Dishonesty]),
+    (Generator::approve, 6, &[]),
+    (Generator::load, 22, &[Feature::Sheets]),
+    (Generator::run, 7, &[Feature::Sheets]),
+    (Generator::repeat, 10, &[Feature::Sheets]),
     //
     (Generator::change_type, 16, &[Feature::TypeChanges]),
     (Generator::accept_type, 6, &[Feature::TypeChanges, Feature::Privacy]),
@@ -67,6 +74,8 @@ pub struct Generator {
     random: fastrand::Rng,
     /// Numbers keys and proposals.
     counter: u32,
+    /// The loads and runs so far.
+    commands: Vec<Action>,
     collusion: Option<collusion::Collusion>,
 }
 
@@ -82,7 +91,7 @@ impl Generator {
         features.retain(|feature| random.u32(..100) < percent(*feature));
         features.retain(|feature| *feature != Feature::Adoption || rules.is_none());
         let first_rules = if features.contains(&Feature::Adoption) { OLDEST_RULES } else { RulesVersion::LATEST.get() };
-        Self { features, rules: rules.unwrap_or(first_rules), random, counter: 0, collusion: None }
+        Self { features, rules: rules.unwrap_or(first_rules), random, counter: 0, commands: vec![], collusion: None }
     }
 
     pub fn setup(&mut self) -> Setup {

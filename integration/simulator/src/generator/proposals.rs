@@ -1,27 +1,113 @@
 //! What happens to transactions that were signed earlier.
 
+use minidlt_protocol::{limits::PROPOSAL_LIFETIME_MILLIS, registry::SignerRole, transaction::Transaction};
+
 use super::Generator;
 use crate::{
-    history::{Action, Request},
-    model::Model,
+    feature::Feature,
+    history::{Action, BlockEntry, ProposalAction, Request, Timing, Withdrawal},
+    model::{Member, Model, Org, Role},
     world::World,
 };
 
+/// A proposal that is passed round.
+struct File {
+    number: u32,
+    /// The author first.
+    signers: Vec<Member>,
+    /// The organisations whose signatures would help.
+    missing: Vec<Org>,
+}
+
 impl Generator {
-    pub(super) fn send(&mut self, world: &World, _: &Model) -> Option<Action> {
-        self.proposal(world).map(Action::Send)
+    /// An edit that others often sign only later.
+    pub(super) fn propose(&mut self, world: &World, model: &Model) -> Option<Action> {
+        let Action::Submit(mut transaction) = self.edit(world, model)? else { return None };
+        transaction.timing = Timing::Proposal(self.number());
+        transaction.refusing = self.some_of(Org::ALL, 50);
+        Some(Action::Submit(transaction))
+    }
+
+    /// Signs a file, or sends it.
+    pub(super) fn send(&mut self, world: &World, model: &Model) -> Option<Action> {
+        let File { number, signers, missing } = self.file(world)?;
+        if (signers.len() > 1 || !missing.is_empty()) && self.chance(25) {
+            return Some(Action::Proposal(ProposalAction::Publish(number)));
+        }
+        let organisation = match self.pick(missing) {
+            Some(missing) if self.chance(85) => missing,
+            _ if self.chance(15) => self.organisation(model),
+            _ if self.sometimes(Feature::Deadlines, 3) => {
+                return Some(Action::Wait { hours: PROPOSAL_LIFETIME_MILLIS / 3_600_000 + 1 });
+            }
+            _ => return Some(Action::Send(number)),
+        };
+        let clerk = organisation.member(Role::Submitter);
+        let person =
+            if signers.contains(&clerk) { organisation.member(Role::Admin) } else { self.person(organisation) };
+        Some(Action::Proposal(ProposalAction::Sign { proposal: number, person }))
+    }
+
+    pub(super) fn approve(&mut self, world: &World, _: &Model) -> Option<Action> {
+        let entry = self.pick(world.network.inbox.values())?;
+        let people = Org::ALL.into_iter().flat_map(|organisation| Role::ALL.map(|role| organisation.member(role)));
+        let person = self.pick(people.filter(|person| entry.asks(&person.identity(), &world.network)))?;
+        Some(Action::Proposal(ProposalAction::Approve(person)))
     }
 
     pub(super) fn withdraw(&mut self, world: &World, model: &Model) -> Option<Action> {
-        let proposal = self.proposal(world)?;
-        let organisation = self.organisation(model);
-        let author = self.person(organisation);
-        Some(self.submit(author, Request::Withdraw { proposal }))
+        let file = self.file(world)?;
+        let withdrawal = self.withdrawal(&file, model)?;
+        if withdrawal.author == withdrawal.user {
+            return Some(self.submit(withdrawal.author, Request::Withdraw { proposal: file.number }));
+        }
+        Some(Action::Proposal(ProposalAction::Withdraw(withdrawal)))
     }
 
-    /// A recent one, rarely one that is committed.
-    fn proposal(&mut self, world: &World) -> Option<u32> {
-        let (number, submission) = self.pick(world.proposals.iter().rev().take(2))?;
-        (!world.is_committed(&submission.id) || self.chance(5)).then_some(*number)
+    /// By a signer, a colleague or a stranger.
+    fn withdrawal(&mut self, file: &File, model: &Model) -> Option<Withdrawal> {
+        let signer = *self.pick(&file.signers)?;
+        let stranger = self.organisation(model);
+        let authors = [signer, signer, signer.organisation.member(self.one_of(Role::ALL)), self.person(stranger)];
+        let author = self.one_of(authors);
+        let user = self.one_of([signer, signer, signer, author, author, author.organisation.member(Role::Peer)]);
+        Some(Withdrawal { proposal: file.number, author, user })
+    }
+
+    pub(super) fn own_block(&mut self, world: &World, model: &Model) -> Option<Action> {
+        // Old proposals may have expired, or be withdrawn.
+        let file = self.file_among(usize::MAX, world).filter(|_| self.chance(50)).or_else(|| self.file(world))?;
+        let peers = Org::FOUNDERS.map(|founder| founder.member(Role::Peer));
+        let percent = self.one_of([0, 0, 40]);
+        let without = self.some_of(file.signers.iter().skip(1).copied().chain(peers), percent);
+        let proposal = BlockEntry::Proposal { number: file.number, without };
+        let withdrawal = BlockEntry::Withdrawal(self.withdrawal(&file, model)?);
+        let entries = match self.random.u32(..10) {
+            0..4 => vec![proposal],
+            4..7 => vec![withdrawal, proposal],
+            7..9 => vec![proposal, withdrawal],
+            _ => vec![proposal.clone(), proposal],
+        };
+        Some(Action::Proposal(ProposalAction::Block(entries)))
+    }
+
+    fn file(&mut self, world: &World) -> Option<File> {
+        self.file_among(2, world)
+    }
+
+    /// One of the latest, rarely one that is committed.
+    fn file_among(&mut self, latest: usize, world: &World) -> Option<File> {
+        let chosen = self.pick(world.proposals.iter().rev().take(latest));
+        let (number, submission) =
+            chosen.filter(|(_, submission)| !world.is_committed(&submission.id) || self.chance(10))?;
+        let chain = &world.network.chain;
+        let transaction = Transaction::parse((&submission.transaction).into(), &chain.network).ok()?;
+        let missing = transaction.missing_signers(&chain.registry).into_iter();
+        let people = missing.filter(|(_, role)| !matches!(role, SignerRole::Node(_)));
+        Some(File {
+            number: *number,
+            signers: transaction.signed_by().filter_map(Member::of).collect(),
+            missing: people.filter_map(|(organisation, _)| Org::of(organisation.as_str())).collect(),
+        })
     }
 }

@@ -1,7 +1,9 @@
 //! A history as plain data. It names records by their keys, and states only what changes, so it still makes sense when
 //! parts are left out, or when it runs on real nodes.
 
+mod clients;
 mod keeping;
+mod proposals;
 mod recovery;
 mod story;
 mod type_change;
@@ -11,7 +13,9 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 pub use self::{
+    clients::{Load, Run},
     keeping::{BlockFlaw, BookLoss, Lie, Mistake, Restatement, Subject},
+    proposals::{BlockEntry, ProposalAction, Withdrawal},
     recovery::Recovery,
     story::{listed, plain},
     type_change::TypeChange,
@@ -38,6 +42,9 @@ pub enum Action {
     Recover(Recovery),
     /// Sends the transaction that was [proposed](Timing::Proposal) under this number.
     Send(u32),
+    Proposal(ProposalAction),
+    Load(Load),
+    Run(Run),
     Wait {
         hours: u64,
     },

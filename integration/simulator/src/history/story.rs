@@ -53,6 +53,9 @@ impl Display for Action {
             Self::Submit(transaction) => transaction.fmt(f),
             Self::Recover(recovery) => recovery.fmt(f),
             Self::Send(number) => write!(f, "Proposal {number} is sent"),
+            Self::Proposal(action) => action.fmt(f),
+            Self::Load(load) => load.fmt(f),
+            Self::Run(run) => run.fmt(f),
             Self::Wait { hours } => write!(f, "{hours} hours pass"),
 
             Self::Stop(organisation) => write!(f, "{organisation} stops its node"),

@@ -1,9 +1,11 @@
 //! Carries out actions on a network in memory.
 
+mod clients;
 mod forgery;
 mod genesis;
 mod keeping;
 mod names;
+mod proposals;
 mod recovery;
 mod requests;
 mod reveal;
@@ -16,6 +18,7 @@ use minidlt_protocol::{
 };
 use minidlt_sandbox::{Error, Network, Node, Result, Submission};
 
+pub use self::clients::ClientLog;
 pub use self::names::convert;
 use crate::{
     history::{Action, Setup, Timing, Transaction},
@@ -30,6 +33,8 @@ pub struct World {
     pub last_commit: Option<Hash>,
     /// The same, even if it was refused.
     pub last_submission: Option<Submission>,
+    /// Of the last load or run.
+    pub last_client: ClientLog,
 }
 
 impl World {
@@ -39,6 +44,7 @@ impl World {
             proposals: BTreeMap::new(),
             last_commit: None,
             last_submission: None,
+            last_client: ClientLog::default(),
         })
     }
 
@@ -48,6 +54,9 @@ impl World {
             Action::Submit(transaction) => self.submit(transaction, model),
             Action::Recover(recovery) => self.recover(recovery),
             Action::Send(number) => self.commit(&self.proposal(*number)?.clone()),
+            Action::Proposal(action) => self.handle_proposal(action),
+            Action::Load(load) => self.load(load),
+            Action::Run(run) => self.run(run),
             Action::Wait { hours } => {
                 self.network.now = self.network.now.plus_millis(hours * 3_600_000);
                 self.network.settle()

@@ -3,6 +3,7 @@
 use minidlt_protocol::{
     block::SharedTransaction,
     decision::KeeperEntry,
+    endorsement::without_withdrawn,
     mempool::BlockBudget,
     transaction::Effect,
     types::{Hash, RulesVersion},
@@ -59,8 +60,14 @@ impl Network {
     fn drop_if_withdrawn(&mut self, id: &Hash) -> Result<()> {
         if let Some(waiting) = self.mempool.get(id)
             && waiting.withdrawn(&*self.chain.state, &self.chain.registry)?.is_some()
+            && let Some(waiting) = self.mempool.remove(id)
         {
-            self.mempool.remove(id);
+            let stripped = without_withdrawn(waiting, &*self.chain.state, &self.chain.registry)?;
+            if stripped.withdrawn(&*self.chain.state, &self.chain.registry)?.is_none()
+                && stripped.check_rules_at(&self.chain.registry, self.now).is_ok()
+            {
+                self.mempool.insert(stripped, self.now)?;
+            }
         }
         Ok(())
     }

@@ -2,19 +2,20 @@
 
 use std::collections::BTreeSet;
 
-use minidlt_client_core::{private::build, sheet::Change};
+use minidlt_client_core::{
+    private::build,
+    sheet::{Change, replacement},
+};
 use minidlt_protocol::{
-    keyed::{Edit, Moment, RowToCompare, Sheet, Verdict, keyed_type, merged},
+    keyed::{Edit, merged},
     private::PrivateEdit,
-    rows::{ComparedRow, PrivateFields},
-    tagged::{Holdings, RecordView},
-    transaction::{Content, Refusal},
+    rows::{ComparedRow, PrivateFields, RowStatus, Rows, SheetRow},
+    transaction::Content,
     types::{Identity, Name},
-    values::Formats,
 };
 use serde_json::{Map, Value, json};
 
-use super::{Network, signing::Draft};
+use super::{Network, comparison::Cover, signing::Draft};
 use crate::error::{Error, Result};
 
 /// Creates, amends or cancels one record.
@@ -60,36 +61,27 @@ impl Network {
     }
 
     fn change(&self, author: &Identity, edit: &RowEdit) -> Result<Change> {
-        let reader = &*self.chain.state;
-        let registry = &*self.chain.registry;
-        let contents = self.node_of(&author.organisation)?.vault.view(&author.organisation);
-        let holdings = Holdings::new(reader, &contents, &author.organisation, registry);
-        let (record_type, rules) = keyed_type(&edit.record_type, registry).map_err(Refusal::from)?;
-        let sheet = Sheet {
-            table: RecordView { reader, registry, moment: Moment::LATEST, private: Some(&holdings), holders: &[] },
-            registry,
-            record_type: (&edit.record_type, record_type, rules),
-            formats: Formats::of_type(record_type),
-            author: &author.organisation,
-            fields: Some(BTreeSet::from_iter(edit.fields.keys().cloned())),
+        let fields = BTreeSet::from_iter(edit.fields.keys().cloned());
+        let given = Value::from_iter(edit.fields.clone().into_iter().filter(|(_, value)| !value.is_null()));
+        let content = Content::from_json(&given);
+        let asked = Rows {
+            rows: vec![SheetRow { content: content.clone(), revision: None, owner: edit.owner.clone() }],
+            fields: Some(fields.iter().cloned().collect()),
             insist: true,
             cancel: edit.cancels,
-            now: self.now,
+            private: true,
+            ..Rows::default()
         };
-        let given = Value::from_iter(edit.fields.clone().into_iter().filter(|(_, value)| !value.is_null()));
-        let row = RowToCompare { content: Content::from_json(&given), revision: None, owner: edit.owner.clone() };
-        let mut compared = sheet.compare(&row)?;
-        let preview = sheet.preview((&row, &mut compared), author, (reader, Moment::LATEST, &|_| Ok(None)))?;
-        let revised = match (&compared.verdict, &compared.current) {
-            (Verdict::New(_), _) => Edit::create(edit.record_type.clone(), row.content.clone()),
-            (Verdict::Changed(_), Some(current)) => {
-                let content = merged(sheet.fields.as_ref(), &current.content.to_json().map_err(Error::fault)?, &given);
-                current.edit(edit.record_type.clone(), (!edit.cancels).then(|| Content::from_json(&content)))
+        let verdict = self.compare(author, &edit.record_type, asked, Cover::LeftToKeeper)?.rows.remove(0);
+        let revised = match (&verdict.refusal, &verdict.current) {
+            (Some(refusal), _) => return Err(Error::Refusal(refusal.clone())),
+            (None, Some(current)) => {
+                let content = merged(Some(&fields), &current.content.to_json().map_err(Error::fault)?, &given);
+                replacement(current, (!edit.cancels).then_some(&content))
             }
-            (Verdict::Refused(refusal), _) => return Err(Error::refusal(refusal.kind(), refusal)),
+            _ if verdict.status == RowStatus::New => Edit::create(edit.record_type.clone(), content),
             _ => return Err(Error::refusal("no-change", "it changes nothing")),
         };
-        let private = sheet.private_fields(&row, &compared, author)?;
-        Ok(Change::new(0, revised, ComparedRow { private, consent: preview.consent, ..Default::default() }))
+        Ok(Change::new(0, revised, verdict))
     }
 }

@@ -2,7 +2,7 @@
 
 use minidlt_protocol::{
     block::SharedTransaction,
-    endorsement::{Collection, Next, Reason, Verdict},
+    endorsement::{Collection, Next, Reason, Verdict, without_withdrawn},
     private::PrivateContent,
     rows::Objection,
     transaction::{Refusal, Transaction},
@@ -16,7 +16,7 @@ impl Network {
     /// Submits it at the node of its author, which collects the endorsements of peers.
     pub fn submit(&mut self, submission: &Submission) -> Result<()> {
         let registry = self.chain.registry.clone();
-        let transaction = self.verify(submission)?;
+        let transaction = without_withdrawn(self.verify(submission)?, &*self.chain.state, &registry)?;
         let gateway = self.node_of(&transaction.author.organisation)?;
         transaction.check_change(&registry, self.now)?;
         if gateway.is_honest
@@ -42,7 +42,8 @@ impl Network {
         Ok(transaction.verify(&self.chain.registry)?.into())
     }
 
-    fn collect(
+    /// Has peers endorse it, until its policies are met.
+    pub fn collect(
         &mut self,
         gateway: &Identity,
         transaction: &SharedTransaction,

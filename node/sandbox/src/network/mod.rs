@@ -1,8 +1,10 @@
 //! The nodes of a network, and what goes between them.
 
 mod blocks;
+mod comparison;
 mod edits;
 mod gateway;
+mod inbox;
 mod keepers;
 mod recovery;
 mod replication;
@@ -18,8 +20,10 @@ use minidlt_protocol::{
     types::{Hash, Name, Timestamp},
 };
 
+pub(crate) use self::comparison::Cover;
 pub use self::{
     edits::RowEdit,
+    inbox::InboxEntry,
     signing::{Draft, Submission},
 };
 use crate::{
@@ -36,6 +40,7 @@ pub struct Network {
     /// By organisation.
     pub nodes: BTreeMap<Name, Node>,
     pub mempool: Mempool,
+    pub inbox: BTreeMap<Hash, InboxEntry>,
     pub now: Timestamp,
     /// Each private content that was ever sent, by its root. It is for observers: no node reads it.
     pub transcript: BTreeMap<Hash, Arc<PrivateContent>>,
@@ -51,6 +56,7 @@ impl Network {
             chain: Chain::new(genesis)?,
             keyring,
             mempool: Mempool::default(),
+            inbox: BTreeMap::new(),
             transcript: BTreeMap::new(),
             nonce: 0,
         })

@@ -1,0 +1,70 @@
+//! Lists the records of a type. There is no index of fields here, so all are read.
+
+use std::collections::BTreeSet;
+
+use minidlt_protocol::{
+    keyed::{Edit, RecordId, keyed_type},
+    private::ContentId,
+    rows::Record,
+    tagged::{HoldingsError, Standing},
+    transaction::Refusal,
+    types::Name,
+};
+use serde_json::{Value, json};
+
+use crate::{
+    error::{Error, Result},
+    network::Network,
+};
+
+/// Those that are not cancelled, and meet all conditions.
+pub(super) fn list(
+    network: &Network,
+    member: &Name,
+    name: &Name,
+    conditions: &[String],
+    with_private: bool,
+) -> Result<Value> {
+    let unsupported = || Error::refusal("bad-request", "the sandbox selects records only by FIELD:eq:TEXT");
+    let conditions = conditions.iter().map(|condition| condition.split_once(":eq:").ok_or_else(unsupported));
+    let conditions = conditions.collect::<Result<Vec<_>>>()?;
+    let mut records = Vec::new();
+    let mut lacking = 0;
+    network.read_records(member, |view| {
+        for id in keys(network, member, name)? {
+            records.extend(view.public().namesakes(&id)?.into_iter().map(|(id, revision)| Record::new(id, revision)));
+            for held in
+                view.namesakes(&id)?.iter().filter(|held| with_private && held.last.standing == Standing::Active)
+            {
+                match view.latest(held) {
+                    Err(HoldingsError::Refused(_)) => lacking += 1,
+                    found => records.extend(found?.map(Record::from)),
+                }
+            }
+        }
+        Ok(())
+    })?;
+    records.retain(|record| {
+        let content = json!(record.content);
+        !record.cancelled && conditions.iter().all(|(field, text)| content[field] == *text)
+    });
+    Ok(json!({"records": records, "lacking": lacking}))
+}
+
+/// Those of the type's committed contents that the member's node has, without owners.
+fn keys(network: &Network, member: &Name, name: &Name) -> Result<BTreeSet<RecordId>> {
+    let (_, rules) = keyed_type(name, &network.chain.registry).map_err(Refusal::from)?;
+    let vault = &network.node_of(member)?.vault;
+    let mut ids = Vec::new();
+    for transaction in network.chain.blocks.iter().flat_map(|block| &block.transactions) {
+        if transaction.effect.edits().is_some_and(|edits| edits.0.iter().any(|(edited, _)| edited == name)) {
+            let operation = transaction.body()?.operation;
+            let edits = operation.edits().iter().filter(|edit| edit.record_type == *name);
+            ids.extend(edits.map(|edit| edit.id(rules, member)));
+        }
+        let private = transaction.private_ids().filter(|(_, private)| private.record_type.as_ref() == Some(name));
+        let contents = private.filter_map(|(record, private)| vault.get(&ContentId { record, root: private.root }));
+        ids.extend(contents.map(|content| Edit::create(name.clone(), content.record.clone()).id(rules, member)));
+    }
+    Ok(ids.into_iter().flatten().map(|id| RecordId { owner: None, ..id }).collect())
+}

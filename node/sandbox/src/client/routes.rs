@@ -1,0 +1,120 @@
+//! The routes of the API that the client core asks, with the members that it reads. Each list has one page.
+
+use base64::{Engine as _, engine::general_purpose::STANDARD};
+use minidlt_protocol::{
+    bookkeeping::BookView,
+    books::{BookTable, OUTSTANDING},
+    keyed::Moment,
+    rows::Objection,
+    state::StateReader,
+    transaction::{Endorsement, open},
+    types::{Identity, Name},
+};
+use percent_encoding::percent_decode_str;
+use serde_json::{Value, json};
+
+use super::records;
+use crate::{
+    error::{Error, Result},
+    network::{Cover, InboxEntry, Network},
+};
+
+const MAX_BALANCES: usize = 100_000;
+
+struct Query<'a>(&'a str);
+
+impl Query<'_> {
+    fn all(&self, name: &str) -> Vec<String> {
+        let values = self.0.split('&').filter_map(|pair| pair.strip_prefix(name)?.strip_prefix('='));
+        values.map(|value| percent_decode_str(value).decode_utf8_lossy().into()).collect()
+    }
+
+    fn get(&self, name: &str) -> Option<String> {
+        self.all(name).pop()
+    }
+}
+
+pub(super) fn answer(network: &mut Network, user: &Identity, target: &str, body: Option<String>) -> Result<String> {
+    let member = &user.organisation;
+    network.node_of(member)?;
+    let (path, query) = target.split_once('?').unwrap_or((target, ""));
+    let query = Query(query);
+    let not_found = || Error::refusal("not-found", format!("there is no {path}"));
+    let named = |text: &str| text.parse::<Name>().map_err(|_| not_found());
+    let registry = network.chain.registry.clone();
+    let answer = match Vec::from_iter(path.trim_start_matches("/v1/").split('/'))[..] {
+        ["record-types"] => {
+            let types = registry.record_types.iter().map(|(name, found)| json!({"name": name, "keyed": found.keyed}));
+            json!({"record_types": Value::from_iter(types)})
+        }
+        ["record-types", name] => json!({"value": registry.record_types.get(&named(name)?).ok_or_else(not_found)?}),
+        ["record-types", name, "compare"] => {
+            let rows = serde_json::from_str(&body.unwrap_or_default()).map_err(Error::fault)?;
+            json!(network.compare(user, &named(name)?, rows, Cover::Previewed)?)
+        }
+        ["records", name] => {
+            records::list(network, member, &named(name)?, &query.all("where"), query.get("private").is_some())?
+        }
+        ["books"] => {
+            let books = registry.books.iter();
+            let books = books.map(|(name, book)| json!({"name": name, "keeper": book.keeper, "assets": book.assets}));
+            json!({"books": Value::from_iter(books)})
+        }
+        ["books", name, "balances"] => balances(network, member, &named(name)?, &query)?,
+        ["proposals"] => proposals(network, user, query.get("folder").as_deref())?,
+        ["proposals", id] => {
+            let entry = id.parse().ok().and_then(|id| network.inbox.get(&id));
+            proposal(network, user, entry.filter(|entry| entry.proposal.is_for(member)).ok_or_else(not_found)?)?
+        }
+        _ => return Err(Error::fault(format!("the sandbox has no route {path}"))),
+    };
+    Ok(answer.to_string())
+}
+
+fn balances(network: &Network, member: &Name, book: &Name, query: &Query<'_>) -> Result<Value> {
+    let account = query.get("outstanding").map(|_| OUTSTANDING.into()).or(query.get("account"));
+    let page = |reader: &dyn StateReader, view: BookView| {
+        let all = BookTable::at(reader, Moment::LATEST).list(book, account.as_deref(), None, MAX_BALANCES)?;
+        let shown = all.iter().filter(|(id, _)| view.has(id));
+        let shown = Value::from_iter(shown.map(|(id, _)| json!({"account": id.account, "asset": id.asset})));
+        Ok(json!({"balances": shown, "accounts_of": (view != BookView::Whole).then_some(member)}))
+    };
+    let chain = &network.chain;
+    if chain.registry.books.get(book).is_none_or(|book| book.keeper.is_none()) {
+        return page(&*chain.state, BookView::Whole);
+    }
+    network.node_of(member)?.bookkeeping(chain, |books| page(books.books, books.view_for(member, book)?))
+}
+
+fn proposals(network: &mut Network, user: &Identity, folder: Option<&str>) -> Result<Value> {
+    network.review_inbox()?;
+    let is_listed = |entry: &&InboxEntry| match folder {
+        None => entry.proposal.is_for(&user.organisation),
+        Some(folder) => folder == "yours" && entry.proposal.transaction().author == *user,
+    };
+    let listed = network.inbox.values().filter(is_listed).map(|entry| proposal(network, user, entry));
+    Ok(json!({"proposals": listed.collect::<Result<Value>>()?}))
+}
+
+fn proposal(network: &Network, user: &Identity, entry: &InboxEntry) -> Result<Value> {
+    let transaction = entry.proposal.transaction();
+    let (signed, body) = open(transaction.bytes.as_slice())?;
+    let conflict = transaction.conflict(&*network.chain.state, &network.chain.registry, network.now)?;
+    let endorsements = signed.endorsements.iter().map(|Endorsement { endorser, signature }| {
+        json!({"endorser": endorser, "signature": STANDARD.encode(signature.as_bytes())})
+    });
+    Ok(json!({
+        "id": transaction.id,
+        "author": transaction.author,
+        "endorsers": Vec::from_iter(entry.proposal.endorsers()),
+        "asks_you": entry.asks(user, network),
+        "refusal": conflict.as_ref().map(Objection::from),
+        "operation": body.operation,
+        "contents": *entry.contents,
+        "transaction": {
+            "body": STANDARD.encode(&signed.body),
+            "signature": STANDARD.encode(signed.signature.as_bytes()),
+            "endorsements": Value::from_iter(endorsements),
+        },
+    }))
+}

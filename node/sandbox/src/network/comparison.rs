@@ -1,0 +1,96 @@
+//! What a member's node tells it about rows and records.
+
+use minidlt_protocol::{
+    books::{Balance, BalanceId, BookTable},
+    comparison::{ComparingNode, Request, compare_keyed, compare_unkeyed},
+    detail::ErrorDetail,
+    keyed::{Moment, keyed_type},
+    private::PrivateRefused,
+    record_type,
+    rows::{ComparedRows, Rows},
+    state::StateError,
+    tagged::{Holdings, RecordView},
+    transaction::Refusal,
+    types::{Identity, Name},
+};
+
+use super::Network;
+use crate::{
+    chain::Chain,
+    error::{Error, Result},
+    node::Node,
+    state::MemoryState,
+};
+
+/// Whether a comparison reads the balances of private books.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Cover {
+    Previewed,
+    LeftToKeeper,
+}
+
+struct ServingNode<'a> {
+    node: &'a Node,
+    chain: &'a Chain,
+    member: &'a Name,
+    cover: Cover,
+}
+
+impl Network {
+    pub(crate) fn compare(&self, caller: &Identity, name: &Name, asked: Rows, cover: Cover) -> Result<ComparedRows> {
+        let registry = &*self.chain.registry;
+        let member = &caller.organisation;
+        let mut node = ServingNode { node: self.node_of(member)?, chain: &self.chain, member, cover };
+        let holders = match &asked.holders[..] {
+            [] => vec![],
+            others => minidlt_client_core::private::holders(member, others),
+        };
+        let height = self.chain.head.height;
+        let request = Request { caller, record_type: name, asked, check_keys: None, registry, height, now: self.now };
+        if registry.record_types.get(name).is_some_and(|found| found.keyed.is_none()) && !request.asked.cancel {
+            return Ok(compare_unkeyed(
+                &request,
+                record_type::active(name, registry).map_err(Refusal::from)?,
+                &holders,
+            ));
+        }
+        let definition = keyed_type(name, registry).map_err(Refusal::from)?;
+        self.read_records(member, |all| {
+            compare_keyed(request, definition, &RecordView { holders: &holders, ..*all }, &mut node)
+        })
+    }
+
+    /// Reads the public records, and the private ones of a member.
+    pub(crate) fn read_records<T>(
+        &self,
+        member: &Name,
+        read: impl FnOnce(&RecordView<'_, MemoryState>) -> Result<T>,
+    ) -> Result<T> {
+        let reader = &*self.chain.state;
+        let registry = &*self.chain.registry;
+        let contents = self.node_of(member)?.vault.view(member);
+        let holdings = Holdings::new(reader, &contents, member, registry);
+        read(&RecordView { reader, registry, moment: Moment::LATEST, private: Some(&holdings), holders: &[] })
+    }
+}
+
+impl ComparingNode for ServingNode<'_> {
+    type Error = Error;
+    const MAX_READ_BYTES: usize = usize::MAX;
+
+    fn private_balance(&self, id: &BalanceId) -> std::result::Result<Option<Balance>, StateError> {
+        if self.cover == Cover::LeftToKeeper {
+            return Ok(None);
+        }
+        self.node.bookkeeping(self.chain, |books| {
+            let view = books.view_for(self.member, &id.book)?;
+            let is_known = view.knows(id, &books.blocked(&id.book, &view)?);
+            is_known.then(|| BookTable::at(books.books, Moment::LATEST).balance(id)).transpose()
+        })
+    }
+
+    /// No content is ever on its way here.
+    fn explain_missing(&mut self) -> Result<Option<ErrorDetail>> {
+        Ok(Some(ErrorDetail::new(PrivateRefused::NotHere.kind(), &PrivateRefused::NotHere)))
+    }
+}

@@ -9,6 +9,7 @@ use std::{
 
 use minidlt_protocol::{
     bookkeeping::{Advance, BookUpdate, BookView, Bookkeeping, Course},
+    custody::VaultNotes as _,
     decision::{DecisionEntry, KeeperEntry},
     state::StateError,
     types::{Hash, Height, Name},

@@ -2,11 +2,9 @@
 
 use minidlt_protocol::{
     block::Head,
-    inventory::{InventoryChange, Purges},
-    keyed::Moment,
-    private::{ContentId, PrivateEdit, PrivateRecord, Purge, Share},
-    tagged::{Scope, TagTable},
-    transaction::open,
+    custody::{LedgerHistory, Search},
+    private::{ContentId, PrivateRecord},
+    state::StateError,
     types::{Hash, Height, Name, Timestamp},
 };
 use minidlt_services::{clock, private_records::Sources};
@@ -92,92 +90,30 @@ impl Worker {
 
     fn events_of(&self, height: Height, head: &Head) -> Result<Vec<Event>, DiskError> {
         let mut events = Vec::new();
+        let registry = self.reader.registry();
+        let state = self.reader.state();
+        let search =
+            Search { own: &self.organisation, registry: &registry, state: &*state, history: self, now: head.created };
         self.reader.inventory_updates(height, |update| {
             for change in &update.changes {
-                events.extend(match change {
-                    InventoryChange::Store(new) if change.recipients().any(|one| self.serves(one)) => {
-                        self.held(new.id, &new.record, head)?
-                    }
-                    InventoryChange::Discard(failed) if failed.record.recipients().any(|one| self.serves(one)) => {
-                        vec![Event::Purged(failed.id)]
-                    }
-                    InventoryChange::Store(_) | InventoryChange::Discard(_) => vec![],
-                    InventoryChange::Share(share) => self.shared(&update.transaction, share, head)?,
-                    InventoryChange::Purge(purge) => self.purged(purge)?,
-                });
+                events.extend(search.events(&update.transaction, change).map_err(ReadError::from)?);
             }
             events.extend(event_of_documents(&update));
             Ok::<_, DiskError>(())
         })?;
         Ok(events)
     }
+}
 
-    fn held(&self, record: Hash, private: &PrivateRecord, head: &Head) -> Result<Vec<Event>, DiskError> {
-        if private.until.is_some_and(|until| until < head.created) {
-            return Ok(vec![]);
-        }
-        let hosted = private.recipients().filter(|one| **one != self.organisation && self.serves(one));
-        let held = Event::Held { id: ContentId { record, root: private.root }, until: private.until };
-        let mut events = Vec::from_iter(hosted.map(|to| Event::Granted { record, to: to.clone() }).chain([held]));
-        // When old blocks are searched, nothing that was purged since may come back meanwhile.
-        let purges = TagTable::at(&self.reader.state(), Moment::LATEST).partial_purges_of(private);
-        if let Some(purges) = purges.map_err(ReadError::from)? {
-            events.extend(self.erased(record, &private.holders, &private.readers, &purges));
-        }
-        Ok(events)
+impl LedgerHistory for Worker {
+    fn private_record(&self, id: &Hash) -> Result<Option<PrivateRecord>, StateError> {
+        let found = self.reader.private_record(id).map_err(|error| StateError(error.0))?;
+        Ok(found.map(|found| found.record))
     }
 
-    fn purged(&self, purge: &Purge) -> Result<Vec<Event>, DiskError> {
-        let Some(named) = self.reader.private_record(&purge.record)? else { return Ok(vec![]) };
-        let tag = named.record.keyed.as_ref().and_then(PrivateEdit::tag);
-        let Some((scope, tag)) = Scope::of(&named.record).zip(tag) else {
-            return Ok(vec![Event::Purged(purge.record)]);
-        };
-        let state = self.reader.state();
-        let table = TagTable::at(&state, Moment::LATEST);
-        let purges = table.purges(&scope, tag).map_err(ReadError::from)?;
-        let mut events = Vec::new();
-        for revision in table.revisions_from(&scope, tag, 1) {
-            let (entry, holders) = revision.map_err(ReadError::from)?;
-            events.extend(self.erased(entry.content().record, &holders, &entry.readers, &purges));
-        }
-        Ok(events)
-    }
-
-    /// What follows for one revision of a purged record.
-    fn erased(&self, record: Hash, holders: &[Name], readers: &[Name], purges: &Purges) -> Vec<Event> {
-        if purges.erases_everywhere(holders) {
-            return vec![Event::Purged(record)];
-        }
-        let keeping = holders.iter().chain(readers).filter(|name| self.serves(name) && !purges.binds(name));
-        let grants = keeping.map(|to| Event::Granted { record, to: to.clone() });
-        grants.chain([Event::PurgedBy { record, signers: purges.signers().cloned().collect() }]).collect()
-    }
-
-    fn shared(&self, transaction: &Hash, share: &Share, head: &Head) -> Result<Vec<Event>, DiskError> {
-        let Share { record, with, .. } = share.clone();
-        let Some(named) = self.reader.private_record(&record)? else { return Ok(vec![]) };
-        let mut events = Vec::new();
-        if self.serves(&with) {
-            events = self.held(record, &named.record, head)?;
-            events.push(Event::Granted { record, to: with.clone() });
-        }
-        events.push(if self.is_countersigned(transaction)? {
-            Event::Shared { record, with }
-        } else {
-            Event::Claimed { record, by: with }
-        });
-        Ok(events)
-    }
-
-    /// Whether a node of its author's organisation has signed a share. Only that says that the author may share.
-    fn is_countersigned(&self, id: &Hash) -> Result<bool, DiskError> {
-        let Some((_, bytes)) = self.reader.transaction(id)? else { return Ok(false) };
-        let (signed, body) = open(bytes.as_slice()).map_err(|error| ReadError(format!("transaction {id}: {error}")))?;
-        let registry = self.reader.registry();
-        let mut endorsers = signed.endorsements.iter().map(|one| &one.endorser);
-        let own = Sources::new(&self.reader, registry.clone()).of(&[body.author.organisation])?;
-        Ok(endorsers.any(|one| own.contains(&one.organisation) && registry.nodes.contains_key(one)))
+    fn hosts_of(&self, member: &Name) -> Result<Vec<Name>, StateError> {
+        let mut sources = Sources::new(&self.reader, self.reader.registry());
+        sources.of(std::slice::from_ref(member)).map_err(|error| StateError(error.0))
     }
 }
 

@@ -3,6 +3,7 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use minidlt_protocol::{
+    custody::VaultNotes as _,
     limits::{MAX_PROPOSED, MAX_PROPOSED_BYTES},
     private::{ContentId, PrivateContent, PrivateRecord, check_root},
     transaction::open,
@@ -112,8 +113,7 @@ impl Worker {
             let Some(CommittedRecord { private, is_public, .. }) = self.committed(&id.record)? else { continue };
             let recipients = self.vault.recipients(&id.record, &private)?;
             if !is_public
-                && !recipients.iter().any(|one| self.serves(one))
-                && !self.vault.is_granted(&id.record, &self.organisation)?
+                && !self.vault.is_wanted(&id.record, &recipients, self.reader.registry().tenants(&self.organisation))?
             {
                 self.vault.give_up(&id)?;
                 continue;
@@ -167,18 +167,7 @@ impl Worker {
     /// Whether nodes of this organisation may have what belongs to a record on the ledger.
     fn may_have(&self, organisation: &Name, record: &Hash, committed: &CommittedRecord) -> Result<bool, DiskError> {
         let registry = self.reader.registry();
-        let tenants = registry.tenants(organisation);
-        // Nodes of this organisation may have what it holds, however it came to hold it.
-        if committed.is_public || *organisation == self.organisation {
-            return Ok(true);
-        }
-        let shared = self.vault.shared_with(record)?;
-        for recipient in committed.private.recipients().chain(&shared) {
-            if tenants.contains(recipient) && !self.vault.is_purged_for(record, recipient)? {
-                return Ok(true);
-            }
-        }
-        Ok(false)
+        Ok(committed.is_public || self.vault.may_send(record, &committed.private, registry.tenants(organisation))?)
     }
 
     /// The contents that nodes of this organisation may have, as many as fit into a message.

@@ -2,6 +2,7 @@
 
 use actix_web::{HttpResponse, web};
 use minidlt_protocol::{
+    custody::VaultNotes as _,
     keyed::{Edit, Moment, keyed_type},
     private::{PrivateEdit, PrivateRecord},
     tagged::{Scope, TagEntry, TagTable},

@@ -2,6 +2,7 @@
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_protocol::{
+    custody::VaultNotes as _,
     detail::ErrorDetail,
     inventory::NAMED_GAPS,
     private::PrivateRefused,

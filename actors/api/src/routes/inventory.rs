@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use actix_web::{HttpResponse, web};
 use minidlt_protocol::{
+    custody::VaultNotes as _,
     private::ContentId,
     registry::Role,
     types::{Identity, Name},

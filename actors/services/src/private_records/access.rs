@@ -5,6 +5,7 @@ use std::{sync::Arc, time::Duration};
 use log::kv::Value;
 use minidlt_config::Readers;
 use minidlt_protocol::{
+    custody::VaultNotes as _,
     private::PrivateRecord,
     types::{Hash, Height, Identity, Name, Timestamp},
     view::TransactionView,

@@ -3,10 +3,9 @@
 use std::{collections::BTreeSet, slice, sync::Arc};
 
 use minidlt_protocol::{
-    keyed::Moment,
+    custody::ChangeCheck,
     private::{ContentId, CustodyChange, PrivateContents, PrivateRefused},
     registry::Registry,
-    tagged::TagTable,
     transaction::{Effect, Operation, Refusal, Transaction, open},
     types::{Hash, Identity, Name},
 };
@@ -160,8 +159,7 @@ impl PrivateRecords {
             .then_some("that is a batch; name one of its records by the `private_id` that the transaction lists"))
     }
 
-    /// Checks a change of custody against the record. Without this check, anybody who may submit here could have the content
-    /// sent to his own organisation. This node signs a share that passes: that its author may read the record.
+    /// Checks a change of custody against the record. This node signs a share that passes: that its author may read the record.
     fn check_custody(
         self: &Arc<Self>,
         transaction: &Transaction,
@@ -169,48 +167,26 @@ impl PrivateRecords {
     ) -> Result<Result<(), Refusal>, ServiceError> {
         let private = self.ledger.private_record(change.record())?.map(|found| found.record);
         let state = self.ledger.state();
-        let table = TagTable::at(&state, Moment::LATEST);
-        let current = private.as_ref().map(|private| table.holders_for(change, private));
-        let current = current.transpose().map_err(ReadError::from)?.unwrap_or_default();
-        let refused = |reason| Ok(Err(PrivateRefused::Custody(reason).into()));
-        if let Err(reason) = change.check_record(private.as_ref(), &current, &transaction.author) {
-            return refused(self.batch_hint(change.record())?.unwrap_or(reason));
+        let registry = self.members.registry();
+        if private.is_none()
+            && let Some(hint) = self.batch_hint(change.record())?
+        {
+            return Ok(Err(PrivateRefused::Custody(hint).into()));
         }
-        let purges = private.as_ref().map(|private| table.partial_purges_of(private));
-        let is_destroyed = match (purges.transpose().map_err(ReadError::from)?.flatten(), change) {
-            (None, _) => self.vault.is_purged(change.record())?,
-            (Some(purges), CustodyChange::Share(share)) if purges.binds(&share.with) => {
-                return refused("that organisation has purged the record");
-            }
-            (Some(purges), CustodyChange::Share(_)) => purges.binds(&transaction.author.organisation),
-            (Some(before), CustodyChange::Purge(purge)) => {
-                let mut after = before.clone();
-                after.add(purge, &self.members.registry());
-                after == before
-            }
+        let check = ChangeCheck {
+            change,
+            author: &transaction.author,
+            may_read: self.access(&transaction.author).is_ok(),
+            private: private.as_ref(),
+            state: &state,
+            registry: &registry,
+            now: self.members.ledger_clock().now,
         };
-        if is_destroyed {
-            return refused("the record was destroyed");
+        if let Err(refused) = check.run(&*self.vault).map_err(ReadError::from)? {
+            return Ok(Err(refused.into()));
         }
         if let (CustodyChange::Purge(purge), Some(private)) = (change, &private) {
-            return Ok(self.vault.check_purge((&purge.record, private), &state, &self.members.registry())?);
-        }
-        if let CustodyChange::Share(share) = change {
-            let until = private.as_ref().and_then(|private| private.until);
-            if until.is_some_and(|until| until < self.members.ledger_clock().now) {
-                // Its term is over, also if this node has not destroyed it yet.
-                return refused("the record was destroyed");
-            }
-            let author = &transaction.author;
-            if *self.members.registry().host_of(&author.organisation) != self.me.organisation {
-                return Ok(Err(PrivateRefused::ShareGateway(author.organisation.clone()).into()));
-            }
-            if self.access(author).is_err() {
-                return refused("its author may not read the record");
-            }
-            if self.vault.shared_with(&share.record)?.contains(&share.with) {
-                return refused("the organisation holds the record already");
-            }
+            return Ok(self.vault.check_purge((&purge.record, private), &state, &registry)?);
         }
         let shared = match change {
             CustodyChange::Share(share) => transaction.contents_for(&share.with).pop(),

@@ -4,6 +4,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use minidlt_protocol::{
     codec,
+    custody::hosts_of,
     registry::{EntryKey, Organisation, Registry},
     types::Name,
 };
@@ -30,39 +31,25 @@ impl<'a> Sources<'a> {
         let mut all = Vec::new();
         for recipient in recipients {
             if !self.hosts.contains_key(recipient) {
-                self.hosts.insert(recipient.clone(), self.read_hosts(recipient)?);
+                let hosts = hosts_of(recipient, &self.registry, || self.entries_of(recipient))?;
+                self.hosts.insert(recipient.clone(), hosts);
             }
             for host in &self.hosts[recipient] {
-                add(&mut all, host);
+                if !all.contains(host) {
+                    all.push(host.clone());
+                }
             }
         }
         Ok(all)
     }
 
-    fn read_hosts(&self, member: &Name) -> Result<Vec<Name>, ReadError> {
-        let mut hosts = vec![self.registry.host_of(member).clone()];
-        let Some(latest) = self.registry.organisations.get(member).and_then(former_host) else { return Ok(hosts) };
-        add(&mut hosts, latest);
-        // The entry names only one former host, and its earlier versions name the others.
+    fn entries_of(&self, member: &Name) -> Result<Vec<Organisation>, ReadError> {
+        let mut entries = Vec::new();
         let key = EntryKey::Organisation(member.clone()).to_string();
         for change in self.ledger.history(key.as_bytes(), None, MAX_CHANGES)? {
             let Some(bytes) = self.ledger.value_at(key.as_bytes(), change.height)? else { continue };
-            let earlier: Organisation =
-                codec::decode(&bytes, bytes.len()).map_err(|error| ReadError(format!("{key}: {error}")))?;
-            for host in earlier.host().into_iter().chain(former_host(&earlier)) {
-                add(&mut hosts, host);
-            }
+            entries.push(codec::decode(&bytes, bytes.len()).map_err(|error| ReadError(format!("{key}: {error}")))?);
         }
-        Ok(hosts)
-    }
-}
-
-fn former_host(member: &Organisation) -> Option<&Name> {
-    member.hosting.as_ref()?.former_host.as_ref()
-}
-
-fn add(names: &mut Vec<Name>, name: &Name) {
-    if !names.contains(name) {
-        names.push(name.clone());
+        Ok(entries)
     }
 }

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use minidlt_protocol::{
+    custody::VaultNotes as _,
     proposals::{NotKept, Outcome, Proposal},
     types::{Hash, Timestamp},
 };

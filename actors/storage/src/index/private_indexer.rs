@@ -15,6 +15,7 @@ use std::{
 use minidlt_protocol::{
     codec,
     contract::SharedReader,
+    custody::VaultNotes as _,
     inventory::InventoryChange,
     keyed::{Edit, Moment, references},
     private::{ContentId, PrivateRecord, Purge},

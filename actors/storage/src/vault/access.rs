@@ -1,6 +1,7 @@
 //! Reads contents: for nodes that may have them, and for users who may see them.
 
 use minidlt_protocol::{
+    custody::VaultNotes as _,
     limits::MAX_PROPOSED_BYTES,
     private::{ContentId, PrivateContent, PrivateContents, PrivateRecord},
     types::{Hash, Name, Timestamp},
@@ -35,19 +36,13 @@ pub enum Visibility {
 impl MemberView<'_> {
     /// Whether the organisation gets a committed record, here or not.
     pub fn receives(&self, record: &Hash, private: &PrivateRecord) -> Result<bool, VaultError> {
-        // The vault learns of a new block a moment after its readers.
-        Ok(private.recipients().any(|name| name == self.organisation)
-            || self.vault.is_shared(&ContentId { record: *record, root: private.root }, self.organisation)?)
+        self.vault.gives(record, private, self.organisation)
     }
 
     /// The content of a committed record.
     pub fn content(&self, record: &Hash, private: &PrivateRecord) -> Result<Visibility, VaultError> {
         let (vault, id) = (self.vault, ContentId { record: *record, root: private.root });
-        if private.is_secret()
-            || private.until.is_some_and(|until| until < self.now)
-            || !self.receives(record, private)?
-            || vault.is_purged_for(record, self.organisation)?
-        {
+        if !vault.shows(record, private, self.organisation, self.now)? {
             return Ok(Visibility::Nothing);
         }
         Ok(match vault.get(&id)? {
@@ -59,25 +54,6 @@ impl MemberView<'_> {
 }
 
 impl Vault {
-    /// Whether an organisation gets a committed record that does not name it.
-    pub(crate) fn is_shared(&self, id: &ContentId, with: &Name) -> Result<bool, VaultError> {
-        // In this order, because a fetched content goes from lacking to held.
-        Ok((self.is_lacking(id)? || self.is_held(id)?) && self.is_granted(&id.record, with)?)
-    }
-
-    /// All who got a committed record and have not purged it: its holders, those with whom it was shared, and its readers.
-    pub fn recipients(&self, record: &Hash, private: &PrivateRecord) -> Result<Vec<Name>, VaultError> {
-        let mut all = private.holders.clone();
-        for other in [self.shared_with(record)?, self.claimed_by(record)?, private.readers.clone()].concat() {
-            if !all.contains(&other) {
-                all.push(other);
-            }
-        }
-        let signers = self.purged_by(record)?;
-        all.retain(|recipient| !signers.contains(recipient));
-        Ok(all)
-    }
-
     /// The content, if it is here. A damaged one is taken for a lost one.
     pub fn get(&self, id: &ContentId) -> Result<Option<PrivateContent>, VaultError> {
         if let Ok(content) = self.open_content(id)?.transpose() {

@@ -3,11 +3,12 @@
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use minidlt_protocol::{
+    custody::wholly_missing,
     inventory::{Gap, Gaps},
     keyed::Moment,
     private::ContentId,
     state::StateError,
-    tagged::{HoldingsError, Location, MAX_LOOKBACK, Scope, Standing, TagEntry, TagTable},
+    tagged::{HoldingsError, Scope, TagEntry, TagTable},
     types::{Hash, Name},
 };
 
@@ -107,11 +108,12 @@ impl IndexedContents<'_> {
             return Ok(None);
         }
         let deadline = Instant::now() + PRIVATE_INDEX_WAIT;
+        let is_awaited = |id: &ContentId| self.is_awaited(record_type, id);
         for awaited in self.awaited_as_holder(record_type) {
             let AwaitedRevision { gap, entry } = awaited?;
             if let Some(location) = location(&entry)
                 && owner.is_none_or(|owner| *owner == location.owner)
-                && let Some(last) = self.wholly_missing(record_type, location)?
+                && let Some(last) = wholly_missing(self.state, self.organisation, record_type, location, is_awaited)?
                 && !(is_recent(&last) && self.arrives(&entry, deadline)?)
             {
                 return Ok(Some(gap.private_id));
@@ -120,28 +122,9 @@ impl IndexedContents<'_> {
         Ok(None)
     }
 
-    /// The last entry of a record that this organisation has held, unless it has one of those revisions.
-    fn wholly_missing(&self, record_type: &Name, location: Location) -> Result<Option<TagEntry>, HoldingsError> {
-        let scope = Scope { record_type: record_type.clone(), holders: location.first_holders };
-        let table = TagTable::at(self.state, Moment::LATEST);
-        let tag = Some(&location.tag);
-        let Some(last) = table.last(&scope, tag)?.filter(|last| last.standing != Standing::Purged) else {
-            return Ok(None);
-        };
-        let mut has_held = scope.holders.contains(self.organisation);
-        for revision in (1..=last.revision).rev().take(MAX_LOOKBACK as usize) {
-            let entry = table.get(&scope, tag, revision)?;
-            let Some(entry) = entry.filter(|entry| entry.holders_in(&scope).contains(self.organisation)) else {
-                continue;
-            };
-            has_held = true;
-            let id = entry.content();
-            let awaited = self.prefix(record_type, &[AWAITED_AS_HOLDER, &id.to_bytes()]);
-            if self.scan(&awaited, &[]).next().transpose()?.is_none() {
-                return Ok(None);
-            }
-        }
-        Ok(has_held.then_some(last))
+    fn is_awaited(&self, record_type: &Name, id: &ContentId) -> Result<bool, HoldingsError> {
+        let awaited = self.prefix(record_type, &[AWAITED_AS_HOLDER, &id.to_bytes()]);
+        Ok(self.scan(&awaited, &[]).next().transpose()?.is_some())
     }
 
     /// Waits until the index no longer awaits a revision. Otherwise a load at one node would stop those at its siblings.

@@ -26,6 +26,7 @@ use std::{
 use minidlt_protocol::{
     codec,
     contract::SharedReader,
+    custody::VaultNotes as _,
     inventory::Gap,
     private::{ContentId, PrivateContent, PrivateRefused},
     state::StateError,

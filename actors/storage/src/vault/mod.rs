@@ -24,6 +24,7 @@ mod extracts;
 mod gaps;
 pub(crate) mod index;
 mod keys;
+mod notes;
 mod purges;
 mod rewrap;
 mod rows;
@@ -63,6 +64,8 @@ use crate::{
     fatal,
     ledger::{ManifestError, check_list_of_files, open::CURRENT_FILE},
 };
+
+pub use minidlt_protocol::custody::Event;
 
 pub use self::{
     access::{MemberView, Visibility},
@@ -121,24 +124,6 @@ pub struct FetchedContent {
     /// The organisation of the author.
     pub by: Name,
     pub content: PrivateContent,
-}
-
-/// What the ledger says about a private record.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Event {
-    /// This node's organisation holds it, to the end of its term if it has one.
-    Held { id: ContentId, until: Option<Timestamp> },
-    /// The node has it for this hosted member, or for this organisation by a share or despite a purge.
-    Granted { record: Hash, to: Name },
-    /// Another organisation holds it, too.
-    Shared { record: Hash, with: Name },
-    /// The same, by a share that no node of its author's organisation has signed, as those of release 0.2.0. The
-    /// organisation is asked for the content, and is not given it.
-    Claimed { record: Hash, by: Name },
-    /// Nobody may hold it any more.
-    Purged(Hash),
-    /// These may not hold it any more. It stays only if it is granted to another.
-    PurgedBy { record: Hash, signers: Vec<Name> },
 }
 
 pub struct Vault {

@@ -201,13 +201,6 @@ impl Vault {
         self.organisations_in(claimed(record, ""))
     }
 
-    /// Whether a committed record that does not name an organisation is here for it, if it is here at all. Earlier releases
-    /// wrote no such rows, and had records only for the node's own organisation.
-    pub fn is_granted(&self, record: &Hash, to: &Name) -> Result<bool, VaultError> {
-        let all = self.organisations_in(granted(record, ""))?;
-        Ok(all.contains(to) || (all.is_empty() && *to == self.own))
-    }
-
     /// Makes the search begin again at the genesis if other members have moved to this host. Returns whether it does.
     pub fn restart_for(&self, arrivals: u64) -> Result<bool, VaultError> {
         let known = self.db.get_pinned(ARRIVALS).map_err(|error| self.failed(error))?;

@@ -1,0 +1,117 @@
+//! Applies the [inventory](crate::inventory) to one node, for all whom it serves.
+
+use super::event::Event;
+use crate::{
+    inventory::{InventoryChange, Purges},
+    keyed::Moment,
+    private::{ContentId, PrivateEdit, PrivateRecord, Purge, Share},
+    registry::Registry,
+    state::{RecordReader, StateError},
+    tagged::{Scope, TagTable},
+    transaction::open,
+    types::{Hash, Name, Timestamp},
+};
+
+/// What a search looks up in earlier blocks.
+pub trait LedgerHistory {
+    fn private_record(&self, id: &Hash) -> Result<Option<PrivateRecord>, StateError>;
+
+    /// See [`hosts_of`](super::hosts_of).
+    fn hosts_of(&self, member: &Name) -> Result<Vec<Name>, StateError>;
+}
+
+/// The registry, the state and the time are those of the last block, also while earlier ones are searched.
+pub struct Search<'a> {
+    pub own: &'a Name,
+    pub registry: &'a Registry,
+    pub state: &'a dyn RecordReader,
+    pub history: &'a dyn LedgerHistory,
+    pub now: Timestamp,
+}
+
+impl Search<'_> {
+    pub fn events(&self, transaction: &Hash, change: &InventoryChange<'_>) -> Result<Vec<Event>, StateError> {
+        Ok(match change {
+            InventoryChange::Store(new) if change.recipients().any(|name| self.serves(name)) => {
+                self.held(new.id, &new.record)?
+            }
+            InventoryChange::Discard(failed) if failed.record.recipients().any(|name| self.serves(name)) => {
+                vec![Event::Purged(failed.id)]
+            }
+            InventoryChange::Store(_) | InventoryChange::Discard(_) => vec![],
+            InventoryChange::Share(share) => self.shared(transaction, share)?,
+            InventoryChange::Purge(purge) => self.purged(purge)?,
+        })
+    }
+
+    fn serves(&self, organisation: &Name) -> bool {
+        self.registry.tenants(self.own).contains(organisation)
+    }
+
+    fn held(&self, record: Hash, private: &PrivateRecord) -> Result<Vec<Event>, StateError> {
+        if private.until.is_some_and(|until| until < self.now) {
+            return Ok(vec![]);
+        }
+        let hosted = private.recipients().filter(|name| *name != self.own && self.serves(name));
+        let held = Event::Held { id: ContentId { record, root: private.root }, until: private.until };
+        let mut events = Vec::from_iter(hosted.map(|to| Event::Granted { record, to: to.clone() }).chain([held]));
+        // When old blocks are searched, nothing that was purged since may come back meanwhile.
+        let purges = TagTable::at(self.state, Moment::LATEST).partial_purges_of(private);
+        if let Some(purges) = purges? {
+            events.extend(self.erased(record, &private.holders, &private.readers, &purges));
+        }
+        Ok(events)
+    }
+
+    fn purged(&self, purge: &Purge) -> Result<Vec<Event>, StateError> {
+        let Some(named) = self.history.private_record(&purge.record)? else { return Ok(vec![]) };
+        let tag = named.keyed.as_ref().and_then(PrivateEdit::tag);
+        let Some((scope, tag)) = Scope::of(&named).zip(tag) else {
+            return Ok(vec![Event::Purged(purge.record)]);
+        };
+        let table = TagTable::at(self.state, Moment::LATEST);
+        let purges = table.purges(&scope, tag)?;
+        let mut events = Vec::new();
+        for revision in table.revisions_from(&scope, tag, 1) {
+            let (entry, holders) = revision?;
+            events.extend(self.erased(entry.content().record, &holders, &entry.readers, &purges));
+        }
+        Ok(events)
+    }
+
+    /// What follows for one revision of a purged record.
+    fn erased(&self, record: Hash, holders: &[Name], readers: &[Name], purges: &Purges) -> Vec<Event> {
+        if purges.erases_everywhere(holders) {
+            return vec![Event::Purged(record)];
+        }
+        let keeping = holders.iter().chain(readers).filter(|name| self.serves(name) && !purges.binds(name));
+        let grants = keeping.map(|to| Event::Granted { record, to: to.clone() });
+        grants.chain([Event::PurgedBy { record, signers: purges.signers().cloned().collect() }]).collect()
+    }
+
+    fn shared(&self, transaction: &Hash, share: &Share) -> Result<Vec<Event>, StateError> {
+        let Share { record, with, .. } = share.clone();
+        let Some(named) = self.history.private_record(&record)? else { return Ok(vec![]) };
+        let mut events = Vec::new();
+        if self.serves(&with) {
+            events = self.held(record, &named)?;
+            events.push(Event::Granted { record, to: with.clone() });
+        }
+        events.push(if self.is_countersigned(transaction)? {
+            Event::Shared { record, with }
+        } else {
+            Event::Claimed { record, by: with }
+        });
+        Ok(events)
+    }
+
+    /// Whether a node of its author's organisation has signed a share. Only that says that the author may share.
+    fn is_countersigned(&self, id: &Hash) -> Result<bool, StateError> {
+        let Some(committed) = self.state.committed(id)? else { return Ok(false) };
+        let (signed, body) =
+            open(committed.transaction.as_slice()).map_err(|error| StateError(format!("transaction {id}: {error}")))?;
+        let mut endorsers = signed.endorsements.iter().map(|endorsement| &endorsement.endorser);
+        let own = self.history.hosts_of(&body.author.organisation)?;
+        Ok(endorsers.any(|node| own.contains(&node.organisation) && self.registry.nodes.contains_key(node)))
+    }
+}

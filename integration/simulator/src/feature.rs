@@ -32,6 +32,7 @@ features! {
     PartyChanges,
     Privacy,
     Proposals,
+    PurgePolicy,
     Purges,
     /// Transactions that were prepared from the same state share a block.
     Races,
@@ -41,6 +42,8 @@ features! {
     References,
     Removals,
     Reservations,
+    /// Also private records without a key.
+    Shares,
     Sheets,
     TypeChanges,
 }

@@ -120,6 +120,7 @@ impl Simulation {
         }
         let blocks = self.world.network.chain.blocks_after(self.observed).to_vec();
         blocks.iter().try_for_each(|block| self.observe(block))?;
+        self.checkers.after_attempt(action, &result, &self.world, &self.model)?;
         if result.is_ok() || !blocks.is_empty() {
             self.checkers.after_action(action, &self.world, &self.model)?;
         } else if let Err(Error::Refusal(objection)) = &result {
@@ -148,6 +149,7 @@ impl Simulation {
     fn observe(&mut self, block: &CommittedBlock) -> Result<()> {
         self.observed = block.header.height;
         self.model.rules = block.header.rules.get();
+        self.model.inventory.begin_block(&self.model.hosts);
         let definitions = self.model.definitions.clone();
         for (transaction, result) in block.transactions.iter().zip(&block.results) {
             if !result.is_ok() {

@@ -14,6 +14,7 @@
 mod chain;
 mod client;
 mod error;
+mod inventory;
 mod keyring;
 mod network;
 mod node;

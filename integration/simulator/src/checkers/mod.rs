@@ -3,12 +3,13 @@
 mod accountability;
 mod consent;
 mod conservation;
+mod custody;
 mod no_veto;
 
 use minidlt_protocol::{rows::Objection, state::ExecutionResult, transaction::Transaction};
 use minidlt_sandbox::Result;
 
-use self::accountability::Accountability;
+use self::{accountability::Accountability, custody::CustodyCheckers};
 use crate::{
     history::Action,
     model::{Commit, Model},
@@ -20,6 +21,7 @@ use crate::{
 pub struct Checkers {
     pub violations: Vec<Violation>,
     accountability: Accountability,
+    custody: CustodyCheckers,
 }
 
 impl Checkers {
@@ -27,6 +29,7 @@ impl Checkers {
     pub fn after_commit(&mut self, commit: &Commit, revised: &[usize], model: &Model) {
         self.violations.extend(consent::check_issuer_change(commit, model));
         self.violations.extend(self.accountability.after_commit(commit, model));
+        self.violations.extend(self.custody.after_commit(commit, revised, model));
         for record in revised.iter().map(|position| &model.records[*position]) {
             let violations =
                 conservation::check_revision(record, model).into_iter().chain(consent::check(record, model));
@@ -74,8 +77,15 @@ impl Checkers {
         Ok(())
     }
 
+    /// Runs after each action, even if it was refused.
+    pub fn after_attempt(&mut self, action: &Action, result: &Result<()>, world: &World, model: &Model) -> Result<()> {
+        self.violations.extend(self.custody.after_attempt(action, result, world, model)?);
+        Ok(())
+    }
+
     /// Runs once, with the checks that are too slow for every action.
-    pub fn at_end(&mut self, _world: &World, _model: &Model) -> Result<()> {
+    pub fn at_end(&mut self, world: &World, model: &Model) -> Result<()> {
+        self.violations.extend(self.custody.at_end(world, model)?);
         Ok(())
     }
 }

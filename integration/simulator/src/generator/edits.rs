@@ -201,12 +201,6 @@ impl Generator {
             state: step.filter(|_| !cancels).map(|step| step.to.clone()),
         })
     }
-
-    pub(super) fn purge(&mut self, _: &World, model: &Model) -> Option<Action> {
-        let record = self.pick(model.records.iter().filter(|record| record.tag.is_some() && !record.is_purged))?;
-        let author = self.pick(record.holders())?.member(crate::model::Role::Admin);
-        Some(self.submit(author, Request::Purge(record.name.clone())))
-    }
 }
 
 fn is_under_way(record: &Record) -> bool {

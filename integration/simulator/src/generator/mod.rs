@@ -1,6 +1,7 @@
 //! Makes a history from a seed. It looks at the model, so that most actions make sense, but follows no scenario.
 
 mod collusion;
+mod custody;
 mod definitions;
 mod edits;
 mod forgeries;
@@ -65,7 +66,16 @@ const SOURCES: &[(Source, u32, &[Feature])] = &[
     (Generator::wait, 5, &[Feature::Deadlines]),
     (Generator::outage, 30, &[Feature::Outages]),
     (Generator::wipe, 3, &[Feature::Losses, Feature::Privacy]),
+    (Generator::archive, 7, &[Feature::Losses, Feature::Privacy]),
+    (Generator::lose, 5, &[Feature::Losses, Feature::Privacy]),
+    (Generator::react_to_loss, 10, &[Feature::Losses, Feature::Privacy]),
     (Generator::purge, 6, &[Feature::Purges, Feature::Privacy]),
+    (Generator::purge_item, 9, &[Feature::Purges, Feature::Privacy]),
+    (Generator::purge_policy, 9, &[Feature::Purges, Feature::PurgePolicy, Feature::Privacy]),
+    (Generator::change_holder, 12, &[Feature::PartyChanges, Feature::Privacy]),
+    (Generator::memo, 4, &[Feature::Shares, Feature::Privacy]),
+    (Generator::share, 10, &[Feature::Shares, Feature::Privacy]),
+    (Generator::abuse_exchange, 5, &[Feature::Dishonesty, Feature::Privacy]),
 ];
 
 pub struct Generator {

@@ -21,6 +21,6 @@ impl Generator {
     }
 
     pub(super) fn wipe(&mut self, _: &World, model: &Model) -> Option<Action> {
-        self.founder(model).map(self.one_of([Action::Wipe, Action::Archive, Action::Restore]))
+        self.founder(model).map(Action::Wipe)
     }
 }

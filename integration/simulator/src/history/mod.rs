@@ -2,6 +2,7 @@
 //! parts are left out, or when it runs on real nodes.
 
 mod clients;
+mod custody;
 mod keeping;
 mod proposals;
 mod recovery;
@@ -14,6 +15,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::{
     clients::{Load, Run},
+    custody::{CustodyAction, CustodyRequest, ItemName},
     keeping::{BlockFlaw, BookLoss, Lie, Mistake, Restatement, Subject},
     proposals::{BlockEntry, ProposalAction, Withdrawal},
     recovery::Recovery,
@@ -57,6 +59,7 @@ pub enum Action {
     Archive(Org),
     /// Replaces the disk of its node, and restores its archive, which may be older.
     Restore(Org),
+    Custody(CustodyAction),
 
     /// These transactions join those that wait for a keeper, and a dishonest node makes a block of them.
     Lie {
@@ -125,6 +128,7 @@ pub enum Request {
     AdoptRules(u32),
 
     Purge(RecordName),
+    Custody(CustodyRequest),
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

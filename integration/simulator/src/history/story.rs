@@ -63,6 +63,7 @@ impl Display for Action {
             Self::Wipe(organisation) => write!(f, "{organisation} loses its disk"),
             Self::Archive(organisation) => write!(f, "{organisation} updates its archive"),
             Self::Restore(organisation) => write!(f, "{organisation} loses its disk, and restores its archive"),
+            Self::Custody(action) => action.fmt(f),
 
             Self::Lie { liar, transactions, lies } => {
                 transactions.iter().try_for_each(|transaction| write!(f, "{transaction}. "))?;
@@ -114,6 +115,7 @@ impl Display for Request {
             Self::AdoptRules(version) => write!(f, "adopts rules {version}"),
 
             Self::Purge(record) => write!(f, "purges {record}"),
+            Self::Custody(request) => request.fmt(f),
         }
     }
 }

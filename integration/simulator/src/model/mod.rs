@@ -1,11 +1,13 @@
 //! What has happened, as an observer sees it who can read every committed transaction and every private content. It
 //! predicts nothing, and shares no code with the ledger: it reads JSON, and knows the rules from the manual.
 
+mod agreements;
 mod balances;
 mod decisions;
 mod definitions;
 mod extract;
 mod fields;
+mod inventory;
 mod members;
 mod observer;
 mod policy;
@@ -23,6 +25,7 @@ pub use self::{
     definitions::{Book, Check, Definitions, KeyRules, Move, Privacy, RecordType, Schema, States, Step, compact},
     extract::{ContentName, Effect, Entry, Extract, Root, Statement},
     fields::{Amount, Fields},
+    inventory::{Inventory, Item, ItemKind, organisations},
     members::{Member, Org, Role},
     observer::Commit,
     policy::Policy,
@@ -42,6 +45,7 @@ pub struct Model {
     pub records: Vec<Record>,
     pub balances: Balances,
     pub decisions: Decisions,
+    pub inventory: Inventory,
     /// The number of transactions that took effect.
     pub commits: usize,
 }

@@ -34,6 +34,7 @@ impl Model {
         self.commits += 1;
         let Commit { origin, operation, private, extracts } = commit;
         self.decisions.observe(&operation["decide"], extracts, origin, &mut self.balances);
+        self.inventory.agreements.observe(&operation["change"], &origin.signers, &self.definitions);
         self.observe_change(&operation["change"]);
         if let Some(id) = operation["custody"]["purge"]["record"].as_str() {
             let is_named = |revision: &Arc<Revision>| revision.private.as_ref().is_some_and(|custody| custody.id == id);
@@ -43,7 +44,17 @@ impl Model {
         let mut revised =
             Vec::from_iter(edits.into_iter().flatten().filter_map(|edit| self.observe_edit(edit, origin)));
         revised.extend(private.iter().filter_map(|record| self.observe_private(record, origin)));
+        self.observe_custody(commit, &revised);
         revised
+    }
+
+    fn observe_custody(&mut self, Commit { origin, operation, private, .. }: &Commit, revised: &[usize]) {
+        private.iter().for_each(|record| self.inventory.observe_record(record, revised, &self.records));
+        if let Some(author) = origin.signers.first() {
+            self.inventory.observe_decision(&operation["decide"], &origin.id, author.organisation);
+        }
+        self.inventory.observe_share(&operation["custody"]["share"]);
+        self.inventory.observe_purge(&operation["custody"]["purge"], self.rules, &self.records);
     }
 
     fn observe_change(&mut self, change: &Value) -> Option<()> {
@@ -62,6 +73,7 @@ impl Model {
             "join" => {
                 let member = read(&change["request"]["organisation"])?;
                 self.hosts.insert(member, read(&change["request"]["host"]).unwrap_or(member));
+                self.inventory.hostings.insert((member, self.hosts[&member]));
             }
             "remove_organisation" => {
                 self.hosts.remove(&read(&change["organisation"])?);

@@ -1,6 +1,7 @@
 //! Carries out actions on a network in memory.
 
 mod clients;
+mod custody;
 mod forgery;
 mod genesis;
 mod keeping;
@@ -59,14 +60,16 @@ impl World {
             Action::Run(run) => self.run(run),
             Action::Wait { hours } => {
                 self.network.now = self.network.now.plus_millis(hours * 3_600_000);
+                self.network.catch_up()?;
                 self.network.settle()
             }
 
             Action::Stop(organisation) => self.operate(*organisation, |node| node.is_running = false),
             Action::Start(organisation) => self.operate(*organisation, |node| node.is_running = true),
             Action::Wipe(organisation) => self.operate(*organisation, Node::wipe),
-            Action::Archive(organisation) => self.operate(*organisation, Node::archive),
-            Action::Restore(organisation) => self.operate(*organisation, Node::restore),
+            Action::Archive(organisation) => self.maintain(*organisation, Node::archive),
+            Action::Restore(organisation) => self.restore(*organisation),
+            Action::Custody(action) => self.perform_custody(action, model),
 
             Action::Lie { liar, transactions, lies } => self.lie(*liar, transactions, lies, model),
             Action::LoseBooks(loss) => self.lose_books(loss, model),

@@ -61,6 +61,7 @@ impl World {
                 change("set_policy", json!({"name": name, "policy": policy}))?
             }
 
+            Request::Custody(request) => return self.draft_custody(author, request, model),
             Request::Purge(name) => {
                 let record = model.record(name).ok_or_else(|| absent("record"))?;
                 let custody = record.current().private.as_ref().ok_or_else(|| absent("private record"))?;

@@ -5,7 +5,7 @@ use minidlt_protocol::{
     endorsement::{Collection, Next, Reason, Verdict, without_withdrawn},
     private::PrivateContent,
     rows::Objection,
-    transaction::{Refusal, Transaction},
+    transaction::{Endorsement, Refusal, Transaction, open},
     types::Identity,
 };
 
@@ -24,7 +24,8 @@ impl Network {
         {
             return Err(conflict.into());
         }
-        let endorsed = self.collect(&gateway.identity.clone(), &transaction, &submission.contents)?;
+        let contents = gateway.admit(&transaction, &submission.contents, &self.chain, self.now)?;
+        let endorsed = self.collect(&gateway.identity.clone(), &transaction, &contents)?;
         if let Some(refusal) = endorsed.withdrawn(&*self.chain.state, &registry)? {
             return Err(refusal.into());
         }
@@ -57,6 +58,7 @@ impl Network {
         loop {
             let peers = match collection.next(&registry, gateway, is_running) {
                 Next::Ask(peers) => peers,
+                Next::Complete(share) if share.is_share() => return self.countersign(gateway, &share),
                 Next::Complete(endorsed) => return Ok(endorsed),
                 Next::Unsatisfiable(refusal) => {
                     let mut objection = Objection::from(&refusal);
@@ -73,6 +75,16 @@ impl Network {
                 collection.silent(&peer);
             }
         }
+    }
+
+    /// The gateway's signature says that the author may share.
+    fn countersign(&self, gateway: &Identity, share: &Transaction) -> Result<SharedTransaction> {
+        let (mut transaction, _) = open(share.bytes.as_slice()).map_err(Error::fault)?;
+        if share.signed_by().all(|signer| signer != gateway) {
+            let signature = self.keyring.of(gateway, &self.chain.registry)?.sign(&share.statement());
+            transaction.endorsements.push(Endorsement { endorser: gateway.clone(), signature });
+        }
+        self.verify(&Submission { id: share.id, transaction, contents: vec![] })
     }
 
     fn ask(&mut self, peer: &Identity, transaction: &Transaction, contents: &[PrivateContent]) -> Result<Verdict> {

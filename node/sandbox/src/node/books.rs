@@ -129,7 +129,7 @@ impl Node {
                 None => self.books.rows.remove(&key),
             };
         }
-        update.extracts.into_iter().for_each(|(id, content)| self.vault.keep(id, content));
+        update.extracts.into_iter().for_each(|(id, content)| self.vault.keep_fetched(id, content));
     }
 }
 

@@ -2,9 +2,17 @@
 
 mod books;
 mod holder;
+mod index;
+mod replica;
 mod vault;
+mod view;
 
-use minidlt_protocol::types::Identity;
+use std::{collections::BTreeMap, sync::Arc};
+
+use minidlt_protocol::{
+    private::{ContentId, PrivateContent},
+    types::{Hash, Identity},
+};
 
 use self::{books::Books, vault::Vault};
 
@@ -14,37 +22,40 @@ pub struct Node {
     pub is_running: bool,
     /// If not, it passes on and endorses anything.
     pub is_honest: bool,
+    /// Whether it answers the requests of other nodes for contents.
+    pub sends_contents: bool,
+    /// How often its disk was wiped or damaged.
+    pub disk_faults: u32,
     pub vault: Vault,
-    archive: Vault,
+    archive: BTreeMap<Hash, Arc<PrivateContent>>,
     books: Books,
 }
 
 impl Node {
     pub fn new(identity: Identity) -> Self {
+        let vault = Vault::new(identity.organisation.clone());
         Self {
             identity,
             is_running: true,
             is_honest: true,
-            vault: Vault::default(),
-            archive: Vault::default(),
+            sends_contents: true,
+            disk_faults: 0,
+            vault,
+            archive: BTreeMap::new(),
             books: Books::default(),
         }
     }
 
-    /// Brings its archive up to date.
-    pub fn archive(&mut self) {
-        self.archive = self.vault.clone();
-    }
-
-    /// Fills an empty disk from its archive.
-    pub fn restore(&mut self) {
-        self.wipe();
-        self.vault = self.archive.clone();
+    /// Damages one content on its disk.
+    pub fn lose(&mut self, id: &ContentId) {
+        self.disk_faults += 1;
+        self.vault.lose(id);
     }
 
     /// Replaces its disk by an empty one.
     pub fn wipe(&mut self) {
-        self.vault = Vault::default();
+        self.disk_faults += 1;
+        self.vault = Vault::new(self.identity.organisation.clone());
         self.books = Books::default();
     }
 }

@@ -40,7 +40,7 @@ impl World {
         }
         for (name, node) in &mut self.network.nodes {
             if loss.spared.iter().all(|spared| spared.name() != *name) {
-                contents.iter().for_each(|id| node.vault.lose(id));
+                contents.iter().for_each(|id| node.lose(id));
                 node.lose_books();
             }
         }

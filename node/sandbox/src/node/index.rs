@@ -1,0 +1,106 @@
+//! The keys of a node's private records, apart for each organisation that it serves.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use minidlt_protocol::{
+    custody::{LedgerHistory as _, wholly_missing},
+    inventory::InventoryChange,
+    keyed::{Edit, Moment, keyed_type},
+    private::{ContentId, PrivateContent, PrivateRecord},
+    registry::Tenants,
+    state::StateError,
+    tagged::{HoldingsError, Location, Scope, TagTable},
+    types::Name,
+};
+
+use crate::chain::Chain;
+
+#[derive(Clone, Default)]
+pub(super) struct Index {
+    /// By key. A revision stays here if its content is damaged later.
+    pub known: BTreeMap<String, Vec<Arc<IndexedRevision>>>,
+    pub awaited: Vec<Arc<IndexedRevision>>,
+    /// Those of `awaited` whose holder has no other revision of their record.
+    pub unknown_keys: Vec<Arc<IndexedRevision>>,
+}
+
+pub(super) struct IndexedRevision {
+    pub organisation: Name,
+    pub record_type: Name,
+    pub id: ContentId,
+    pub location: Location,
+    pub is_for_reader: bool,
+}
+
+impl Index {
+    pub fn apply(
+        &mut self,
+        change: &InventoryChange<'_>,
+        served: Tenants<'_>,
+        chain: &Chain,
+    ) -> Result<(), StateError> {
+        if let Some(holding) = change.holding() {
+            for recipient in change.recipients().filter(|recipient| served.contains(recipient)) {
+                self.add(holding.id, recipient, chain)?;
+            }
+        } else if let InventoryChange::Purge(purge) = change
+            && let Some(PrivateRecord { keyed: Some(keyed), .. }) = chain.private_record(&purge.record)?
+        {
+            let mut affected = Vec::new();
+            for list in self.known.values_mut().chain([&mut self.awaited]) {
+                affected.extend(list.extract_if(.., |revision| keyed.tag() == Some(&revision.location.tag)));
+            }
+            affected.iter().try_for_each(|revision| self.add(revision.id, &revision.organisation, chain))?;
+        }
+        Ok(())
+    }
+
+    /// Awaits a revision, unless it is erased for this organisation.
+    fn add(&mut self, id: ContentId, organisation: &Name, chain: &Chain) -> Result<(), StateError> {
+        let Some(private) = chain.private_record(&id.record)? else { return Ok(()) };
+        let Some((scope, keyed)) = Scope::of(&private).zip(private.keyed) else { return Ok(()) };
+        let table = TagTable::at(&*chain.state, Moment::LATEST);
+        if let Some(tag) = keyed.tag()
+            && let Some(entry) = table.get(&scope, Some(tag), keyed.revision())?.filter(|entry| entry.content() == id)
+            && !table.purges(&scope, tag)?.erases(&private, organisation)
+        {
+            self.awaited.push(Arc::new(IndexedRevision {
+                organisation: organisation.clone(),
+                record_type: scope.record_type,
+                id,
+                location: Location { owner: entry.owner, first_holders: scope.holders, tag: *tag },
+                is_for_reader: private.readers.contains(organisation),
+            }));
+        }
+        Ok(())
+    }
+
+    /// Reads the keys of the revisions that have arrived.
+    pub fn update(
+        &mut self,
+        contents: &BTreeMap<ContentId, Arc<PrivateContent>>,
+        chain: &Chain,
+    ) -> Result<(), StateError> {
+        for revision in self.awaited.extract_if(.., |revision| contents.contains_key(&revision.id)) {
+            let edit = Edit::create(revision.record_type.clone(), contents[&revision.id].record.clone());
+            if let Ok((_, rules)) = keyed_type(&revision.record_type, &chain.registry)
+                && let Ok(record) = edit.id(rules, &revision.location.owner)
+            {
+                self.known.entry(record.key).or_default().push(revision);
+            }
+        }
+        self.unknown_keys.clear();
+        let as_holder = || self.awaited.iter().filter(|revision| !revision.is_for_reader);
+        for revision in as_holder() {
+            let IndexedRevision { organisation, record_type, location, .. } = &**revision;
+            let is_awaited =
+                |id: &ContentId| Ok(as_holder().any(|other| other.id == *id && other.organisation == *organisation));
+            match wholly_missing(&*chain.state, organisation, record_type, location.clone(), is_awaited) {
+                Ok(None) => {}
+                Err(HoldingsError::State(error)) => return Err(error),
+                Ok(Some(_)) | Err(HoldingsError::Refused(_)) => self.unknown_keys.push(revision.clone()),
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,72 @@
+//! A vault as one organisation reads it.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use minidlt_protocol::{
+    custody::VaultNotes as _,
+    inventory::{Gap, Gaps},
+    private::{ContentId, PrivateContent},
+    state::StateError,
+    tagged::{Contents, HoldingsError, Location},
+    types::Name,
+};
+
+use super::{index::IndexedRevision, vault::Vault};
+
+pub struct VaultView<'a> {
+    vault: &'a Vault,
+    organisation: &'a Name,
+}
+
+impl Vault {
+    pub fn view<'a>(&'a self, organisation: &'a Name) -> VaultView<'a> {
+        VaultView { vault: self, organisation }
+    }
+}
+
+impl VaultView<'_> {
+    /// The revisions of a type that never arrived. A damaged one shows when it is read.
+    pub fn gaps(&self, record_type: &Name) -> Gaps {
+        let awaited = self.select(&self.vault.index.awaited, record_type).map(|revision| revision.id.record);
+        awaited
+            .map(|id| Gap::new(id, Some(record_type.clone()), self.vault.is_written_off(&id, self.organisation)))
+            .collect()
+    }
+
+    fn select<'r>(
+        &self,
+        revisions: &'r [Arc<IndexedRevision>],
+        record_type: &Name,
+    ) -> impl Iterator<Item = &'r Arc<IndexedRevision>> {
+        revisions
+            .iter()
+            .filter(move |revision| revision.organisation == *self.organisation && revision.record_type == *record_type)
+    }
+}
+
+impl Contents for VaultView<'_> {
+    fn content(&self, id: &ContentId) -> Result<Option<PrivateContent>, StateError> {
+        Ok(self.vault.get(id).cloned())
+    }
+
+    fn is_shared(&self, id: &ContentId) -> Result<bool, StateError> {
+        self.vault.is_shared(id, self.organisation)
+    }
+
+    fn locate(&self, record_type: &Name, key: &str) -> Result<Vec<Location>, HoldingsError> {
+        let Some(revisions) = self.vault.index.known.get(key) else { return Ok(vec![]) };
+        let locations = BTreeSet::from_iter(self.select(revisions, record_type).map(|revision| &revision.location));
+        Ok(locations.into_iter().cloned().collect())
+    }
+
+    fn has_unknown_key(&self, record_type: &Name, owner: Option<&Name>) -> Result<bool, HoldingsError> {
+        Ok(self.select(&self.vault.index.unknown_keys, record_type).any(|revision| {
+            owner.is_none_or(|owner| *owner == revision.location.owner)
+                && !self.vault.is_written_off(&revision.id.record, self.organisation)
+        }))
+    }
+
+    fn is_written_off(&self, id: &ContentId) -> Result<bool, StateError> {
+        Ok(self.vault.is_written_off(&id.record, self.organisation))
+    }
+}

@@ -317,6 +317,10 @@ impl Contents for IndexedContents<'_> {
         self.vault.is_shared(id, self.organisation).map_err(|error| StateError(error.to_string()))
     }
 
+    fn lacks_share(&self, id: &ContentId) -> Result<bool, StateError> {
+        Ok(self.vault.is_lacking(id).map_err(|error| StateError(error.to_string()))? && self.is_shared(id)?)
+    }
+
     fn locate(&self, record_type: &Name, key: &str) -> Result<Vec<Location>, HoldingsError> {
         if !self.has(record_type)? {
             return Ok(vec![]);

@@ -53,6 +53,10 @@ impl Contents for VaultView<'_> {
         self.vault.is_shared(id, self.organisation)
     }
 
+    fn lacks_share(&self, id: &ContentId) -> Result<bool, StateError> {
+        Ok(self.vault.is_lacking(id) && self.is_shared(id)?)
+    }
+
     fn locate(&self, record_type: &Name, key: &str) -> Result<Vec<Location>, HoldingsError> {
         let Some(revisions) = self.vault.index.known.get(key) else { return Ok(vec![]) };
         let locations = BTreeSet::from_iter(self.select(revisions, record_type).map(|revision| &revision.location));

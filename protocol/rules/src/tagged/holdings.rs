@@ -30,6 +30,11 @@ pub trait Contents {
         Ok(true)
     }
 
+    /// Whether it got by a share a content that is missing.
+    fn lacks_share(&self, _: &ContentId) -> Result<bool, StateError> {
+        Ok(false)
+    }
+
     /// The records with this key, of any owner, of which the node has a committed revision. An index that is not ready
     /// answers [`PrivateRefused::NotHere`].
     fn locate(&self, record_type: &Name, key: &str) -> Result<Vec<Location>, HoldingsError>;
@@ -293,6 +298,23 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
             return Err(EditRefusal::Purged.into());
         }
         if is_named { Err(PrivateRefused::NotHere.into()) } else { Ok(None) }
+    }
+
+    /// The same for an answer, which must not leave out a missing share. No check of an edit waits for one.
+    pub(super) fn shown(
+        &self,
+        held: &HeldRecord,
+        revision: u64,
+    ) -> Result<Option<(TagEntry, PrivateContent)>, HoldingsError> {
+        let found = self.revision(held, revision)?;
+        if found.is_none()
+            && revision <= held.last.revision
+            && let Some(entry) = self.table().get(&held.scope, Some(&held.tag), revision)?
+            && self.contents.lacks_share(&entry.content())?
+        {
+            return Err(PrivateRefused::NotHere.into());
+        }
+        Ok(found)
     }
 }
 

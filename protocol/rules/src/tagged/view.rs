@@ -108,7 +108,7 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
     pub fn latest(&self, held: &HeldRecord) -> Result<Option<ViewedRecord>, HoldingsError> {
         let Some(holdings) = self.private else { return Ok(None) };
         for revision in last_and_first(held.last.revision) {
-            if let Some(found) = holdings.revision(held, revision)? {
+            if let Some(found) = holdings.shown(held, revision)? {
                 return Ok(Some(ViewedRecord::private(held, found, true)));
             }
         }
@@ -163,7 +163,7 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
         }
         Ok(match self.private.zip(of.private.as_ref()) {
             Some((holdings, PrivateRevision { record, .. })) => {
-                holdings.revision(record, revision)?.map(|found| ViewedRecord::private(record, found, false))
+                holdings.shown(record, revision)?.map(|found| ViewedRecord::private(record, found, false))
             }
             None => Some(ViewedRecord::public(of.id.clone(), self.public().replaced(&of.id, revision)?)),
         })
@@ -172,7 +172,7 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
     /// The same for a private record, even if its latest revision is missing.
     pub fn revision_of(&self, held: &HeldRecord, revision: u64) -> Result<Option<ViewedRecord>, HoldingsError> {
         let Some(holdings) = self.private.filter(|_| revision > 0) else { return Ok(None) };
-        Ok(holdings.revision(held, revision)?.map(|found| ViewedRecord::private(held, found, false)))
+        Ok(holdings.shown(held, revision)?.map(|found| ViewedRecord::private(held, found, false)))
     }
 
     /// Fills in the links and the documents of a private revision. This reads up to [`MAX_LOOKBACK`] revisions.

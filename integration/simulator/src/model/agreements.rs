@@ -72,9 +72,12 @@ impl Agreements {
                 self.purge_revision = change["revision"].as_u64().map_or(0, |replaced| replaced + 1);
             }
             "change_user" => {
-                let user = change["user"].as_str()?;
-                Org::of(user.split_once('@')?.1).filter(is_signed_by)?;
-                self.roles.insert(user.into(), Vec::deserialize(&change["roles"]).ok()?);
+                let user = &change["user"];
+                let organisation = Org::of(user["organisation"].as_str()?).filter(is_signed_by)?;
+                self.roles.insert(
+                    format!("{}@{organisation}", user["name"].as_str()?),
+                    Vec::deserialize(&change["roles"]).ok()?,
+                );
             }
             _ => {}
         }

@@ -15,7 +15,7 @@ use crate::{
     violation::{Promise, Violation},
 };
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Confidentiality {
     /// A recipient has a content before its share is committed, and for a while if that fails.
     offers: BTreeSet<(String, Org)>,

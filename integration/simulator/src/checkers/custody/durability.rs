@@ -9,7 +9,7 @@ use crate::{
     violation::{Promise, Violation},
 };
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Durability {
     disks: BTreeMap<Org, Disk>,
     /// The nodes with the items that they have archived.
@@ -19,7 +19,7 @@ pub struct Durability {
 }
 
 /// A node at the last census.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Disk {
     faults: u32,
     /// For each item, the members for whom the node had it. A former host keeps those, too.

@@ -22,7 +22,7 @@ use crate::{
 /// A census follows each action that concerns custody, and at least one in so many.
 const CENSUS_EVERY: usize = 16;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct CustodyCheckers {
     /// One for each item of the model.
     ids: Vec<ContentId>,

@@ -9,7 +9,7 @@ use crate::{
     world::World,
 };
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct PurgeConsent {
     /// Each holder with the items that it has lost to a purge.
     erased: BTreeSet<(Org, usize)>,

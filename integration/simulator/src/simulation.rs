@@ -39,13 +39,15 @@ pub struct Outcome {
 
 impl Simulation {
     pub fn new(setup: &Setup) -> Result<Self> {
+        let world = World::new(setup)?;
+        let model = Model::new(setup.rules, setup.definitions.clone(), setup.dishonest.clone());
         Ok(Self {
             history: History { setup: setup.clone(), actions: vec![] },
             outcomes: vec![],
-            world: World::new(setup)?,
-            model: Model::new(setup.rules, setup.definitions.clone(), setup.dishonest.clone()),
+            checkers: Checkers::new(&world, &model)?,
+            world,
+            model,
             coverage: Coverage::default(),
-            checkers: Checkers::default(),
             observed: Height::GENESIS,
         })
     }
@@ -120,7 +122,7 @@ impl Simulation {
         }
         let blocks = self.world.network.chain.blocks_after(self.observed).to_vec();
         blocks.iter().try_for_each(|block| self.observe(block))?;
-        self.checkers.after_attempt(action, &result, &self.world, &self.model)?;
+        self.checkers.after_attempt(action, &result, &blocks, &self.world, &self.model).map_err(Error::fault)?;
         if result.is_ok() || !blocks.is_empty() {
             self.checkers.after_action(action, &self.world, &self.model)?;
         } else if let Err(Error::Refusal(objection)) = &result {

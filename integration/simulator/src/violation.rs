@@ -42,6 +42,12 @@ pub enum KnownFault {
     SuspensionStopsAgreedStep,
     /// An agreed private step needs the node of a holder that need not sign it.
     PartyVetoesSettlement,
+    /// A holder that joins a private record refuses it if it pays nothing but an amount of zero.
+    ZeroFeeBlocksNewParty,
+    /// Whoever has an amount of a private record cannot spend it without holding that record.
+    BoughtAssetStuck,
+    /// A purged key is remembered only for the record's first holders, so a row for its later ones counts as new.
+    PurgedPaymentPaidAgain,
     /// The audit does not ask whether the issuer has signed.
     KeeperIssuesUnnoticed,
     /// Nor does it repeat the holders' other checks.

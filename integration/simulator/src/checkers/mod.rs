@@ -5,11 +5,19 @@ mod consent;
 mod conservation;
 mod custody;
 mod no_veto;
+mod one_meaning;
+mod repetition;
+mod signatures;
+
+use std::sync::Arc;
 
 use minidlt_protocol::{rows::Objection, state::ExecutionResult, transaction::Transaction};
-use minidlt_sandbox::Result;
+use minidlt_sandbox::{CommittedBlock, Result};
 
-use self::{accountability::Accountability, custody::CustodyCheckers};
+use self::{
+    accountability::Accountability, custody::CustodyCheckers, one_meaning::OneMeaning, repetition::Repetition,
+    signatures::Signatures,
+};
 use crate::{
     history::Action,
     model::{Commit, Model},
@@ -22,9 +30,35 @@ pub struct Checkers {
     pub violations: Vec<Violation>,
     accountability: Accountability,
     custody: CustodyCheckers,
+    one_meaning: OneMeaning,
+    repetition: Repetition,
+    signatures: Signatures,
 }
 
 impl Checkers {
+    pub fn new(world: &World, model: &Model) -> Result<Self> {
+        Ok(Self { one_meaning: OneMeaning::new(world, model)?, ..Self::default() })
+    }
+
+    /// Runs for every action, whatever its result, when the model has read its blocks.
+    pub fn after_attempt(
+        &mut self,
+        action: &Action,
+        result: &Result<()>,
+        blocks: &[Arc<CommittedBlock>],
+        world: &World,
+        model: &Model,
+    ) -> Result<()> {
+        self.violations.extend(self.custody.after_attempt(action, result, world, model)?);
+        for block in blocks {
+            self.violations.extend(self.signatures.check_block(block)?);
+        }
+        self.violations.extend(self.signatures.check_marks(world)?);
+        self.violations.extend(self.repetition.check(action, world, model));
+        self.violations.extend(self.one_meaning.check(action, result, blocks, world, model)?);
+        Ok(())
+    }
+
     /// Runs when the model has read a transaction, which has revised the records at these positions.
     pub fn after_commit(&mut self, commit: &Commit, revised: &[usize], model: &Model) {
         self.violations.extend(consent::check_issuer_change(commit, model));
@@ -74,12 +108,6 @@ impl Checkers {
         self.violations.extend(conservation::check_books(world, model)?);
 
         self.violations.extend(self.accountability.check(action, world, model)?);
-        Ok(())
-    }
-
-    /// Runs after each action, even if it was refused.
-    pub fn after_attempt(&mut self, action: &Action, result: &Result<()>, world: &World, model: &Model) -> Result<()> {
-        self.violations.extend(self.custody.after_attempt(action, result, world, model)?);
         Ok(())
     }
 

@@ -1,0 +1,186 @@
+//! Promise 5: public and private books give an edit the same verdict, and have the same balances.
+//!
+//! A history with private books and honest keepers gets a public twin. That must accept all that the history commits,
+//! and refuse all that it refuses, unless private books cannot express the edit. The twin ends when it cannot follow:
+//! at a restatement, at two records with one name, or at a known fault.
+
+mod private_edit;
+mod twin;
+
+use std::sync::Arc;
+
+use minidlt_protocol::{
+    rows::Objection,
+    state::{self, RecordReader as _},
+    transaction::Transaction,
+};
+use minidlt_sandbox::{CommittedBlock, Error, Result};
+
+use self::{private_edit::PrivateEdit, twin::Twin};
+use super::conservation::read_book;
+use crate::{
+    history::{Action, Request, Timing},
+    model::{Model, Record, Revision},
+    violation::{KnownFault, Promise, Violation},
+    world::{World, convert},
+};
+
+#[derive(Clone, Default)]
+pub struct OneMeaning {
+    /// Copies of a simulation share it until they differ.
+    twin: Option<Arc<Twin>>,
+}
+
+/// Why the twin ends.
+enum Ending {
+    CannotFollow,
+    Violation(Violation),
+}
+
+impl OneMeaning {
+    pub fn new(world: &World, model: &Model) -> Result<Self> {
+        let keepers = Vec::from_iter(model.definitions.books.values().filter_map(|book| book.keeper));
+        let is_promised = !keepers.is_empty() && keepers.iter().all(|keeper| model.has_honest_node(*keeper));
+        Ok(Self { twin: is_promised.then(|| Twin::new(world, model.rules)).transpose()?.map(Arc::new) })
+    }
+
+    /// `blocks` are those of the action, and the model has read them.
+    pub fn check(
+        &mut self,
+        action: &Action,
+        result: &Result<()>,
+        blocks: &[Arc<CommittedBlock>],
+        world: &World,
+        model: &Model,
+    ) -> Result<Option<Violation>> {
+        let Some(twin) = self.twin.as_mut().map(Arc::make_mut) else { return Ok(None) };
+        let registry = &world.network.chain.registry;
+        let height = twin.world.network.chain.head.height;
+        let has_same_registry = Arc::ptr_eq(&twin.source, registry);
+        if let Some(ending) = follow(twin, blocks, world, model)? {
+            self.twin = None;
+            return Ok(if let Ending::Violation(violation) = ending { Some(violation) } else { None });
+        }
+        twin.adopt(registry, world);
+        match result {
+            _ if twin.world.network.chain.head.height != height => check_balances(twin, model),
+            Err(Error::Refusal(refusal)) if has_same_registry => check_refusal(twin, action, refusal, world, model),
+            _ => Ok(None),
+        }
+    }
+}
+
+fn follow(twin: &mut Twin, blocks: &[Arc<CommittedBlock>], world: &World, model: &Model) -> Result<Option<Ending>> {
+    let chain = &world.network.chain;
+    for (position, block) in blocks.iter().enumerate() {
+        for (transaction, _) in block.transactions.iter().zip(&block.results).filter(|(_, result)| result.is_ok()) {
+            let revised = revised_by(&transaction.id.to_string(), model);
+            if transaction.restatement().is_some()
+                || revised.iter().any(|(record, _)| model.record(&record.name).is_none())
+            {
+                return Ok(Some(Ending::CannotFollow));
+            }
+            let Some((first, _)) = revised.first() else { continue };
+            if let Some(previous) = blocks[..position].last().filter(|_| !Arc::ptr_eq(&twin.source, &chain.registry)) {
+                twin.adopt(
+                    &state::registry(&chain.state, previous.state_version, chain.genesis.consensus)?.into(),
+                    world,
+                );
+            }
+            match twin.repeat(transaction, &revised, block.header.created) {
+                Err(Error::Refusal(_)) if !transaction.needs_decision() => return Ok(Some(Ending::CannotFollow)),
+                Err(Error::Refusal(refusal)) => {
+                    let detail = format!("{}: {}", first.name, refusal.detail);
+                    let violation = Promise::OneMeaning.violation("only private books accept an edit", detail);
+                    let cause = revised.iter().find_map(|(record, revision)| {
+                        cause_of_acceptance(transaction, record, revision, &refusal, world, model)
+                    });
+                    return Ok(Some(Ending::Violation(violation.caused_by(cause, model.rules))));
+                }
+                other => other?,
+            }
+        }
+    }
+    Ok(None)
+}
+
+fn revised_by<'a>(id: &str, model: &'a Model) -> Vec<(&'a Record, &'a Revision)> {
+    let all =
+        model.records.iter().flat_map(|record| record.revisions.iter().map(move |revision| (record, &**revision)));
+    all.filter(|(_, revision)| revision.origin.id == id).collect()
+}
+
+/// Holders check an edit when they endorse it, and only against the records that they share with its author.
+fn cause_of_acceptance(
+    transaction: &Transaction,
+    record: &Record,
+    revision: &Revision,
+    refusal: &Objection,
+    world: &World,
+    model: &Model,
+) -> Option<KnownFault> {
+    let signers = &revision.origin.signers;
+    for (book, issuers) in &model.issuers {
+        let mut former = issuers.iter().rev().skip(1).flatten();
+        if refusal.detail.contains(&format!("issue in book '{book}'"))
+            && former.any(|issuer| issuer.is_met(signers, &revision.content))
+        {
+            return Some(KnownFault::FormerIssuerIssues);
+        }
+    }
+    let is_later = |revision: &Revision| {
+        let committed =
+            convert(&revision.origin.id).ok().and_then(|id| world.network.chain.state.committed(&id).ok()?);
+        committed.is_some_and(|committed| committed.created >= transaction.created)
+    };
+    let author = signers.first()?.organisation;
+    let is_unseen =
+        |target: &Record| is_later(target.current()) || (target.tag.is_some() && !target.holders().contains(&author));
+    let transition = record.transition(revision.replaces, record.type_in(&revision.origin.definitions));
+    let mut blamed = transition.terms.keyed.references.keys().filter(|field| refusal.detail.contains(*field));
+    let is_unchecked = blamed.any(|field| {
+        !model.has_honest_node(author) || transition.targets(field, model).iter().any(|(target, _)| is_unseen(target))
+    });
+    is_unchecked.then_some(KnownFault::PrivateReferenceUnchecked)
+}
+
+/// The checker of promise 1 compares the private books with the same model.
+fn check_balances(twin: &Twin, model: &Model) -> Result<Option<Violation>> {
+    for (name, _) in model.definitions.books.iter().filter(|(_, book)| book.keeper.is_some()) {
+        let public = read_book(&*twin.world.network.chain.state, &convert(name)?)?;
+        if !public.iter().eq(model.balances.0.iter().filter(|(account, _)| account.book == *name)) {
+            return Ok(Some(Promise::OneMeaning.violation("a public book has other balances", format!("{public:?}"))));
+        }
+    }
+    Ok(None)
+}
+
+fn check_refusal(
+    twin: &Twin,
+    action: &Action,
+    refusal: &Objection,
+    world: &World,
+    model: &Model,
+) -> Result<Option<Violation>> {
+    let Action::Submit(transaction) = action else { return Ok(None) };
+    let Request::Edit { rows, forgeries } = &transaction.request else { return Ok(None) };
+    // What outages and losses may stop is a matter of promises 3 and 6.
+    let is_healthy = || world.network.nodes.values().all(|node| node.is_running && node.vault.lacking().is_empty());
+    if !forgeries.is_empty() || transaction.timing != Timing::Now || !is_healthy() {
+        return Ok(None);
+    }
+    let edits: Option<Vec<_>> = rows.iter().map(|row| PrivateEdit::of(row, transaction, model)).collect();
+    let Some(edits @ [PrivateEdit { holders, .. }, ..]) = edits.as_deref() else { return Ok(None) };
+    let keeper_of = |position: usize| model.definitions.keeper_of(&rows[position].record.record_type);
+    if edits.iter().enumerate().any(|(position, edit)| edit.holders != *holders || keeper_of(position) != keeper_of(0))
+    {
+        return Ok(None);
+    }
+    // Only holders can sign a private edit.
+    let signers = twin.signers(transaction, world.network.now, model)?;
+    if signers.is_none_or(|signers| signers.iter().any(|signer| !holders.contains(&signer.organisation))) {
+        return Ok(None);
+    }
+    let violation = Promise::OneMeaning.violation("only public books accept an edit", &refusal.detail);
+    Ok(Some(violation.caused_by(edits.iter().find_map(|edit| edit.cause_of(refusal, model)), model.rules)))
+}

@@ -1,0 +1,113 @@
+//! Which edits a private book can express, as the manual describes it.
+
+use std::collections::BTreeSet;
+
+use minidlt_protocol::rows::Objection;
+
+use crate::{
+    history::{Row, RowChange, Transaction},
+    model::{Check, Fields, Model, Org, Origin, Record, Revision},
+    violation::KnownFault,
+};
+
+pub(super) struct PrivateEdit {
+    /// As it would be afterwards.
+    record: Record,
+    author: Org,
+    /// With those that join or leave.
+    pub holders: BTreeSet<Org>,
+    joining: BTreeSet<Org>,
+}
+
+impl PrivateEdit {
+    /// `None` unless a holder makes it, all its accounts are those of holders, and those who join or leave agree.
+    pub fn of(row: &Row, transaction: &Transaction, model: &Model) -> Option<Self> {
+        model.definitions.keeper_of(&row.record.record_type)?;
+        let author = transaction.author.organisation;
+        let record = edited(row, author, model)?;
+        let privacy = record.type_in(&model.definitions).keyed.private.as_ref()?;
+        let named =
+            |content: &Fields| BTreeSet::from_iter(privacy.holders.iter().filter_map(|entry| content.party(entry)));
+        let after = named(&record.current().content);
+        let before = named(&record.previous().unwrap_or(record.current()).content);
+        let holders = &before | &after;
+        // Otherwise the type has changed its holders since.
+        let has_named_holders = model.record(&row.record).is_none_or(|stored| stored.holders().iter().eq(&before));
+        let accounts = record.moves(record.current()).into_iter().flat_map(|(route, _)| [route.from, route.to]);
+        let is_expressible = has_named_holders
+            && before.contains(&author)
+            && accounts.flatten().all(|account| Org::of(&account).is_some_and(|party| after.contains(&party)))
+            && (before == after || holders.is_disjoint(&transaction.refusing))
+            && holders.iter().all(|holder| model.hosts.get(holder).is_some_and(|host| model.is_member(*host)));
+        let edit = Self { record, author, holders, joining: &after - &before };
+        (is_expressible && edit.can_name_targets(model)).then_some(edit)
+    }
+
+    /// An author names only the private records that it has, and the assets of which the payer has an amount.
+    fn can_name_targets(&self, model: &Model) -> bool {
+        let reads_link = self.record.last_transition().checks().contains(&Check::LinkIsDone);
+        let lacks_link = self.lacks("link", model) && (reads_link || self.sets("link"));
+        let lacks_lot = self.lacks("lot", model) && self.sets("lot");
+        !lacks_link && (!lacks_lot || self.has_bought_lot(model))
+    }
+
+    fn sets(&self, field: &str) -> bool {
+        self.record
+            .previous()
+            .is_none_or(|before| before.content.differences(&self.record.current().content).contains(field))
+    }
+
+    fn lacks(&self, field: &str, model: &Model) -> bool {
+        let targets = self.record.last_transition().targets(field, model);
+        targets
+            .iter()
+            .any(|(target, _)| target.is_purged || (target.tag.is_some() && !target.holders().contains(&self.author)))
+    }
+
+    fn has_bought_lot(&self, model: &Model) -> bool {
+        let content = &self.record.current().content;
+        let mut accounts = model.balances.0.keys();
+        content.party("/from") == Some(self.author)
+            && accounts.any(|account| {
+                content.text("/from") == Some(&account.name) && content.text("/lot") == Some(&account.asset)
+            })
+    }
+
+    pub fn cause_of(&self, refusal: &Objection, model: &Model) -> Option<KnownFault> {
+        if refusal.kind == "bad-reference" && self.lacks("lot", model) && self.sets("lot") {
+            return Some(KnownFault::BoughtAssetStuck);
+        }
+        let moves = self.record.moves(self.record.current());
+        let pays_only_zero = |party: Org| {
+            let paid = moves.iter().filter(|(route, _)| route.from.as_deref().and_then(Org::of) == Some(party));
+            paid.map(|(_, amount)| *amount).max() == Some(0)
+        };
+        let objects = |party: Org| refusal.detail.contains(&format!("`consent` must include {party}"));
+        self.joining
+            .iter()
+            .any(|party| pays_only_zero(*party) && objects(*party))
+            .then_some(KnownFault::ZeroFeeBlocksNewParty)
+    }
+}
+
+/// `None` if its record is purged.
+fn edited(row: &Row, author: Org, model: &Model) -> Option<Record> {
+    let new = || Record { name: row.record.clone(), owner: author, tag: None, revisions: vec![], is_purged: false };
+    let mut record = model.record(&row.record).map_or_else(new, Record::clone);
+    let mut content = record.revisions.last().map(|current| current.content.clone()).unwrap_or_default();
+    if let RowChange::Create(fields) | RowChange::Set(fields) = &row.change {
+        content = content.merged(&fields.0);
+    }
+    let definitions = model.definitions.clone();
+    let origin = Origin { id: String::new(), sequence: usize::MAX, signers: vec![], day: String::new(), definitions };
+    let revision = Revision {
+        content,
+        is_cancelled: row.change == RowChange::Cancel,
+        replaces: record.revisions.len(),
+        consent: vec![],
+        private: None,
+        origin: origin.into(),
+    };
+    record.revisions.push(revision.into());
+    (!record.is_purged).then_some(record)
+}

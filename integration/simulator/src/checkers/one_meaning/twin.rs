@@ -1,0 +1,106 @@
+//! A second ledger with the same members, types and records, in which everything is public.
+
+use std::sync::Arc;
+
+use minidlt_protocol::{
+    keyed::{Edit, EditConsent, Moment, RecordConsent, RecordId, RecordTable},
+    registry::Registry,
+    transaction::{Operation, Transaction},
+    types::Timestamp,
+};
+use minidlt_sandbox::{Error, Result};
+
+use crate::{
+    history::{self, Setup},
+    model::{Definitions, Member, Model, Org, Record, Revision},
+    world::{World, convert},
+};
+
+#[derive(Clone)]
+pub(super) struct Twin {
+    pub world: World,
+    /// The other ledger's registry, from which its own was made.
+    pub source: Arc<Registry>,
+}
+
+impl Twin {
+    pub fn new(original: &World, rules: u32) -> Result<Self> {
+        let world = World::new(&Setup { rules, definitions: Definitions::default(), dishonest: [].into() })?;
+        let mut twin = Self { source: world.network.chain.registry.clone(), world };
+        twin.adopt(&original.network.chain.registry, original);
+        Ok(twin)
+    }
+
+    /// Copying the registry keeps both in step, whatever the members change in it.
+    pub fn adopt(&mut self, source: &Arc<Registry>, original: &World) {
+        if Arc::ptr_eq(source, &self.source) {
+            return;
+        }
+        let network = &mut self.world.network;
+        let mut public = Registry::clone(source);
+        public.books.values_mut().for_each(|book| book.keeper = None);
+        public
+            .record_types
+            .values_mut()
+            .flat_map(|record_type| &mut record_type.keyed)
+            .for_each(|rules| rules.private = None);
+        // They depend on heights, which differ.
+        public.validator_epochs = network.chain.registry.validator_epochs.clone();
+        public.unwritten.clear();
+        network.chain.registry = public.into();
+        network.keyring = original.network.keyring.clone();
+        self.source = source.clone();
+    }
+
+    /// Commits the revisions of a transaction, at the same time and with the signatures of the same people.
+    pub fn repeat(&mut self, original: &Transaction, revised: &[(&Record, &Revision)], time: Timestamp) -> Result<()> {
+        let edits = revised.iter().map(|(record, revision)| self.edit(record, revision)).collect::<Result<_>>()?;
+        let network = &mut self.world.network;
+        network.now = time;
+        let mut submission = network.sign(&original.author, Operation::revising(edits, vec![]).into())?;
+        network.endorse(&mut submission, &Vec::from_iter(original.signed_by().cloned()))?;
+        let transaction = network.verify(&submission)?;
+        network.chain.append(vec![transaction], network.chain.registry.rules, time)?;
+        network.result_of(&submission.id)
+    }
+
+    fn edit(&self, record: &Record, revision: &Revision) -> Result<Edit> {
+        let chain = &self.world.network.chain;
+        let name = &record.name;
+        let id = RecordId {
+            record_type: convert(&name.record_type)?,
+            key: name.key.clone(),
+            owner: name.owner.map(Org::name),
+        };
+        let current = RecordTable::at(&*chain.state, Moment::LATEST).get(&id)?.filter(|_| revision.replaces > 0);
+        let content = convert(&revision.content)?;
+        let mut edit = match &current {
+            Some(current) => current.edit(id.record_type.clone(), (!revision.is_cancelled).then_some(content)),
+            None => Edit::create(id.record_type.clone(), content),
+        };
+        if !record.type_in(&revision.origin.definitions).keyed.moves.is_empty() {
+            let terms = chain.registry.record_types[&id.record_type].terms;
+            let after = RecordConsent { terms, parties: convert(&revision.consent)? };
+            let before = current.and_then(|current| current.consent).map(|consent| *consent);
+            edit.consent = Some(EditConsent { before, after }.into());
+        }
+        Ok(edit)
+    }
+
+    /// Who signs a transaction in a copy of this ledger. `None` if it is refused.
+    pub fn signers(
+        &self,
+        transaction: &history::Transaction,
+        time: Timestamp,
+        model: &Model,
+    ) -> Result<Option<Vec<Member>>> {
+        let mut world = self.world.clone();
+        world.network.now = time;
+        match world.submit(transaction, model) {
+            Err(Error::Refusal(_)) => return Ok(None),
+            other => other?,
+        }
+        let committed = world.last_commit.and_then(|id| world.network.chain.transaction(&id));
+        Ok(committed.map(|(committed, _)| committed.signed_by().filter_map(Member::of).collect()))
+    }
+}

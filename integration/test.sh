@@ -262,6 +262,12 @@ files_in_memory() {
     [ "$free_kib" -lt $((6 << 20)) ] || grep -q ' /dev/shm .*noexec' /proc/mounts || echo /dev/shm
 }
 
+# The simulator does nothing but compute, so it uses the optimised crates of the program.
+simulator_tests() {
+    local fast=()
+    tests --test promises "$@"
+}
+
 everyday() {
     step "tools" test_tools
     step "shell scripts: shellcheck" check_shell
@@ -276,6 +282,8 @@ everyday() {
     step "the choice of RocksDB's compiler" cargo test --release --locked "${unity_build[@]}"
     step "all tests: compiling" tests --lib --bins "${programs[@]}" --test everyday --no-run
     step "the client for TypeScript: building" npm run --silent --prefix node/clients/typescript build
+    step "the simulator: compiling" simulator_tests --no-run
+    step "the simulator, with fixed seeds" simulator_tests -- --show-output
     step "tests of whole nodes" tests --test everyday
     step "tests of crates, the clients and the console" small_tests "${programs[@]}"
 }
@@ -397,6 +405,11 @@ long_peppol() {
 }
 
 long_private() { TEST_PRIVATE_ROUNDS=40 tests --test everyday private_types::leaks:: -- --nocapture; }
+
+# A million operations in memory, with new seeds each time.
+long_promises() {
+    integration/simulate.sh --seed "${TEST_SEED:-$(date +%s)0000}" --seeds "${TEST_SEEDS:-10000}" --coverage
+}
 
 long_race() { TEST_RACE_KEYS=10000 tests --test everyday race::each_key -- --nocapture; }
 

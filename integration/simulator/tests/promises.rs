@@ -1,1 +1,103 @@
+//! The simulator with fixed seeds, and tests of the simulator itself.
 
+use std::{collections::BTreeSet, fs, path::PathBuf};
+
+use clap::ValueEnum as _;
+use minidlt_simulator::{search::Search, shrink::shrink, simulation::Simulation, violation::KnownFault};
+
+const EVERYDAY_SEEDS: u64 = 150;
+
+fn files(folder: &str, extension: &str) -> Vec<PathBuf> {
+    let mut found = Vec::new();
+    for entry in fs::read_dir(folder).unwrap() {
+        let path = entry.unwrap().path();
+        if path.is_dir() {
+            found.extend(files(path.to_str().unwrap(), extension));
+        } else if path.extension().is_some_and(|own| own == extension) {
+            found.push(path);
+        }
+    }
+    assert!(!found.is_empty(), "{folder} has no .{extension} files");
+    found
+}
+
+fn run(search: &mut Search, seed: u64) -> Simulation {
+    let simulation = search.run(seed).unwrap();
+    if let Some(failure) = simulation.failure().cloned() {
+        panic!("seed {seed}, with rules {:?}:\n{}", search.rules, shrink(simulation, &failure));
+    }
+    simulation
+}
+
+#[test]
+fn fixed_seeds_keep_the_promises_and_reach_every_operation() {
+    let mut search = Search::default();
+    for seed in 1..=EVERYDAY_SEEDS {
+        run(&mut search, seed);
+    }
+    println!("{}", search.coverage);
+}
+
+/// Rules 4 never change, so this tests the generator and the checkers.
+#[test]
+fn random_search_finds_the_faults_of_rules_4() {
+    let mut wanted = vec![
+        KnownFault::MajorityBecomesIssuer,
+        KnownFault::MajorityOpensEscrow,
+        KnownFault::TypeChangeLocksReservation,
+        KnownFault::PartyVetoesSettlement,
+        KnownFault::PurgeWithoutHolder,
+        KnownFault::KeeperIssuesUnnoticed,
+    ];
+    let mut search = Search { rules: Some(4), ..Search::default() };
+    for seed in 1..=1_000 {
+        run(&mut search, seed);
+        for fault in wanted.extract_if(.., |fault| search.known_faults.contains_key(fault)) {
+            println!("{fault:?} takes {seed} seeds");
+        }
+        if wanted.is_empty() {
+            return;
+        }
+    }
+    panic!("not found: {wanted:?}");
+}
+
+/// So a repaired fault neither comes back nor stays on the list.
+#[test]
+fn saved_histories_show_exactly_the_known_faults() {
+    let mut shown = BTreeSet::new();
+    for file in files("histories", "json") {
+        let simulation = Simulation::replay(&serde_json::from_slice(&fs::read(&file).unwrap()).unwrap()).unwrap();
+        assert!(simulation.failure().is_none(), "{}:\n{simulation}", file.display());
+        shown.extend(simulation.violations().iter().filter_map(|violation| violation.fault));
+    }
+    let stale = Vec::from_iter(KnownFault::value_variants().iter().filter(|fault| !shown.contains(fault)));
+    assert!(stale.is_empty(), "no saved history shows {stale:?}; save one with --find and --save, or remove them");
+}
+
+#[test]
+fn failure_repeats_from_its_seed_and_shrinks_to_a_short_story() {
+    let mut search = Search { rules: Some(4), ..Search::default() };
+    let veto = |simulation: &Simulation| {
+        simulation.violations().iter().find(|found| found.fault == Some(KnownFault::PartyVetoesSettlement)).cloned()
+    };
+    let mut runs = (1..100).map(|seed| (seed, run(&mut search, seed)));
+    let (seed, first) = runs.find(|(_, simulation)| veto(simulation).is_some()).unwrap();
+    for again in [run(&mut search, seed), Simulation::replay(&first.history).unwrap()] {
+        assert_eq!(again.to_string(), first.to_string());
+        assert_eq!(again.world.network.chain.head, first.world.network.chain.head);
+    }
+
+    let violation = veto(&first).unwrap();
+    let shortest = shrink(first, &violation);
+    assert!(shortest.history.actions.len() <= 5, "{shortest}");
+    assert!(shortest.to_string().contains("Broken promise: NoVeto: an agreed step is refused"), "{shortest}");
+}
+
+#[test]
+fn model_shares_no_code_with_the_ledger() {
+    for file in files("src/model", "rs") {
+        let source = fs::read_to_string(&file).unwrap();
+        assert!(!source.contains("minidlt_") && !source.contains("world::"), "{}", file.display());
+    }
+}

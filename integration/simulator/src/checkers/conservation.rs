@@ -35,6 +35,9 @@ pub fn check_revision(record: &Record, model: &Model) -> Option<Violation> {
             return Some(Conservation.violation(MISFIT, name));
         }
         let is_asset = book.assets.as_ref() == Some(&name.record_type);
+        if is_asset && route.from.is_some() && route.asset == name.reference() {
+            return Some(Conservation.violation("an asset is made of itself", name));
+        }
         if is_asset && record.previous().is_none() && model.record(name).is_none() {
             return Some(Conservation.violation("two records are the same asset", name));
         }

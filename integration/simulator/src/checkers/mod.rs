@@ -10,6 +10,7 @@ mod repetition;
 mod signatures;
 
 use std::sync::Arc;
+mod validity;
 
 use minidlt_protocol::{rows::Objection, state::ExecutionResult, transaction::Transaction};
 use minidlt_sandbox::{CommittedBlock, Result};
@@ -61,6 +62,7 @@ impl Checkers {
 
     /// Runs when the model has read a transaction, which has revised the records at these positions.
     pub fn after_commit(&mut self, commit: &Commit, revised: &[usize], model: &Model) {
+        self.violations.extend(validity::check_commit(commit, model));
         self.violations.extend(consent::check_issuer_change(commit, model));
         self.violations.extend(self.accountability.after_commit(commit, model));
         self.violations.extend(self.custody.after_commit(commit, revised, model));
@@ -101,6 +103,10 @@ impl Checkers {
 
     /// Runs when the model has read all that an action has committed. A probe that does not apply is refused.
     pub fn after_action(&mut self, action: &Action, world: &World, model: &Model) -> Result<()> {
+        if let Action::Garble(garbling) = action {
+            self.violations.extend(validity::check_garbling(garbling, world, model)?);
+            return Ok(());
+        }
         if let Action::Probe { record, state } = action {
             self.violations.extend(no_veto::check(record, state.as_deref(), world, model)?);
             return Ok(());

@@ -36,7 +36,14 @@ impl Generator {
             book.issue.take_if(|_| self.chance(70));
             definitions.books.insert("goods".into(), book);
             let goods = payment("goods", "/lot");
-            types.push(("lot", vec![Move { asset: None, from: None, ..goods.clone() }]));
+            let mut of_lots = vec![Move { asset: None, from: None, ..goods.clone() }];
+            // A lot can be made of another.
+            of_lots.extend(self.sometimes(Feature::Lines, 60).then(|| Move {
+                to: None,
+                each: Some("/lines".into()),
+                ..goods.clone()
+            }));
+            types.push(("lot", of_lots));
             types.push(("trade", self.moves(goods, (own_keeper == keeper).then_some(&cash))));
         }
         for (name, moves) in types {

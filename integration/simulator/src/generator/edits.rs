@@ -96,6 +96,12 @@ impl Generator {
             if let Some(issuer) = issuer.and_then(|issue| issue.members(&fields).pop_first()) {
                 fields = fields.with("from", issuer.organisation.as_str());
             }
+            if record_type.keyed.references.contains_key("lot") {
+                let accounts = model.balances.0.keys().filter(|account| account.book == main.book);
+                let input = self.pick(accounts.filter(|account| fields.text("/from") == Some(&account.name)));
+                fields = fields.with("lot", json!(input.map(|account| &account.asset)));
+                fields.0.retain(|field, _| field != "lines" || input.is_some());
+            }
             return Some(fields.with("amount", self.random.u32(40..=90)));
         }
         let accounts = model.balances.0.iter().filter(|(account, balance)| {

@@ -61,6 +61,11 @@ impl Generator {
     pub(super) fn false_fields(&mut self, row: &Row, model: &Model) -> Fields {
         let record_type = &row.record.record_type;
         match self.pick(model.records.iter().filter(|record| record.name.record_type == *record_type)) {
+            _ if model.definitions.types[record_type].keyed.references.get("lot") == Some(record_type)
+                && self.chance(40) =>
+            {
+                Fields::default().with("lot", row.record.reference()).with("lines", serde_json::json!([{"amount": 0}]))
+            }
             Some(other) if self.chance(15) => Fields::default().with("id", other.name.key.as_str()),
             _ if self.chance(40) => {
                 let field = self.one_of(["status", "from", "to"]);

@@ -5,6 +5,7 @@ mod custody;
 mod definitions;
 mod edits;
 mod forgeries;
+mod garbling;
 mod governance;
 mod lies;
 mod nodes;
@@ -35,6 +36,8 @@ const SOURCES: &[(Source, u32, &[Feature])] = &[
     (Generator::edit, 120, &[]),
     (Generator::begin_collusion, 60, &[Feature::Collusion]),
     (Generator::probe, 12, &[]),
+    (Generator::garble_edit, 8, &[Feature::Dishonesty]),
+    (Generator::garble_definition, 4, &[Feature::Dishonesty]),
     (Generator::forgery, 30, &[Feature::Dishonesty]),
     //
     (Generator::excess, 5, &[Feature::Privacy]),

@@ -3,6 +3,7 @@
 
 mod clients;
 mod custody;
+mod garbling;
 mod keeping;
 mod proposals;
 mod recovery;
@@ -16,6 +17,7 @@ use serde::{Deserialize, Serialize};
 pub use self::{
     clients::{Load, Run},
     custody::{CustodyAction, CustodyRequest, ItemName},
+    garbling::{Garbling, Patch},
     keeping::{BlockFlaw, BookLoss, Lie, Mistake, Restatement, Subject},
     proposals::{BlockEntry, ProposalAction, Withdrawal},
     recovery::Recovery,
@@ -69,6 +71,7 @@ pub enum Action {
     },
     LoseBooks(BookLoss),
 
+    Garble(Garbling),
     /// In a copy of the world, those whom the signed terms name take a step, or cancel if there is no state.
     Probe {
         record: RecordName,

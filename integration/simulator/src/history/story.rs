@@ -71,6 +71,9 @@ impl Display for Action {
             }
             Self::LoseBooks(loss) => loss.fmt(f),
 
+            Self::Garble(garbling) => {
+                write!(f, "Garbled copies are made of this: {} {}", garbling.author, garbling.request)
+            }
             Self::Probe { record, state: Some(state) } => {
                 write!(f, "Those whom {record} names try the step to {state}")
             }

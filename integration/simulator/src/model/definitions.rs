@@ -144,7 +144,7 @@ impl RecordType {
             "id": text, "status": text, "from": text, "to": text, "agent": text, "note": text,
             "asset": text, "lot": text, "link": text, "amount": number, "fee": number,
             "until": {"type": "string", "format": "date"},
-            "lines": {"type": "array", "items": {"type": "object", "properties": {"to": text, "amount": number}}},
+            "lines": {"type": "array", "items": {"properties": {"to": text, "amount": number}}},
         });
         whole["keyed"]["key"] = json!(["id"]);
         if self.keyed.states.is_some() {

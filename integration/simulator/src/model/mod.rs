@@ -13,6 +13,7 @@ mod observer;
 mod policy;
 mod record;
 mod terms;
+mod validity;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -31,6 +32,7 @@ pub use self::{
     policy::Policy,
     record::{Custody, Origin, Record, RecordName, Revision},
     terms::{Breach, Transition},
+    validity::{Flaw, flaw_of_form},
 };
 
 #[derive(Debug, Clone, Default)]

@@ -75,7 +75,7 @@ impl World {
             Action::LoseBooks(loss) => self.lose_books(loss, model),
 
             // Its checker does that.
-            Action::Probe { .. } => Ok(()),
+            Action::Probe { .. } | Action::Garble(_) => Ok(()),
         }
     }
 

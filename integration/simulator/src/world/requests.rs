@@ -16,7 +16,7 @@ use crate::{
 };
 
 impl World {
-    pub(super) fn draft(&mut self, author: Member, request: &Request, model: &Model) -> Result<Draft> {
+    pub fn draft(&mut self, author: Member, request: &Request, model: &Model) -> Result<Draft> {
         let registry = self.network.chain.registry.clone();
         let operation = match request {
             Request::Edit { rows, forgeries } => {

@@ -1,0 +1,62 @@
+//! All promises rest on validators refusing what the protocol forbids. Each stage must do its own part, even if a later
+//! one would make up for it.
+
+use minidlt_protocol::transaction::Transaction;
+use minidlt_sandbox::{Draft, Network, Result};
+use serde_json::{Value, json};
+
+use crate::{
+    history::{Garbling, listed},
+    model::{Commit, Flaw, Member, Model, flaw_of_form},
+    violation::{Promise, Violation},
+    world::{World, convert},
+};
+
+const SUMMARY: &str = "an invalid transaction is accepted";
+
+pub fn check_commit(commit: &Commit, model: &Model) -> Option<Violation> {
+    let author = commit.origin.signers.first()?.organisation;
+    // A block's edits are judged by the definitions from before it.
+    let is_current = std::sync::Arc::ptr_eq(&commit.origin.definitions, &model.definitions);
+    let flaw =
+        flaw_of_form(&commit.operation).or_else(|| model.flaw(&commit.operation, author).filter(|_| is_current))?;
+    Some(Promise::Consent.violation(SUMMARY, flaw))
+}
+
+pub fn check_garbling(garbling: &Garbling, world: &World, model: &Model) -> Result<Option<Violation>> {
+    let mut world = world.clone();
+    // Or preparing it could commit something of which the model knows nothing.
+    world.network.mempool = Default::default();
+    let draft = world.draft(garbling.author, &garbling.request, model)?;
+    let original = json!({"author": garbling.author, "operation": draft.operation});
+    for patches in &garbling.variants {
+        let mut variant = original.clone();
+        if patches.iter().all(|patch| patch.apply(&mut variant).is_some())
+            && let Some(flaw) = overlooked_flaw(&variant, &draft, &mut world.network, model)
+        {
+            return Ok(Some(Promise::Consent.violation(SUMMARY, format!("with {}, {flaw}", listed(patches)))));
+        }
+    }
+    Ok(None)
+}
+
+fn overlooked_flaw(variant: &Value, draft: &Draft, network: &mut Network, model: &Model) -> Flaw {
+    let author: Member = convert(&variant["author"]).ok()?;
+    let operation = &variant["operation"];
+    let submission =
+        network.sign(&author.identity(), Draft { operation: convert(operation).ok()?, ..draft.clone() }).ok()?;
+    let transaction = Transaction::parse((&submission.transaction).into(), &network.chain.network).ok()?;
+    if let Some(flaw) = flaw_of_form(operation) {
+        return Some(flaw);
+    }
+    let registry = &network.chain.registry;
+    if let Some(flaw) = model.flaw(operation, author.organisation) {
+        return network.verify(&submission).ok()?.check_change(registry, network.now).is_ok().then_some(flaw);
+    }
+    let mut records = transaction.private_records().iter().zip(draft.operation.private_records());
+    let has_other_root = records.any(|(garbled, original)| garbled.root != original.root);
+    let has_other_author = draft.contents.iter().any(|content| content.author != transaction.author);
+    let ids = transaction.contents_for(&transaction.author.organisation);
+    let is_taken = || transaction.check_contents(&ids, &draft.contents, registry).is_ok();
+    ((has_other_root || has_other_author) && is_taken()).then_some("its content is not what its author signed")
+}

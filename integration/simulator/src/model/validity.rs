@@ -1,0 +1,186 @@
+//! What the protocol's pages forbid in an operation, whoever signs it. Each function returns the first such flaw.
+
+use serde::Deserialize as _;
+use serde_json::Value;
+
+use super::{
+    Model,
+    definitions::{Book, Move, RecordType},
+    members::Org,
+};
+
+pub type Flaw = Option<&'static str>;
+
+/// No history changes a type so often.
+const FUTURE_TERMS: u64 = 99;
+
+fn first<const N: usize>(rules: [(bool, &'static str); N]) -> Flaw {
+    rules.into_iter().find_map(|(is_broken, flaw)| is_broken.then_some(flaw))
+}
+
+fn items(list: &Value) -> &[Value] {
+    list.as_array().map_or(&[], Vec::as_slice)
+}
+
+fn is_ordered(names: &[Value]) -> bool {
+    names.is_sorted_by(|name, next| name.as_str() < next.as_str())
+}
+
+fn private_records(operation: &Value) -> impl Iterator<Item = &Value> {
+    operation.get("private").into_iter().chain(items(&operation["batch"]["private"]))
+}
+
+/// One that shows without the registry.
+pub fn flaw_of_form(operation: &Value) -> Flaw {
+    let batch = items(&operation["batch"]["private"]);
+    private_records(operation).find_map(flaw_of_private_form).or(first([
+        (batch.iter().any(|record| record["holders"] != batch[0]["holders"]), "a batch has different holders"),
+        (batch.iter().any(|record| !record["keyed"].is_object()), "a batch has a record without a key"),
+        (items(&operation["batch"]["edits"]).iter().any(|edit| edit["documents"].is_array()), "a batch has documents"),
+    ]))
+}
+
+fn flaw_of_private_form(record: &Value) -> Flaw {
+    let lists = ["holders", "readers", "first_holders", "joining", "leaving"].map(|list| items(&record[list]));
+    let [holders, readers, first_holders, joining, leaving] = lists;
+    let keyed = &record["keyed"];
+    let is_later = keyed["amend"].is_object() || keyed["cancel"].is_object();
+    let movers = [joining, leaving].concat();
+    first([
+        (!lists.into_iter().all(is_ordered), "a list of organisations is not in order"),
+        (!keyed.is_null() && record["type"].is_null(), "a keyed record has no type"),
+        (!keyed.is_null() && !record["until"].is_null(), "a keyed record expires"),
+        (keyed["amend"]["replaces"] == 0, "it replaces revision 0"),
+        (!keyed.is_object() && !readers.is_empty(), "it has readers and no key"),
+        (!keyed.is_object() && !record["consent"].is_null(), "it has consent and no key"),
+        (!record["needs"]["organisation_in"].is_null(), "its `needs` read the content"),
+        (readers.iter().any(|reader| holders.contains(reader)), "a holder is a reader"),
+        (first_holders == holders || (!is_later && !first_holders.is_empty()), "its `first_holders` are superfluous"),
+        (!movers.is_empty() && keyed["amend"].is_null(), "holders change without an amendment"),
+        (movers.iter().any(|mover| !holders.contains(mover)), "an outsider joins or leaves"),
+        (joining.iter().any(|mover| leaving.contains(mover)), "a holder joins and leaves"),
+        (joining == holders || leaving == holders, "it has no holder before or after"),
+    ])
+}
+
+impl Model {
+    /// One that shows against the current definitions.
+    pub fn flaw(&self, operation: &Value, author: Org) -> Flaw {
+        let of_edits = items(&operation["revise"]).iter().find_map(|edit| self.flaw_of_edit(edit, author));
+        of_edits
+            .or_else(|| private_records(operation).find_map(|record| self.flaw_of_private_record(record, author)))
+            .or_else(|| self.flaw_of_book(&operation["change"]["set_book"]))
+            .or_else(|| self.flaw_of_type(&operation["change"]["set_record_type"]))
+    }
+
+    fn flaw_of_edit(&self, edit: &Value, author: Org) -> Flaw {
+        let record_type = self.definitions.types.get(edit["type"].as_str()?)?;
+        let moves = &record_type.keyed.moves;
+        let content = &edit["content"];
+        let is_new = edit["before"].is_null();
+        let consent = &edit["consent"]["after"];
+        let comes_later =
+            |field: &str| record_type.steps().iter().any(|step| step.fields.iter().any(|own| own == field));
+        let is_missing = |field: &str| content.is_object() && (content[field].is_null() || content[field] == "");
+        let sources = moves.iter().filter(|rule| rule.each.is_none()).flat_map(sources);
+        let mut read = sources.filter_map(|source| source.strip_prefix('/'));
+        first([
+            (is_new && record_type.keyed.private.is_some(), "a private type gets a public record"),
+            (
+                is_new && edit["owner"].as_str().is_some_and(|owner| owner != author.as_str()),
+                "it is created for another",
+            ),
+            (!is_new && content.is_object() && content["id"] != edit["before"]["id"], "its key changes"),
+            (!is_new && *content == edit["before"] && edit["documents"].is_null(), "it changes nothing"),
+            (moves.is_empty() != consent.is_null(), "it has only one of moves and consent"),
+            (consent["terms"] == FUTURE_TERMS, "it consents to other terms"),
+            (!is_ordered(items(&consent["parties"])), "its parties are not in order"),
+            (read.any(|field| is_missing(field) && !comes_later(field)), "a move reads an empty field"),
+            (moves.iter().any(|rule| rule.each.is_some()) && content["lines"][0].is_number(), "a line has no fields"),
+        ])
+    }
+
+    fn flaw_of_private_record(&self, record: &Value, author: Org) -> Flaw {
+        let name = record["type"].as_str()?;
+        let rules = &self.definitions.types.get(name)?.keyed;
+        let lists = |list: &str, member: Org| items(&record[list]).contains(&member.as_str().into());
+        let holds_before = |member| lists("holders", member) && !lists("joining", member);
+        let may_read = |member: &Org| rules.private.as_ref().is_some_and(|privacy| privacy.readers.contains(member));
+        let changes_holders = !record["joining"].is_null() || !record["leaving"].is_null();
+        let keeper = self.definitions.keeper_of(name);
+        first([
+            (!holds_before(author), "its author is no holder"),
+            (keeper.is_some_and(|keeper| !holds_before(keeper) || lists("leaving", keeper)), "its keeper is no holder"),
+            (keeper.is_none() && !rules.moves.is_empty(), "it moves a public book"),
+            (Org::ALL.iter().any(|member| lists("readers", *member) && !may_read(member)), "it has a further reader"),
+            (changes_holders && rules.private.is_none(), "holders change outside a private type"),
+            (
+                record["keyed"].is_object() && rules.moves.is_empty() != record["consent"].is_null(),
+                "its consent does not fit",
+            ),
+            (record["consent"]["terms"] == FUTURE_TERMS, "it consents to other terms"),
+        ])
+    }
+
+    fn flaw_of_book(&self, change: &Value) -> Flaw {
+        if change["keeper"].as_str().is_some_and(|keeper| Org::of(keeper).is_none()) {
+            return Some("its keeper is no member");
+        }
+        let name = change["name"].as_str()?;
+        let book = Book::deserialize(change).ok()?;
+        let before = self.definitions.books.get(name).unwrap_or(&book);
+        let asset_type = book.assets.as_ref().and_then(|assets| self.definitions.types.get(assets));
+        first([
+            (book.decimals > 18, "it has too many decimals"),
+            (Book { issue: book.issue.clone(), ..before.clone() } != book, "more than its issuer changes"),
+            (book.issue.is_none() && (book.assets.is_none() || before.issue.is_some()), "anybody could issue"),
+            (
+                asset_type.is_some_and(|assets| assets.keyed.moves.iter().all(|rule| rule.book != name)),
+                "nothing issues it",
+            ),
+        ])
+    }
+
+    fn flaw_of_type(&self, change: &Value) -> Flaw {
+        let name = change["name"].as_str()?;
+        let new = RecordType::deserialize(change).ok()?;
+        let rules = &new.keyed;
+        let before = &self.definitions.types.get(name).unwrap_or(&new).keyed;
+        let [old_posted, posted] = [before, rules].map(|rules| rules.states.as_ref().map(|states| &states.posted));
+        rules.moves.iter().find_map(|rule| self.flaw_of_move(rule, name, &new)).or(first([
+            (
+                before.moves != rules.moves || old_posted != posted && !rules.moves.is_empty(),
+                "its records would move other amounts",
+            ),
+            (before.common != rules.common, "its keys change"),
+            (before.private.is_some() && rules.private.is_none(), "it becomes public"),
+            (
+                posted.is_some_and(|posted| posted.is_empty() != rules.moves.is_empty()),
+                "it has only one of moves and `posted`",
+            ),
+            (!rules.common && new.steps().iter().any(|step| step.is_match), "it matches without common keys"),
+        ]))
+    }
+
+    fn flaw_of_move(&self, rule: &Move, name: &str, record_type: &RecordType) -> Flaw {
+        let rules = &record_type.keyed;
+        let book = self.definitions.books.get(&rule.book)?;
+        let holders = rules.private.as_ref().map_or(&[][..], |privacy| &privacy.holders);
+        let has_default_policies = record_type.policy.is_none() && rules.amend.is_none();
+        let is_open = has_default_policies && !rules.fixed.contains(&"amount".into());
+        first([
+            (rule.from.is_none() && rule.to.is_none(), "a move has no account"),
+            (rules.states.is_some() && sources(rule).any(|source| source == "/status"), "a move reads the state"),
+            (book.keeper.is_some() != rules.private.is_some(), "only one of type and book is private"),
+            (book.keeper.is_some_and(|keeper| !holders.contains(&keeper.to_string())), "its keeper is no holder"),
+            (self.definitions.books.get(&rules.moves[0].book)?.keeper != book.keeper, "it has two keepers"),
+            (rule.asset.is_none() && book.assets.as_deref() != Some(name), "a move has no asset"),
+            (rule.asset.is_some() && book.assets.is_some() && rule.from.is_none(), "it issues another record"),
+            (rule.from.is_none() && book.issue.is_none() && is_open, "an owner could issue more"),
+        ])
+    }
+}
+
+fn sources(rule: &Move) -> impl Iterator<Item = &String> {
+    [&rule.asset, &rule.from, &rule.to].into_iter().flatten().chain([&rule.amount])
+}

@@ -9,6 +9,7 @@ mod garbling;
 mod governance;
 mod lies;
 mod nodes;
+mod parties;
 mod proposals;
 mod recovery;
 mod restatements;
@@ -53,8 +54,11 @@ const SOURCES: &[(Source, u32, &[Feature])] = &[
     (Generator::propose, 6, &[Feature::Proposals]),
     (Generator::withdraw, 6, &[Feature::Proposals]),
     (Generator::own_block, 12, &[Feature::Proposals, Feature::Dishonesty]),
+    (Generator::replace_party, 25, &[Feature::PartyChanges, Feature::Privacy]),
+    (Generator::pass_on, 20, &[Feature::RecordAssets, Feature::Privacy]),
     (Generator::approve, 6, &[]),
-    (Generator::load, 22, &[Feature::Sheets]),
+    (Generator::load, 20, &[Feature::Sheets]),
+    (Generator::report, 30, &[Feature::Sheets, Feature::Matching]),
     (Generator::run, 7, &[Feature::Sheets]),
     (Generator::repeat, 10, &[Feature::Sheets]),
     //

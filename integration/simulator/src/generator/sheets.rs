@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use super::Generator;
 use crate::{
-    feature::Feature,
     history::{Action, Load, Row, RowChange, Run},
     model::{Fields, Member, Model, Org, Record, Role},
     world::World,
@@ -12,14 +11,14 @@ use crate::{
 
 impl Generator {
     pub(super) fn load(&mut self, _: &World, model: &Model) -> Option<Action> {
-        let mut load = match self.random.u32(..10) {
-            0..4 => self.new_sheet(model)?,
-            4..7 if self.has(Feature::Matching) => self.counterpart(model)?,
-            _ => self.old_sheet(model)?,
-        };
+        let load = if self.chance(50) { self.new_sheet(model)? } else { self.old_sheet(model)? };
+        Some(self.remember(load))
+    }
+
+    fn remember(&mut self, mut load: Load) -> Action {
         self.random.shuffle(&mut load.rows);
         self.commands.push(Action::Load(load.clone()));
-        Some(Action::Load(Load { killed_after: self.kill(), ..load }))
+        Action::Load(Load { killed_after: self.kill(), ..load })
     }
 
     /// The last load or run again, or a much earlier one.
@@ -27,6 +26,12 @@ impl Generator {
         let latest = self.one_of([1, usize::MAX]);
         let position = self.pick((0..self.commands.len()).rev().take(latest))?;
         Some(match self.commands[position].clone() {
+            // The other party's equal rows sign what the first has proposed.
+            Action::Load(load) if !load.approved && self.chance(50) => {
+                let named = ["/from", "/to"].into_iter().filter_map(|field| load.rows.first()?.party(field));
+                let other = self.pick(named.filter(|party| *party != load.author.organisation))?;
+                Action::Load(self.sheet(other, &load.record_type, load.rows))
+            }
             Action::Load(load) if self.chance(40) => {
                 Action::Load(self.sheet(load.author.organisation, &load.record_type, load.rows))
             }
@@ -45,7 +50,7 @@ impl Generator {
             rows,
             amend: self.chance(60),
             propose: self.chance(85),
-            approved: self.chance(65),
+            approved: self.chance(55),
             killed_after: None,
         }
     }
@@ -83,7 +88,7 @@ impl Generator {
     }
 
     /// A party's report of the records that wait for a match. A changed row is a break.
-    fn counterpart(&mut self, model: &Model) -> Option<Load> {
+    pub(super) fn report(&mut self, _: &World, model: &Model) -> Option<Action> {
         let waits = |record: &Record| {
             let mut steps = record.type_in(&model.definitions).steps().iter();
             steps.any(|step| step.is_match && step.from == record.current().content.state())
@@ -95,7 +100,8 @@ impl Generator {
         let records = model.records.iter().rev().filter(|record| record.name.record_type == *name && record.is_open());
         let records = records.filter(|record| waits(record) && parties(record).any(|party| party == author));
         let rows = records.take(2).map(|record| self.current_row(record, author, model)).collect();
-        Some(self.sheet(author, name, rows))
+        let load = self.sheet(author, name, rows);
+        Some(self.remember(load))
     }
 
     /// A record as it was at some time. The more has happened to it, the likelier it is chosen.
@@ -109,6 +115,7 @@ impl Generator {
         match self.random.u32(..10) {
             0..2 => row = row.with("_revision", number),
             2 => row = self.current_row(record, author, model).with("_revision", number),
+            6 => row = row.merged(&self.amendment(record.type_in(&model.definitions), model).0),
             // The system that writes the file knows nothing of states.
             3..6 => drop(row.0.remove("status")),
             _ => {}

@@ -57,7 +57,11 @@ impl Network {
         let submission = self.sign(author, draft)?;
         self.submit(&submission)?;
         self.settle()?;
-        self.result_of(&submission.id)
+        match self.result_of(&submission.id) {
+            // Of several at once, the first counts.
+            Err(Error::Refusal(objection)) if objection.kind == "secret-exists" => Ok(()),
+            other => other,
+        }
     }
 
     fn change(&self, author: &Identity, edit: &RowEdit) -> Result<Change> {

@@ -20,7 +20,7 @@ use self::{private_edit::PrivateEdit, twin::Twin};
 use super::conservation::read_book;
 use crate::{
     history::{Action, Request, Timing},
-    model::{Model, Record, Revision},
+    model::{Model, Org, Record, Revision},
     violation::{KnownFault, Promise, Violation},
     world::{World, convert},
 };
@@ -182,5 +182,15 @@ fn check_refusal(
         return Ok(None);
     }
     let violation = Promise::OneMeaning.violation("only public books accept an edit", &refusal.detail);
-    Ok(Some(violation.caused_by(edits.iter().find_map(|edit| edit.cause_of(refusal, model)), model.rules)))
+    let cause_of = |(edit, position): (&PrivateEdit, usize)| {
+        edit.cause_of(refusal, &stated_consent(world, position).unwrap_or_default(), model)
+    };
+    Ok(Some(violation.caused_by(edits.iter().zip(0..).find_map(cause_of), model.rules)))
+}
+
+/// That of a record in the last submission.
+fn stated_consent(world: &World, position: usize) -> Option<Vec<Org>> {
+    let signed = &world.last_submission.as_ref()?.transaction;
+    let transaction = Transaction::parse(signed.into(), &world.network.chain.network).ok()?;
+    convert(&transaction.private_records().get(position)?.consent.as_ref()?.parties).ok()
 }

@@ -6,7 +6,7 @@ use minidlt_protocol::rows::Objection;
 
 use crate::{
     history::{Row, RowChange, Transaction},
-    model::{Check, Fields, Model, Org, Origin, Record, Revision},
+    model::{Check, Fields, Model, Org, Origin, Record, Revision, Role},
     violation::KnownFault,
 };
 
@@ -73,7 +73,8 @@ impl PrivateEdit {
             })
     }
 
-    pub fn cause_of(&self, refusal: &Objection, model: &Model) -> Option<KnownFault> {
+    /// `consent` is what the refused transaction states for it.
+    pub fn cause_of(&self, refusal: &Objection, consent: &[Org], model: &Model) -> Option<KnownFault> {
         if refusal.kind == "bad-reference" && self.lacks("lot", model) && self.sets("lot") {
             return Some(KnownFault::BoughtAssetStuck);
         }
@@ -82,11 +83,10 @@ impl PrivateEdit {
             let paid = moves.iter().filter(|(route, _)| route.from.as_deref().and_then(Org::of) == Some(party));
             paid.map(|(_, amount)| *amount).max() == Some(0)
         };
-        let objects = |party: Org| refusal.detail.contains(&format!("`consent` must include {party}"));
-        self.joining
-            .iter()
-            .any(|party| pays_only_zero(*party) && objects(*party))
-            .then_some(KnownFault::ZeroFeeBlocksNewParty)
+        // A holder does not tell others why it refuses a content.
+        let objects = |party: &Org| refusal.detail.contains(&format!("{}: ", model.hosts[party].member(Role::Peer)));
+        let is_blocked = |party: &Org| pays_only_zero(*party) && !consent.contains(party) && objects(party);
+        self.joining.iter().any(is_blocked).then_some(KnownFault::ZeroFeeBlocksNewParty)
     }
 }
 

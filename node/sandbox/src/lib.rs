@@ -20,6 +20,7 @@ mod network;
 mod node;
 mod prover;
 mod state;
+mod statements;
 
 pub use self::{
     chain::{Chain, CommittedBlock},
@@ -29,4 +30,5 @@ pub use self::{
     network::{Draft, InboxEntry, Network, RowEdit, Submission},
     node::Node,
     prover::Prover,
+    statements::StatementSource,
 };

@@ -3,8 +3,10 @@
 use minidlt_protocol::{
     block::{Block, CertifiedBlock},
     genesis::Lineage,
+    keyed::{Moment, RecordId},
     proving::{CertifiedChain, ReceiptParts, leads_to},
     receipt::{CertifiedHeader, Receipt},
+    record_proof::RecordProof,
     registry::EntryKey,
     state_proof::{CertifiedHead, ProvenEntry},
     transaction::Transaction,
@@ -52,6 +54,16 @@ impl Prover<'_> {
         let transactions = self.block(place.height)?.transactions.iter().map(|shared| Transaction::clone(shared));
         let parts = ReceiptParts::new(self, place.height, transactions.collect(), result_of)?;
         parts.receipt(self, &self.chain.registry, place.position as usize, result_of(id)?)?.ok_or_else(unknown)
+    }
+
+    /// Of a public record or its absence, before the last block.
+    pub fn record_proof(&self, id: &RecordId) -> Result<RecordProof> {
+        let CertifiedHead { network, voter_changes, header, version } = self.certified_head()?;
+        let moment =
+            Moment { created: header.header.created, height: header.header.height.previous().unwrap_or_default() };
+        let ids = std::slice::from_ref(id);
+        let proof = RecordProof::make(&*self.chain.state, (version, moment), network, (header, voter_changes), ids)?;
+        proof.ok_or_else(|| Error::fault(format!("there is no proof of {}", id.key)))
     }
 
     pub fn block(&self, height: Height) -> Result<&CommittedBlock> {

@@ -15,6 +15,7 @@ use crate::error::{Error, Result};
 impl Network {
     /// Submits it at the node of its author, which collects the endorsements of peers.
     pub fn submit(&mut self, submission: &Submission) -> Result<()> {
+        self.submitted.insert(submission.id, (&submission.transaction).into());
         let registry = self.chain.registry.clone();
         let transaction = without_withdrawn(self.verify(submission)?, &*self.chain.state, &registry)?;
         let gateway = self.node_of(&transaction.author.organisation)?;

@@ -17,6 +17,7 @@ use minidlt_protocol::{
     mempool::Mempool,
     merkle::leaf_hash,
     private::PrivateContent,
+    transaction::TransactionBytes,
     types::{Hash, Name, Timestamp},
 };
 
@@ -44,6 +45,8 @@ pub struct Network {
     pub now: Timestamp,
     /// Each private content that was ever sent, by its root. It is for observers: no node reads it.
     pub transcript: BTreeMap<Hash, Arc<PrivateContent>>,
+    /// The same for each transaction that a gateway has received, by its id.
+    pub submitted: BTreeMap<Hash, TransactionBytes>,
     nonce: u64,
 }
 
@@ -58,6 +61,7 @@ impl Network {
             mempool: Mempool::default(),
             inbox: BTreeMap::new(),
             transcript: BTreeMap::new(),
+            submitted: BTreeMap::new(),
             nonce: 0,
         })
     }

@@ -1,6 +1,7 @@
 //! What people do with their keys.
 
 use minidlt_protocol::{
+    crypto::PublicKey,
     private::PrivateContent,
     registry::SignerRole,
     transaction::{Body, Endorsement, Operation, SignedTransaction, Transaction, id_of},
@@ -36,6 +37,11 @@ impl From<Operation> for Draft {
 
 impl Network {
     pub fn sign(&mut self, author: &Identity, draft: Draft) -> Result<Submission> {
+        let key = self.keyring.of(author, &self.chain.registry)?.public_key();
+        self.sign_with(author, &key, draft)
+    }
+
+    pub fn sign_with(&mut self, author: &Identity, key: &PublicKey, mut draft: Draft) -> Result<Submission> {
         self.nonce += 1;
         let body = Body {
             network: self.chain.network,
@@ -45,9 +51,11 @@ impl Network {
             nonce: self.nonce,
             operation: draft.operation,
         };
-        let transaction = SignedTransaction::sign(&body, self.keyring.of(author, &self.chain.registry)?);
+        let transaction = SignedTransaction::sign(&body, self.keyring.get(key)?);
+        let id = id_of(&body.network, &transaction.body);
+        draft.contents.extend(body.documents(|| id));
         self.transcribe(&draft.contents);
-        Ok(Submission { id: id_of(&body.network, &transaction.body), transaction, contents: draft.contents })
+        Ok(Submission { id, transaction, contents: draft.contents })
     }
 
     /// Has those of these people sign whom the ledger asks for. Earlier ones are preferred.

@@ -14,6 +14,8 @@ macro_rules! features {
 }
 
 features! {
+    /// Users, nodes, keys, policies, further organisations, and a contract.
+    Administration,
     Adoption,
     Batches,
     BookChanges,
@@ -23,7 +25,11 @@ features! {
     /// Time passes, and checks read it.
     Deadlines,
     Dishonesty,
+    /// Also public records without a key.
+    Documents,
     Hosting,
+    /// Books and types that the genesis lacks.
+    LateDefinitions,
     Lines,
     /// Wiped disks, and archives.
     Losses,

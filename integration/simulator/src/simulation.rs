@@ -10,7 +10,7 @@ use minidlt_sandbox::{CommittedBlock, Error, Result};
 
 use crate::{
     checkers::Checkers,
-    coverage::Coverage,
+    coverage::{Coverage, Marks, Occasion},
     generator::Generator,
     history::{Action, History, Setup, listed},
     model::{Member, Model, Role},
@@ -26,6 +26,7 @@ pub struct Simulation {
     pub world: World,
     pub model: Model,
     pub coverage: Coverage,
+    marks: Marks,
     checkers: Checkers,
     observed: Height,
 }
@@ -48,6 +49,7 @@ impl Simulation {
             world,
             model,
             coverage: Coverage::default(),
+            marks: Marks::default(),
             observed: Height::GENESIS,
         })
     }
@@ -110,6 +112,9 @@ impl Simulation {
         let signers = committed.into_iter().flat_map(|(transaction, _)| transaction.signed_by().filter_map(Member::of));
         let signers = signers.filter(|signer| signer.role != Role::Peer).collect();
         self.coverage.count_action(&action, &result);
+        if result.is_ok() {
+            self.marks.note(&action, &self.model);
+        }
         self.history.actions.push(action);
         self.outcomes.push(Outcome { result, signers });
         &self.outcomes[self.outcomes.len() - 1]
@@ -121,7 +126,7 @@ impl Simulation {
             return result;
         }
         let blocks = self.world.network.chain.blocks_after(self.observed).to_vec();
-        blocks.iter().try_for_each(|block| self.observe(block))?;
+        blocks.iter().try_for_each(|block| self.observe(block, action))?;
         self.checkers.after_attempt(action, &result, &blocks, &self.world, &self.model).map_err(Error::fault)?;
         if result.is_ok() || !blocks.is_empty() {
             self.checkers.after_action(action, &self.world, &self.model)?;
@@ -132,6 +137,7 @@ impl Simulation {
     }
 
     fn finish(mut self) -> Self {
+        self.coverage.count_rest(&self.world.network);
         if self.failure().is_none() {
             let _reported =
                 self.contain(|Self { checkers, world, model, .. }| checkers.at_end(world, model).map_err(Error::fault));
@@ -148,7 +154,7 @@ impl Simulation {
         result
     }
 
-    fn observe(&mut self, block: &CommittedBlock) -> Result<()> {
+    fn observe(&mut self, block: &CommittedBlock, action: &Action) -> Result<()> {
         self.observed = block.header.height;
         self.model.rules = block.header.rules.get();
         self.model.inventory.begin_block(&self.model.hosts);
@@ -160,6 +166,9 @@ impl Simulation {
             }
             let commit = self.world.reveal(transaction, block.header.created, &definitions, self.model.commits)?;
             let revised = self.model.observe(&commit);
+            let occasion =
+                Occasion { action, block, commit: &commit, revised: &revised, world: &self.world, model: &self.model };
+            self.coverage.count_commit(&commit.operation, self.marks.meet(&occasion));
             self.checkers.after_commit(&commit, &revised, &self.model);
         }
         Ok(())

@@ -1,12 +1,14 @@
 //! One checker for each promise. They compare the model with what nodes do and answer.
 
 mod accountability;
+mod authority;
 mod consent;
 mod conservation;
 mod custody;
 mod no_veto;
 mod one_meaning;
 mod repetition;
+mod reproducibility;
 mod signatures;
 
 use std::sync::Arc;
@@ -29,6 +31,8 @@ use crate::{
 #[derive(Clone, Default)]
 pub struct Checkers {
     pub violations: Vec<Violation>,
+    authority: authority::Authority,
+    reproducibility: reproducibility::Reproducibility,
     accountability: Accountability,
     custody: CustodyCheckers,
     one_meaning: OneMeaning,
@@ -111,6 +115,8 @@ impl Checkers {
             self.violations.extend(no_veto::check(record, state.as_deref(), world, model)?);
             return Ok(());
         }
+        self.violations.extend(self.authority.check(world)?);
+        self.violations.extend(self.reproducibility.check(action, world, model)?);
         self.violations.extend(conservation::check_books(world, model)?);
 
         self.violations.extend(self.accountability.check(action, world, model)?);
@@ -120,6 +126,7 @@ impl Checkers {
     /// Runs once, with the checks that are too slow for every action.
     pub fn at_end(&mut self, world: &World, model: &Model) -> Result<()> {
         self.violations.extend(self.custody.at_end(world, model)?);
+        self.violations.extend(reproducibility::check_registry(world)?);
         Ok(())
     }
 }

@@ -66,7 +66,12 @@ fn after_step(record: &Record, state: Option<&str>, world: &World) -> Record {
         day: rfc3339(world.network.now)[..10].into(),
         ..Origin::clone(&current.origin)
     };
-    let mut revision = Revision { is_cancelled: state.is_none(), origin: origin.into(), ..Revision::clone(current) };
+    let mut revision = Revision {
+        is_cancelled: state.is_none(),
+        has_documents: false,
+        origin: origin.into(),
+        ..Revision::clone(current)
+    };
     revision.content.0.extend(state.map(|state| ("status".into(), state.into())));
     let mut stepped = record.clone();
     stepped.revisions.push(revision.into());

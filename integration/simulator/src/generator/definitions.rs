@@ -140,6 +140,9 @@ impl Generator {
             None => Some(self.one_of(Org::FOUNDERS)),
         };
         match named.filter(|_| self.chance(35)) {
+            Some(organisation) if organisation != Org::Shop && self.chance(12) => {
+                Policy::Several { organisation, role: Role::Submitter, count: 2 }
+            }
             Some(organisation) => Policy::Member(organisation.member(role)),
             None => Policy::Party { organisation_in: self.one_of(["/from", "/to", "/to"]).into(), role },
         }
@@ -173,6 +176,7 @@ impl Generator {
     pub(super) fn step(&mut self, from: &str, to: &str, record_type: &RecordType) -> Step {
         let mut step = Step { from: from.into(), to: to.into(), ..Step::default() };
         step.policy = self.chance(85).then(|| self.policy(record_type));
+        step.documents = self.sometimes(Feature::Documents, 40);
         step.fields = self.some_of(strings(["note", "fee", "agent", "to"]), 12);
         if record_type.keyed.references.contains_key("link") && self.chance(if to == "done" { 80 } else { 5 }) {
             step.checks.push(Check::LinkIsDone);

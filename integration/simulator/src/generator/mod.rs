@@ -1,6 +1,8 @@
 //! Makes a history from a seed. It looks at the model, so that most actions make sense, but follows no scenario.
 
+mod additions;
 mod collusion;
+mod commands;
 mod custody;
 mod definitions;
 mod edits;
@@ -10,6 +12,7 @@ mod governance;
 mod lies;
 mod nodes;
 mod parties;
+mod proofs;
 mod proposals;
 mod recovery;
 mod restatements;
@@ -22,7 +25,7 @@ use minidlt_protocol::types::RulesVersion;
 use crate::{
     feature::Feature,
     history::{Action, Request, Setup, Timing, Transaction},
-    model::{Member, Model, Org, Record, Role},
+    model::{Definitions, Member, Model, Org, Record, Role},
     world::World,
 };
 
@@ -63,12 +66,23 @@ const SOURCES: &[(Source, u32, &[Feature])] = &[
     (Generator::repeat, 10, &[Feature::Sheets]),
     //
     (Generator::change_type, 16, &[Feature::TypeChanges]),
-    (Generator::accept_type, 6, &[Feature::TypeChanges, Feature::Privacy]),
+    (Generator::accept_type, 20, &[Feature::TypeChanges, Feature::Privacy]),
     (Generator::set_issuer, 2, &[Feature::BookChanges]),
     (Generator::host, 20, &[Feature::Hosting]),
-    (Generator::remove, 1, &[Feature::Removals]),
+    (Generator::remove, 3, &[Feature::Removals]),
     (Generator::adopt_rules, 4, &[Feature::Adoption]),
     (Generator::recover, 4, &[Feature::Recovery]),
+    (Generator::administer, 30, &[Feature::Administration]),
+    (Generator::resume_clerk, 60, &[Feature::Administration]),
+    (Generator::use_contract, 13, &[Feature::Administration]),
+    (Generator::publish_notice, 8, &[Feature::Documents]),
+    (Generator::attach, 12, &[Feature::Documents]),
+    (Generator::define, 80, &[Feature::LateDefinitions]),
+    (Generator::mixed_batch, 40, &[Feature::Batches, Feature::Privacy]),
+    (Generator::widen_privacy, 1, &[Feature::TypeChanges, Feature::Privacy]),
+    (Generator::withdraw_for_correction, 2, &[Feature::Proposals]),
+    (Generator::prove, 3, &[]),
+    (Generator::rebuild, 1, &[]),
     //
     (Generator::wait, 5, &[Feature::Deadlines]),
     (Generator::outage, 30, &[Feature::Outages]),
@@ -88,6 +102,7 @@ const SOURCES: &[(Source, u32, &[Feature])] = &[
 pub struct Generator {
     pub features: BTreeSet<Feature>,
     rules: u32,
+    postponed: Definitions,
     random: fastrand::Rng,
     /// Numbers keys and proposals.
     counter: u32,
@@ -108,13 +123,21 @@ impl Generator {
         features.retain(|feature| random.u32(..100) < percent(*feature));
         features.retain(|feature| *feature != Feature::Adoption || rules.is_none());
         let first_rules = if features.contains(&Feature::Adoption) { OLDEST_RULES } else { RulesVersion::LATEST.get() };
-        Self { features, rules: rules.unwrap_or(first_rules), random, counter: 0, commands: vec![], collusion: None }
+        Self {
+            features,
+            rules: rules.unwrap_or(first_rules),
+            random,
+            counter: 0,
+            commands: vec![],
+            postponed: Definitions::default(),
+            collusion: None,
+        }
     }
 
     pub fn setup(&mut self) -> Setup {
         let mut definitions = self.definitions();
         let dishonest = if self.has(Feature::Dishonesty) { self.dishonest(&mut definitions) } else { BTreeSet::new() };
-        Setup { rules: self.rules, definitions, dishonest }
+        Setup { rules: self.rules, definitions: self.postpone(definitions), dishonest }
     }
 
     pub fn action(&mut self, world: &World, model: &Model) -> Action {

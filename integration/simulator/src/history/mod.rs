@@ -2,6 +2,7 @@
 //! parts are left out, or when it runs on real nodes.
 
 mod clients;
+mod commands;
 mod custody;
 mod garbling;
 mod keeping;
@@ -16,6 +17,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::{
     clients::{Load, Run},
+    commands::{Command, Commands, Delivery},
     custody::{CustodyAction, CustodyRequest, ItemName},
     garbling::{Garbling, Patch},
     keeping::{BlockFlaw, BookLoss, Lie, Mistake, Restatement, Subject},
@@ -24,7 +26,7 @@ pub use self::{
     story::{listed, plain},
     type_change::TypeChange,
 };
-use crate::model::{Definitions, Fields, Member, Org, Policy, RecordName};
+use crate::model::{Book, Definitions, Fields, Member, Org, Policy, RecordName, RecordType};
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct History {
@@ -44,6 +46,11 @@ pub struct Setup {
 pub enum Action {
     Submit(Transaction),
     Recover(Recovery),
+    Commands(Commands),
+    /// An empty block certifies the state. Then nodes prove the record, its history and its balances.
+    Prove(RecordName),
+    /// In a copy of the world, a new node fetches the chain, and all nodes rebuild their private books.
+    Rebuild,
     /// Sends the transaction that was [proposed](Timing::Proposal) under this number.
     Send(u32),
     Proposal(ProposalAction),
@@ -110,6 +117,17 @@ pub enum Request {
         proposal: u32,
     },
 
+    /// An edit that also adds a document.
+    Attach(Row),
+
+    AddBook {
+        name: String,
+        book: Book,
+    },
+    AddType {
+        name: String,
+        definition: Box<RecordType>,
+    },
     ChangeType {
         name: String,
         changes: Vec<TypeChange>,

@@ -52,6 +52,9 @@ impl Display for Action {
         match self {
             Self::Submit(transaction) => transaction.fmt(f),
             Self::Recover(recovery) => recovery.fmt(f),
+            Self::Commands(commands) => commands.fmt(f),
+            Self::Prove(record) => write!(f, "Nodes prove {record}"),
+            Self::Rebuild => f.write_str("The state and the private books are rebuilt"),
             Self::Send(number) => write!(f, "Proposal {number} is sent"),
             Self::Proposal(action) => action.fmt(f),
             Self::Load(load) => load.fmt(f),
@@ -105,6 +108,10 @@ impl Display for Request {
             }
             Self::Withdraw { proposal } => write!(f, "withdraws from proposal {proposal}"),
 
+            Self::Attach(row) => write!(f, "{row}, with a document"),
+
+            Self::AddBook { name, book } => write!(f, "adds the book {name} {}", plain(&compact(book))),
+            Self::AddType { name, definition } => write!(f, "adds the type {name} {}", plain(&compact(definition))),
             Self::ChangeType { name, changes } => {
                 write!(f, "gives the type {name} {}", listed(changes.iter().map(plain)))
             }

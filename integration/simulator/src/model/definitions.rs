@@ -79,6 +79,7 @@ pub struct Step {
     pub policy: Option<Policy>,
     pub fields: Vec<String>,
     pub checks: Vec<Check>,
+    pub documents: bool,
     #[serde(rename = "match")]
     pub is_match: bool,
 }

@@ -87,6 +87,7 @@ impl Model {
         let revision = Revision {
             content: read(edit.get("content").unwrap_or(&edit["before"]))?,
             is_cancelled: edit["content"].is_null(),
+            has_documents: edit["documents"].is_array(),
             replaces: read(&edit["replaces"]).unwrap_or_default(),
             consent: read(&edit["consent"]["after"]["parties"]).unwrap_or_default(),
             private: None,
@@ -103,6 +104,7 @@ impl Model {
         let revision = Revision {
             content: read(&private["content"])?,
             is_cancelled: kind == "cancel",
+            has_documents: false,
             replaces: read(&keyed["replaces"]).unwrap_or_default(),
             consent: read(&private["consent"]["parties"]).unwrap_or_default(),
             private: Some(read::<Custody>(private)?),

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     fields::Fields,
-    members::{Member, Role},
+    members::{Member, Org, Role},
 };
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -16,6 +16,7 @@ pub enum Policy {
     All { all: Vec<Policy> },
     AtLeast { at_least: usize, of: Vec<Policy> },
     Party { organisation_in: String, role: Role },
+    Several { organisation: Org, role: Role, count: usize },
     Member(Member),
 }
 
@@ -27,6 +28,10 @@ impl Policy {
             Self::Any { any } => count(any) > 0,
             Self::All { all } => count(all) == all.len(),
             Self::AtLeast { at_least, of } => count(of) >= *at_least,
+            Self::Several { organisation, role, count } => {
+                let counted = signers.iter().filter(|signer| organisation.member(*role).is_among(&[**signer]));
+                BTreeSet::from_iter(counted).len() >= *count
+            }
             Self::Party { .. } | Self::Member(_) => self.members(content).iter().all(|member| member.is_among(signers)),
         }
     }
@@ -40,6 +45,7 @@ impl Policy {
             Self::Party { organisation_in, role } => {
                 content.party(organisation_in).map(|party| party.member(*role)).into_iter().collect()
             }
+            Self::Several { organisation, role, .. } => [organisation.member(*role)].into(),
             Self::Member(member) => [*member].into(),
         }
     }

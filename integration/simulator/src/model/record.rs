@@ -35,6 +35,8 @@ pub struct Revision {
     /// A cancellation repeats that of the revision before.
     pub content: Fields,
     pub is_cancelled: bool,
+    /// Whether it adds any to a public record.
+    pub has_documents: bool,
     /// The revision that its signers meant to replace, or 0.
     pub replaces: usize,
     /// The parties that it lists as having consented.

@@ -68,12 +68,16 @@ impl<'a> Transition<'a> {
         let owner = Policy::Member(self.record.owner.member(Role::Submitter));
         let default = Policy::All { all: self.terms.policy.iter().cloned().chain([owner]).collect() };
         let amend = rules.amend.as_ref().unwrap_or(&default);
+        let is_enough = |step: &Step| self.is_pure_step() && (step.documents || !self.after.has_documents);
         match self.step() {
             _ if self.before.is_none() => default,
+            _ if self.after.is_cancelled && self.after.has_documents => {
+                Policy::All { all: rules.cancel.iter().chain([amend]).cloned().collect() }
+            }
             _ if self.after.is_cancelled => rules.cancel.as_ref().unwrap_or(amend).clone(),
-            Some(step) if step.policy.is_some() || step.is_match => Policy::All {
-                all: step.policy.iter().chain((!self.is_pure_step()).then_some(amend)).cloned().collect(),
-            },
+            Some(step) if step.policy.is_some() || step.is_match => {
+                Policy::All { all: step.policy.iter().chain((!is_enough(step)).then_some(amend)).cloned().collect() }
+            }
             _ => amend.clone(),
         }
     }
@@ -141,8 +145,12 @@ impl<'a> Transition<'a> {
         if self.changes().iter().any(|field| is_fixed(field) || self.after.is_cancelled) {
             return Err(Breach::FixedField);
         }
-        let fits = self.terms.schema.required.iter().all(|field| self.after.content.0.contains_key(field));
-        if !fits && !self.after.is_cancelled && !self.is_pure_step() {
+        // A pure step needs only its own fields to fit.
+        let must_fit =
+            |field: &&String| !self.is_pure_step() || self.step().is_some_and(|step| step.fields.contains(field));
+        let fits =
+            self.terms.schema.required.iter().filter(must_fit).all(|field| self.after.content.0.contains_key(field));
+        if !fits && !self.after.is_cancelled {
             return Err(Breach::Schema);
         }
         let policy = self.policy();

@@ -1,5 +1,7 @@
 //! The network with which a history begins.
 
+use std::sync::LazyLock;
+
 use minidlt_protocol::{
     genesis::Genesis,
     registry::{Node, NodeRole, Organisation, User},
@@ -9,7 +11,7 @@ use minidlt_protocol::{
 use minidlt_sandbox::{Keyring, Network, Result};
 use serde_json::Value;
 
-use super::names::convert;
+use super::{certificates::certificate, names::convert};
 use crate::{
     history::Setup,
     model::{Org, Role, compact},
@@ -19,6 +21,10 @@ use crate::{
 const BEGINNING: Timestamp = Timestamp::from_millis(1_893_484_800_000);
 
 const ADMIN_ROLES: [&str; 6] = ["admin", "userinvoker", "nodeinvoker", "policyinvoker", "contractinvoker", "submitter"];
+
+/// The certificates of the founders' CAs, which are slow to make.
+static AUTHORITIES: LazyLock<[Result<String>; 4]> =
+    LazyLock::new(|| Org::FOUNDERS.map(|founder| certificate(founder.as_str(), founder.as_str())));
 
 pub fn found(setup: &Setup) -> Result<Network> {
     let types = setup.definitions.types.iter().map(|(name, record_type)| (name, record_type.to_json()));
@@ -49,7 +55,7 @@ pub fn found(setup: &Setup) -> Result<Network> {
 }
 
 fn enrol(founder: Org, genesis: &mut Genesis, keyring: &mut Keyring) -> Result<()> {
-    genesis.organisations.push(Organisation::new(founder.name(), format!("certificate of {founder}\n")));
+    genesis.organisations.push(Organisation::new(founder.name(), AUTHORITIES[founder as usize].clone()?));
     let node = founder.member(Role::Peer).identity();
     let key = keyring.generate(&node.to_string())?;
     let address = format!("{}.invalid:3402", founder.as_str().to_lowercase());

@@ -1,11 +1,14 @@
 //! Carries out actions on a network in memory.
 
+mod certificates;
 mod clients;
+mod commands;
 mod custody;
 mod forgery;
 mod genesis;
 mod keeping;
 mod names;
+mod placeholders;
 mod proposals;
 mod recovery;
 mod requests;
@@ -54,6 +57,8 @@ impl World {
         match action {
             Action::Submit(transaction) => self.submit(transaction, model),
             Action::Recover(recovery) => self.recover(recovery),
+            Action::Commands(commands) => self.send_commands(commands),
+            Action::Prove(_) => self.network.commit_block(vec![], self.network.chain.registry.rules),
             Action::Send(number) => self.commit(&self.proposal(*number)?.clone()),
             Action::Proposal(action) => self.handle_proposal(action),
             Action::Load(load) => self.load(load),
@@ -75,7 +80,7 @@ impl World {
             Action::LoseBooks(loss) => self.lose_books(loss, model),
 
             // Its checker does that.
-            Action::Probe { .. } | Action::Garble(_) => Ok(()),
+            Action::Probe { .. } | Action::Garble(_) | Action::Rebuild => Ok(()),
         }
     }
 

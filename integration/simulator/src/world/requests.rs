@@ -6,10 +6,10 @@ use minidlt_protocol::{
     transaction::Operation,
     types::{Height, Name, RulesVersion},
 };
-use minidlt_sandbox::{Draft, Result, RowEdit};
+use minidlt_sandbox::{Draft, Error, Result, RowEdit};
 use serde_json::{Value, json};
 
-use super::{World, absent, forgery::forge, names::convert};
+use super::{World, absent, forgery::forge, names::convert, placeholders::document};
 use crate::{
     history::{Request, Row, RowChange},
     model::{Book, Fields, Member, Model, Org, compact},
@@ -27,6 +27,10 @@ impl World {
                 convert(json!({"withdraw": {"proposal": self.proposal(*proposal)?.id, "user": author.identity()}}))?
             }
 
+            Request::Attach(row) => return attach(self.network.prepare(&author.identity(), &[row_edit(row)?])?),
+
+            Request::AddBook { name, book } => addition("set_book", name, compact(book))?,
+            Request::AddType { name, definition } => addition("set_record_type", name, definition.to_json())?,
             Request::ChangeType { name, changes } => {
                 let mut record_type = model.definitions.types.get(name).ok_or_else(|| absent("type"))?.clone();
                 changes.iter().for_each(|change| change.clone().apply(&mut record_type));
@@ -106,4 +110,21 @@ fn row_edit(Row { record, change }: &Row) -> Result<RowEdit> {
         fields: fields.with("id", record.key.as_str()).0,
         cancels: *change == RowChange::Cancel,
     })
+}
+
+fn attach(mut draft: Draft) -> Result<Draft> {
+    match (&mut draft.operation, draft.contents.first_mut()) {
+        (Operation::Revise(edits), _) => edits[0].documents = vec![document("scan.pdf")],
+        (Operation::Private(record), Some(content)) => {
+            content.attachments = vec![document("scan.pdf")];
+            record.root = content.root().map_err(Error::fault)?;
+        }
+        _ => return Err(absent("edit")),
+    }
+    Ok(draft)
+}
+
+fn addition(kind: &str, name: &str, mut definition: Value) -> Result<Operation> {
+    definition["name"] = json!(name);
+    change(kind, definition)
 }

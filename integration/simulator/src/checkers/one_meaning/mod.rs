@@ -53,6 +53,9 @@ impl OneMeaning {
         world: &World,
         model: &Model,
     ) -> Result<Option<Violation>> {
+        // A book with a dishonest keeper may be added later.
+        let mut keepers = model.definitions.books.values().filter_map(|book| book.keeper);
+        self.twin.take_if(|_| keepers.any(|keeper| model.dishonest.contains(&keeper)));
         let Some(twin) = self.twin.as_mut().map(Arc::make_mut) else { return Ok(None) };
         let registry = &world.network.chain.registry;
         let height = twin.world.network.chain.head.height;

@@ -101,6 +101,7 @@ fn edited(row: &Row, author: Org, model: &Model) -> Option<Record> {
     let definitions = model.definitions.clone();
     let origin = Origin { id: String::new(), sequence: usize::MAX, signers: vec![], day: String::new(), definitions };
     let revision = Revision {
+        has_documents: false,
         content,
         is_cancelled: row.change == RowChange::Cancel,
         replaces: record.revisions.len(),

@@ -1,0 +1,190 @@
+//! Counts what was reached. A run in which nearly everything is refused tests nothing.
+//!
+//! New actions, operations and options are counted without further code. A new [`Feature`] needs a line in `meetings`.
+
+mod meetings;
+mod options;
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+};
+
+use minidlt_protocol::{
+    genesis::TypeDefinition,
+    registry::Book,
+    transaction::{Operation, open},
+};
+use minidlt_sandbox::{Error, Network, Result};
+use serde_json::{Value, json};
+
+pub use self::meetings::{Marks, Occasion};
+use self::options::CATALOGUE;
+use crate::{
+    feature::Feature,
+    history::{Action, listed},
+};
+
+/// The options that no history uses, each with the reason. One that is used after all is reported, too.
+const EXCEPTIONS: &[(&str, &str)] =
+    &[("Privacy.accepted", "only the ledger sets it"), ("Privacy.converted", "only the ledger sets it")];
+
+#[derive(Debug, Clone, Default)]
+pub struct Coverage {
+    actions: BTreeMap<String, Results>,
+    /// Of the transactions that were submitted to a node, or committed.
+    operations: BTreeMap<String, Results>,
+    options: BTreeMap<&'static str, u64>,
+    /// The lesser one first.
+    pairs: BTreeMap<[Feature; 2], u64>,
+}
+
+#[derive(Debug, Clone, Default)]
+struct Results {
+    accepted: u64,
+    /// By their kind.
+    refusals: BTreeMap<String, u64>,
+}
+
+fn add<K: Ord>(counts: &mut BTreeMap<K, u64>, more: impl IntoIterator<Item = (K, u64)>) {
+    more.into_iter().for_each(|(key, count)| *counts.entry(key).or_default() += count);
+}
+
+fn pairs(features: &[Feature]) -> impl Iterator<Item = [Feature; 2]> {
+    let with_greater = move |first: Feature| {
+        features.iter().filter(move |second| first < **second).map(move |second| [first, *second])
+    };
+    features.iter().copied().flat_map(with_greater)
+}
+
+/// The names of an enum's variant, and of those directly inside it.
+fn variants(value: &Value) -> impl Iterator<Item = &str> {
+    let nested = std::iter::successors(Some(value), |outer| outer.as_object()?.values().next());
+    nested.map_while(|value| Some(value.as_object().filter(|members| members.len() == 1)?.keys().next()?.as_str()))
+}
+
+fn name_of_action(action: &Action) -> String {
+    let value = if let Action::Submit(transaction) = action { json!(transaction.request) } else { json!(action) };
+    let names = variants(&value).take_while(|name| name.starts_with(char::is_uppercase));
+    Vec::from_iter(names.chain(value.as_str())).join(".")
+}
+
+/// As in the manual.
+fn name_of_operation(operation: &Value) -> String {
+    match Vec::from_iter(variants(operation))[..] {
+        ["change", kind, ..] => kind.into(),
+        [group @ ("contract" | "custody"), kind, ..] => format!("{group}.{kind}"),
+        [name, ..] => name.into(),
+        [] => operation.to_string(),
+    }
+}
+
+impl Coverage {
+    pub fn count_action(&mut self, action: &Action, result: &Result<()>) {
+        let results = self.actions.entry(name_of_action(action)).or_default();
+        match result {
+            Err(Error::Refusal(objection)) => add(&mut results.refusals, [(objection.kind.clone(), 1)]),
+            _ => results.accepted += 1,
+        }
+    }
+
+    /// Counts an operation that took effect, with the features that [met](Marks::meet) in it.
+    pub fn count_commit(&mut self, operation: &Value, features: BTreeSet<Feature>) {
+        self.operations.entry(name_of_operation(operation)).or_default().accepted += 1;
+        self.count_options::<Operation>(operation);
+        add(&mut self.pairs, pairs(&Vec::from_iter(features)).map(|pair| (pair, 1)));
+    }
+
+    /// At the end of a history: counts its genesis, and the transactions that never took effect.
+    pub fn count_rest(&mut self, network: &Network) {
+        let genesis = network.chain.lineage.founding();
+        genesis.record_types.values().for_each(|definition| self.count_options::<TypeDefinition>(&json!(definition)));
+        genesis.books.values().for_each(|book| self.count_options::<Book>(&json!(book)));
+        let committed = network.chain.blocks.iter().flat_map(|block| &block.transactions);
+        let all = committed.map(|transaction| (&transaction.id, &transaction.bytes)).chain(&network.submitted);
+        for (id, bytes) in BTreeMap::from_iter(all.filter(|(id, _)| network.result_of(id).is_err())) {
+            let Ok((_, body)) = open(bytes.as_slice()) else { continue };
+            let kind = if network.chain.transaction(id).is_some() { "in a block" } else { "before a block" };
+            let results = self.operations.entry(name_of_operation(&json!(body.operation))).or_default();
+            add(&mut results.refusals, [(kind.into(), 1)]);
+        }
+    }
+
+    fn count_options<T: schemars::JsonSchema>(&mut self, value: &Value) {
+        let mut used = BTreeSet::new();
+        CATALOGUE.find::<T>(value, &mut used);
+        add(&mut self.options, used.into_iter().map(|option| (option, 1)));
+    }
+
+    pub fn merge(&mut self, other: Self) {
+        for (own, more) in [(&mut self.actions, other.actions), (&mut self.operations, other.operations)] {
+            for (name, results) in more {
+                let sum = own.entry(name).or_default();
+                sum.accepted += results.accepted;
+                add(&mut sum.refusals, results.refusals);
+            }
+        }
+        add(&mut self.options, other.options);
+        add(&mut self.pairs, other.pairs);
+    }
+
+    /// A sentence for each operation or option that was never accepted, and for each exception that is wrong.
+    pub fn gaps(&self) -> Vec<String> {
+        let excepted = BTreeSet::from_iter(EXCEPTIONS.iter().map(|(option, _)| *option));
+        let all = CATALOGUE.options.iter().map(String::as_str);
+        let unused = BTreeSet::from_iter(all.filter(|option| !self.options.contains_key(option)));
+        let missing = unused.difference(&excepted).map(|option| format!("{option} was never accepted: generate it"));
+        missing
+            .chain(excepted.difference(&unused).map(|option| format!("{option} needs no exception: remove it")))
+            .collect()
+    }
+
+    /// A sentence for each pair of features that never met. All can, but rare ones take thousands of seeds.
+    pub fn pair_gaps(&self) -> Vec<String> {
+        let unmet = pairs(Feature::ALL).filter(|pair| !self.pairs.contains_key(pair));
+        unmet.map(|[first, second]| format!("{first:?} never met {second:?}")).collect()
+    }
+
+    fn write_pairs(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(f, "Accepted transactions in which two features met")?;
+        for feature in Feature::ALL {
+            let partners = self.pairs.iter().filter(|([first, _], _)| first == feature);
+            let partners = listed(partners.map(|([_, second], count)| format!("{second:?} {count}")));
+            if !partners.is_empty() {
+                writeln!(f, "  {feature:?}: {partners}")?;
+            }
+        }
+        Ok(())
+    }
+}
+
+impl fmt::Display for Results {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let refused: u64 = self.refusals.values().sum();
+        let mut kinds = Vec::from_iter(&self.refusals);
+        kinds.sort_by_key(|(_, count)| std::cmp::Reverse(**count));
+        let kinds = listed(kinds.iter().map(|(kind, count)| format!("{kind} {count}")));
+        write!(f, "{:>8} {:>7}%  {kinds}", self.accepted, 100 * refused / (refused + self.accepted))
+    }
+}
+
+impl fmt::Display for Coverage {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for (title, table) in [("Action", &self.actions), ("Operation of the ledger", &self.operations)] {
+            writeln!(f, "{title:<28}accepted  refused")?;
+            table.iter().try_for_each(|(name, results)| writeln!(f, "  {name:<26}{results}"))?;
+        }
+        let mut rarest = Vec::from_iter(&self.options);
+        rarest.sort_by_key(|(_, count)| **count);
+        let rarest = listed(rarest.iter().take(30).map(|(option, count)| format!("{option} {count}")));
+        writeln!(
+            f,
+            "{} of {} options were accepted. The rarest: {rarest}",
+            self.options.len(),
+            CATALOGUE.options.len()
+        )?;
+        EXCEPTIONS.iter().try_for_each(|(option, reason)| writeln!(f, "  Never {option}: {reason}"))?;
+        self.write_pairs(f)?;
+        self.gaps().iter().chain(&self.pair_gaps()).try_for_each(|gap| writeln!(f, "Gap: {gap}"))
+    }
+}

@@ -92,8 +92,14 @@ impl Worker {
         let mut events = Vec::new();
         let registry = self.reader.registry();
         let state = self.reader.state();
-        let search =
-            Search { own: &self.organisation, registry: &registry, state: &*state, history: self, now: head.created };
+        let search = Search {
+            own: &self.organisation,
+            registry: &registry,
+            state: &*state,
+            history: self,
+            is_here: &|id| self.vault.holds(id).map_err(|error| StateError(error.to_string())),
+            now: head.created,
+        };
         self.reader.inventory_updates(height, |update| {
             for change in &update.changes {
                 events.extend(search.events(&update.transaction, change).map_err(ReadError::from)?);

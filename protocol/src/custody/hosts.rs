@@ -24,6 +24,6 @@ pub fn hosts_of<E>(
     Ok(hosts)
 }
 
-fn former_host(member: &Organisation) -> Option<&Name> {
+pub(super) fn former_host(member: &Organisation) -> Option<&Name> {
     member.hosting.as_ref()?.former_host.as_ref()
 }

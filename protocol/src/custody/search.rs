@@ -1,8 +1,8 @@
 //! Applies the [inventory](crate::inventory) to one node, for all whom it serves.
 
-use super::event::Event;
+use super::{event::Event, hosts::former_host};
 use crate::{
-    inventory::{InventoryChange, Purges},
+    inventory::{Commitment, InventoryChange, Purges},
     keyed::Moment,
     private::{ContentId, PrivateEdit, PrivateRecord, Purge, Share},
     registry::Registry,
@@ -26,6 +26,8 @@ pub struct Search<'a> {
     pub registry: &'a Registry,
     pub state: &'a dyn RecordReader,
     pub history: &'a dyn LedgerHistory,
+    /// Whether the vault has a content, committed or not.
+    pub is_here: &'a dyn Fn(&ContentId) -> Result<bool, StateError>,
     pub now: Timestamp,
 }
 
@@ -38,7 +40,8 @@ impl Search<'_> {
             InventoryChange::Discard(failed) if failed.record.recipients().any(|name| self.serves(name)) => {
                 vec![Event::Purged(failed.id)]
             }
-            InventoryChange::Store(_) | InventoryChange::Discard(_) => vec![],
+            InventoryChange::Store(new) => self.left_behind(transaction, new)?,
+            InventoryChange::Discard(_) => vec![],
             InventoryChange::Share(share) => self.shared(transaction, share)?,
             InventoryChange::Purge(purge) => self.purged(purge)?,
         })
@@ -59,6 +62,24 @@ impl Search<'_> {
         let purges = TagTable::at(self.state, Moment::LATEST).partial_purges_of(private);
         if let Some(purges) = purges? {
             events.extend(self.erased(record, &private.holders, &private.readers, &purges));
+        }
+        Ok(events)
+    }
+
+    /// A member may move away before its host has seen the commit of what it endorsed. That can be the only copy.
+    fn left_behind(&self, transaction: &Hash, new: &Commitment<'_>) -> Result<Vec<Event>, StateError> {
+        let mut events = Vec::new();
+        for holder in &new.record.holders {
+            if self.registry.organisations.get(holder).and_then(former_host).is_some()
+                && (self.is_here)(&new.content())?
+                && self.history.hosts_of(holder)?.contains(self.own)
+                && self.is_endorsed(transaction, |_| Ok(vec![self.own.clone()]))?
+            {
+                events.push(Event::Granted { record: new.id, to: holder.clone() });
+            }
+        }
+        if !events.is_empty() {
+            events.extend(self.held(new.id, &new.record)?);
         }
         Ok(events)
     }
@@ -107,11 +128,16 @@ impl Search<'_> {
 
     /// Whether a node of its author's organisation has signed a share. Only that says that the author may share.
     fn is_countersigned(&self, id: &Hash) -> Result<bool, StateError> {
+        self.is_endorsed(id, |author| self.history.hosts_of(author))
+    }
+
+    /// Whether a node of certain organisations has signed a transaction. They may depend on its author's.
+    fn is_endorsed(&self, id: &Hash, by: impl Fn(&Name) -> Result<Vec<Name>, StateError>) -> Result<bool, StateError> {
         let Some(committed) = self.state.committed(id)? else { return Ok(false) };
         let (signed, body) =
             open(committed.transaction.as_slice()).map_err(|error| StateError(format!("transaction {id}: {error}")))?;
         let mut endorsers = signed.endorsements.iter().map(|endorsement| &endorsement.endorser);
-        let own = self.history.hosts_of(&body.author.organisation)?;
-        Ok(endorsers.any(|node| own.contains(&node.organisation) && self.registry.nodes.contains_key(node)))
+        let organisations = by(&body.author.organisation)?;
+        Ok(endorsers.any(|node| organisations.contains(&node.organisation) && self.registry.nodes.contains_key(node)))
     }
 }

@@ -28,6 +28,8 @@ pub struct Item {
     pub root: String,
     pub kind: ItemKind,
     pub holders: Vec<Org>,
+    /// Each holder with the node that has endorsed it for that holder.
+    pub endorsers: Vec<(Org, Org)>,
     /// The holders, the readers, and the recipients of shares.
     pub recipients: Vec<Org>,
     /// Those for whom a purge has erased it.
@@ -71,6 +73,7 @@ impl Item {
             kind,
             recipients: [holders.clone(), organisations(&shown["readers"])].concat(),
             holders,
+            endorsers: vec![],
             erased: vec![],
             until_millis: shown["until"].as_u64(),
         }
@@ -123,7 +126,9 @@ impl Inventory {
             None if private["keyed"] == "secret" => ItemKind::Secret { record_type: text(&private["type"]) },
             None => ItemKind::Memo { number: private["content"]["memo"].as_u64() },
         };
-        self.add(Item::new(id, kind, organisations(&private["holders"]), private));
+        let holders = organisations(&private["holders"]);
+        let endorsers = holders.iter().filter_map(|holder| Some((*holder, *self.before.hosts.get(holder)?))).collect();
+        self.add(Item { endorsers, ..Item::new(id, kind, holders, private) });
     }
 
     pub(super) fn observe_decision(&mut self, decision: &Value, id: &str, keeper: Org) -> Option<()> {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::census::{Census, Site};
 use crate::{
     history::{Action, CustodyAction, Request, RowChange, Timing, Transaction},
-    model::{ItemKind, Org},
+    model::Org,
     violation::{Promise, Violation},
 };
 
@@ -45,6 +45,12 @@ impl Durability {
                 if is_intact && members.iter().any(|member| census.is_for(position, *member)) {
                     return broken("a node drops a copy", position, site, census);
                 }
+                let item = census.item(position);
+                let has_endorsed =
+                    item.endorsers.iter().any(|(holder, node)| *node == site.owner && census.is_for(position, *holder));
+                if has_endorsed && disk.faults == 0 && item.erased.is_empty() {
+                    return broken("a node does not keep what it has endorsed", position, site, census);
+                }
                 members.clear();
                 if census.is_owed(position, site) {
                     missing.push((position, site));
@@ -55,19 +61,12 @@ impl Durability {
     }
 
     fn check_missing(&self, position: usize, site: &Site<'_>, census: &Census<'_>) -> Option<Violation> {
-        let item = census.item(position);
         let is_source = |other: &Site<'_>| {
             let members = &self.disks[&other.owner].copies[position];
             other.node.sends_contents && members.iter().any(|member| census.is_for(position, *member))
         };
-        let has_endorsed = item.holders.contains(&site.owner) && !matches!(item.kind, ItemKind::Extract { .. });
-        if census.sites.iter().any(is_source) {
-            broken("a content does not come back", position, site, census)
-        } else if has_endorsed && site.node.disk_faults == 0 && census.is_for(position, site.owner) {
-            broken("a holder never had its record", position, site, census)
-        } else {
-            None
-        }
+        census.sites.iter().find(|other| is_source(other))?;
+        broken("a content does not come back", position, site, census)
     }
 
     pub fn check_action(&mut self, action: &Action, census: &Census<'_>) -> Option<Violation> {

@@ -102,8 +102,13 @@ impl Generator {
 
     pub(super) fn purge_policy(&mut self, _: &World, model: &Model) -> Option<Action> {
         let organisation = self.founder(model)?;
-        if model.inventory.agreements.purge_policy.is_none() || self.chance(20) {
-            let policy = Policy::Member(organisation.member(self.one_of(Role::ALL)));
+        if model.inventory.agreements.purge_policy.is_none() || self.chance(12) {
+            let policy = Policy::Member(organisation.member(self.one_of([
+                Role::Submitter,
+                Role::Admin,
+                Role::Peer,
+                Role::Peer,
+            ])));
             return self.govern(Request::Custody(CustodyRequest::SetPurgePolicy(policy)), model);
         }
         let author = if self.chance(90) { organisation } else { self.founder(model)? };
@@ -133,7 +138,7 @@ impl Generator {
         Some(if archives { Action::Archive(organisation) } else { Action::Restore(organisation) })
     }
 
-    /// An organisation writes a record off, or enters it again.
+    /// An organisation writes a record off, loses its index as well, or enters the record again.
     pub(super) fn react_to_loss(&mut self, world: &World, model: &Model) -> Option<Action> {
         let member = self.organisation(model);
         let lost = self.pick(world.network.node_of(&member.name()).ok()?.vault.lacking())?;
@@ -142,6 +147,9 @@ impl Generator {
         }
         let item = &model.inventory.items[*model.inventory.positions.get(&lost.record.to_string())?];
         let record = &model.records[item.record()?];
+        if self.chance(25) {
+            return Some(Action::Wipe(*model.hosts.get(&record.owner)?));
+        }
         let mut fields = record.revisions[0].content.clone();
         let other = if fields.party("/to") == Some(record.owner) { "from" } else { "to" };
         fields = fields.with(other, self.value(other, model));

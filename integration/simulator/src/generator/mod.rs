@@ -92,7 +92,7 @@ const SOURCES: &[(Source, u32, &[Feature])] = &[
     (Generator::react_to_loss, 10, &[Feature::Losses, Feature::Privacy]),
     (Generator::purge, 6, &[Feature::Purges, Feature::Privacy]),
     (Generator::purge_item, 9, &[Feature::Purges, Feature::Privacy]),
-    (Generator::purge_policy, 9, &[Feature::Purges, Feature::PurgePolicy, Feature::Privacy]),
+    (Generator::purge_policy, 18, &[Feature::Purges, Feature::PurgePolicy, Feature::Privacy]),
     (Generator::change_holder, 12, &[Feature::PartyChanges, Feature::Privacy]),
     (Generator::memo, 4, &[Feature::Shares, Feature::Privacy]),
     (Generator::share, 10, &[Feature::Shares, Feature::Privacy]),

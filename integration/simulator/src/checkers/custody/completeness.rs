@@ -4,7 +4,7 @@ use minidlt_protocol::{
     bookkeeping::BookView,
     keyed::Moment,
     private::PrivateRefused,
-    tagged::{Holdings, HoldingsError, RecordView, ViewedRecord},
+    tagged::{Contents as _, Holdings, HoldingsError, RecordView, ViewedRecord},
     types::Name,
 };
 use minidlt_sandbox::Result;
@@ -74,6 +74,15 @@ impl Reading<'_> {
         let namesakes = holdings.namesakes((&record_type, &record.name.key), &[], Moment::LATEST)?;
         let tag = record.tag.as_deref().unwrap_or_default();
         let Some(held) = namesakes.iter().find(|held| tag.contains(&held.tag.to_string())) else {
+            let owner = record.name.owner.map(Org::name);
+            if self.must_await_key() && !contents.has_unknown_key(&record_type, owner.as_ref())? {
+                return Ok(Some(
+                    Completeness.violation(
+                        "the key of a missing record counts as free",
+                        format!("{} at {member}", record.name),
+                    ),
+                ));
+            }
             let gaps = contents.gaps(&record_type).records;
             let is_named = |position: usize| gaps.iter().any(|gap| gap.private_id == census.ids[position].record);
             let omitted = revisions.iter().find(|position| census.is_for(**position, member) && !is_named(**position));
@@ -105,6 +114,12 @@ impl Reading<'_> {
             }
         }
         Ok(None)
+    }
+
+    fn must_await_key(&self) -> bool {
+        !self.record.is_purged
+            && self.record.holders().contains(&self.member)
+            && !self.revisions.iter().any(|position| self.census.is_written_off(*position, self.member))
     }
 
     fn expected(&self, index: usize) -> Answer {

@@ -48,7 +48,7 @@ const SOURCES: &[(Source, u32, &[Feature])] = &[
     (Generator::inside_forgery, 20, &[Feature::Dishonesty, Feature::Privacy]),
     (Generator::lie, 60, &[Feature::Dishonesty, Feature::Privacy]),
     (Generator::flawed_block, 20, &[Feature::Dishonesty, Feature::Privacy]),
-    (Generator::book_loss, 10, &[Feature::Losses, Feature::Privacy]),
+    (Generator::book_loss, 80, &[Feature::Losses, Feature::Privacy]),
     (Generator::restate_missing, 150, &[Feature::Losses, Feature::Privacy]),
     (Generator::restate_again, 25, &[Feature::Losses, Feature::Privacy]),
     (Generator::release, 60, &[Feature::Losses, Feature::Privacy]),

@@ -16,6 +16,9 @@ impl Generator {
         if model.rules < RESTATING_RULES && self.chance(85) {
             return None;
         }
+        if world.network.nodes.values().all(|node| node.is_running) && self.chance(90) {
+            return None;
+        }
         let must_reserve = self.chance(50);
         let record = self.record(model, |record| {
             record.tag.is_some() && record.last_change().values().any(|change| change.reserved > 0 || !must_reserve)

@@ -12,6 +12,7 @@ use super::{
 };
 use crate::{
     books::{BalanceId, BookTable, ExtractSizes, Journal, Transfer, latest},
+    decimal::Decimal,
     decision::{Decision, ExtractRoots, KeeperEntry, MAX_DECIDED, MAX_EXTRACTS, balances_key},
     keyed::{Moment, Origin},
     load::{BLOCK, BlockUsage},
@@ -144,6 +145,9 @@ impl<'a> Bookkeeping<'a> {
             return Ok(Verdict::Postpone);
         }
         let Some(assets) = self.new_assets(&entries, &so_far.assets)? else { return Ok(Verdict::Refuse) };
+        if self.releases_too_much(&entries, &so_far.journal)? {
+            return Ok(Verdict::Refuse);
+        }
         let moved = Vec::from_iter(entries.iter().map(|entry| entry.moved.clone()));
         if so_far.journal.post((*id, &moved), &BookTable::at(self.books, head), registry)?.is_err() {
             // An earlier transaction that is only late may bring the funds.
@@ -159,6 +163,24 @@ impl<'a> Bookkeeping<'a> {
         so_far.sizes = sizes;
         self.add(&mut so_far.drafts, (*id, self.own), entries);
         Ok(Verdict::Accept)
+    }
+
+    /// After a false restatement, an account may have reserved less than its records say.
+    fn releases_too_much(&self, entries: &[Entry<'_>], journal: &Journal) -> Result<bool, StateError> {
+        let table = BookTable::at(self.books, Moment::LATEST);
+        let transfers = || entries.iter().flat_map(|entry| &entry.moved.transfers);
+        let mut reserved = BTreeMap::new();
+        let releases = transfers().filter(|transfer| transfer.reserved < Decimal::ZERO);
+        for (payer, ..) in releases.filter_map(|transfer| transfer.sides().next()) {
+            let balance = journal.balance(&payer).map_or_else(|| table.balance(&payer), Ok)?;
+            reserved.insert(payer, balance.reserved);
+        }
+        for (id, change, _) in
+            transfers().filter(|transfer| transfer.reserved != Decimal::ZERO).flat_map(Transfer::sides)
+        {
+            reserved.entry(id).and_modify(|sum| *sum = sum.checked_add(change.reserved).unwrap_or(*sum));
+        }
+        Ok(reserved.values().any(|left| *left < Decimal::ZERO))
     }
 
     fn all_blocked(&self) -> Result<Blocked<'a>, StateError> {

@@ -44,10 +44,14 @@ impl Route {
         sides.into_iter().flatten().map(|account| account.as_deref().and_then(Org::of).unwrap_or(keeper)).collect()
     }
 
-    fn debits(&self, change: Balance, account: &Account) -> bool {
-        let is_payer = self.from.as_ref() == Some(&account.name) && (change.posted > 0 || change.reserved > 0);
-        let pays_back = self.to.as_ref() == Some(&account.name) && change.posted < 0;
-        self.book == account.book && self.asset == account.asset && (is_payer || pays_back)
+    fn overdraws(&self, change: Balance, account: &Account, after: Balance) -> bool {
+        let is_payer = self.from.as_ref() == Some(&account.name);
+        let is_receiver = self.to.as_ref() == Some(&account.name);
+        let takes = (is_payer && (change.posted > 0 || change.reserved > 0)) || (is_receiver && change.posted < 0);
+        let releases = is_payer && change.reserved < 0;
+        self.book == account.book
+            && self.asset == account.asset
+            && ((takes && after.available() < 0) || (releases && after.reserved < 0))
     }
 }
 
@@ -77,10 +81,11 @@ impl Balances {
         self.0.retain(|_, balance| *balance != Balance::default());
     }
 
-    /// An account from which these flows take, and that has less than nothing available.
+    /// An account from which these flows have taken more than was available, or released more than was reserved.
     pub fn overdraft(&self, flows: &Flows) -> Option<(&Account, &Balance)> {
-        let is_debited = |account: &Account| flows.iter().any(|(route, change)| route.debits(*change, account));
-        self.0.iter().find(|(account, balance)| balance.available() < 0 && is_debited(account))
+        self.0
+            .iter()
+            .find(|(account, after)| flows.iter().any(|(route, change)| route.overdraws(*change, account, **after)))
     }
 }
 

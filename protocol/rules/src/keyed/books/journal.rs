@@ -215,8 +215,13 @@ pub fn made_of_itself<'a>(records: &'a [RecordTransfers], registry: &Registry) -
 /// The amount outstanding is the sum of all others. So only it can overflow, and only they can fall short.
 fn check_change(id: &BalanceId, before: Balance, change: Balance, registry: &Registry) -> Result<(), EditRefusal> {
     let fits = |amount: Decimal| registry.books.get(&id.book).is_some_and(|book| book.holds(amount));
+    // A restatement can leave an account of a private book overdrawn.
+    let repays = || {
+        let is_private = registry.books.get(&id.book).is_some_and(|book| book.keeper.is_some());
+        is_private && change.balance >= Decimal::ZERO && change.reserved <= Decimal::ZERO
+    };
     match before.plus(change) {
-        Some(after) if id.account != OUTSTANDING && after.balance < after.reserved => {
+        Some(after) if id.account != OUTSTANDING && after.balance < after.reserved && !repays() => {
             Err(id.shortfall(before.available(), -change.available()))
         }
         Some(after) if id.account != OUTSTANDING || fits(after.balance) => Ok(()),

@@ -113,7 +113,7 @@ impl Bookkeeping<'_> {
     }
 
     pub fn view(&self, book: &Name) -> Result<BookView, StateError> {
-        let is_whole = self.keeps(book) || (self.is_reader(book) && !self.audit(book)?.is_partial);
+        let is_whole = self.keeps(book) || (self.is_reader(self.own, book) && !self.audit(book)?.is_partial);
         Ok(if is_whole { BookView::Whole } else { BookView::Accounts(self.own.clone()) })
     }
 
@@ -135,7 +135,7 @@ impl Bookkeeping<'_> {
     pub fn follows(&self, keeper: &Name) -> Result<bool, StateError> {
         for (name, _) in self.registry.books.iter().filter(|(_, book)| book.keeper.as_ref() == Some(keeper)) {
             let root = || latest::<Hash>(self.ledger, balances_key(name, self.own).as_bytes());
-            if self.own == keeper || self.is_reader(name) || root()?.is_some() {
+            if self.own == keeper || self.is_reader(self.own, name) || root()?.is_some() {
                 return Ok(true);
             }
         }
@@ -151,10 +151,10 @@ impl Bookkeeping<'_> {
         self.registry.books.get(book).is_some_and(|book| book.keeper.as_ref() == Some(self.own))
     }
 
-    fn is_reader(&self, book: &Name) -> bool {
+    pub(super) fn is_reader(&self, organisation: &Name, book: &Name) -> bool {
         let rules = self.registry.record_types.values().filter_map(|found| found.keyed.as_ref());
         let mut moving = rules.filter(|rules| rules.moves.iter().any(|one| one.book == *book));
-        moving.any(|rules| rules.private.iter().any(|privacy| privacy.readers.contains(self.own)))
+        moving.any(|rules| rules.private.iter().any(|privacy| privacy.readers.contains(organisation)))
     }
 }
 

@@ -256,8 +256,11 @@ impl<'a> Bookkeeping<'a> {
         }
         let mut readers = ExtractReaders::new();
         transaction.add_extracts(&mut readers, self.registry);
-        let readers = readers.remove(&(&*book, &*organisation)).into_iter().flatten().cloned().collect();
-        extracts.push(StatedExtract { readers, ..stated });
+        let mut readers = BTreeSet::from_iter(readers.remove(&(&*book, &*organisation)).into_iter().flatten());
+        // A party that no longer reads the record's type may still check the whole book.
+        let holders = named.iter().flat_map(|(_, private)| &private.holders);
+        readers.extend(holders.filter(|holder| **holder != *organisation && self.is_reader(holder, book)));
+        extracts.push(StatedExtract { readers: readers.into_iter().cloned().collect(), ..stated });
         Ok(Ok(()))
     }
 }

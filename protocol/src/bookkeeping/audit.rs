@@ -3,10 +3,12 @@
 //!
 //! A missing content never stops this. The decision stays open, and is visited again when the content arrives.
 
+use std::collections::BTreeMap;
+
 use super::{
     gaps::note_progress,
     pass::Pass,
-    restating::{begun_key, correctable_key, note_restatement},
+    restating::{begun_key, correctable_key, misstated_key, note_restatement},
     rows::{DecisionProgress, Evidence, Rows, Stage},
     view::{BookAudit, BookView, Bookkeeping, Difference, DifferenceKind, Position, audit_key, position_key},
     visit::{Audits, BookUpdate, CommittedDecision, Erased, Visit},
@@ -129,11 +131,16 @@ fn note_difference<'d>(
     book: &Name,
     audit: &BookAudit,
     committed: &CommittedDecision<'_>,
-    found: impl Iterator<Item = &'d Difference>,
+    found: impl Iterator<Item = &'d Difference> + Clone,
 ) -> Result<Option<Difference>, StateError> {
     let is_correctable = |difference: &Difference| {
         difference.decision != committed.entry.transaction || committed.decision.restatement().is_some()
     };
+    for misstated in found.clone().filter(|found| is_correctable(found) && found.kind == DifferenceKind::Movements) {
+        rows.change(misstated_key(book), |all: &mut BTreeMap<Name, Difference>| {
+            all.entry(misstated.organisation.clone()).or_insert_with(|| misstated.clone());
+        })?;
+    }
     // The kinds are ordered from cause to consequence.
     let Some(cause) = found.min_by_key(|difference| (is_correctable(difference), difference.kind as u8)) else {
         return Ok(None);

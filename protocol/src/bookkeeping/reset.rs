@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use super::{
     charges::charge_key,
     gaps::note_progress,
-    restating::{BALANCES_AT_ONCE, correctable_key},
+    restating::{BALANCES_AT_ONCE, correctable_key, misstated_key},
     rows::{AccountsRow, DecisionProgress, NumberSet, Rows, Source, key},
     view::{Bookkeeping, audit_key, position_key},
     visit::BookUpdate,
@@ -37,7 +37,12 @@ impl Bookkeeping<'_> {
             self.remove_balances(book, keeper, &mut rows.writes)?;
             rows.put(key("resets", book), &(self.resets(book)? + 1));
             rows.writes.insert(audit_key(book), findings.remove(&audit_key(book)).flatten());
-            removed.extend([key("restatements", book), key("skipped", book), correctable_key(book)]);
+            removed.extend([
+                key("restatements", book),
+                key("skipped", book),
+                correctable_key(book),
+                misstated_key(book),
+            ]);
             removed.extend(organisations.clone().map(|organisation| AccountsRow::key(book, organisation)));
         }
         rows.writes.extend(removed.into_iter().map(|key| (key, None)));

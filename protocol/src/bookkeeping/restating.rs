@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     gaps::MAX_LISTED_GAPS,
     rows::{AccountsRow, Rows, Source, key},
-    view::{BookAudit, BookView, Bookkeeping, Difference, DifferenceKind, audit_key},
+    view::{BookAudit, BookView, Bookkeeping, Difference, audit_key},
     visit::BookUpdate,
     worksheet::{StatedExtract, StatedRecord},
 };
@@ -66,6 +66,11 @@ pub(super) fn note_skipped_root(
 /// The row with the first difference of a book that a restatement has caused, and that another can correct.
 pub(super) fn correctable_key(book: &Name) -> Vec<u8> {
     key("correctable", book)
+}
+
+/// The row with the [false restatements](Bookkeeping::false_restatements) of a book.
+pub(super) fn misstated_key(book: &Name) -> Vec<u8> {
+    key("misstated", book)
 }
 
 /// The row with the id of the extract that has released a record.
@@ -130,10 +135,10 @@ impl Bookkeeping<'_> {
         Ok(false)
     }
 
-    /// A restatement that this node knows to be false. The balances of its organisation are wrong until it is corrected.
-    pub fn false_restatement(&self, book: &Name) -> Result<Option<Difference>, StateError> {
-        let found: Option<Difference> = Rows::new(self.books).get(&correctable_key(book))?;
-        Ok(found.filter(|difference| difference.kind == DifferenceKind::Movements))
+    /// For each organisation, a restatement that this node knows to be false. Its balances are wrong until that is
+    /// corrected.
+    pub fn false_restatements(&self, book: &Name) -> Result<BTreeMap<Name, Difference>, StateError> {
+        Rows::new(self.books).get(&misstated_key(book))
     }
 
     /// What rebuilt books begin with: the differences that were found, because their evidence may be gone. Those of

@@ -31,7 +31,7 @@ pub struct BookAccess {
     pub records: Access,
     book: Name,
     blocked: Vec<BlockedAccounts>,
-    false_restatement: Option<Difference>,
+    false_restatements: BTreeMap<Name, Difference>,
     rules: RulesVersion,
     /// That of the node's books, before they were read.
     generation: u64,
@@ -47,17 +47,18 @@ impl BookAccess {
         let generation = state.api.vault.books.generation();
         caught_up(state, &keeper).await?;
         let (node, name, own) = (state.clone(), book.clone(), caller.organisation.clone());
-        let look = move |books: &Bookkeeping<'_>| Ok((view_of(books, &own, &name)?, books.false_restatement(&name)?));
-        let ((view, blocked), false_restatement) = blocking(move || read(&node, look)).await?;
+        let look = move |books: &Bookkeeping<'_>| Ok((view_of(books, &own, &name)?, books.false_restatements(&name)?));
+        let ((view, blocked), false_restatements) = blocking(move || read(&node, look)).await?;
         let rules = state.api.members.registry().rules;
-        Ok(Some(Self { keeper, view, records, book: book.clone(), blocked, false_restatement, rules, generation }))
+        Ok(Some(Self { keeper, view, records, book: book.clone(), blocked, false_restatements, rules, generation }))
     }
 
     /// Refuses to answer about blocked accounts: those of one organisation or of all, after a block or now.
     pub fn check_known(&self, organisation: Option<&Name>, height: Option<Height>) -> Result<(), Problem> {
         let Self { book, keeper, blocked, rules, .. } = self;
-        if let Some(Difference { organisation: restated, height, .. }) = &self.false_restatement
-            && organisation.map_or(self.view.includes(restated), |name| name == restated)
+        let is_asked = |restated: &Name| organisation.map_or(self.view.includes(restated), |name| name == restated);
+        if let Some((restated, Difference { height, .. })) =
+            self.false_restatements.iter().find(|(name, _)| is_asked(name))
         {
             return Err(Problem::not_ready(format!(
                 "in book '{book}', the restatement of {restated} in block {height} contradicts this node's records; \

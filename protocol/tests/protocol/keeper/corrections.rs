@@ -55,7 +55,9 @@ fn second_side_must_match_the_first_even_while_a_third_is_lost() {
 fn node_with_the_original_knows_wrong_balances_until_they_are_corrected() {
     let (mut depot, lost) = lost_payment("paid", &ALL, &[SELLER, BUYER]);
     let sheet = depot.worksheet("cash", SELLER);
-    let wrong = |depot: &Depot| depot.books(SELLER, |books| books.false_restatement(&name("cash")).unwrap());
+    let wrong = |depot: &Depot| {
+        depot.books(SELLER, |books| books.false_restatements(&name("cash")).unwrap().into_values().next())
+    };
     assert_eq!(depot.restate_reviewed(&stating(&sheet, "3", "0")), "ok");
     assert_eq!(wrong(&depot), None);
     depot.regain(SELLER, &lost);

@@ -100,6 +100,9 @@ impl Accountability {
                 if has_lost_books(node, action) {
                     violations.extend(auditor.check_listing(&report));
                 }
+                if is_suspect && !self.liars.contains(&keeper) {
+                    violations.extend(auditor.check_misstated(&report));
+                }
                 let due = replay.as_ref().and_then(|replay| self.due_finding(&auditor, &report, replay));
                 match &report.difference {
                     None => violations.extend(due.into_iter().chain(self.unnoticed_breaches(&auditor))),

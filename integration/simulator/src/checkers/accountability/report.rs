@@ -14,6 +14,8 @@ pub(super) struct Report {
     pub difference: Option<Difference>,
     pub skipped: Vec<SkippedRoots>,
     is_whole: bool,
+    /// Those whose balances it withholds, because of a false restatement.
+    misstated: Vec<Org>,
     blocked: Vec<BlockedAccounts>,
     unchecked: Vec<UncheckedDecision>,
 }
@@ -27,6 +29,7 @@ impl Auditor<'_> {
             let mut report = Report {
                 difference: books.audit(&book)?.difference,
                 is_whole: books.view(&book)? == BookView::Whole,
+                misstated: books.false_restatements(&book)?.keys().map(convert).collect::<Result<_>>()?,
                 skipped: vec![],
                 blocked: vec![],
                 unchecked: vec![],
@@ -69,6 +72,22 @@ impl Auditor<'_> {
         };
         let listed = report.unchecked.iter().filter(|_| report.blocked.is_empty()).find(is_checkable)?;
         Some(self.violation("a decision stays unchecked without cause", format!("block {}", listed.height)))
+    }
+
+    /// For the books of a keeper that has not lied.
+    pub fn check_misstated(&self, report: &Report) -> Option<Violation> {
+        let mut shown = self.extracts().filter(|extract| !report.misstated.contains(&extract.organisation));
+        if let Some(refuted) = shown.find(|extract| self.refutes_replacement(extract)) {
+            return Some(self.violation("a node shows balances that it knows to be misstated", refuted.organisation));
+        }
+        let has_cause = |owner: Org| {
+            self.model
+                .decisions
+                .of(self.book)
+                .any(|extract| extract.organisation == owner && extract.misstatement().is_some())
+        };
+        let owner = report.misstated.iter().find(|owner| !has_cause(**owner))?;
+        Some(self.violation("a node withholds true balances", owner))
     }
 
     /// Books that were just rebuilt list each decision of which a record is missing.

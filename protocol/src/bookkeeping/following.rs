@@ -20,7 +20,7 @@ pub enum Course {
 /// What the next decision of a keeper does to a node's books.
 pub enum Advance {
     Visit(Visit),
-    /// It replaces an extract that is posted. The node then follows this keeper from its first decision.
+    /// It supersedes what the node has posted or found. The node then follows this keeper from its first decision.
     Reset(BookUpdate),
 }
 

@@ -116,13 +116,19 @@ impl Bookkeeping<'_> {
         Ok(self.restatements(book, &BookView::Whole)?.iter().any(|restated| Some(restated.transaction) == root))
     }
 
-    /// Whether this node has posted something that the restatement with this number replaces. It must then reset that
-    /// keeper's books before it goes on.
+    /// Whether the restatement with this number replaces something that this node has posted, or may correct a difference
+    /// that it has found. It must then reset that keeper's books before it goes on.
     pub fn is_superseded(&self, restatement: &Restatement<'_>, number: u64) -> Result<bool, StateError> {
         let Restatement { book, organisation, .. } = *restatement;
         let rows = Rows::new(self.books);
-        let is_followed = self.tenants().contains(organisation) || !self.audit(book)?.is_partial;
-        if !is_followed || number <= rows.get::<u64>(&begun_key(self.keeper_of(book)?))?.max(1) {
+        if restatement.released().is_some() || number <= rows.get::<u64>(&begun_key(self.keeper_of(book)?))?.max(1) {
+            return Ok(false);
+        }
+        let is_correctable = rows.get::<Option<Difference>>(&correctable_key(book))?.is_some();
+        if is_correctable || self.false_restatements(book)?.contains_key(organisation) {
+            return Ok(true);
+        }
+        if !self.tenants().contains(organisation) && self.audit(book)?.is_partial {
             return Ok(false);
         }
         for lost in restatement.replaced() {

@@ -232,7 +232,7 @@ fn fields_of(record_type: &RecordType) -> Vec<&str> {
     fields
 }
 
-fn next_steps<'a>(record: &Record, model: &'a Model) -> Vec<&'a Step> {
+pub(super) fn next_steps<'a>(record: &Record, model: &'a Model) -> Vec<&'a Step> {
     let steps = record.type_in(&model.definitions).steps().iter();
     steps.filter(|step| step.from == record.current().content.state()).collect()
 }

@@ -48,10 +48,11 @@ const SOURCES: &[(Source, u32, &[Feature])] = &[
     (Generator::inside_forgery, 20, &[Feature::Dishonesty, Feature::Privacy]),
     (Generator::lie, 60, &[Feature::Dishonesty, Feature::Privacy]),
     (Generator::flawed_block, 20, &[Feature::Dishonesty, Feature::Privacy]),
-    (Generator::book_loss, 80, &[Feature::Losses, Feature::Privacy]),
+    (Generator::book_loss, 240, &[Feature::Losses, Feature::Privacy]),
     (Generator::restate_missing, 150, &[Feature::Losses, Feature::Privacy]),
     (Generator::restate_again, 25, &[Feature::Losses, Feature::Privacy]),
-    (Generator::release, 60, &[Feature::Losses, Feature::Privacy]),
+    (Generator::use_misstated, 80, &[Feature::Losses, Feature::Privacy]),
+    (Generator::release, 40, &[Feature::Losses, Feature::Privacy]),
     //
     (Generator::send, 20, &[Feature::Proposals]),
     (Generator::propose, 6, &[Feature::Proposals]),

@@ -1,8 +1,8 @@
 //! Losses that private books cannot make up for, and what people do about them.
 
-use super::Generator;
+use super::{Generator, edits::next_steps};
 use crate::{
-    history::{Action, BookLoss, Mistake, Request, Restatement, Subject},
+    history::{Action, BookLoss, Mistake, Request, Restatement, Row, RowChange, Subject},
     model::{Extract, Model, Org, Record, Role},
     world::World,
 };
@@ -16,13 +16,17 @@ impl Generator {
         if model.rules < RESTATING_RULES && self.chance(85) {
             return None;
         }
-        if world.network.nodes.values().all(|node| node.is_running) && self.chance(90) {
-            return None;
-        }
-        let must_reserve = self.chance(50);
+        let must_reserve = self.chance(80);
         let record = self.record(model, |record| {
             record.tag.is_some() && record.last_change().values().any(|change| change.reserved > 0 || !must_reserve)
         })?;
+        let keeper = model.definitions.keeper_of(&record.name.record_type)?;
+        let content = &model.decisions.entry(&record.current().private.as_ref()?.id)?.content;
+        let is_away = |founder: &Org| *founder != keeper && world.network.node_of(&founder.name()).is_err();
+        let may_come_back = Org::FOUNDERS.iter().any(|founder| is_away(founder) && world.holds(*founder, content));
+        if !(may_come_back && world.holds(keeper, content)) && self.chance(94) {
+            return None;
+        }
         let percent = self.one_of([0, 60, 100, 100]);
         Some(self.loss_of(record, percent, world))
     }
@@ -42,10 +46,7 @@ impl Generator {
             0..4 => Some(self.loss_of(record, 15, world)),
             4 | 5 => self.purge_by_keeper(record, model),
             6 | 7 => self.restate(extract, Subject::Record(record.name.clone()), 20),
-            8 if model.is_member(Org::Shop) => {
-                let host = self.founder(model)?;
-                Some(self.submit(host.member(Role::Admin), Request::Host(host)))
-            }
+            8 if model.is_member(Org::Shop) => self.move_shop(model),
             _ => self.founder(model).map(Action::Wipe),
         }
     }
@@ -53,8 +54,11 @@ impl Generator {
     pub(super) fn restate_missing(&mut self, world: &World, model: &Model) -> Option<Action> {
         let (name, book) = self.pick(&model.definitions.books)?;
         let blocked = self.pick(world.blocked(name, book.keeper?).ok()?)?;
-        let extract = model.decisions.of(name).find(|extract| extract.organisation == blocked)?;
-        self.restate(extract, Subject::Missing, 45).filter(|_| model.rules >= RESTATING_RULES || self.chance(5))
+        let is_lost = |extract: &&Extract| {
+            !world.holds(extract.keeper, &extract.replacement.as_ref().unwrap_or(&extract.original).content)
+        };
+        let extract = model.decisions.of(name).filter(|extract| extract.organisation == blocked).find(is_lost)?;
+        self.restate(extract, Subject::Missing, 60).filter(|_| model.rules >= RESTATING_RULES || self.chance(5))
     }
 
     /// Mostly corrects a false restatement, and sometimes restates what needs none.
@@ -67,6 +71,36 @@ impl Generator {
         let extract = self.pick(model.decisions.extracts.iter().filter(|extract| is_wanted(extract)))?;
         let record = &model.records[self.pick(&extract.entries)?.record];
         self.restate(extract, Subject::Record(record.name.clone()), percent_mistaken)
+    }
+
+    /// Business goes on with the records and accounts of a false restatement.
+    pub(super) fn use_misstated(&mut self, world: &World, model: &Model) -> Option<Action> {
+        let extract = self.pick(model.decisions.extracts.iter().filter(|extract| extract.misstatement().is_some()))?;
+        let entry = self.pick(&extract.entries)?;
+        let record = &model.records[entry.record];
+        let (author, row) = match self.random.u32(..10) {
+            0..7 if record.is_open() && world.holds(extract.keeper, &entry.content) => {
+                let step = self.pick(next_steps(record, model));
+                let change =
+                    step.map_or(RowChange::Cancel, |step| RowChange::Set(self.step_fields(step, record, model)));
+                (extract.organisation, Row { record: record.name.clone(), change })
+            }
+            7 | 8 => {
+                let (name, side) = self.one_of([("deposit", "/to"), ("payment", "/from")]);
+                (0..8).filter_map(|_| self.creation(name, model)).find(|(_, row)| {
+                    matches!(&row.change, RowChange::Create(fields) if fields.party(side) == Some(extract.organisation))
+                })?
+            }
+            9 if extract.organisation == Org::Shop => return self.move_shop(model),
+            _ => return None,
+        };
+        let author = self.person(author);
+        Some(self.submit(author, row.into()))
+    }
+
+    fn move_shop(&mut self, model: &Model) -> Option<Action> {
+        let host = self.founder(model)?;
+        Some(self.submit(host.member(Role::Admin), Request::Host(host)))
     }
 
     /// Purges a lost record that reserves an amount, or releases that: sometimes too early, or a second time.
@@ -101,8 +135,10 @@ impl Generator {
         let mistake = match self.random.u32(..12) {
             0..3 if subject == Subject::Missing => Mistake::Uncompleted,
             0 if matches!(subject, Subject::Record(_)) => Mistake::WithoutRelease,
-            0..5 => Mistake::Reserved(self.one_of([-1, 2])),
-            5..9 => Mistake::Amount(self.one_of([-30, -1, 1, 200])),
+            0..5 if extract.truth.all().any(|(_, change)| change.reserved != 0) => {
+                Mistake::Reserved(self.one_of([-1, 2]))
+            }
+            0..9 => Mistake::Amount(self.one_of([-30, -1, 1, 200])),
             9 => Mistake::Receiver(anybody),
             10 => Mistake::Reader(self.pick(extract.readers.iter().copied()).unwrap_or(anybody)),
             _ => Mistake::Target(anybody),
@@ -112,7 +148,7 @@ impl Generator {
             1 => extract.organisation.member(Role::Admin),
             _ => extract.keeper.member(Role::Admin),
         };
-        let mistake = self.chance(percent_mistaken).then_some(mistake);
+        let mistake = (self.chance(percent_mistaken) && !extract.truth.changes.is_empty()).then_some(mistake);
         let restatement =
             Restatement { book: extract.book.clone(), organisation: extract.organisation, subject, mistake };
         Some(self.submit(author, Request::Restate(restatement)))

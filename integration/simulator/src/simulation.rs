@@ -58,7 +58,7 @@ impl Simulation {
         let mut simulation = Self::new(&generator.setup())?;
         while simulation.outcomes.len() < actions && simulation.failure().is_none() {
             let action = generator.action(&simulation.world, &simulation.model);
-            match generator.branch_length(&action) {
+            match generator.branch_length(&action, &simulation.model) {
                 Some(length) => simulation.explore(action, length, &mut generator),
                 None => _ = simulation.perform(action),
             }
@@ -73,7 +73,7 @@ impl Simulation {
         for _ in 0..length {
             if is_told
                 && branch.failure().is_none()
-                && let Some(action) = generator.cover_up(&branch.world, &branch.model)
+                && let Some(action) = generator.sequel(&branch.world, &branch.model)
             {
                 branch.perform(action);
             }

@@ -29,14 +29,20 @@ impl Generator {
 
     /// An audit shows only a book's first difference. So most lies are told in a copy of the history, which ends after
     /// this many more actions.
-    pub fn branch_length(&mut self, action: &Action) -> Option<u32> {
-        let is_lie = matches!(action, Action::Lie { lies, .. } if lies.iter().all(|lie| lie.flaw().is_none()));
-        (is_lie && self.chance(93)).then(|| self.random.u32(1..=2))
+    pub fn branch_length(&mut self, action: &Action, model: &Model) -> Option<u32> {
+        let is_lie = match action {
+            Action::Lie { lies, .. } => lies.iter().all(|lie| lie.flaw().is_none()),
+            Action::Submit(Transaction { author, request: Request::Restate(restatement), .. }) => {
+                restatement.mistake.is_some() && model.dishonest.contains(&author.organisation)
+            }
+            _ => false,
+        };
+        (is_lie && self.chance(96)).then(|| self.random.u32(1..=2))
     }
 
     pub(super) fn lie(&mut self, _: &World, model: &Model) -> Option<Action> {
-        if self.chance(35) {
-            let transaction = if self.chance(35) { self.inside_edit(model)? } else { self.excessive_edit(model)? };
+        if self.chance(45) {
+            let transaction = if self.chance(50) { self.inside_edit(model)? } else { self.excessive_edit(model)? };
             let liar = keeper_of(&transaction, model).filter(|keeper| model.dishonest.contains(keeper))?;
             return Some(Action::Lie { liar, transactions: vec![transaction], lies: vec![Lie::AcceptAll] });
         }
@@ -146,7 +152,7 @@ impl Generator {
             }
             _ => self.inside_creation(model)?,
         };
-        let mut slipped = match self.random.u32(..6) {
+        let mut slipped = match self.random.u32(..5) {
             0 => Fields::default().with("amount", self.one_of([-3.0, -3.0, 2.5])),
             1 => Fields::default().with("to", self.value("to", model)),
             2 => self.false_fields(&row, model),

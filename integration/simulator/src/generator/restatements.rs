@@ -24,7 +24,9 @@ impl Generator {
         let content = &model.decisions.entry(&record.current().private.as_ref()?.id)?.content;
         let is_away = |founder: &Org| *founder != keeper && world.network.node_of(&founder.name()).is_err();
         let may_come_back = Org::FOUNDERS.iter().any(|founder| is_away(founder) && world.holds(*founder, content));
-        if !(may_come_back && world.holds(keeper, content)) && self.chance(94) {
+        if !(may_come_back && world.holds(keeper, content))
+            && self.chance(if world.waiting_for(keeper).is_empty() { 95 } else { 30 })
+        {
             return None;
         }
         let percent = self.one_of([0, 60, 100, 100]);
@@ -38,8 +40,29 @@ impl Generator {
         Action::LoseBooks(BookLoss { record: record.name.clone(), extracts, spared: spared.collect() })
     }
 
+    /// A dishonest keeper's node endorses what an honest one would refuse.
+    pub(super) fn false_restatement(&mut self, _: &World, model: &Model) -> Option<Action> {
+        let must_reserve = self.chance(60);
+        let is_purged = self.chance(30);
+        let extracts = model.decisions.extracts.iter().rev().filter(|extract| {
+            model.dishonest.contains(&extract.keeper)
+                && extract.truth.all().any(|(_, change)| change.reserved > 0 || !must_reserve || is_purged)
+                && extract.entries.iter().any(|entry| model.records[entry.record].is_purged == is_purged)
+        });
+        let extract = self.pick(extracts.take(4)).filter(|_| model.rules >= RESTATING_RULES)?;
+        let name = model.records[self.pick(&extract.entries)?.record].name.clone();
+        let releases = self.chance(if is_purged { 70 } else { 15 });
+        self.restate(extract, if releases { Subject::Release(name) } else { Subject::Record(name) }, 100)
+    }
+
+    /// What follows a lie or a false restatement in its copy of the history.
+    pub fn sequel(&mut self, world: &World, model: &Model) -> Option<Action> {
+        let used = self.use_misstated(world, model).filter(|_| self.chance(70));
+        used.or_else(|| self.correct(model)).or_else(|| self.cover_up(world, model))
+    }
+
     /// Something that might hide what the last decision has done.
-    pub fn cover_up(&mut self, world: &World, model: &Model) -> Option<Action> {
+    fn cover_up(&mut self, world: &World, model: &Model) -> Option<Action> {
         let extract = self.pick(model.decisions.extracts.iter().rev().take(2))?;
         let record = &model.records[self.pick(&extract.entries)?.record];
         match self.random.u32(..10) {
@@ -62,12 +85,27 @@ impl Generator {
     }
 
     /// Mostly corrects a false restatement, and sometimes restates what needs none.
-    pub(super) fn restate_again(&mut self, _: &World, model: &Model) -> Option<Action> {
-        let (is_wanted, percent_mistaken): (fn(&Extract) -> bool, _) = match self.random.u32(..10) {
-            0 => (|extract| !extract.truth.changes.is_empty(), 60),
-            1 | 2 => (|extract| extract.replacement.is_some() || extract.is_release, 80),
-            _ => (|extract| extract.misstatement().is_some(), 20),
-        };
+    pub(super) fn restate_again(&mut self, world: &World, model: &Model) -> Option<Action> {
+        let lacks_record =
+            |extract: &Extract| extract.entries.iter().any(|entry| !world.holds(extract.keeper, &entry.content));
+        match self.random.u32(..12) {
+            0 => self.restate_any(|extract| !extract.truth.changes.is_empty(), 60, model),
+            1 | 2 => self.restate_any(|extract| extract.replacement.is_some() || extract.is_release, 80, model),
+            3 | 4 => self.restate_any(|extract| !extract.truth.changes.is_empty() && lacks_record(extract), 90, model),
+            _ => self.correct(model),
+        }
+    }
+
+    fn correct(&mut self, model: &Model) -> Option<Action> {
+        self.restate_any(|extract| extract.misstatement().is_some(), 20, model)
+    }
+
+    fn restate_any(
+        &mut self,
+        is_wanted: impl Fn(&Extract) -> bool,
+        percent_mistaken: u32,
+        model: &Model,
+    ) -> Option<Action> {
         let extract = self.pick(model.decisions.extracts.iter().filter(|extract| is_wanted(extract)))?;
         let record = &model.records[self.pick(&extract.entries)?.record];
         self.restate(extract, Subject::Record(record.name.clone()), percent_mistaken)
@@ -132,15 +170,17 @@ impl Generator {
     /// For the accounts of this extract.
     fn restate(&mut self, extract: &Extract, subject: Subject, percent_mistaken: u32) -> Option<Action> {
         let anybody = self.one_of(Org::FOUNDERS);
+        let reader = self.pick(extract.readers.iter().copied()).unwrap_or(anybody);
         let mistake = match self.random.u32(..12) {
             0..3 if subject == Subject::Missing => Mistake::Uncompleted,
+            5.. if matches!(subject, Subject::Release(_)) => Mistake::Reader(reader),
             0 if matches!(subject, Subject::Record(_)) => Mistake::WithoutRelease,
-            0..5 if extract.truth.all().any(|(_, change)| change.reserved != 0) => {
-                Mistake::Reserved(self.one_of([-1, 2]))
+            0..7 if extract.truth.all().any(|(_, change)| change.reserved != 0) => {
+                Mistake::Reserved(self.one_of([-1, -1, 2]))
             }
             0..9 => Mistake::Amount(self.one_of([-30, -1, 1, 200])),
             9 => Mistake::Receiver(anybody),
-            10 => Mistake::Reader(self.pick(extract.readers.iter().copied()).unwrap_or(anybody)),
+            10 => Mistake::Reader(reader),
             _ => Mistake::Target(anybody),
         };
         let author = match self.random.u32(..20) {

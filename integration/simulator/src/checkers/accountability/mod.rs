@@ -102,6 +102,7 @@ impl Accountability {
                 }
                 if is_suspect && !self.liars.contains(&keeper) {
                     violations.extend(auditor.check_misstated(&report));
+                    violations.extend(auditor.check_skipped(&report));
                 }
                 let due = replay.as_ref().and_then(|replay| self.due_finding(&auditor, &report, replay));
                 match &report.difference {

@@ -137,7 +137,7 @@ impl<'a> Auditor<'a> {
         }
     }
 
-    fn can_post_up_to(&self, last: &Extract) -> bool {
+    pub fn can_post_up_to(&self, last: &Extract) -> bool {
         let mut earlier = self
             .extracts()
             .filter(|extract| extract.organisation == last.organisation && extract.number <= last.number);

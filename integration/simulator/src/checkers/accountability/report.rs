@@ -90,6 +90,15 @@ impl Auditor<'_> {
         Some(self.violation("a node withholds true balances", owner))
     }
 
+    /// The keeper's root from before a replacement cannot be checked any more.
+    pub fn check_skipped(&self, report: &Report) -> Option<Violation> {
+        let is_listed =
+            |extract: &Extract| report.skipped.iter().any(|roots| roots.organisation == extract.organisation.name());
+        let mut replaced = self.extracts().filter(|extract| extract.restated().is_some() && !extract.is_release);
+        let unlisted = replaced.find(|extract| !is_listed(extract) && self.can_post_up_to(extract))?;
+        Some(self.violation("an unchecked root is not listed", format!("decision {}", unlisted.number)))
+    }
+
     /// Books that were just rebuilt list each decision of which a record is missing.
     pub fn check_listing(&self, report: &Report) -> Option<Violation> {
         let is_missing = |entry: &Entry| !self.model.records[entry.record].is_purged && !self.holds(&entry.content);

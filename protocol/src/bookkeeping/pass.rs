@@ -259,7 +259,11 @@ impl<'a> Pass<'_, 'a> {
             None => BalanceTree { reader: self.books.books, book, organisation }.root()?,
             known => known,
         };
-        let is_marked = self.books.registry.rules >= Restatement::SINCE && last == Some(*balances) && !moves;
+        let is_repeated = last == Some(*balances);
+        if is_repeated && moves {
+            self.report(self.committed.entry, book, organisation, DifferenceKind::Balances);
+        }
+        let is_marked = self.books.registry.rules >= Restatement::SINCE && is_repeated && !moves;
         Ok(if is_marked { Stage::Marked } else { Stage::Queued })
     }
 

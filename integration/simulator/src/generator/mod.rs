@@ -47,7 +47,7 @@ const SOURCES: &[(Source, u32, &[Feature])] = &[
     (Generator::excess, 5, &[Feature::Privacy]),
     (Generator::inside_forgery, 20, &[Feature::Dishonesty, Feature::Privacy]),
     (Generator::lie, 60, &[Feature::Dishonesty, Feature::Privacy]),
-    (Generator::false_restatement, 30, &[Feature::Dishonesty, Feature::Privacy]),
+    (Generator::false_restatement, 70, &[Feature::Dishonesty, Feature::Privacy]),
     (Generator::flawed_block, 20, &[Feature::Dishonesty, Feature::Privacy]),
     (Generator::book_loss, 240, &[Feature::Losses, Feature::Privacy]),
     (Generator::restate_missing, 150, &[Feature::Losses, Feature::Privacy]),

@@ -42,12 +42,16 @@ impl Generator {
 
     /// A dishonest keeper's node endorses what an honest one would refuse.
     pub(super) fn false_restatement(&mut self, _: &World, model: &Model) -> Option<Action> {
-        let must_reserve = self.chance(60);
+        let must_reserve = self.chance(85);
         let is_purged = self.chance(30);
+        let is_wanted = |record: &Record| match is_purged {
+            true => record.is_purged,
+            false => !must_reserve || record.last_change().values().any(|change| change.reserved > 0),
+        };
         let extracts = model.decisions.extracts.iter().rev().filter(|extract| {
             model.dishonest.contains(&extract.keeper)
-                && extract.truth.all().any(|(_, change)| change.reserved > 0 || !must_reserve || is_purged)
-                && extract.entries.iter().any(|entry| model.records[entry.record].is_purged == is_purged)
+                && !extract.truth.changes.is_empty()
+                && extract.entries.iter().any(|entry| is_wanted(&model.records[entry.record]))
         });
         let extract = self.pick(extracts.take(4)).filter(|_| model.rules >= RESTATING_RULES)?;
         let name = model.records[self.pick(&extract.entries)?.record].name.clone();

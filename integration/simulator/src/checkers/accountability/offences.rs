@@ -106,8 +106,8 @@ impl<'a> Auditor<'a> {
                 found.extend(replay.breaches.get(&(extract.number, owner)));
                 found.extend(extract.misstatement().filter(|_| extract.is_release).map(|_| Offence::FalseRelease));
             }
-            if !is_skipped && !is_undefined {
-                found.extend(self.offence_in_root(extract).filter(|_| self.can_post_up_to(extract)));
+            if extract.root == Root::Invented && !is_skipped && !is_undefined && self.can_post_up_to(extract) {
+                found.push(Offence::FalseRoot);
             }
             evidence.extend(found.into_iter().map(|offence| (offence, extract)));
         }
@@ -124,16 +124,10 @@ impl<'a> Auditor<'a> {
             Some(Offence::InvalidMove)
         } else if original.effect != extract.truth && (self.can_recompute(extract) || is_refuted()) {
             Some(Offence::FalseMovements)
+        } else if extract.root == Root::Mark && self.sees(extract).is_some_and(|seen| *seen != Effect::default()) {
+            Some(Offence::FalseMark)
         } else {
             self.refutes_replacement(extract).then_some(Offence::FalseReplacement)
-        }
-    }
-
-    fn offence_in_root(&self, extract: &Extract) -> Option<Offence> {
-        match extract.root {
-            Root::Plausible => None,
-            Root::Invented => Some(Offence::FalseRoot),
-            Root::Mark => (*self.sees(extract)? != Effect::default()).then_some(Offence::FalseMark),
         }
     }
 

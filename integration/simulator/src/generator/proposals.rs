@@ -1,10 +1,9 @@
 //! What happens to transactions that were signed earlier.
 
-use minidlt_protocol::{limits::PROPOSAL_LIFETIME_MILLIS, registry::SignerRole, transaction::Transaction};
+use minidlt_protocol::{endorsement::lacks_only_peers, registry::SignerRole, transaction::Transaction};
 
 use super::Generator;
 use crate::{
-    feature::Feature,
     history::{Action, BlockEntry, ProposalAction, Request, Timing, Withdrawal},
     model::{Member, Model, Org, Role},
     world::World,
@@ -37,9 +36,6 @@ impl Generator {
         let organisation = match self.pick(missing) {
             Some(missing) if self.chance(85) => missing,
             _ if self.chance(15) => self.organisation(model),
-            _ if self.sometimes(Feature::Deadlines, 3) => {
-                return Some(Action::Wait { hours: PROPOSAL_LIFETIME_MILLIS / 3_600_000 + 1 });
-            }
             _ => return Some(Action::Send(number)),
         };
         let clerk = organisation.member(Role::Submitter);
@@ -75,29 +71,47 @@ impl Generator {
     }
 
     pub(super) fn own_block(&mut self, world: &World, model: &Model) -> Option<Action> {
-        // Old proposals may have expired, or be withdrawn.
-        let file = self.file_among(usize::MAX, world).filter(|_| self.chance(50)).or_else(|| self.file(world))?;
+        let file = self.file(world)?;
         let peers = Org::FOUNDERS.map(|founder| founder.member(Role::Peer));
         let percent = self.one_of([0, 0, 40]);
         let without = self.some_of(file.signers.iter().skip(1).copied().chain(peers), percent);
         let proposal = BlockEntry::Proposal { number: file.number, without };
         let withdrawal = BlockEntry::Withdrawal(self.withdrawal(&file, model)?);
         let entries = match self.random.u32(..10) {
-            0..4 => vec![proposal],
-            4..7 => vec![withdrawal, proposal],
-            7..9 => vec![proposal, withdrawal],
+            0..2 => vec![proposal],
+            2..6 => vec![withdrawal, proposal],
+            6..8 => vec![proposal, withdrawal],
             _ => vec![proposal.clone(), proposal],
         };
         Some(Action::Proposal(ProposalAction::Block(entries)))
     }
 
-    fn file(&mut self, world: &World) -> Option<File> {
-        self.file_among(2, world)
+    /// Lets a transaction with all signatures expire or be withdrawn, or puts such a one into a block.
+    pub(super) fn void_transaction(&mut self, world: &World, _: &Model) -> Option<Action> {
+        let chain = &world.network.chain;
+        let (&number, submission) =
+            self.pick(world.proposals.iter().filter(|(_, file)| !world.is_committed(&file.id)))?;
+        let transaction = Transaction::parse((&submission.transaction).into(), &chain.network).ok()?;
+        if transaction.needs_decision() || !lacks_only_peers(&transaction, &chain.registry) {
+            return None;
+        }
+        let is_withdrawn = transaction.withdrawn(&*chain.state, &chain.registry).ok()?.is_some();
+        if is_withdrawn || transaction.expires < world.network.now {
+            let entry = BlockEntry::Proposal { number, without: [].into() };
+            return self.chance(25).then(|| Action::Proposal(ProposalAction::Block(vec![entry])));
+        }
+        if self.chance(30) {
+            return Some(Action::Wait {
+                hours: (transaction.expires.millis() - world.network.now.millis()) / 3_600_000 + 1,
+            });
+        }
+        let user = self.pick(transaction.signed_by().filter_map(Member::of))?;
+        Some(Action::Proposal(ProposalAction::Withdraw(Withdrawal { proposal: number, author: user, user })))
     }
 
-    /// One of the latest, rarely one that is committed.
-    fn file_among(&mut self, latest: usize, world: &World) -> Option<File> {
-        let chosen = self.pick(world.proposals.iter().rev().take(latest));
+    /// A recent one, rarely one that is committed.
+    fn file(&mut self, world: &World) -> Option<File> {
+        let chosen = self.pick(world.proposals.iter().rev().take(2));
         let (number, submission) =
             chosen.filter(|(_, submission)| !world.is_committed(&submission.id) || self.chance(10))?;
         let chain = &world.network.chain;

@@ -11,7 +11,7 @@ use crate::{
 
 impl Generator {
     pub(super) fn load(&mut self, _: &World, model: &Model) -> Option<Action> {
-        let load = if self.chance(50) { self.new_sheet(model)? } else { self.old_sheet(model)? };
+        let load = if self.chance(40) { self.new_sheet(model)? } else { self.old_sheet(model)? };
         Some(self.remember(load))
     }
 
@@ -48,7 +48,7 @@ impl Generator {
             author: self.person(author),
             record_type: record_type.into(),
             rows,
-            amend: self.chance(60),
+            amend: self.chance(70),
             propose: self.chance(85),
             approved: self.chance(55),
             killed_after: None,
@@ -106,10 +106,11 @@ impl Generator {
 
     /// A record as it was at some time. The more has happened to it, the likelier it is chosen.
     fn old_sheet(&mut self, model: &Model) -> Option<Load> {
-        let wants_ended = self.chance(50);
-        let records = model.records.iter().filter(|record| !wants_ended || !record.is_open());
-        let revisions = records.flat_map(|record| (1..=record.revisions.len()).map(move |number| (record, number)));
-        let (record, number) = self.pick(revisions)?;
+        let revisions =
+            model.records.iter().flat_map(|record| (1..=record.revisions.len()).map(move |number| (record, number)));
+        let is_wanted =
+            self.one_of::<fn(&Record, usize) -> bool, 3>([|_, _| true, |record, _| !record.is_open(), was_amended]);
+        let (record, number) = self.pick(revisions.filter(|(record, number)| is_wanted(record, *number)))?;
         let author = self.pick(parties(record)).filter(|_| self.chance(25)).unwrap_or(record.owner);
         let mut row = owned(record.revisions[number - 1].content.clone(), record, author);
         match self.random.u32(..10) {
@@ -151,6 +152,12 @@ impl Generator {
         self.commands.push(Action::Run(run.clone()));
         Some(Action::Run(Run { killed_after: self.kill(), ..run }))
     }
+}
+
+/// Whether the record has changed since this revision, and is in the same state.
+fn was_amended(record: &Record, number: usize) -> bool {
+    let changes = record.revisions[number - 1].content.differences(&record.current().content);
+    record.is_open() && !changes.is_empty() && !changes.contains("status")
 }
 
 fn parties(record: &Record) -> impl Iterator<Item = Org> {

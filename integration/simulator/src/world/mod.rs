@@ -72,7 +72,11 @@ impl World {
             Action::Stop(organisation) => self.operate(*organisation, |node| node.is_running = false),
             Action::Start(organisation) => self.operate(*organisation, |node| node.is_running = true),
             Action::Wipe(organisation) => self.operate(*organisation, Node::wipe),
-            Action::Archive(organisation) => self.maintain(*organisation, Node::archive),
+            Action::Archive(organisation) => {
+                // Otherwise the action would commit contents after it has written the archive.
+                self.network.settle()?;
+                self.maintain(*organisation, Node::archive)
+            }
             Action::Restore(organisation) => self.restore(*organisation),
             Action::Custody(action) => self.perform_custody(action, model),
 

@@ -4,6 +4,7 @@ use std::sync::{Arc, atomic::Ordering};
 
 use minidlt_protocol::{
     codec,
+    proving::{CertifiedChain as _, determined_by, leads_to},
     receipt::MAX_RECEIPT_BYTES,
     registry::{EntryKey, ValidatorEntry, ValidatorEpoch},
     state,
@@ -65,7 +66,7 @@ impl Reader {
         let Some(from) = self.voter_changes_up_to(height)?.pop() else {
             return Ok(self.lineage().genesis().at(height).registry().orderers().into());
         };
-        let version = self.database.version_at(before(from))?;
+        let version = self.database.version_at(determined_by(from))?;
         let key = EntryKey::ValidatorSet(from);
         let value = state::value(&*self.database, version, &key.to_bytes())?;
         let missing = || ReadError(format!("{key} is missing in version {version} of the state"));
@@ -103,21 +104,12 @@ impl Reader {
 
     /// The changes of validators after `from`, up to `height`, with their proofs.
     pub fn voter_changes_between(&self, from: Height, height: Height) -> Result<Vec<ValidatorSetChange>, ReadError> {
-        let change = |from: Height| {
-            let last = from.previous().unwrap_or_default();
-            let header = self.certified_header(last)?;
-            let header = header.ok_or_else(|| ReadError(format!("block {last} is missing")))?;
-            let proven =
-                self.proven(&EntryKey::ValidatorSet(from).to_string(), self.database.version_at(before(from))?)?;
-            Ok(ValidatorSetChange { header, proven })
-        };
         let later = self.voter_changes_up_to(height)?.into_iter().filter(|change| *change > from);
-        later.map(change).collect()
+        later.map(|change| self.validator_change(change)).collect()
     }
 
     /// The first heights of all validator sets after that of this height's genesis, up to this height.
     fn voter_changes_up_to(&self, height: Height) -> Result<Vec<Height>, ReadError> {
-        let recovered_at = self.lineage().recovery_before(height).map_or(Height::GENESIS, |recovery| recovery.height);
         let mut heights = Vec::new();
         let mode = IteratorMode::From(VOTERS, Direction::Forward);
         for row in self.database.db.iterator_cf(handle(&self.database.db, Family::History), mode) {
@@ -127,8 +119,7 @@ impl Reader {
             if from > height.get() {
                 break;
             }
-            // What a block before the recovery determined is void.
-            heights.extend(Some(Height::new(from)).filter(|from| before(*from) > recovered_at));
+            heights.extend(Some(Height::new(from)).filter(|from| leads_to(*from, height, self.lineage())));
         }
         Ok(heights)
     }
@@ -144,8 +135,3 @@ const LARGE_CHANGES_BYTES: usize = 2 << 20;
 const VOTERS: &[u8] = b"voters/";
 /// Far more than the largest set of validators needs.
 const MAX_VOTERS_BYTES: usize = 1 << 20;
-
-/// The block that determined the validators from height `from` on.
-fn before(from: Height) -> Height {
-    Height::new(from.get().saturating_sub(minidlt_protocol::registry::VALIDATOR_UPDATE_DELAY))
-}

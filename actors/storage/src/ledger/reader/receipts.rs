@@ -6,13 +6,12 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
 };
 
-use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_protocol::{
-    block::Block,
-    receipt::{CertifiedHeader, InclusionProof, RECEIPT_VERSION, Receipt},
-    state::ResultLeaf,
+    genesis::Lineage,
+    proving::{CertifiedChain, ReceiptParts},
+    receipt::{CertifiedHeader, Receipt},
+    registry::EntryKey,
     state_proof::ProvenEntry,
-    transaction::Transaction,
     types::{Hash, Height},
     validator_history::ValidatorSetChange,
 };
@@ -23,20 +22,6 @@ use super::{Inclusion, ReadError, Reader};
 /// hashes, and the proofs of all changes of validators. Others are prepared again.
 const KEPT_BLOCKS: usize = 4;
 
-/// The parts that all receipts of one block share.
-struct ReceiptParts {
-    height: Height,
-    block: Block,
-    leaves: Vec<Hash>,
-    results: Vec<Hash>,
-    transactions: Vec<Transaction>,
-    /// The version of the state before the block, which has the entries of the signers.
-    version: u64,
-    voter_changes: Vec<ValidatorSetChange>,
-    certified: CertifiedHeader,
-    next: CertifiedHeader,
-}
-
 #[derive(Default)]
 pub struct Receipts(Mutex<VecDeque<Arc<ReceiptParts>>>);
 
@@ -45,21 +30,7 @@ impl Receipts {
         let Some(Inclusion { height, position, outcome }) = reader.locate(id)? else { return Ok(None) };
         let Some(prepared) = self.prepared(reader, height)? else { return Ok(None) };
         let misplaced = || ReadError(format!("block {height} has no transaction {position}"));
-        let transaction = prepared.block.transactions.get(position).ok_or_else(misplaced)?;
-        Ok(Some(Receipt {
-            minidlt_receipt: RECEIPT_VERSION,
-            network: reader.lineage().network_at(height),
-            id: *id,
-            height,
-            voter_changes: prepared.voter_changes.clone(),
-            transaction: STANDARD.encode(transaction.as_slice()),
-            signers: signers(reader, &prepared, position)?,
-            inclusion: InclusionProof::of(&prepared.leaves, position).ok_or_else(misplaced)?,
-            block: prepared.certified.clone(),
-            result: outcome,
-            result_inclusion: InclusionProof::of(&prepared.results, position).ok_or_else(misplaced)?,
-            next: prepared.next.clone(),
-        }))
+        prepared.receipt(reader, &reader.registry(), position, outcome)?.ok_or_else(misplaced).map(Some)
     }
 
     /// The lock is held only to look up and to store the parts. If two callers find none at the same time, both prepare
@@ -78,38 +49,42 @@ impl Receipts {
 }
 
 fn prepare(reader: &Reader, height: Height) -> Result<Option<ReceiptParts>, ReadError> {
-    let Some(next) = reader.certified_block(height.next())? else { return Ok(None) };
-    let certified = reader.certified_block(height)?;
-    let certified = certified.ok_or_else(|| ReadError(format!("block {height} is missing")))?;
+    if reader.outline(height.next())?.is_none() {
+        return Ok(None);
+    }
+    let block = reader.block(height)?.ok_or_else(|| missing(height))?;
     let network = reader.lineage().network_at(height);
-    // After a recovery, the genesis names the validators of the next block.
-    let newest = if reader.lineage().successor_after(height).is_some() { height } else { height.next() };
-    let block = certified.block;
     let parsed = block.parse(&network).map_err(|error| ReadError(format!("block {height}: {error}")))?;
-    let count = parsed.len() as u64;
-    let result = |(transaction, position): (Hash, u64)| {
-        let located = reader.locate(&transaction)?;
-        let located = located.ok_or_else(|| ReadError(format!("transaction {transaction} is not indexed")))?;
-        Ok(ResultLeaf { transaction, position, count, outcome: located.outcome }.hash())
+    let result_of = |id: &Hash| -> Result<_, ReadError> {
+        Ok(reader.locate(id)?.ok_or_else(|| ReadError(format!("transaction {id} is not indexed")))?.outcome)
     };
-    let results = parsed.iter().map(|transaction| transaction.id).zip(0..).map(result);
-    Ok(Some(ReceiptParts {
-        height,
-        leaves: block.leaves(),
-        results: results.collect::<Result<_, ReadError>>()?,
-        certified: reader.certify(block.header.clone(), certified.certificate)?,
-        next: reader.certify(next.block.header, next.certificate)?,
-        transactions: parsed,
-        version: reader.database.version_at(height.previous().unwrap_or_default())?,
-        voter_changes: reader.voter_changes(newest)?,
-        block,
-    }))
+    ReceiptParts::new(reader, height, parsed, result_of).map(Some)
 }
 
-/// The entries of a transaction's signers, proven from the state before its block.
-fn signers(reader: &Reader, prepared: &ReceiptParts, position: usize) -> Result<Vec<ProvenEntry>, ReadError> {
-    let Some(transaction) = prepared.transactions.get(position) else { return Ok(vec![]) };
-    // A user never becomes a node, or a node a user. So the current registry gives the right keys.
-    let entries = transaction.signers_entries(&reader.registry());
-    entries.iter().map(|key| reader.proven(&key.to_string(), prepared.version)).collect()
+fn missing(height: Height) -> ReadError {
+    ReadError(format!("block {height} is missing"))
+}
+
+impl CertifiedChain for Reader {
+    type Error = ReadError;
+
+    fn lineage(&self) -> &Lineage {
+        &self.database.lineage
+    }
+
+    fn header(&self, height: Height) -> Result<CertifiedHeader, ReadError> {
+        self.certified_header(height)?.ok_or_else(|| missing(height))
+    }
+
+    fn version(&self, height: Height) -> Result<u64, ReadError> {
+        self.database.version_at(height)
+    }
+
+    fn entry(&self, key: &EntryKey, version: u64) -> Result<ProvenEntry, ReadError> {
+        self.proven(&key.to_string(), version)
+    }
+
+    fn validator_changes(&self, height: Height) -> Result<Vec<ValidatorSetChange>, ReadError> {
+        self.voter_changes(height)
+    }
 }

@@ -350,6 +350,11 @@ long_fuzzing() { TEST_FUZZ_SECONDS=60 integration/faults.sh fuzzing; }
 
 long_growth() { integration/growth.sh "$CARGO_TARGET_DIR/release/minidlt" "${TEST_GROWTH_TRANSACTIONS:-1000000}"; }
 
+long_histories() {
+    npm run --silent --prefix node/clients/typescript build
+    tests --test histories -- --nocapture
+}
+
 long_install() { integration/install.sh; }
 
 long_keycloak() {

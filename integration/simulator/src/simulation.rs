@@ -138,11 +138,16 @@ impl Simulation {
 
     fn finish(mut self) -> Self {
         self.coverage.count_rest(&self.world.network);
+        self.check_end();
+        self
+    }
+
+    /// Runs the checks that are too slow for every action.
+    pub fn check_end(&mut self) {
         if self.failure().is_none() {
             let _reported =
                 self.contain(|Self { checkers, world, model, .. }| checkers.at_end(world, model).map_err(Error::fault));
         }
-        self
     }
 
     /// Makes a violation of a panic, and of an error that would stop a node.

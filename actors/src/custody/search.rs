@@ -97,6 +97,7 @@ impl Worker {
             registry: &registry,
             state: &*state,
             history: self,
+            last_endorsed: None.into(),
             is_here: &|id| self.vault.holds(id).map_err(|error| StateError(error.to_string())),
             now: head.created,
         };

@@ -1,5 +1,7 @@
 //! Applies the [inventory](crate::inventory) to one node, for all whom it serves.
 
+use std::cell::Cell;
+
 use super::{event::Event, hosts::former_host};
 use crate::{
     inventory::{Commitment, InventoryChange, Purges},
@@ -29,6 +31,8 @@ pub struct Search<'a> {
     /// Whether the vault has a content, committed or not.
     pub is_here: &'a dyn Fn(&ContentId) -> Result<bool, StateError>,
     pub now: Timestamp,
+    /// The last transaction that this node was found to have endorsed, so that a batch is decoded once.
+    pub last_endorsed: Cell<Option<Hash>>,
 }
 
 impl Search<'_> {
@@ -73,8 +77,10 @@ impl Search<'_> {
             if self.registry.organisations.get(holder).and_then(former_host).is_some()
                 && (self.is_here)(&new.content())?
                 && self.history.hosts_of(holder)?.contains(self.own)
-                && self.is_endorsed(transaction, |_| Ok(vec![self.own.clone()]))?
+                && (self.last_endorsed.get() == Some(*transaction)
+                    || self.is_endorsed(transaction, |_| Ok(vec![self.own.clone()]))?)
             {
+                self.last_endorsed.set(Some(*transaction));
                 events.push(Event::Granted { record: new.id, to: holder.clone() });
             }
         }

@@ -44,6 +44,8 @@ use std::{
 };
 
 use minidlt_config::WrappingKeys;
+#[cfg(test)]
+use minidlt_protocol::custody::VaultNotes as _;
 use minidlt_protocol::{
     bookkeeping::CONTENT_OVERHEAD_BYTES as OVERHEAD_BYTES,
     private::{ContentId, PrivateContent, PrivateContents, PrivateRefused},

@@ -1,6 +1,6 @@
 use std::sync::Arc;
 
-use minidlt_protocol::{custody::VaultNotes as _, private::Attachment, transaction::Content};
+use minidlt_protocol::{private::Attachment, transaction::Content};
 use serde_json::json;
 use tempfile::{TempDir, tempdir};
 

@@ -14,7 +14,7 @@ use super::{
     Network,
     signing::{Draft, Submission},
 };
-use crate::error::Result;
+use crate::error::{Error, Result};
 
 impl Network {
     pub(super) fn decide_all(&mut self) -> Result<()> {
@@ -22,7 +22,8 @@ impl Network {
         let waiting = self.mempool.undecided().filter_map(|transaction| transaction.keeper(&registry));
         for keeper in BTreeSet::from_iter(waiting) {
             if let Some(draft) = self.draft_decision(keeper)? {
-                self.send_decision(&self.node_of(keeper)?.identity.clone(), draft)?;
+                let sent = self.send_decision(&self.node_of(keeper)?.identity.clone(), draft);
+                sent.map_err(|error| Error::fault(format!("the decision of an honest keeper: {error}")))?;
             }
         }
         Ok(())

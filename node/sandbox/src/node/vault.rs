@@ -134,6 +134,7 @@ impl Vault {
             registry: &chain.registry,
             state: &*chain.state,
             history: chain,
+            last_endorsed: None.into(),
             is_here: &|id| Ok(self.contents.contains_key(id)),
             now: chain.head.created,
         };

@@ -310,9 +310,14 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
         if found.is_none()
             && revision <= held.last.revision
             && let Some(entry) = self.table().get(&held.scope, Some(&held.tag), revision)?
-            && self.contents.lacks_share(&entry.content())?
         {
-            return Err(PrivateRefused::NotHere.into());
+            if self.contents.lacks_share(&entry.content())? {
+                return Err(PrivateRefused::NotHere.into());
+            }
+            if self.contents.is_shared(&entry.content())? {
+                // It may have arrived just now.
+                return self.revision(held, revision);
+            }
         }
         Ok(found)
     }

@@ -126,12 +126,15 @@ impl Simulation {
             return result;
         }
         let blocks = self.world.network.chain.blocks_after(self.observed).to_vec();
-        blocks.iter().try_for_each(|block| self.observe(block, action))?;
+        blocks.iter().try_for_each(|block| self.observe(block, action)).map_err(Error::fault)?;
         self.checkers.after_attempt(action, &result, &blocks, &self.world, &self.model).map_err(Error::fault)?;
         if result.is_ok() || !blocks.is_empty() {
-            self.checkers.after_action(action, &self.world, &self.model)?;
+            let checked = self.checkers.after_action(action, &self.world, &self.model);
+            // These are carried out by their checkers, and may not apply.
+            let may_refuse = matches!(action, Action::Probe { .. } | Action::Garble(_) | Action::Prove { .. });
+            checked.map_err(|error| if may_refuse { error } else { Error::fault(error) })?;
         } else if let Err(Error::Refusal(objection)) = &result {
-            self.checkers.after_refusal(action, objection, &self.world, &self.model)?;
+            self.checkers.after_refusal(action, objection, &self.world, &self.model).map_err(Error::fault)?;
         }
         result
     }

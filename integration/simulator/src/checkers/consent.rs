@@ -52,7 +52,7 @@ fn is_vouched_for(record: &Record, model: &Model) -> bool {
 fn check_payment(record: &Record, payer: Member, model: &Model) -> Option<Violation> {
     let is_allowed = |transition: &Transition<'_>, signed: &Signature<'_>| match transition.check(model) {
         _ if !transition.keeps_terms() => Err(None),
-        Err(Breach::Check(Check::LinkIsDone)) if record.tag.is_some() => {
+        Err(Breach::Check(Check::LinkIsDone)) if has_unchecked_link(transition, model) => {
             Err(Some(KnownFault::PrivateReferenceUnchecked))
         }
         Err(_) => Err(None),
@@ -61,6 +61,21 @@ fn check_payment(record: &Record, payer: Member, model: &Model) -> Option<Violat
     let cause = trace(record, payer, is_allowed).err()?;
     let detail = format!("{} takes an amount of {}", record.name, payer.organisation);
     Some(Consent.violation("a payer has not agreed", detail).caused_by(cause, model.rules))
+}
+
+/// Whether no honest holder can have read the linked record as it was at the commit.
+fn has_unchecked_link(transition: &Transition<'_>, model: &Model) -> bool {
+    let origin = &transition.after.origin;
+    let Some(custody) = &transition.after.private else { return false };
+    let author = origin.signers[0].organisation;
+    // A hosted member may have moved since.
+    let is_honest =
+        |member: Org| !model.dishonest.contains(&member) && (member != Org::Shop || model.dishonest.is_empty());
+    let [(target, count)] = transition.targets("link", model)[..] else { return !is_honest(author) };
+    let linked = &target.revisions[count - 1];
+    let has_checker = custody.holders.iter().any(|holder| is_honest(*holder) && !custody.joining.contains(holder));
+    let is_read = linked.private.as_ref().map_or(has_checker, |own| is_honest(author) && own.holders.contains(&author));
+    !is_read || linked.origin.committed_millis >= origin.signed_millis
 }
 
 /// What somebody saw when they signed.
@@ -124,7 +139,7 @@ fn check_issuer(record: &Record, book: &str, model: &Model) -> Option<Violation>
     if issuer.is_met(&people, content) {
         return None;
     }
-    let mut former = model.issuers[book].iter();
+    let mut former = model.issuers_since(book, origin);
     let cause = if issuer.is_met(&origin.signers, content) {
         Some(KnownFault::PeerIssuesForAnyone)
     } else {
@@ -167,7 +182,8 @@ fn check_succession(record: &Record) -> Option<Violation> {
 
 fn check_type(record: &Record, model: &Model) -> Option<Violation> {
     let breach = record.last_transition().check(model).err()?;
-    let is_unchecked = breach == Breach::Check(Check::LinkIsDone) && record.tag.is_some();
+    let is_unchecked =
+        breach == Breach::Check(Check::LinkIsDone) && has_unchecked_link(&record.last_transition(), model);
     let violation = Consent.violation("a type does not allow an edit", format!("{}: {breach:?}", record.name));
     Some(violation.caused_by(is_unchecked.then_some(KnownFault::PrivateReferenceUnchecked), model.rules))
 }

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use minidlt_protocol::calendar::rfc3339;
+use minidlt_protocol::{calendar::rfc3339, rows::Objection};
 use minidlt_sandbox::{Error, Result};
 
 use crate::{
@@ -12,6 +12,10 @@ use crate::{
     violation::{KnownFault, Promise::NoVeto, Violation},
     world::World,
 };
+
+/// Those that another policy, step or check can cause.
+const REFUSALS_BY_TERMS: [&str; 5] =
+    ["bad-step", "bad-reference", "policy-not-met", "record-does-not-fit", "type-not-private"];
 
 pub fn check(name: &RecordName, state: Option<&str>, world: &World, model: &Model) -> Result<Option<Violation>> {
     let not_promised = || Error::refusal("not-promised", "the promise does not cover it");
@@ -26,29 +30,33 @@ pub fn check(name: &RecordName, state: Option<&str>, world: &World, model: &Mode
     together.network.mempool = Default::default();
     together.network.nodes.values_mut().for_each(|node| node.is_running = true);
     together.network.catch_up()?;
-    // What losses may stop is a matter of promise 6.
-    if record.tag.is_some() && together.network.nodes.values().any(|node| !node.vault.lacking().is_empty()) {
-        return Err(not_promised());
-    }
-    let mut alone = together.clone();
-    let keeper = model.definitions.keeper_of(&name.record_type);
-    let needed = BTreeSet::from_iter(signers.iter().chain(&keeper).map(|member| model.hosts[member].name()));
-    alone.network.nodes.iter_mut().for_each(|(host, node)| node.is_running = needed.contains(host));
-
-    let Some(refusal) = attempt(alone, &transaction, model)? else { return Ok(None) };
-    let (refusal, cause) = match attempt(together, &transaction, model)? {
-        None if record.tag.is_some() => (refusal, Some(KnownFault::PartyVetoesSettlement)),
-        other => (other.unwrap_or(refusal), changed_terms(record, model)),
+    // What a loss may stop is a matter of promise 6.
+    let has_losses = together.network.nodes.values().any(|node| !node.vault.lacking().is_empty());
+    let mut needed = signers.clone();
+    needed.extend(model.definitions.keeper_of(&name.record_type));
+    let Some(refusal) = attempt(together.clone(), &needed, &transaction, model)? else { return Ok(None) };
+    needed.extend(record.holders());
+    let (refusal, cause) = match attempt(together, &needed, &transaction, model)? {
+        None => (refusal.detail, Some(KnownFault::PartyVetoesSettlement)),
+        Some(_) if has_losses && record.tag.is_some() => return Err(not_promised()),
+        Some(refusal) => (refusal.detail.clone(), changed_terms(record, &refusal, model)),
     };
     let violation =
         NoVeto.violation("an agreed step is refused", format!("{} would sign, but {refusal}", listed(&signers)));
     Ok(Some(violation.caused_by(cause, model.rules)))
 }
 
-/// Why it is refused, if it is.
-fn attempt(mut world: World, transaction: &Transaction, model: &Model) -> Result<Option<String>> {
+/// Why it is refused, if it is, while only the nodes of these organisations run.
+fn attempt(
+    mut world: World,
+    running: &BTreeSet<Org>,
+    transaction: &Transaction,
+    model: &Model,
+) -> Result<Option<Objection>> {
+    let hosts = BTreeSet::from_iter(running.iter().map(|member| model.hosts[member].name()));
+    world.network.nodes.iter_mut().for_each(|(host, node)| node.is_running = hosts.contains(host));
     match world.submit(transaction, model) {
-        Err(Error::Refusal(objection)) => Ok(Some(objection.detail)),
+        Err(Error::Refusal(objection)) => Ok(Some(objection)),
         other => other.map(|()| None),
     }
 }
@@ -115,12 +123,14 @@ fn signers(record: &Record, model: &Model) -> Option<BTreeSet<Org>> {
     (are_members && can_read(record) && has_link && balances.overdraft(&flows).is_none()).then_some(signers)
 }
 
-fn changed_terms(record: &Record, model: &Model) -> Option<KnownFault> {
+fn changed_terms(record: &Record, refusal: &Objection, model: &Model) -> Option<KnownFault> {
     let current = record.current();
     let record_type = record.type_in(&model.definitions);
-    if record_type.is_suspended() {
+    let asks_for_people = ["submitter of", "admin of"].iter().any(|signer| refusal.detail.contains(signer));
+    let is_by_terms = asks_for_people || REFUSALS_BY_TERMS.contains(&refusal.kind.as_str());
+    if record_type.is_suspended() && refusal.kind == "record-type-suspended" {
         Some(KnownFault::SuspensionStopsAgreedStep)
-    } else if record_type.revision == record.type_in(&current.origin.definitions).revision {
+    } else if !is_by_terms || record_type.revision == record.type_in(&current.origin.definitions).revision {
         None
     } else if record.flows(current).values().any(|flow| flow.reserved > 0) {
         Some(KnownFault::TypeChangeLocksReservation)

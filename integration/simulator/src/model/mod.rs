@@ -41,6 +41,8 @@ pub struct Model {
     pub definitions: Arc<Definitions>,
     /// All that each book has had, the first one first.
     pub issuers: BTreeMap<String, Vec<Option<Policy>>>,
+    /// When each of them but the first was set, in milliseconds.
+    issuer_changes: BTreeMap<String, Vec<u64>>,
     /// The current members, each with the organisation whose node serves it.
     pub hosts: BTreeMap<Org, Org>,
     pub dishonest: BTreeSet<Org>,
@@ -62,6 +64,12 @@ impl Model {
             dishonest,
             ..Self::default()
         }
+    }
+
+    /// The issuers that a book has had since a transaction was signed.
+    pub fn issuers_since(&self, book: &str, origin: &Origin) -> impl Iterator<Item = &Option<Policy>> {
+        let changes = self.issuer_changes.get(book).into_iter().flatten();
+        self.issuers[book].iter().rev().take(1 + changes.filter(|time| **time >= origin.signed_millis).count())
     }
 
     pub fn is_member(&self, organisation: Org) -> bool {

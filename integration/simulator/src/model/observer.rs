@@ -36,6 +36,9 @@ impl Model {
         self.decisions.observe(&operation["decide"], extracts, origin, &mut self.balances);
         self.inventory.agreements.observe(&operation["change"], &origin.signers, &self.definitions);
         self.observe_change(&operation["change"]);
+        if let Some(book) = read(&operation["change"]["set_book"]["name"]) {
+            self.issuer_changes.entry(book).or_default().push(origin.committed_millis);
+        }
         if let Some(id) = operation["custody"]["purge"]["record"].as_str() {
             let is_named = |revision: &Arc<Revision>| revision.private.as_ref().is_some_and(|custody| custody.id == id);
             self.records.iter_mut().for_each(|record| record.is_purged |= record.revisions.iter().any(is_named));

@@ -67,6 +67,8 @@ pub struct Origin {
     /// The author first.
     pub signers: Vec<Member>,
     pub day: String,
+    pub signed_millis: u64,
+    pub committed_millis: u64,
     /// Those before its block.
     pub definitions: Arc<Definitions>,
 }

@@ -139,6 +139,7 @@ impl Accountability {
                 }
             }
             Action::Send(_) | Action::Wait { .. } | Action::Stop(_) | Action::Start(_) => {}
+            Action::Load(_) | Action::Run(_) | Action::Prove { .. } | Action::Archive(_) => {}
             // Anything else may have cost a node its books.
             _ => self.findings.clear(),
         }

@@ -218,7 +218,8 @@ fn check_change(id: &BalanceId, before: Balance, change: Balance, registry: &Reg
     // A restatement can leave an account of a private book overdrawn.
     let repays = || {
         let is_private = registry.books.get(&id.book).is_some_and(|book| book.keeper.is_some());
-        is_private && change.balance >= Decimal::ZERO && change.reserved <= Decimal::ZERO
+        let can_be_restated = is_private && registry.rules >= minidlt_core::types::RulesVersion::FIFTH;
+        can_be_restated && change.balance >= Decimal::ZERO && change.reserved <= Decimal::ZERO
     };
     match before.plus(change) {
         Some(after) if id.account != OUTSTANDING && after.balance < after.reserved && !repays() => {

@@ -11,6 +11,9 @@ use std::{
 use clap::Parser;
 use minidlt_simulator::{search::Search, shrink::shrink, simulation::Simulation, violation::KnownFault};
 
+/// A run of this length fails unless it reaches every operation and every pair of features.
+const SEEDS_FOR_ALL_PAIRS: u64 = 5_000;
+
 const REPORT_EVERY: Duration = Duration::from_secs(30);
 
 /// Looks for a history that breaks a promise, shortens it, and prints it. Exits with 1 if there is one.
@@ -104,5 +107,10 @@ fn search(options: &Options) -> Result<bool, Box<dyn Error>> {
     }
     let rate = search.operations as f64 / began.elapsed().as_secs_f64();
     println!("{} operations, {rate:.0} per second; {failures} of {} seeds failed", search.operations, options.seeds);
+    let gaps = [search.coverage.gaps(), search.coverage.pair_gaps()].concat();
+    if options.seeds >= SEEDS_FOR_ALL_PAIRS && options.rules.is_none() && !gaps.is_empty() {
+        println!("Never accepted: {}.", gaps.join("; "));
+        return Ok(false);
+    }
     Ok(failures == 0)
 }

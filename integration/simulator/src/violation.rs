@@ -32,6 +32,8 @@ pub enum KnownFault {
     PrivateReferenceUnchecked,
     /// A private transaction keeps the issuer that its book had when it was endorsed.
     FormerIssuerIssues,
+    /// A private edit keeps the rules that its type had when it was endorsed.
+    FormerTypeApplies,
     /// A book's issuer is a node, which signs for anybody.
     PeerIssuesForAnyone,
     /// A changed type takes away a step of a record that reserves an amount.

@@ -36,6 +36,8 @@ fn fixed_seeds_keep_the_promises_and_reach_every_operation() {
         run(&mut search, seed);
     }
     println!("{}", search.coverage);
+    let gaps = search.coverage.gaps();
+    assert!(gaps.is_empty(), "teach the generator these, or say why it cannot reach them: {gaps:#?}");
 }
 
 /// Rules 4 never change, so this tests the generator and the checkers.

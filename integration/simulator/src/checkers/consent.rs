@@ -182,10 +182,17 @@ fn check_succession(record: &Record) -> Option<Violation> {
 
 fn check_type(record: &Record, model: &Model) -> Option<Violation> {
     let breach = record.last_transition().check(model).err()?;
-    let is_unchecked =
-        breach == Breach::Check(Check::LinkIsDone) && has_unchecked_link(&record.last_transition(), model);
+    let transition = record.last_transition();
+    let has_changed = model.type_changes.get(&record.name.record_type) >= Some(&transition.after.origin.signed_millis);
+    // Changing a schema alone does not change the terms of a type with moves.
+    let keeps_consent = transition.terms.keyed.moves.is_empty() || breach == Breach::Schema;
+    let cause = if breach == Breach::Check(Check::LinkIsDone) && has_unchecked_link(&transition, model) {
+        Some(KnownFault::PrivateReferenceUnchecked)
+    } else {
+        (record.tag.is_some() && has_changed && keeps_consent).then_some(KnownFault::FormerTypeApplies)
+    };
     let violation = Consent.violation("a type does not allow an edit", format!("{}: {breach:?}", record.name));
-    Some(violation.caused_by(is_unchecked.then_some(KnownFault::PrivateReferenceUnchecked), model.rules))
+    Some(violation.caused_by(cause, model.rules))
 }
 
 /// Consent is given by a signature, and what was agreed changes only with all who agreed.

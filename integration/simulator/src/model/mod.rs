@@ -43,6 +43,8 @@ pub struct Model {
     pub issuers: BTreeMap<String, Vec<Option<Policy>>>,
     /// When each of them but the first was set, in milliseconds.
     issuer_changes: BTreeMap<String, Vec<u64>>,
+    /// When each type was last changed.
+    pub type_changes: BTreeMap<String, u64>,
     /// The current members, each with the organisation whose node serves it.
     pub hosts: BTreeMap<Org, Org>,
     pub dishonest: BTreeSet<Org>,

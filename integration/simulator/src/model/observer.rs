@@ -36,6 +36,8 @@ impl Model {
         self.decisions.observe(&operation["decide"], extracts, origin, &mut self.balances);
         self.inventory.agreements.observe(&operation["change"], &origin.signers, &self.definitions);
         self.observe_change(&operation["change"]);
+        let changed_type = read(&operation["change"]["set_record_type"]["name"]);
+        self.type_changes.extend(changed_type.map(|name| (name, origin.committed_millis)));
         if let Some(book) = read(&operation["change"]["set_book"]["name"]) {
             self.issuer_changes.entry(book).or_default().push(origin.committed_millis);
         }

@@ -59,7 +59,7 @@ pub struct Custody {
 }
 
 /// The transaction that made a revision.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub struct Origin {
     pub id: String,
     /// Counts the transactions that took effect.

@@ -99,7 +99,7 @@ fn edited(row: &Row, author: Org, model: &Model) -> Option<Record> {
         content = content.merged(&fields.0);
     }
     let definitions = model.definitions.clone();
-    let origin = Origin { id: String::new(), sequence: usize::MAX, signers: vec![], day: String::new(), definitions };
+    let origin = Origin { sequence: usize::MAX, definitions, ..Origin::default() };
     let revision = Revision {
         has_documents: false,
         content,

@@ -24,13 +24,20 @@ impl Network {
             let due = registry.agreed_rules().filter(|agreed| agreed.from <= self.chain.head.height.next());
             let new_rules = due.map(|agreed| agreed.version).filter(|version| *version <= RulesVersion::LATEST).max();
             let transactions = self.mempool.pick(BlockBudget::UNLIMITED, self.now, registry);
-            let committed = match new_rules {
+            let committed = match new_rules.filter(|_| self.has_all_validators()) {
                 Some(rules) => self.commit_block(vec![], rules),
                 None if transactions.is_empty() => return Ok(()),
                 None => self.commit_block(transactions, registry.rules),
             };
             committed.map_err(|error| Error::fault(format!("the block of an honest proposer: {error}")))?;
         }
+    }
+
+    /// New rules wait until each validator has said that it knows them.
+    fn has_all_validators(&self) -> bool {
+        let validators = self.chain.registry.validators_at(self.chain.head.height.next());
+        let mut stopped = self.nodes.values().filter(|node| !node.is_running);
+        stopped.all(|node| validators.get(&node.identity).is_none())
     }
 
     /// Commits exactly this block, unless honest validators refuse it.

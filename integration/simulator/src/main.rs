@@ -11,6 +11,9 @@ use std::{
 use clap::Parser;
 use minidlt_simulator::{search::Search, shrink::shrink, simulation::Simulation, violation::KnownFault};
 
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// A run of this length fails unless it reaches every operation and every pair of features.
 const SEEDS_FOR_ALL_PAIRS: u64 = 5_000;
 

@@ -34,6 +34,9 @@ impl Durability {
             let is_intact = std::mem::replace(&mut disk.faults, site.node.disk_faults) == site.node.disk_faults;
             disk.copies.resize(census.ids.len(), vec![]);
             for (position, members) in disk.copies.iter_mut().enumerate() {
+                if !is_intact {
+                    members.clear();
+                }
                 if census.has(position, site) {
                     for member in &site.members {
                         if !members.contains(member) && census.is_for(position, *member) {
@@ -42,7 +45,7 @@ impl Durability {
                     }
                     continue;
                 }
-                if is_intact && members.iter().any(|member| census.is_for(position, *member)) {
+                if members.iter().any(|member| census.is_for(position, *member)) {
                     return broken("a node drops a copy", position, site, census);
                 }
                 let item = census.item(position);

@@ -69,13 +69,30 @@ impl Generator {
 
     /// Purges differ only once holders have changed.
     pub(super) fn change_holder(&mut self, _: &World, model: &Model) -> Option<Action> {
+        let (author, row) = self.holder_change(model)?;
+        Some(self.submit(author.member(Role::Admin), row.into()))
+    }
+
+    fn holder_change(&mut self, model: &Model) -> Option<(Org, Row)> {
         let record = self.record(model, |record| record.tag.is_some())?;
         let rules = &record.type_in(&model.definitions).keyed;
         let fields = rules.private.as_ref()?.holders.iter().filter_map(|entry| entry.strip_prefix('/'));
         let field = self.pick(fields.filter(|field| rules.fixed.iter().all(|fixed| fixed != field)))?;
         let change = RowChange::Set(Fields::default().with(field, self.value(field, model)));
-        let author = self.pick(record.holders())?.member(Role::Admin);
-        Some(self.submit(author, Row { record: record.name.clone(), change }.into()))
+        Some((self.pick(record.holders())?, Row { record: record.name.clone(), change }))
+    }
+
+    pub(super) fn forge_private_edit(&mut self, _: &World, model: &Model) -> Option<Action> {
+        let (author, mut row) = if self.chance(35) { self.holder_change(model)? } else { self.row(model)? };
+        model.definitions.types.get(&row.record.record_type)?.keyed.private.as_ref()?;
+        if matches!(row.change, RowChange::Set(_)) && self.chance(15) {
+            row.change = RowChange::Cancel;
+        }
+        Some(Action::Custody(CustodyAction::ForgeEdit { author: author.member(Role::Admin), row }))
+    }
+
+    pub(super) fn forge_custody(&mut self, _: &World, model: &Model) -> Option<Action> {
+        Some(Action::Custody(CustodyAction::ForgeChanges(self.item(model)?)))
     }
 
     pub(super) fn purge(&mut self, _: &World, model: &Model) -> Option<Action> {

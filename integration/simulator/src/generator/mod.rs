@@ -99,6 +99,8 @@ const SOURCES: &[(Source, u32, &[Feature])] = &[
     (Generator::change_holder, 12, &[Feature::PartyChanges, Feature::Privacy]),
     (Generator::memo, 4, &[Feature::Shares, Feature::Privacy]),
     (Generator::share, 10, &[Feature::Shares, Feature::Privacy]),
+    (Generator::forge_private_edit, 12, &[Feature::Privacy]),
+    (Generator::forge_custody, 3, &[Feature::Privacy]),
     (Generator::abuse_exchange, 5, &[Feature::Dishonesty, Feature::Privacy]),
 ];
 

@@ -7,8 +7,11 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-use super::story::{listed, plain};
-use crate::model::{Item, ItemKind, Model, Org, Policy, RecordName};
+use super::{
+    Row,
+    story::{listed, plain},
+};
+use crate::model::{Item, ItemKind, Member, Model, Org, Policy, RecordName};
 
 /// Names a content without its id, which changes when a history is shortened. Revisions count from 1.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -69,6 +72,13 @@ pub enum CustodyAction {
     AskForAll(Org),
     /// A node is sent false bytes for what it lacks, and recent contents for which it has not asked.
     Flood(Org),
+    /// Each holder is shown invalid variants of this private edit. It changes nothing.
+    ForgeEdit {
+        author: Member,
+        row: Row,
+    },
+    /// The same for shares and purges, which validators are shown too.
+    ForgeChanges(ItemName),
 }
 
 impl ItemName {
@@ -133,6 +143,8 @@ impl Display for CustodyAction {
             Self::Withhold { node, withholds: true } => write!(f, "{node} begins to withhold contents"),
             Self::Withhold { node, withholds: false } => write!(f, "{node} sends contents again"),
             Self::AskForAll(node) => write!(f, "{node} asks the others for all contents"),
+            Self::ForgeEdit { author, row } => write!(f, "In several forged variants, {author} {row}"),
+            Self::ForgeChanges(item) => write!(f, "Shares and purges of {item} are forged"),
             Self::Flood(node) => write!(f, "{node} is sent false and unwanted contents"),
         }
     }

@@ -85,7 +85,7 @@ impl World {
             }
             CustodyAction::Withhold { node, withholds } => self.operate(*node, |node| node.sends_contents = !withholds),
             // Its checker does that.
-            CustodyAction::AskForAll(_) => Ok(()),
+            CustodyAction::AskForAll(_) | CustodyAction::ForgeEdit { .. } | CustodyAction::ForgeChanges(_) => Ok(()),
             CustodyAction::Flood(node) => self.flood(*node, model),
         }
     }

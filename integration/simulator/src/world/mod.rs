@@ -105,7 +105,7 @@ impl World {
         }
     }
 
-    fn commit(&mut self, submission: &Submission) -> Result<()> {
+    pub fn commit(&mut self, submission: &Submission) -> Result<()> {
         self.last_submission = Some(submission.clone());
         self.network.submit(submission)?;
         self.network.settle()?;
@@ -129,7 +129,7 @@ impl World {
 }
 
 /// Clerks come first, so that an admin signs only where that role is needed.
-fn people_except(refusing: &BTreeSet<Org>) -> Vec<Identity> {
+pub fn people_except(refusing: &BTreeSet<Org>) -> Vec<Identity> {
     let willing = || Org::ALL.into_iter().filter(|organisation| !refusing.contains(organisation));
     let with_role = |role| willing().map(move |organisation| organisation.member(role).identity());
     with_role(Role::Submitter).chain(with_role(Role::Admin)).collect()

@@ -101,9 +101,13 @@ fn is_possible(action: &Action, world: &World, model: &Model) -> bool {
         Action::Lie { .. }
         | Action::Garble(_)
         | Action::Proposal(ProposalAction::Block(_))
-        | Action::Custody(CustodyAction::Withhold { .. } | CustodyAction::AskForAll(_) | CustodyAction::Flood(_)) => {
-            false
-        }
+        | Action::Custody(
+            CustodyAction::Withhold { .. }
+            | CustodyAction::AskForAll(_)
+            | CustodyAction::Flood(_)
+            | CustodyAction::ForgeEdit { .. }
+            | CustodyAction::ForgeChanges(_),
+        ) => false,
 
         // These need another clock, or a copy of the network.
         Action::Wait { .. } | Action::Probe { .. } | Action::Rebuild => false,

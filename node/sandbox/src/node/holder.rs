@@ -3,7 +3,7 @@
 use minidlt_protocol::{
     custody::{ChangeCheck, ContentCheck, HolderStore, LedgerHistory as _, checked_for},
     endorsement::Reason,
-    private::{ContentId, CustodyChange, PrivateContent, PrivateRefused},
+    private::{ContentId, CustodyChange, PrivateContent, PrivateRefused, check_attachments},
     registry::Tenants,
     tagged::{Contents, check_purge},
     transaction::{Effect, Refusal, Transaction},
@@ -22,11 +22,15 @@ impl HolderStore for Node {
     fn contents_of<'a>(&'a self, holder: &'a Name) -> impl Contents {
         self.vault.view(holder)
     }
+
+    fn check_attachments(&self, content: &PrivateContent) -> std::result::Result<(), PrivateRefused> {
+        check_attachments(content, u64::MAX, self.max_attached_bytes)
+    }
 }
 
 impl Node {
     /// Checks what an author submits here. Returns the contents for the endorsers.
-    pub(crate) fn admit(
+    pub fn admit(
         &self,
         transaction: &Transaction,
         contents: &[PrivateContent],
@@ -60,7 +64,7 @@ impl Node {
     }
 
     /// Checks and stores the contents that are meant for this node. Its refusal goes to another node.
-    pub(crate) fn hold(&mut self, transaction: &Transaction, contents: &[PrivateContent], chain: &Chain) -> Result<()> {
+    pub fn hold(&mut self, transaction: &Transaction, contents: &[PrivateContent], chain: &Chain) -> Result<()> {
         let served = chain.registry.tenants(&self.identity.organisation);
         if let Err(refusal) = self.check(served, transaction, contents, chain)? {
             let Reason { kind, reason } = Reason::from(&refusal);

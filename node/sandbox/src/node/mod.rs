@@ -26,6 +26,8 @@ pub struct Node {
     pub sends_contents: bool,
     /// How often its disk was wiped or damaged.
     pub disk_faults: u32,
+    /// For all attachments of one content together.
+    pub max_attached_bytes: u64,
     pub vault: Vault,
     archive: BTreeMap<Hash, Arc<PrivateContent>>,
     books: Books,
@@ -40,6 +42,7 @@ impl Node {
             is_honest: true,
             sends_contents: true,
             disk_faults: 0,
+            max_attached_bytes: u64::MAX,
             vault,
             archive: BTreeMap::new(),
             books: Books::default(),

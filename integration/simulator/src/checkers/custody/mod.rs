@@ -5,6 +5,7 @@ mod completeness;
 mod confidentiality;
 mod durability;
 mod entitlement;
+mod forgeries;
 mod isolation;
 mod purges;
 
@@ -53,6 +54,9 @@ impl CustodyCheckers {
     ) -> Result<Vec<Violation>> {
         let mut violations = Vec::new();
         self.purges.note_faults(world);
+        if let Action::Custody(forgery @ (CustodyAction::ForgeEdit { .. } | CustodyAction::ForgeChanges(_))) = action {
+            return forgeries::check(forgery, world, model).map(Vec::from_iter);
+        }
         if model.inventory.items.is_empty() {
             return Ok(violations);
         }

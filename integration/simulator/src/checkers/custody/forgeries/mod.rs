@@ -1,0 +1,105 @@
+//! Shows forgeries to each stage alone, in a copy of the world. Otherwise the first refusal would hide all later checks.
+
+mod changes;
+mod edits;
+mod races;
+
+use minidlt_protocol::{transaction::Transaction, types::Name};
+use minidlt_sandbox::{Draft, Error, Result, Submission};
+
+use crate::{
+    history::CustodyAction,
+    model::{Member, Model},
+    violation::{Promise, Violation},
+    world::{World, people_except},
+};
+
+pub fn check(action: &CustodyAction, world: &World, model: &Model) -> Result<Option<Violation>> {
+    let mut trial = Trial { world: world.clone(), model, overlooked: vec![] };
+    // Or it could commit something of which the model knows nothing.
+    trial.world.network.mempool = Default::default();
+    unless_refused(match action {
+        CustodyAction::ForgeEdit { author, row } => trial.forge_edit(*author, row),
+        CustodyAction::ForgeChanges(item) => item.find(model).map_or(Ok(()), |item| trial.forge_changes(item)),
+        _ => Ok(()),
+    })?;
+    Ok(trial.overlooked.first().map(|flaw| Promise::Consent.violation("a forgery is not refused properly", flaw)))
+}
+
+struct Trial<'a> {
+    world: World,
+    model: &'a Model,
+    overlooked: Vec<String>,
+}
+
+impl Trial<'_> {
+    /// Undoes all that an attempt does. A refusal means that it does not apply.
+    fn attempt(&mut self, work: impl FnOnce(&mut Self) -> Result<()>) -> Result<()> {
+        let before = self.world.network.clone();
+        let result = work(self);
+        self.world.network = before;
+        unless_refused(result).map(drop)
+    }
+
+    /// With the signatures of all people whom it needs.
+    fn sign(&mut self, author: Member, draft: Draft) -> Result<Submission> {
+        let mut submission = self.world.network.sign(&author.identity(), draft)?;
+        self.world.network.endorse(&mut submission, &people_except(&Default::default()))?;
+        Ok(submission)
+    }
+
+    fn commit(&mut self, author: Member, draft: Draft) -> Result<()> {
+        let submission = self.sign(author, draft)?;
+        self.world.commit(&submission)
+    }
+
+    /// What the honest nodes of these holders answer when they are asked to endorse it.
+    fn answers(&mut self, author: Member, draft: Draft, holders: &[Name]) -> Result<Vec<(Name, Result<()>)>> {
+        let network = &mut self.world.network;
+        let Submission { transaction, contents, .. } = network.sign(&author.identity(), draft)?;
+        let Ok(transaction) = Transaction::parse((&transaction).into(), &network.chain.network) else {
+            return Ok(vec![]);
+        };
+        let members = holders.iter().filter(|holder| network.chain.registry.is_active(holder));
+        let answers = members.filter_map(|holder| {
+            let node = network.node_of(holder).ok().filter(|node| node.is_honest && network.is_connected(node))?;
+            Some((holder.clone(), node.clone().hold(&transaction, &contents, &network.chain)))
+        });
+        Ok(answers.collect())
+    }
+
+    fn show_holders(&mut self, flaw: &str, author: Member, draft: Draft, holders: &[Name]) -> Result<()> {
+        for (holder, answer) in self.answers(author, draft, holders)? {
+            self.require_refusal(answer, format!("{holder} endorses {flaw}"))?;
+        }
+        Ok(())
+    }
+
+    /// Commits it with the help of all peers, and returns its result.
+    fn force(&mut self, author: Member, draft: Draft) -> Result<Result<()>> {
+        let submission = self.sign(author, draft)?;
+        let mut network = self.world.network.clone();
+        network.nodes.values_mut().for_each(|node| node.is_honest = false);
+        let gateway = network.node_of(&author.organisation.name())?.identity.clone();
+        let endorsed = network.collect(&gateway, &network.verify(&submission)?, &[])?;
+        network.chain.append(vec![endorsed], network.chain.registry.rules, network.now)?;
+        Ok(network.result_of(&submission.id))
+    }
+
+    fn show_validators(&mut self, flaw: &str, author: Member, draft: Draft) -> Result<()> {
+        let result = self.force(author, draft).and_then(|result| result);
+        self.require_refusal(result, format!("{flaw} takes effect"))
+    }
+
+    fn require_refusal(&mut self, result: Result<()>, otherwise: String) -> Result<()> {
+        self.overlooked.extend(unless_refused(result)?.map(|()| otherwise));
+        Ok(())
+    }
+}
+
+fn unless_refused<T>(result: Result<T>) -> Result<Option<T>> {
+    match result {
+        Err(Error::Refusal(_)) => Ok(None),
+        other => other.map(Some),
+    }
+}

@@ -1,0 +1,51 @@
+//! Private edits that another transaction has overtaken.
+
+use minidlt_protocol::{endorsement::Reason, private::PrivateRefused, transaction::Refusal};
+use minidlt_sandbox::{Error, Result};
+
+use super::{Trial, changes::purge, edits::Edit, unless_refused};
+use crate::{
+    history::{Request, Row},
+    model::RecordName,
+};
+
+impl Trial<'_> {
+    /// Creates a record twice in one block. The `rival` has the same name, and another party.
+    pub(super) fn race_creations(&mut self, edit: &Edit, rival: Option<Row>) -> Result<()> {
+        let author = edit.author;
+        let rival = unless_refused(rival.map(|row| self.prepare(author, row.into())).transpose())?.flatten();
+        let mut ids = Vec::new();
+        for _ in 0..2 {
+            let submission = self.sign(author, edit.draft()?)?;
+            self.world.network.submit(&submission)?;
+            ids.push(submission.id);
+        }
+        self.world.network.settle()?;
+        ids.retain(|id| self.world.network.result_of(id).is_err());
+        match ids[..] {
+            [] => self.overlooked.push("a record is created twice".into()),
+            [loser] => {
+                self.show_validators("the purge of a failed creation", author, purge(loser, &edit.record.holders)?)?;
+                if let Some(rival) = rival.filter(|rival| rival.record.holders != edit.record.holders) {
+                    self.show_holders("a name that is taken", author, rival.draft()?, &[author.organisation.name()])?;
+                }
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// A holder must not take what it has purged for missing, because the author would then try again.
+    pub(super) fn race_purge(&mut self, edit: &Edit, record: &RecordName) -> Result<()> {
+        let purge = self.world.draft(edit.author, &Request::Purge(record.clone()), self.model)?;
+        self.commit(edit.author, purge)?;
+        let missing = Reason::from(&Refusal::from(PrivateRefused::NotHere));
+        for (holder, answer) in self.answers(edit.author, edit.draft()?, &edit.record.holders_before())? {
+            match answer {
+                Err(Error::Refusal(objection)) if objection.kind != missing.kind => {}
+                other => self.overlooked.push(format!("{holder} answers the edit of a purged record with {other:?}")),
+            }
+        }
+        Ok(())
+    }
+}

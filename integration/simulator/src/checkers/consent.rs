@@ -207,6 +207,9 @@ fn check_parties(record: &Record, model: &Model) -> Option<Violation> {
     let is_carried =
         |party: &Org| earlier.contains(party) && transition.after.consent.contains(party) && transition.keeps_terms();
     let has_signed = |party: &Org| party.member(Role::Submitter).is_among(&transition.after.origin.signers);
+    if transition.step().is_some_and(|step| step.is_match) && !parties.iter().any(has_signed) {
+        return Some(Consent.violation("a record is matched by none of its parties", &record.name));
+    }
     let missing = parties.iter().find(|party| model.is_member(**party) && !has_signed(party) && !is_carried(party))?;
     Some(Consent.violation("a party's consent is assumed", format!("{missing} has not signed {}", record.name)))
 }

@@ -2,17 +2,17 @@
 //! one would make up for it.
 
 use minidlt_protocol::transaction::Transaction;
-use minidlt_sandbox::{Draft, Network, Result};
+use minidlt_sandbox::{Draft, Error, Network, Result};
 use serde_json::{Value, json};
 
 use crate::{
-    history::{Garbling, listed},
+    history::{Garbling, Patch, listed},
     model::{Commit, Flaw, Member, Model, flaw_of_form},
     violation::{Promise, Violation},
     world::{World, convert},
 };
 
-const SUMMARY: &str = "an invalid transaction is accepted";
+const SUMMARY: &str = "an invalid transaction is not properly refused";
 
 pub fn check_commit(commit: &Commit, model: &Model) -> Option<Violation> {
     let author = commit.origin.signers.first()?.organisation;
@@ -32,7 +32,7 @@ pub fn check_garbling(garbling: &Garbling, world: &World, model: &Model) -> Resu
     for patches in &garbling.variants {
         let mut variant = original.clone();
         if patches.iter().all(|patch| patch.apply(&mut variant).is_some())
-            && let Some(flaw) = overlooked_flaw(&variant, &draft, &mut world.network, model)
+            && let Some(flaw) = overlooked_flaw(&variant, patches, &draft, &mut world.network, model)
         {
             return Ok(Some(Promise::Consent.violation(SUMMARY, format!("with {}, {flaw}", listed(patches)))));
         }
@@ -40,7 +40,7 @@ pub fn check_garbling(garbling: &Garbling, world: &World, model: &Model) -> Resu
     Ok(None)
 }
 
-fn overlooked_flaw(variant: &Value, draft: &Draft, network: &mut Network, model: &Model) -> Flaw {
+fn overlooked_flaw(variant: &Value, patches: &[Patch], draft: &Draft, network: &mut Network, model: &Model) -> Flaw {
     let author: Member = convert(&variant["author"]).ok()?;
     let operation = &variant["operation"];
     let submission =
@@ -50,8 +50,18 @@ fn overlooked_flaw(variant: &Value, draft: &Draft, network: &mut Network, model:
         return Some(flaw);
     }
     let registry = &network.chain.registry;
+    if let Some(code) = expected_code(patches)
+        && let Err(Error::Refusal(refusal)) = network.verify(&submission)
+    {
+        let is_other = refusal.kind == "bad-move" && refusal.errors.iter().all(|error| error.code != code);
+        return is_other.then_some("its refusal names another cause");
+    }
     if let Some(flaw) = model.flaw(operation, author.organisation) {
         return network.verify(&submission).ok()?.check_change(registry, network.now).is_ok().then_some(flaw);
+    }
+    if let Some(flaw) = model.conflict(operation, author.organisation) {
+        let conflict = network.verify(&submission).ok()?.conflict(&*network.chain.state, registry, network.now);
+        return conflict.is_ok_and(|conflict| conflict.is_none()).then_some(flaw);
     }
     let mut records = transaction.private_records().iter().zip(draft.operation.private_records());
     let has_other_root = records.any(|(garbled, original)| garbled.root != original.root);
@@ -59,4 +69,14 @@ fn overlooked_flaw(variant: &Value, draft: &Draft, network: &mut Network, model:
     let ids = transaction.contents_for(&transaction.author.organisation);
     let is_taken = || transaction.check_contents(&ids, &draft.contents, registry).is_ok();
     ((has_other_root || has_other_author) && is_taken()).then_some("its content is not what its author signed")
+}
+
+/// If only the amount is wrong, a refusal of the moves must say what is wrong with it.
+fn expected_code(patches: &[Patch]) -> Option<&'static str> {
+    let [Patch { pointer, value }] = patches else { return None };
+    pointer.ends_with("/content/amount").then_some(if value.is_number() {
+        "too-many-decimals"
+    } else {
+        "move-field-missing"
+    })
 }

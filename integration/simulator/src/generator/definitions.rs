@@ -31,7 +31,7 @@ impl Generator {
             ("payment", self.moves(cash.clone(), Some(&cash))),
         ];
         if self.has(Feature::RecordAssets) {
-            let own_keeper = if self.chance(75) { keeper } else { keeper.map(|_| self.one_of(Org::FOUNDERS)) };
+            let own_keeper = if self.chance(65) { keeper } else { keeper.map(|_| self.one_of(Org::FOUNDERS)) };
             let mut book = Book { assets: Some("lot".into()), ..self.book(own_keeper) };
             book.issue.take_if(|_| self.chance(70));
             definitions.books.insert("goods".into(), book);

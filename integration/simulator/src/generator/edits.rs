@@ -79,7 +79,7 @@ impl Generator {
         let party = fields.party(self.one_of(["/from", "/from", "/to"]))?;
         let author = if self.chance(92) { party } else { self.organisation(model) };
         let taken = self.pick(model.records.iter().filter(|record| record.name.record_type == name));
-        let key = match taken.filter(|_| self.chance(6)) {
+        let key = match taken.filter(|_| self.chance(if name == "lot" { 20 } else { 6 })) {
             Some(record) => record.name.key.clone(),
             None => format!("{}{}", name[..1].to_uppercase(), self.number()),
         };

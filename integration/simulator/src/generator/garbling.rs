@@ -4,12 +4,12 @@ use serde_json::{Value, json};
 
 use super::Generator;
 use crate::{
-    history::{Action, Garbling, Patch, Request, RowChange},
-    model::{Model, Org, Role},
+    history::{Action, Forgery, Garbling, Patch, Request, Row, RowChange},
+    model::{Model, Org, Role, compact},
     world::World,
 };
 
-const VARIANTS: usize = 10;
+const VARIANTS: usize = 16;
 
 /// Makes a path and a value.
 type Replacement = fn(&mut Generator, &Model) -> (&'static str, Value);
@@ -22,6 +22,7 @@ impl Generator {
         let mut variants;
         if !is_private {
             variants = self.variants("revise/0", Self::in_edit, model);
+            variants.extend(self.mix_ups(&row, model));
         } else if matches!(row.change, RowChange::Create(_)) && self.chance(30) {
             rows[0].record.key.push('b');
             rows.push(row);
@@ -31,10 +32,12 @@ impl Generator {
             variants.push(vec![Patch { pointer: "/operation/batch/edits".into(), value: edits }]);
         } else {
             variants = self.variants("private", Self::in_private_record, model);
+            variants.extend(as_public(&row, author, model));
             let other = self.organisation(model);
             variants.push(vec![Patch { pointer: "/author".into(), value: json!(self.person(other)) }]);
         }
-        let request = Request::Edit { rows, forgeries: vec![] };
+        variants.push(vec![]);
+        let request = Request::Edit { rows, forgeries: self.some_of([Forgery::Repetition], 8) };
         Some(Action::Garble(Garbling { author: self.person(author), request, variants }))
     }
 
@@ -47,6 +50,15 @@ impl Generator {
             (Request::ChangeType { name, changes: vec![] }, "change/set_record_type", Self::in_type)
         };
         let mut variants = self.variants(place, replacement, model);
+        let moves = model.definitions.types.values().filter_map(|record_type| record_type.keyed.moves.first());
+        let keyed = json!({
+            "key": ["id"],
+            "references": {"lot": "lot"},
+            "private": {"holders": Org::FOUNDERS},
+            "moves": compact(&Vec::from_iter(moves.filter(|rule| rule.from.is_some()))),
+        });
+        variants.push(patches(place, [("keyed", keyed)]));
+        variants.push(patches(place, ["policy", "keyed/amend", "keyed/fixed"].map(|option| (option, Value::Null))));
         // Much can be given only to a new definition.
         for variant in variants.iter_mut().step_by(2) {
             variant.push(Patch { pointer: format!("/operation/{place}/name"), value: json!("copy") });
@@ -67,6 +79,35 @@ impl Generator {
         variants
     }
 
+    /// Gives a public edit values of its own record, or of another.
+    fn mix_ups(&mut self, row: &Row, model: &Model) -> Vec<Vec<Patch>> {
+        let mut variants = Vec::new();
+        let lots = model.records.iter().filter(|record| record.name.record_type == "lot");
+        let bare_keys = lots.rev().take(4).map(|lot| lot.name.key.clone());
+        for lot in bare_keys.chain([row.record.reference(), row.record.key.clone()]) {
+            variants.push(patches("revise/0/content", [("lot", json!(lot)), ("lines", json!([{"amount": 0}]))]));
+        }
+        if let Some(current) = model.record(&row.record).map(|record| record.current()) {
+            let twice = Vec::from_iter(current.consent.iter().flat_map(|party| [party, party]));
+            variants.push(patches("revise/0", [("content", json!(current.content))]));
+            variants.push(patches("revise/0", [("consent/after/parties", json!(twice))]));
+        }
+        if let Some(ended) = self.pick(model.records.iter().filter(|record| record.tag.is_none() && !record.is_open()))
+        {
+            let content = &ended.current().content;
+            let mut edit = json!({
+                "type": ended.name.record_type, "owner": ended.owner, "replaces": ended.revisions.len(),
+                "before": content, "content": content.clone().with("note", "again"),
+            });
+            if !ended.type_in(&model.definitions).keyed.moves.is_empty() {
+                let consent = json!({"terms": 0, "parties": []});
+                edit["consent"] = json!({"before": consent, "after": consent});
+            }
+            variants.push(vec![Patch { pointer: "/operation/revise".into(), value: json!([edit]) }]);
+        }
+        variants
+    }
+
     fn names(&mut self) -> Value {
         let mut names: Vec<_> = self.some_of(Org::FOUNDERS, 40);
         if names.is_empty() || self.chance(10) {
@@ -80,7 +121,8 @@ impl Generator {
     }
 
     fn in_edit(&mut self, model: &Model) -> (&'static str, Value) {
-        match self.random.u32(..9) {
+        match self.random.u32(..10) {
+            7 => ("content/amount", json!(0.001)),
             0 => ("consent", json!({"after": self.consent()})),
             1 => ("consent/after/terms", json!(99)),
             2 => ("consent/after/parties", self.names()),
@@ -119,7 +161,7 @@ impl Generator {
     fn in_type(&mut self, model: &Model) -> (&'static str, Value) {
         let moves = model.definitions.types.values().flat_map(|record_type| &record_type.keyed.moves);
         match self.random.u32(..8) {
-            0 | 1 => ("keyed/moves", crate::model::compact(&self.some_of::<_, Vec<_>>(moves, 35))),
+            0 | 1 => ("keyed/moves", compact(&self.some_of::<_, Vec<_>>(moves, 35))),
             2 => (self.one_of(["keyed/moves/0/from", "keyed/moves/0/to", "keyed/moves/0/asset"]), json!("/status")),
             3 => ("keyed/states/posted", json!(["void"])),
             4 => ("keyed/private", json!({"holders": self.one_of([json!(["/to"]), json!(Org::FOUNDERS)])})),
@@ -130,4 +172,25 @@ impl Generator {
             }
         }
     }
+}
+
+fn patches<const N: usize>(place: &str, values: [(&str, Value); N]) -> Vec<Patch> {
+    values.map(|(path, value)| Patch { pointer: format!("/operation/{place}/{path}"), value }).into()
+}
+
+/// Makes a private row public, a secret, or one of a type that is not private.
+fn as_public(row: &Row, author: Org, model: &Model) -> Vec<Vec<Patch>> {
+    let [no_consent, no_readers, no_needs] = ["consent", "readers", "needs"].map(|field| (field, Value::Null));
+    let mut variants = vec![
+        patches("private", [("keyed", json!("secret")), ("readers", json!([Org::Shop])), no_consent.clone()]),
+        patches("private", [("type", json!("order")), ("leaving", json!([author])), no_consent, no_readers, no_needs]),
+    ];
+    if let RowChange::Create(fields) = &row.change {
+        let mut edit = json!({"type": row.record.record_type, "content": fields.clone().with("id", &*row.record.key)});
+        if model.definitions.keeper_of(&row.record.record_type).is_some() {
+            edit["consent"] = json!({"after": {"terms": 0, "parties": []}});
+        }
+        variants.push(vec![Patch { pointer: "/operation".into(), value: json!({"revise": [edit]}) }]);
+    }
+    variants
 }

@@ -40,8 +40,8 @@ const SOURCES: &[(Source, u32, &[Feature])] = &[
     (Generator::edit, 120, &[]),
     (Generator::begin_collusion, 60, &[Feature::Collusion]),
     (Generator::probe, 12, &[]),
-    (Generator::garble_edit, 8, &[Feature::Dishonesty]),
-    (Generator::garble_definition, 4, &[Feature::Dishonesty]),
+    (Generator::garble_edit, 8, &[]),
+    (Generator::garble_definition, 4, &[]),
     (Generator::forgery, 30, &[Feature::Dishonesty]),
     //
     (Generator::excess, 5, &[Feature::Privacy]),

@@ -6,7 +6,9 @@ use serde_json::Value;
 use super::{
     Model,
     definitions::{Book, Move, RecordType},
+    fields::Fields,
     members::Org,
+    record::{Record, RecordName},
 };
 
 pub type Flaw = Option<&'static str>;
@@ -67,10 +69,52 @@ impl Model {
     /// One that shows against the current definitions.
     pub fn flaw(&self, operation: &Value, author: Org) -> Flaw {
         let of_edits = items(&operation["revise"]).iter().find_map(|edit| self.flaw_of_edit(edit, author));
+        let is_repeated = matches!(items(&operation["revise"]), [edit, .., last] if edit == last);
         of_edits
+            .or(is_repeated.then_some("it edits a record twice"))
+            .or((operation["withdraw"]["user"]["name"] == "node").then_some("it withdraws the signature of a node"))
             .or_else(|| private_records(operation).find_map(|record| self.flaw_of_private_record(record, author)))
             .or_else(|| self.flaw_of_book(&operation["change"]["set_book"]))
             .or_else(|| self.flaw_of_type(&operation["change"]["set_record_type"]))
+    }
+
+    /// One that shows only against the current records.
+    pub fn conflict(&self, operation: &Value, author: Org) -> Flaw {
+        let edit = &operation["revise"][0];
+        let name = self.edited(edit, author)?;
+        let content = &edit["content"];
+        let has_key =
+            |lot: &&Record| lot.tag.is_none() && lot.name.record_type == "lot" && content["lot"] == lot.name.key;
+        let lots = Vec::from_iter(self.records.iter().filter(has_key));
+        let is_new_trade = name.record_type == "trade" && edit["before"].is_null();
+        let has_counterparty =
+            ["from", "to"].iter().any(|side| content[side].as_str().and_then(Org::of) != Some(author));
+        let is_unclear = lots.len() > 1 && lots.iter().any(|lot| lot.owner == author);
+        first([
+            (
+                self.record(&name).is_some_and(|record| record.tag.is_none() && !record.is_open()),
+                "its record is cancelled",
+            ),
+            (
+                edit["before"].is_null() && self.consumes_itself(edit, author, |name| name.key.clone()),
+                "it is its own input",
+            ),
+            (is_new_trade && has_counterparty && is_unclear, "a counterparty could mean another asset"),
+        ])
+    }
+
+    fn edited(&self, edit: &Value, author: Org) -> Option<RecordName> {
+        let owner = edit["owner"].as_str().and_then(Org::of).unwrap_or(author);
+        self.name_of(edit["type"].as_str()?, &Fields::deserialize(&edit["content"]).ok()?, owner)
+    }
+
+    fn consumes_itself(&self, edit: &Value, author: Org, spell: fn(&RecordName) -> String) -> bool {
+        let content = &edit["content"];
+        content["lines"][0].is_object()
+            && self.edited(edit, author).is_some_and(|name| {
+                let references = &self.definitions.types[&name.record_type].keyed.references;
+                references.get("lot") == Some(&name.record_type) && content["lot"] == spell(&name)
+            })
     }
 
     fn flaw_of_edit(&self, edit: &Value, author: Org) -> Flaw {
@@ -92,6 +136,7 @@ impl Model {
             ),
             (!is_new && content.is_object() && content["id"] != edit["before"]["id"], "its key changes"),
             (!is_new && *content == edit["before"] && edit["documents"].is_null(), "it changes nothing"),
+            (self.consumes_itself(edit, author, RecordName::reference), "it is its own input"),
             (moves.is_empty() != consent.is_null(), "it has only one of moves and consent"),
             (consent["terms"] == FUTURE_TERMS, "it consents to other terms"),
             (!is_ordered(items(&consent["parties"])), "its parties are not in order"),

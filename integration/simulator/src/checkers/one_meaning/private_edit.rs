@@ -34,7 +34,13 @@ impl PrivateEdit {
         // Otherwise the type has changed its holders since.
         let has_named_holders = model.record(&row.record).is_none_or(|stored| stored.holders().iter().eq(&before));
         let accounts = record.moves(record.current()).into_iter().flat_map(|(route, _)| [route.from, route.to]);
+        let all = Vec::from_iter(holders.iter().copied());
+        let is_accepted = |entry: &String| {
+            let party = record.current().content.party(entry);
+            party.is_none_or(|party| model.inventory.agreements.applies(&row.record.record_type, entry, party, &all))
+        };
         let is_expressible = has_named_holders
+            && privacy.holders.iter().all(is_accepted)
             && before.contains(&author)
             && accounts.flatten().all(|account| Org::of(&account).is_some_and(|party| after.contains(&party)))
             && (before == after || holders.is_disjoint(&transaction.refusing))

@@ -103,3 +103,10 @@ fn model_shares_no_code_with_the_ledger() {
         assert!(!source.contains("minidlt_") && !source.contains("world::"), "{}", file.display());
     }
 }
+
+#[test]
+fn readme_shows_a_true_story() {
+    let history = serde_json::from_str(include_str!("../histories/known/majority-becomes-issuer.json")).unwrap();
+    let story = Simulation::replay(&history).unwrap().to_string();
+    assert!(include_str!("../README.md").contains(&story), "{story}");
+}

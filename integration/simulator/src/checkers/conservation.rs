@@ -14,7 +14,7 @@ use minidlt_protocol::{
 use minidlt_sandbox::Result;
 
 use crate::{
-    model::{Account, Amount, Balance, Model, Org, Record},
+    model::{Account, Amount, Balance, Model, Org, Record, is_circular},
     violation::{Promise::Conservation, Violation},
     world::{World, convert},
 };
@@ -43,6 +43,14 @@ pub fn check_revision(record: &Record, model: &Model) -> Option<Violation> {
         }
     }
     None
+}
+
+/// For the records that one transaction has revised.
+pub fn check_inputs(revised: &[usize], model: &Model) -> Option<Violation> {
+    let second = &model.records[*revised.get(1)?];
+    let changes = Vec::from_iter(revised.iter().map(|position| model.records[*position].last_change()));
+    (is_circular(&changes) && !model.has_dishonest_keeper(second))
+        .then(|| Conservation.violation("assets are made of each other", &second.name))
 }
 
 /// Compares the public books, and each member's view of the private ones.

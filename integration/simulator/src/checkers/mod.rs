@@ -70,6 +70,7 @@ impl Checkers {
         self.violations.extend(consent::check_issuer_change(commit, model));
         self.violations.extend(self.accountability.after_commit(commit, model));
         self.violations.extend(self.custody.after_commit(commit, revised, model));
+        self.violations.extend(conservation::check_inputs(revised, model));
         for record in revised.iter().map(|position| &model.records[*position]) {
             let violations =
                 conservation::check_revision(record, model).into_iter().chain(consent::check(record, model));

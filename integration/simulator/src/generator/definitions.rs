@@ -38,7 +38,7 @@ impl Generator {
             let goods = payment("goods", "/lot");
             let mut of_lots = vec![Move { asset: None, from: None, ..goods.clone() }];
             // A lot can be made of another.
-            of_lots.extend(self.sometimes(Feature::Lines, 60).then(|| Move {
+            of_lots.extend(self.sometimes(Feature::Lines, 85).then(|| Move {
                 to: None,
                 each: Some("/lines".into()),
                 ..goods.clone()

@@ -103,8 +103,30 @@ impl Generator {
         Some(self.submit(author, request))
     }
 
+    /// New lots, each made of the next.
+    pub(super) fn circle(&mut self, _: &World, model: &Model) -> Option<Action> {
+        model.definitions.types.get("lot")?.keyed.references.get("lot")?;
+        let (_, Row { change: RowChange::Create(fields), .. }) = self.creation("lot", model)? else { return None };
+        let author = fields.party("/from")?;
+        let fields =
+            fields.with("from", author.as_str()).with("to", author.as_str()).with("lines", json!([{"amount": 5}]));
+        let keys = (0..self.one_of([2, 2, 3])).map(|_| Fields::default().with("id", format!("L{}", self.number())));
+        let names = Option::<Vec<_>>::from_iter(keys.map(|key| model.name_of("lot", &key, author)))?;
+        let rows = names.iter().zip(names.iter().cycle().skip(1)).map(|(name, input)| Row {
+            record: name.clone(),
+            change: RowChange::Create(fields.clone().with("lot", input.reference())),
+        });
+        let mut transaction =
+            Transaction::new(self.person(author), Request::Edit { rows: rows.collect(), forgeries: vec![] });
+        let Some(liar) = keeper_of(&transaction, model).filter(|keeper| model.dishonest.contains(keeper)) else {
+            return Some(Action::Submit(transaction));
+        };
+        transaction.timing = Timing::NextBlock;
+        Some(Action::Lie { liar, transactions: vec![transaction], lies: vec![Lie::AcceptAll] })
+    }
+
     /// Ordinary edits that probably move a private book.
-    fn kept_edits(&mut self, count: usize, model: &Model) -> Vec<Transaction> {
+    pub(super) fn kept_edits(&mut self, count: usize, model: &Model) -> Vec<Transaction> {
         let moves = |row: &Row| {
             let (RowChange::Create(fields) | RowChange::Set(fields)) = &row.change else { return false };
             let states = model.definitions.types[&row.record.record_type].keyed.states.as_ref();

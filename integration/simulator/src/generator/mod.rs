@@ -9,6 +9,7 @@ mod edits;
 mod forgeries;
 mod garbling;
 mod governance;
+mod late_funds;
 mod lies;
 mod nodes;
 mod parties;
@@ -48,6 +49,10 @@ const SOURCES: &[(Source, u32, &[Feature])] = &[
     (Generator::inside_forgery, 20, &[Feature::Dishonesty, Feature::Privacy]),
     (Generator::lie, 60, &[Feature::Dishonesty, Feature::Privacy]),
     (Generator::false_restatement, 70, &[Feature::Dishonesty, Feature::Privacy]),
+    (Generator::false_release, 25, &[Feature::Dishonesty, Feature::Privacy]),
+    (Generator::garble_restatement, 2, &[Feature::Dishonesty, Feature::Privacy]),
+    (Generator::circle, 6, &[Feature::RecordAssets]),
+    (Generator::late_funds, 200, &[Feature::Losses, Feature::Privacy]),
     (Generator::flawed_block, 20, &[Feature::Dishonesty, Feature::Privacy]),
     (Generator::book_loss, 240, &[Feature::Losses, Feature::Privacy]),
     (Generator::restate_missing, 150, &[Feature::Losses, Feature::Privacy]),

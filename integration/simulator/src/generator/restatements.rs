@@ -1,14 +1,16 @@
 //! Losses that private books cannot make up for, and what people do about them.
 
+use serde_json::json;
+
 use super::{Generator, edits::next_steps};
 use crate::{
-    history::{Action, BookLoss, Mistake, Request, Restatement, Row, RowChange, Subject},
+    history::{Action, BookLoss, Garbling, Mistake, Patch, Request, Restatement, Row, RowChange, Subject},
     model::{Extract, Model, Org, Record, Role},
     world::World,
 };
 
 /// The first version of the rules with restatements.
-const RESTATING_RULES: u32 = 5;
+pub(super) const RESTATING_RULES: u32 = 5;
 
 impl Generator {
     pub(super) fn book_loss(&mut self, world: &World, model: &Model) -> Option<Action> {
@@ -57,6 +59,46 @@ impl Generator {
         let name = model.records[self.pick(&extract.entries)?.record].name.clone();
         let releases = self.chance(if is_purged { 70 } else { 15 });
         self.restate(extract, if releases { Subject::Release(name) } else { Subject::Record(name) }, 100)
+    }
+
+    /// A dishonest keeper gets rid of a record that reserves an amount, and releases another amount.
+    pub(super) fn false_release(&mut self, world: &World, model: &Model) -> Option<Action> {
+        let extracts = model.decisions.extracts.iter().filter(|extract| model.dishonest.contains(&extract.keeper));
+        let mut entries = extracts.flat_map(|extract| extract.entries.iter().map(move |entry| (extract, entry)));
+        let reserving = entries.find(|(extract, entry)| {
+            model.records[entry.record].current().origin.id == entry.transaction
+                && extract.truth.of(entry).any(|(_, change)| change.reserved > 0)
+        });
+        let (extract, entry) = reserving.filter(|_| model.rules >= RESTATING_RULES)?;
+        let record = &model.records[entry.record];
+        if world.holds(extract.keeper, &entry.content) && self.chance(60) {
+            return Some(self.loss_of(record, 0, world));
+        }
+        let subject = Subject::Release(record.name.clone());
+        self.purge_by_keeper(record, model).or_else(|| self.restate(extract, subject, 100))
+    }
+
+    pub(super) fn garble_restatement(&mut self, _: &World, model: &Model) -> Option<Action> {
+        let extract = self.pick(&model.decisions.extracts).filter(|_| model.rules >= RESTATING_RULES)?;
+        let subject = Subject::Record(model.records[self.pick(&extract.entries)?.record].name.clone());
+        let [zero, one, two] = ["0", "1", "2"].map(|digit| digit.repeat(64));
+        let listed = |book: &str, organisation: Org, replaced: &str| json!({"book": book, "organisation": organisation, "root": one, "balances": replaced, "readers": []});
+        let own = listed(&extract.book, extract.organisation, &one);
+        let other = listed(self.pick(model.definitions.books.keys())?, self.organisation(model), &two);
+        let replacements = [
+            ("follows", json!(one)),
+            ("refused", json!([one])),
+            ("extracts", json!([own, own])),
+            ("extracts", json!([own, other])),
+            ("extracts/0/balances", json!(zero)),
+            ("extracts/0/organisation", json!("Nobody")),
+        ];
+        let variants =
+            replacements.map(|(path, value)| vec![Patch { pointer: format!("/operation/decide/{path}"), value }]);
+        let restatement =
+            Restatement { book: extract.book.clone(), organisation: extract.organisation, subject, mistake: None };
+        let author = extract.keeper.member(Role::Admin);
+        Some(Action::Garble(Garbling { author, request: Request::Restate(restatement), variants: variants.into() }))
     }
 
     /// What follows a lie or a false restatement in its copy of the history.

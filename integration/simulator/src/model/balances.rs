@@ -89,6 +89,22 @@ impl Balances {
     }
 }
 
+/// Whether some records of one transaction, with these changes, each spend what another of them issues.
+pub fn is_circular<'a>(changes: impl IntoIterator<Item = &'a Flows>) -> bool {
+    let assets = |flows: &'a Flows, is_issue: bool| {
+        let moved = flows.iter().filter(move |(route, change)| route.from.is_none() == is_issue && change.posted > 0);
+        moved.map(|(route, _)| (&route.book, &route.asset))
+    };
+    let feeds = |source, user| assets(source, true).any(|issued| assets(user, false).any(|spent| spent == issued));
+    let mut left = Vec::from_iter(changes.into_iter().enumerate());
+    while let Some(sound) =
+        left.iter().position(|&(own, user)| left.iter().all(|&(other, source)| other == own || !feeds(source, user)))
+    {
+        left.swap_remove(sound);
+    }
+    !left.is_empty()
+}
+
 impl Record {
     /// The amounts that a revision states, whatever its state.
     pub fn moves(&self, revision: &Revision) -> Vec<(Route, Amount)> {

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::{
     balances::{Account, Balance, Balances},
-    extract::{ContentName, Effect, Entry, Extract, Root, Statement},
+    extract::{ContentName, Effect, Entry, Extract, Receipts, Root, Statement},
     members::Org,
     record::{Origin, Record, Revision},
 };
@@ -60,6 +60,7 @@ impl Decisions {
         decision: &Value,
         extracts: &[ListedExtract],
         origin: &Origin,
+        rules: u32,
         balances: &mut Balances,
     ) {
         let Some(transactions) = decision["transactions"].as_array() else { return };
@@ -74,6 +75,7 @@ impl Decisions {
                 number,
                 content: ContentName { id: listed.id.clone(), root: listed.root.clone() },
                 effect: Effect::read(&listed.book, &listed.content),
+                receipts: Receipts::read(&listed.content, keeper),
             };
             let root = self.note_root(listed, if is_restatement { &origin.id } else { &listed.balances });
             if is_restatement && released.is_none() {
@@ -89,6 +91,7 @@ impl Decisions {
                 entries: Vec::from_iter(released.clone()),
                 is_release: is_restatement,
                 root,
+                rules,
                 truth: Effect::default(),
                 original: statement,
                 replacement: None,

@@ -25,6 +25,8 @@ pub struct Extract {
     pub entries: Vec<Arc<Entry>>,
     pub is_release: bool,
     pub root: Root,
+    /// The version under which it was committed.
+    pub rules: u32,
     /// What the records say.
     pub truth: Effect,
     pub original: Statement,
@@ -75,7 +77,12 @@ pub struct Statement {
     pub number: u64,
     pub content: ContentName,
     pub effect: Effect,
+    pub receipts: Receipts,
 }
+
+/// What an organisation gets, less what it pays, by counterparty and asset. Nothing in it is zero.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Receipts(BTreeMap<(Org, String), Amount>);
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Effect {
@@ -88,6 +95,28 @@ impl Extract {
     /// The amounts outstanding are the keeper's.
     pub fn has(&self, account: &Account) -> bool {
         account.book == self.book && Org::of(&account.name).unwrap_or(self.keeper) == self.organisation
+    }
+
+    /// Before rules 5, a repeated root says nothing about its extract.
+    pub fn is_marked_empty(&self) -> bool {
+        self.root == Root::Mark && self.rules >= 5
+    }
+
+    /// Whether its replacement is wrong about who pays whom. That need not show in any balance.
+    pub fn misstates_counterparties(&self) -> bool {
+        let mut truth = Receipts::default();
+        let flows = self.entries.iter().flat_map(|entry| &entry.flows);
+        for (route, change) in flows.filter(|(route, _)| route.book == self.book && !self.is_release) {
+            let [payer, receiver] =
+                [&route.from, &route.to].map(|account| account.as_deref().and_then(Org::of).unwrap_or(self.keeper));
+            if payer == self.organisation {
+                truth.add(receiver, &route.asset, -change.posted);
+            }
+            if receiver == self.organisation {
+                truth.add(payer, &route.asset, change.posted);
+            }
+        }
+        self.restated().is_some_and(|stated| stated.receipts != truth)
     }
 
     /// No restatement changes a mark.
@@ -118,8 +147,6 @@ impl Extract {
 
 impl Effect {
     pub(super) fn read(book: &str, content: &Value) -> Self {
-        let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-        let amount = |value: &Value| (text(value).parse::<f64>().unwrap_or_default() * 100.0).round() as Amount;
         let items = |field: &str| content[field].as_array().into_iter().flatten();
         let mut effect = Self { assets: items("assets").map(text).collect(), ..Self::default() };
         for line in items("lines") {
@@ -145,4 +172,30 @@ impl Effect {
     pub fn all(&self) -> impl Iterator<Item = (&Account, &Balance)> {
         self.changes.values().flatten()
     }
+}
+
+impl Receipts {
+    pub(super) fn read(content: &Value, keeper: Org) -> Self {
+        let mut receipts = Self::default();
+        for line in content["lines"].as_array().into_iter().flatten() {
+            let movement = &line["movement"];
+            let counterparty = Org::of(&text(&movement["counterparty"])).unwrap_or(keeper);
+            let sign = if text(&line["account"]).is_empty() { -1 } else { 1 };
+            receipts.add(counterparty, &text(&line["asset"]), sign * amount(&movement["amount"]));
+        }
+        receipts
+    }
+
+    fn add(&mut self, counterparty: Org, asset: &str, amount: Amount) {
+        *self.0.entry((counterparty, asset.into())).or_default() += amount;
+        self.0.retain(|_, sum| *sum != 0);
+    }
+}
+
+fn text(value: &Value) -> String {
+    value.as_str().unwrap_or_default().to_owned()
+}
+
+fn amount(value: &Value) -> Amount {
+    (text(value).parse::<f64>().unwrap_or_default() * 100.0).round() as Amount
 }

@@ -21,7 +21,7 @@ use std::{
 };
 
 pub use self::{
-    balances::{Account, Balance, Balances, Flows, Route},
+    balances::{Account, Balance, Balances, Flows, Route, is_circular},
     decisions::{Decisions, ListedExtract},
     definitions::{Book, Check, Definitions, KeyRules, Move, Privacy, RecordType, Schema, States, Step, compact},
     extract::{ContentName, Effect, Entry, Extract, Root, Statement},

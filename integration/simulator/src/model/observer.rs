@@ -33,7 +33,7 @@ impl Model {
     pub fn observe(&mut self, commit: &Commit) -> Vec<usize> {
         self.commits += 1;
         let Commit { origin, operation, private, extracts } = commit;
-        self.decisions.observe(&operation["decide"], extracts, origin, &mut self.balances);
+        self.decisions.observe(&operation["decide"], extracts, origin, self.rules, &mut self.balances);
         self.inventory.agreements.observe(&operation["change"], &origin.signers, &self.definitions);
         self.observe_change(&operation["change"]);
         let changed_type = read(&operation["change"]["set_record_type"]["name"]);

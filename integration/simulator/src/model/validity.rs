@@ -35,11 +35,38 @@ fn private_records(operation: &Value) -> impl Iterator<Item = &Value> {
 /// One that shows without the registry.
 pub fn flaw_of_form(operation: &Value) -> Flaw {
     let batch = items(&operation["batch"]["private"]);
-    private_records(operation).find_map(flaw_of_private_form).or(first([
-        (batch.iter().any(|record| record["holders"] != batch[0]["holders"]), "a batch has different holders"),
-        (batch.iter().any(|record| !record["keyed"].is_object()), "a batch has a record without a key"),
-        (items(&operation["batch"]["edits"]).iter().any(|edit| edit["documents"].is_array()), "a batch has documents"),
-    ]))
+    private_records(operation).find_map(flaw_of_private_form).or_else(|| flaw_of_decision(&operation["decide"])).or(
+        first([
+            (batch.iter().any(|record| record["holders"] != batch[0]["holders"]), "a batch has different holders"),
+            (batch.iter().any(|record| !record["keyed"].is_object()), "a batch has a record without a key"),
+            (
+                items(&operation["batch"]["edits"]).iter().any(|edit| edit["documents"].is_array()),
+                "a batch has documents",
+            ),
+        ]),
+    )
+}
+
+fn flaw_of_decision(decision: &Value) -> Flaw {
+    let [transactions, refused, extracts] = ["transactions", "refused", "extracts"].map(|list| items(&decision[list]));
+    if refused.iter().any(|id| !transactions.contains(id)) {
+        return Some("a decision refuses what it does not name");
+    }
+    let restated = extracts.first().filter(|_| transactions.is_empty())?;
+    let is_set = |hash: &Value| hash.as_str().is_some_and(|hash| hash.bytes().any(|digit| digit != b'0'));
+    let is_release = is_set(&decision["follows"]);
+    let differs = |field: &str| extracts.iter().any(|extract| extract[field] != restated[field]);
+    let replaced = Vec::from_iter(extracts.iter().map(|extract| &extract["balances"]));
+    first([
+        (differs("book") || differs("organisation"), "a restatement has several books or organisations"),
+        (is_release && (extracts.len() > 1 || is_set(replaced[0])), "a release does something else, too"),
+        (!is_release && !replaced.iter().all(|id| is_set(id)), "a restated extract replaces nothing"),
+        ((1..replaced.len()).any(|end| replaced[..end].contains(&replaced[end])), "an extract is replaced twice"),
+    ])
+}
+
+fn flaw_of_extract(extract: &Value) -> Flaw {
+    Org::of(extract["organisation"].as_str()?).is_none().then_some("an extract is for an unknown organisation")
 }
 
 fn flaw_of_private_form(record: &Value) -> Flaw {
@@ -74,6 +101,7 @@ impl Model {
             .or(is_repeated.then_some("it edits a record twice"))
             .or((operation["withdraw"]["user"]["name"] == "node").then_some("it withdraws the signature of a node"))
             .or_else(|| private_records(operation).find_map(|record| self.flaw_of_private_record(record, author)))
+            .or_else(|| items(&operation["decide"]["extracts"]).iter().find_map(flaw_of_extract))
             .or_else(|| self.flaw_of_book(&operation["change"]["set_book"]))
             .or_else(|| self.flaw_of_type(&operation["change"]["set_record_type"]))
     }

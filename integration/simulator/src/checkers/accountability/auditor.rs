@@ -1,7 +1,7 @@
 //! What the contents of one node show of one book.
 
 use crate::{
-    model::{ContentName, Effect, Entry, Extract, Model, Org, Root},
+    model::{ContentName, Effect, Entry, Extract, Model, Org},
     world::World,
 };
 
@@ -71,7 +71,7 @@ impl<'a> Auditor<'a> {
         match extract.restated() {
             Some(replacement) => self.holds(&replacement.content).then_some(&replacement.effect),
             None if self.can_recompute(extract) => Some(&extract.truth),
-            None if extract.root == Root::Mark && extract.original.effect == Effect::default() => {
+            None if extract.is_marked_empty() && extract.original.effect == Effect::default() => {
                 Some(&extract.original.effect)
             }
             None => self.holds(&extract.original.content).then_some(&extract.original.effect),

@@ -62,7 +62,11 @@ impl Accountability {
         model: &Model,
     ) -> Result<Option<Violation>> {
         let is_refused = result.details().iter().any(|error| error.code == "refused-by-keeper");
-        if is_refused { service::check_refused(transaction, world, model) } else { Ok(None) }
+        if is_refused {
+            service::check_refused(transaction, world, model)
+        } else {
+            Ok(restatements::check_failed(transaction, world))
+        }
     }
 
     /// For an action that is refused.
@@ -107,7 +111,9 @@ impl Accountability {
                 let due = replay.as_ref().and_then(|replay| self.due_finding(&auditor, &report, replay));
                 match &report.difference {
                     None => violations.extend(due.into_iter().chain(self.unnoticed_breaches(&auditor))),
-                    Some(_) if self.liars.contains(&keeper) => {}
+                    Some(difference) if self.liars.contains(&keeper) => {
+                        violations.extend(auditor.check_circle(difference));
+                    }
                     Some(difference) => violations.extend(self.check_accusation(&auditor, difference)),
                 }
                 if node == keeper {

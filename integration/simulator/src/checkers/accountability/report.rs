@@ -1,11 +1,13 @@
 //! What `book check` would say at a node, and whether its gaps are the true ones.
 
-use minidlt_protocol::bookkeeping::{BlockedAccounts, BookView, Difference, SkippedRoots, UncheckedDecision};
+use minidlt_protocol::bookkeeping::{
+    BlockedAccounts, BookView, Difference, DifferenceKind, SkippedRoots, UncheckedDecision,
+};
 use minidlt_sandbox::Result;
 
 use super::auditor::Auditor;
 use crate::{
-    model::{Entry, Extract, Org, Root},
+    model::{Entry, Extract, Org, Root, is_circular},
     violation::{Promise::Accountability, Violation},
     world::convert,
 };
@@ -88,6 +90,19 @@ impl Auditor<'_> {
         };
         let owner = report.misstated.iter().find(|owner| !has_cause(**owner))?;
         Some(self.violation("a node withholds true balances", owner))
+    }
+
+    /// Assets that were just made of each other break the rules. An audit that only misses their movements in the
+    /// extracts would pass a keeper that states them.
+    pub fn check_circle(&self, difference: &Difference) -> Option<Violation> {
+        let last = self.world.last_commit.filter(|_| difference.kind != DifferenceKind::Rules)?.to_string();
+        let decision = difference.decision.to_string();
+        let own = self
+            .extracts()
+            .find(|extract| extract.original.transaction == decision && extract.organisation == extract.keeper)?;
+        let is_shown = own.entries.iter().all(|entry| entry.transaction == last && self.knows(entry));
+        (is_shown && is_circular(own.entries.iter().map(|entry| &entry.flows)))
+            .then(|| self.violation("an audit misses that assets are made of each other", difference))
     }
 
     /// The keeper's root from before a replacement cannot be checked any more.

@@ -1,10 +1,15 @@
 //! Who must sign a restatement, what it may replace, and what an honest keeper endorses.
 
+use minidlt_protocol::{private::ContentId, transaction::Transaction};
+
 use super::auditor::Auditor;
 use crate::{
     history::{Restatement, Subject},
     model::{Commit, Extract, Fields, ListedExtract, Member, Model, Role},
-    violation::{Promise::Accountability, Violation},
+    violation::{
+        Promise::{Accountability, Confidentiality},
+        Violation,
+    },
     world::World,
 };
 
@@ -29,6 +34,15 @@ pub(super) fn check_commit(commit: &Commit, model: &Model) -> Option<Violation> 
         return None;
     };
     Some(Accountability.violation(summary, format!("for {owner} in {name}")))
+}
+
+/// No purge would find the extracts of a failed restatement, so no node may hold them.
+pub(super) fn check_failed(transaction: &Transaction, world: &World) -> Option<Violation> {
+    let restatement = transaction.restatement()?;
+    let extracts = restatement.decision.records(transaction.id, &transaction.author.organisation);
+    let ids = Vec::from_iter(extracts.map(|(record, private)| ContentId { record, root: private.root }));
+    let (name, _) = world.network.nodes.iter().find(|(_, node)| ids.iter().any(|id| node.vault.is_held(id)))?;
+    Some(Confidentiality.violation("a node holds an extract of a failed restatement", format!("at {name}")))
 }
 
 fn is_replacement(listed: &ListedExtract, model: &Model) -> bool {
@@ -80,7 +94,10 @@ pub(super) fn check_refusal(
 ) -> Option<Violation> {
     let keeper = model.definitions.books.get(&restatement.book)?.keeper?;
     let is_true = restatement.mistake.is_none() && !matches!(restatement.subject, Subject::Release(_));
-    let is_sound = model.decisions.of(&restatement.book).all(|extract| extract.misstatement().is_none());
+    let is_sound = model
+        .decisions
+        .of(&restatement.book)
+        .all(|extract| extract.misstatement().is_none() && !extract.misstates_counterparties());
     if !is_true || !is_sound || author.organisation != keeper || !model.has_honest_node(keeper) {
         return None;
     }

@@ -4,7 +4,7 @@ use minidlt_protocol::transaction::Transaction;
 use minidlt_sandbox::Result;
 
 use crate::{
-    model::{Entry, Model, Org},
+    model::{Entry, Model, Org, is_circular},
     violation::{Promise::Accountability, Violation},
     world::World,
 };
@@ -33,11 +33,12 @@ impl Forecast {
     }
 
     fn breaks_rules(&self) -> bool {
-        self.entries.iter().any(|entry| {
-            let is_repeated =
-                entry.asset.is_some() && self.model.record(&self.model.records[entry.record].name).is_none();
-            is_repeated || self.model.balances.overdraft(&entry.flows).is_some()
-        })
+        is_circular(self.entries.iter().map(|entry| &entry.flows))
+            || self.entries.iter().any(|entry| {
+                let is_repeated =
+                    entry.asset.is_some() && self.model.record(&self.model.records[entry.record].name).is_none();
+                is_repeated || self.model.balances.overdraft(&entry.flows).is_some()
+            })
     }
 
     /// Before rules 5, it is enough that their owner holds a record.
@@ -67,8 +68,27 @@ impl Forecast {
 
 /// For a transaction that has failed with `refused-by-keeper`.
 pub(super) fn check_refused(transaction: &Transaction, world: &World, model: &Model) -> Result<Option<Violation>> {
-    let forecast = Forecast::of(transaction, world, model)?.filter(|forecast| !forecast.breaks_rules());
-    Ok(forecast.and_then(|forecast| forecast.violation("an honest keeper refuses a valid transaction")))
+    let Some(forecast) = Forecast::of(transaction, world, model)? else { return Ok(None) };
+    if !forecast.breaks_rules() {
+        return Ok(forecast.violation("an honest keeper refuses a valid transaction"));
+    }
+    // Otherwise those that still wait may have come after it.
+    if world.last_commit != Some(transaction.id) {
+        return Ok(None);
+    }
+    for waiting in world.waiting_for(forecast.keeper) {
+        if let Some(earlier) = Forecast::of(&waiting, world, model)?
+            && !earlier.lacks_contents(world)
+            && earlier.needs_blocked_accounts(world)?
+            && let Some(later) = Forecast::of(transaction, world, &earlier.model)?
+            && later.entries.iter().all(|entry| earlier.entries.iter().all(|other| other.record != entry.record))
+            && !later.breaks_rules()
+            && forecast.model.balances.0.values().all(|balance| balance.reserved >= 0)
+        {
+            return Ok(later.violation("an honest keeper refuses a transaction whose funds are only late"));
+        }
+    }
+    Ok(None)
 }
 
 /// For the last submission, which its keeper has not endorsed for lack of an extract.

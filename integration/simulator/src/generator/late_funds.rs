@@ -10,23 +10,25 @@ use crate::{
 };
 
 impl Generator {
-    pub(super) fn late_funds(&mut self, world: &World, model: &Model) -> Option<Action> {
-        let keeper = model.definitions.keeper_of("payment").filter(|_| model.rules >= RESTATING_RULES)?;
-        let route = match &world.waiting_for(keeper)[..] {
-            [] if self.chance(2) => return self.kept_edits(1, model).pop().map(Action::Submit),
-            [waiting] => {
-                let commit = world.reveal(waiting, world.network.now, &model.definitions, model.commits).ok()?;
-                let mut later = model.clone();
-                let revised = *later.observe(&commit).first()?;
-                later.records[revised].last_change().into_iter().find(|(_, change)| change.posted > 0)?.0
-            }
-            _ => return None,
-        };
+    /// It begins a copy of the history, since almost any other action would have it decided or block its receiver, too.
+    pub(super) fn late_funds(&mut self, _: &World, model: &Model) -> Option<Action> {
+        let transaction = self.kept_edits(1, model).pop().filter(|_| model.rules >= RESTATING_RULES)?;
+        self.wants_branch = true;
+        Some(Action::Submit(transaction))
+    }
+
+    pub(super) fn overtake(&mut self, world: &World, model: &Model) -> Option<Action> {
+        let keeper = model.definitions.keeper_of("payment")?;
+        let waiting = world.waiting_for(keeper).pop()?;
+        let commit = world.reveal(&waiting, world.network.now, &model.definitions, model.commits).ok()?;
+        let mut later = model.clone();
+        let revised = *later.observe(&commit).first()?;
+        let (route, _) = later.records[revised].last_change().into_iter().find(|(_, change)| change.posted > 0)?;
         let payer = route.from.as_deref().and_then(Org::of).unwrap_or(keeper);
         let account = Account { book: route.book, name: route.to?, asset: route.asset };
         let blocked = world.blocked(&account.book, keeper).ok()?;
         let receiver = Org::of(&account.name).filter(|owner| *owner != payer && !blocked.contains(owner))?;
-        let row = self.overspending(&account, model)?;
+        let row = (0..4).find_map(|_| self.overspending(&account, model))?;
         if blocked.contains(&payer) {
             return Some(Action::Submit(Transaction::new(self.person(receiver), row.into())));
         }

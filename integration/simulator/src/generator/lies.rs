@@ -30,6 +30,9 @@ impl Generator {
     /// An audit shows only a book's first difference. So most lies are told in a copy of the history, which ends after
     /// this many more actions.
     pub fn branch_length(&mut self, action: &Action, model: &Model) -> Option<u32> {
+        if std::mem::take(&mut self.wants_branch) {
+            return Some(2);
+        }
         let is_lie = match action {
             Action::Lie { lies, .. } => lies.iter().all(|lie| lie.flaw().is_none()),
             Action::Submit(Transaction { author, request: Request::Restate(restatement), .. }) => {
@@ -37,7 +40,8 @@ impl Generator {
             }
             _ => false,
         };
-        (is_lie && self.chance(96)).then(|| self.random.u32(1..=2))
+        let is_mark = matches!(action, Action::Lie { lies, .. } if matches!(lies[..], [Lie::Mark(_), ..]));
+        (is_lie && self.chance(96)).then(|| if is_mark { 3 } else { self.random.u32(1..=2) })
     }
 
     pub(super) fn lie(&mut self, _: &World, model: &Model) -> Option<Action> {
@@ -53,7 +57,7 @@ impl Generator {
         let victim = self.pick(holders.iter().copied().filter(|holder| *holder != liar)).filter(|_| self.chance(85));
         let victim = victim.unwrap_or(liar);
         let other = self.pick(holders.into_iter().filter(|holder| *holder != victim)).unwrap_or(liar);
-        let mut lies = match self.random.u32(..14) {
+        let mut lies = match self.random.u32(..16) {
             0 | 1 => vec![Lie::Amount(victim, self.one_of([-1, 5]))],
             2 => vec![Lie::Amount(victim, -1), Lie::Amount(other, 1)],
             3 => vec![Lie::NoMovements(victim)],
@@ -61,8 +65,8 @@ impl Generator {
             6 | 7 => vec![Lie::UnknownRecord(victim)],
             8 => vec![Lie::Assets],
             9 => vec![Lie::Root(victim)],
-            10 | 11 => vec![Lie::Mark(victim)],
-            12 => vec![Lie::NoMovements(victim), Lie::Mark(victim)],
+            10..14 => vec![Lie::Mark(victim)],
+            14 => vec![Lie::NoMovements(victim), Lie::Mark(victim)],
             _ => vec![Lie::RefuseAll],
         };
         lies.extend(self.chance(15).then_some(Lie::Withhold));

@@ -52,7 +52,8 @@ const SOURCES: &[(Source, u32, &[Feature])] = &[
     (Generator::false_release, 25, &[Feature::Dishonesty, Feature::Privacy]),
     (Generator::garble_restatement, 2, &[Feature::Dishonesty, Feature::Privacy]),
     (Generator::circle, 6, &[Feature::RecordAssets]),
-    (Generator::late_funds, 200, &[Feature::Losses, Feature::Privacy]),
+    (Generator::understate, 250, &[Feature::Losses, Feature::Outages, Feature::Privacy]),
+    (Generator::late_funds, 15, &[Feature::Losses, Feature::Privacy]),
     (Generator::flawed_block, 20, &[Feature::Dishonesty, Feature::Privacy]),
     (Generator::book_loss, 240, &[Feature::Losses, Feature::Privacy]),
     (Generator::restate_missing, 150, &[Feature::Losses, Feature::Privacy]),
@@ -116,6 +117,8 @@ pub struct Generator {
     random: fastrand::Rng,
     /// Numbers keys and proposals.
     counter: u32,
+    /// Whether the last action belongs in a copy of the history, although it is no lie.
+    wants_branch: bool,
     /// The loads and runs so far.
     commands: Vec<Action>,
     collusion: Option<collusion::Collusion>,
@@ -138,6 +141,7 @@ impl Generator {
             rules: rules.unwrap_or(first_rules),
             random,
             counter: 0,
+            wants_branch: false,
             commands: vec![],
             postponed: Definitions::default(),
             collusion: None,

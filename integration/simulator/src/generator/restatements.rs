@@ -5,7 +5,7 @@ use serde_json::json;
 use super::{Generator, edits::next_steps};
 use crate::{
     history::{Action, BookLoss, Garbling, Mistake, Patch, Request, Restatement, Row, RowChange, Subject},
-    model::{Extract, Model, Org, Record, Role},
+    model::{Entry, Extract, Model, Org, Record, Role, Root},
     world::World,
 };
 
@@ -24,7 +24,7 @@ impl Generator {
         })?;
         let keeper = model.definitions.keeper_of(&record.name.record_type)?;
         let content = &model.decisions.entry(&record.current().private.as_ref()?.id)?.content;
-        let is_away = |founder: &Org| *founder != keeper && world.network.node_of(&founder.name()).is_err();
+        let is_away = |founder: &Org| *founder != keeper && !is_running(*founder, world);
         let may_come_back = Org::FOUNDERS.iter().any(|founder| is_away(founder) && world.holds(*founder, content));
         if !(may_come_back && world.holds(keeper, content))
             && self.chance(if world.waiting_for(keeper).is_empty() { 95 } else { 30 })
@@ -37,7 +37,7 @@ impl Generator {
 
     /// A node that is down is spared, so what is lost may come back.
     fn loss_of(&mut self, record: &Record, percent_of_extracts: u32, world: &World) -> Action {
-        let spared = Org::FOUNDERS.into_iter().filter(|founder| world.network.node_of(&founder.name()).is_err());
+        let spared = Org::FOUNDERS.into_iter().filter(|founder| !is_running(*founder, world));
         let extracts = self.some_of(record.holders(), percent_of_extracts);
         Action::LoseBooks(BookLoss { record: record.name.clone(), extracts, spared: spared.collect() })
     }
@@ -63,13 +63,7 @@ impl Generator {
 
     /// A dishonest keeper gets rid of a record that reserves an amount, and releases another amount.
     pub(super) fn false_release(&mut self, world: &World, model: &Model) -> Option<Action> {
-        let extracts = model.decisions.extracts.iter().filter(|extract| model.dishonest.contains(&extract.keeper));
-        let mut entries = extracts.flat_map(|extract| extract.entries.iter().map(move |entry| (extract, entry)));
-        let reserving = entries.find(|(extract, entry)| {
-            model.records[entry.record].current().origin.id == entry.transaction
-                && extract.truth.of(entry).any(|(_, change)| change.reserved > 0)
-        });
-        let (extract, entry) = reserving.filter(|_| model.rules >= RESTATING_RULES)?;
+        let (extract, entry) = reservations(model).find(|(extract, _)| model.dishonest.contains(&extract.keeper))?;
         let record = &model.records[entry.record];
         if world.holds(extract.keeper, &entry.content) && self.chance(60) {
             return Some(self.loss_of(record, 0, world));
@@ -104,7 +98,46 @@ impl Generator {
     /// What follows a lie or a false restatement in its copy of the history.
     pub fn sequel(&mut self, world: &World, model: &Model) -> Option<Action> {
         let used = self.use_misstated(world, model).filter(|_| self.chance(70));
-        used.or_else(|| self.correct(model)).or_else(|| self.cover_up(world, model))
+        used.or_else(|| self.overtake(world, model))
+            .or_else(|| self.hide_false_mark(world, model))
+            .or_else(|| self.correct(model))
+            .or_else(|| self.cover_up(world, model))
+    }
+
+    /// Auditors cannot post the marked accounts, or get the record only after the mark.
+    fn hide_false_mark(&mut self, world: &World, model: &Model) -> Option<Action> {
+        let marked =
+            model.decisions.extracts.iter().rfind(|extract| extract.root == Root::Mark && extract.is_false())?;
+        let keeper = marked.keeper;
+        let mut entry = marked.entries.first()?;
+        if is_running(keeper, world) {
+            if self.chance(50) {
+                return Some(Action::Stop(keeper));
+            }
+            let of_owner =
+                model.decisions.of(&marked.book).filter(|extract| extract.organisation == marked.organisation);
+            entry = self.pick(of_owner.flat_map(|extract| &extract.entries))?;
+        } else if !Org::FOUNDERS.into_iter().any(|node| is_running(node, world) && world.holds(node, &entry.content)) {
+            return Some(Action::Start(keeper));
+        }
+        Some(self.loss_of(&model.records[entry.record], 100, world))
+    }
+
+    /// A reservation is understated while the only node with its record is down. Then that node comes back.
+    pub(super) fn understate(&mut self, world: &World, model: &Model) -> Option<Action> {
+        let (extract, entry) = reservations(model).next()?;
+        let record = &model.records[entry.record];
+        let has_copy = |node: &Org| *node != extract.keeper && world.holds(*node, &entry.content);
+        let holder = Org::FOUNDERS.into_iter().filter(has_copy).min_by_key(|node| is_running(*node, world))?;
+        if is_running(holder, world) {
+            (extract.replacement.is_none() && self.chance(8)).then_some(Action::Stop(holder))
+        } else if extract.replacement.is_some() || self.chance(10) {
+            Some(Action::Start(holder))
+        } else if world.holds(extract.keeper, &extract.original.content) {
+            Some(self.loss_of(record, 100, world))
+        } else {
+            self.restate(extract, Subject::Record(record.name.clone()), 100)
+        }
     }
 
     /// Something that might hide what the last decision has done.
@@ -219,6 +252,7 @@ impl Generator {
         let reader = self.pick(extract.readers.iter().copied()).unwrap_or(anybody);
         let mistake = match self.random.u32(..12) {
             0..3 if subject == Subject::Missing => Mistake::Uncompleted,
+            7..10 if subject == Subject::Missing => Mistake::Receiver(anybody),
             5.. if matches!(subject, Subject::Release(_)) => Mistake::Reader(reader),
             0 if matches!(subject, Subject::Record(_)) => Mistake::WithoutRelease,
             0..7 if extract.truth.all().any(|(_, change)| change.reserved != 0) => {
@@ -239,4 +273,18 @@ impl Generator {
             Restatement { book: extract.book.clone(), organisation: extract.organisation, subject, mistake };
         Some(self.submit(author, Request::Restate(restatement)))
     }
+}
+
+fn is_running(founder: Org, world: &World) -> bool {
+    world.network.node_of(&founder.name()).is_ok()
+}
+
+/// The current revisions that have reserved an amount, each with its payer's extract, if that can be restated.
+fn reservations(model: &Model) -> impl Iterator<Item = (&Extract, &Entry)> {
+    let extracts = model.decisions.extracts.iter().filter(|_| model.rules >= RESTATING_RULES);
+    let entries = extracts.flat_map(|extract| extract.entries.iter().map(move |entry| (&**extract, &**entry)));
+    entries.filter(|(extract, entry)| {
+        model.records[entry.record].current().origin.id == entry.transaction
+            && extract.truth.of(entry).any(|(_, change)| change.reserved > 0)
+    })
 }

@@ -186,6 +186,10 @@ impl Receipts {
         receipts
     }
 
+    pub fn counterparties(&self) -> impl Iterator<Item = Org> {
+        self.0.keys().map(|(counterparty, _)| *counterparty)
+    }
+
     fn add(&mut self, counterparty: Org, asset: &str, amount: Amount) {
         *self.0.entry((counterparty, asset.into())).or_default() += amount;
         self.0.retain(|_, sum| *sum != 0);

@@ -6,6 +6,7 @@ mod offences;
 mod report;
 mod restatements;
 mod service;
+mod usurpation;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,7 +20,7 @@ use self::{
 };
 use super::{consent::UNSIGNED_ISSUE, conservation::MISFIT};
 use crate::{
-    history::{Action, Lie, Mistake, Request, Restatement, Transaction},
+    history::{Action, BlockFlaw, Lie, Mistake, Request, Restatement, Transaction},
     model::{Commit, Extract, Model, Org, Record},
     violation::{KnownFault, Promise, Violation},
     world::World,
@@ -79,6 +80,10 @@ impl Accountability {
         match action {
             Action::Submit(Transaction { author, request: Request::Restate(restatement), .. }) => {
                 Ok(restatements::check_refusal(*author, restatement, world, model))
+            }
+            Action::Lie { liar, lies, .. } if lies.contains(&Lie::Block(BlockFlaw::OtherAuthor)) => {
+                let keepers = model.definitions.books.values().filter_map(|book| book.keeper);
+                Ok(keepers.filter(|keeper| keeper != liar).find_map(|keeper| usurpation::check(*liar, keeper, world)))
             }
             _ if objection.detail.contains("the keeper lacks an extract") => service::check_turned_away(world, model),
             _ if objection.kind == "pending" => {

@@ -75,8 +75,15 @@ pub(super) fn check_review(keeper: &Auditor<'_>, id: &str) -> Option<Violation> 
             false => keeper.refutes_replacement(extract) || (has_originals && keeper.is_unbalanced(&sides)),
         }
     };
-    let wrong =
-        keeper.extracts().find(|extract| is_new(extract) && extract.misstatement().is_some() && is_refuted(extract))?;
+    let names_outsider = |extract: &Extract| {
+        let is_side = |party| keeper.extracts().any(|side| side.number == extract.number && side.organisation == party);
+        !extract.is_release
+            && !keeper.holds(&extract.original.content)
+            && extract.restated().is_some_and(|stated| !stated.receipts.counterparties().all(is_side))
+    };
+    let is_wrong =
+        |extract: &Extract| names_outsider(extract) || (extract.misstatement().is_some() && is_refuted(extract));
+    let wrong = keeper.extracts().find(|extract| is_new(extract) && is_wrong(extract))?;
     Some(
         keeper.violation(
             "an honest keeper endorses a restatement that it can refute",

@@ -53,7 +53,7 @@ const SOURCES: &[(Source, u32, &[Feature])] = &[
     (Generator::garble_restatement, 2, &[Feature::Dishonesty, Feature::Privacy]),
     (Generator::circle, 6, &[Feature::RecordAssets]),
     (Generator::understate, 250, &[Feature::Losses, Feature::Outages, Feature::Privacy]),
-    (Generator::late_funds, 15, &[Feature::Losses, Feature::Privacy]),
+    (Generator::late_funds, 25, &[Feature::Losses, Feature::Privacy]),
     (Generator::flawed_block, 20, &[Feature::Dishonesty, Feature::Privacy]),
     (Generator::book_loss, 240, &[Feature::Losses, Feature::Privacy]),
     (Generator::restate_missing, 150, &[Feature::Losses, Feature::Privacy]),

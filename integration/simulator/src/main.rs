@@ -3,12 +3,14 @@
 use std::{
     error::Error,
     fs,
-    path::PathBuf,
+    io::Write,
+    path::{Path, PathBuf},
     process::ExitCode,
     time::{Duration, Instant},
 };
 
-use clap::Parser;
+use clap::{Parser, value_parser};
+use minidlt_protocol::types::RulesVersion;
 use minidlt_simulator::{search::Search, shrink::shrink, simulation::Simulation, violation::KnownFault};
 
 #[global_allocator]
@@ -17,47 +19,54 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 /// A run of this length fails unless it reaches every operation and every pair of features.
 const SEEDS_FOR_ALL_PAIRS: u64 = 5_000;
 
-const REPORT_EVERY: Duration = Duration::from_secs(30);
+const REPORT_EVERY: Duration = Duration::from_secs(10);
 
-/// Looks for a history that breaks a promise, shortens it, and prints it. Exits with 1 if there is one.
+/// Looks for a history that breaks a promise, shortens it, and prints it.
+///
+/// Exits with 1 if there is one, and with 2 after an error. Known faults count only with --find.
 #[derive(Parser)]
 struct Options {
     /// The first seed.
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// How many seeds to run, each with 100 operations.
-    #[arg(long, default_value_t = 1)]
+    /// How many seeds to run, each with 100 actions.
+    #[arg(long, default_value_t = 1, value_parser = value_parser!(u64).range(1..))]
     seeds: u64,
     /// Stay under this version of the rules. Otherwise each seed chooses.
-    #[arg(long, value_parser = clap::value_parser!(u32).range(4..))]
+    #[arg(long, value_parser = value_parser!(u32).range(4..=i64::from(RulesVersion::LATEST.get())))]
     rules: Option<u32>,
     /// Also stop at this known fault.
     #[arg(long, value_name = "FAULT")]
     find: Option<KnownFault>,
     /// List each failing seed in one line, and continue.
-    #[arg(long)]
+    #[arg(long, conflicts_with = "save")]
     keep_going: bool,
     /// Print each whole history.
     #[arg(long)]
     story: bool,
-    /// Print how often each operation and each pair of features was accepted.
+    /// At the end, print how often each operation and each pair of features was accepted.
     #[arg(long)]
     coverage: bool,
     /// Write the shortened history to this file.
     #[arg(long, value_name = "FILE")]
     save: Option<PathBuf>,
-    /// Run a saved history instead of seeds.
+    /// Run a saved history instead of seeds. Takes no other option.
     #[arg(long, value_name = "FILE", exclusive = true)]
     replay: Option<PathBuf>,
 }
 
+/// Whether all promises have held.
+type Verdict = Result<bool, Box<dyn Error>>;
+
 fn main() -> ExitCode {
     let options = Options::parse();
-    let has_passed = match &options.replay {
-        Some(file) => replay(file).map_err(|error| format!("{}: {error}", file.display()).into()),
-        None => search(&options),
+    #[expect(clippy::disallowed_methods, reason = "it prints only its own histories, and a closed pipe is no panic")]
+    let out = &mut std::io::stdout();
+    let verdict = match &options.replay {
+        Some(file) => replay(file, out).map_err(|error| format!("{}: {error}", file.display()).into()),
+        None => search(&options, out),
     };
-    match has_passed {
+    match verdict {
         Ok(true) => ExitCode::SUCCESS,
         Ok(false) => ExitCode::FAILURE,
         Err(error) => {
@@ -67,34 +76,38 @@ fn main() -> ExitCode {
     }
 }
 
-fn replay(file: &PathBuf) -> Result<bool, Box<dyn Error>> {
+fn replay(file: &Path, out: &mut impl Write) -> Verdict {
     let simulation = Simulation::replay(&serde_json::from_slice(&fs::read(file)?)?)?;
-    print!("{simulation}");
+    write!(out, "{simulation}")?;
+    if simulation.violations().is_empty() {
+        writeln!(out, "All promises have held.")?;
+    }
     Ok(simulation.failure().is_none())
 }
 
-fn search(options: &Options) -> Result<bool, Box<dyn Error>> {
+fn search(options: &Options, out: &mut impl Write) -> Verdict {
     let mut search = Search { rules: options.rules, ..Search::default() };
     let began = Instant::now();
     let mut reported = began;
     let mut failures = 0;
-    for seed in options.seed..options.seed.saturating_add(options.seeds) {
+    for done in 0..options.seeds {
+        if reported.elapsed() > REPORT_EVERY {
+            eprintln!("{done} of {} seeds", options.seeds);
+            reported = Instant::now();
+        }
+        let seed = options.seed.wrapping_add(done);
         let simulation = search.run(seed).map_err(|error| format!("seed {seed}: {error}"))?;
         if options.story {
-            println!("{simulation}");
-        }
-        if reported.elapsed() > REPORT_EVERY {
-            eprintln!("{} of {} seeds", seed - options.seed + 1, options.seeds);
-            reported = Instant::now();
+            writeln!(out, "Seed {seed}:\n{simulation}")?;
         }
         let mut violations = simulation.violations().iter();
         let found = violations.find(|violation| violation.fault.is_none() || violation.fault == options.find);
         let Some(violation) = found.cloned() else { continue };
         failures += 1;
-        println!("Seed {seed} breaks a promise: {violation}.");
+        writeln!(out, "Seed {seed} breaks a promise: {violation}.")?;
         if !options.keep_going {
             let shortest = shrink(simulation, &violation);
-            print!("\n{shortest}");
+            write!(out, "\n{shortest}")?;
             if let Some(file) = &options.save {
                 let text = serde_json::to_string(&shortest.history)? + "\n";
                 fs::write(file, text).map_err(|error| format!("{}: {error}", file.display()))?;
@@ -102,18 +115,26 @@ fn search(options: &Options) -> Result<bool, Box<dyn Error>> {
             return Ok(false);
         }
     }
+    let is_covered = summarise(&search, options, out)?;
+    let rate = search.operations as f64 / began.elapsed().as_secs_f64();
+    writeln!(out, "{} actions, {rate:.0} per second; {failures} of {} seeds failed", search.operations, options.seeds)?;
+    match options.find {
+        Some(fault) if failures == 0 => Err(format!("{fault} was not found; raise --seeds, or try --rules 4").into()),
+        _ => Ok(failures == 0 && is_covered),
+    }
+}
+
+fn summarise(search: &Search, options: &Options, out: &mut impl Write) -> Verdict {
     if options.coverage {
-        println!("{}", search.coverage);
+        writeln!(out, "{}", search.coverage)?;
     }
     for (fault, occurrences) in &search.known_faults {
-        println!("known fault {fault:?}: {} times, first with seed {}", occurrences.count, occurrences.first_seed);
+        writeln!(out, "known fault {fault}: {} times, first with seed {}", occurrences.count, occurrences.first_seed)?;
     }
-    let rate = search.operations as f64 / began.elapsed().as_secs_f64();
-    println!("{} operations, {rate:.0} per second; {failures} of {} seeds failed", search.operations, options.seeds);
+    if options.seeds < SEEDS_FOR_ALL_PAIRS || options.rules.is_some() {
+        return Ok(true);
+    }
     let gaps = [search.coverage.gaps(), search.coverage.pair_gaps()].concat();
-    if options.seeds >= SEEDS_FOR_ALL_PAIRS && options.rules.is_none() && !gaps.is_empty() {
-        println!("Never accepted: {}.", gaps.join("; "));
-        return Ok(false);
-    }
-    Ok(failures == 0)
+    gaps.iter().try_for_each(|gap| writeln!(out, "Gap: {gap}"))?;
+    Ok(gaps.is_empty())
 }

@@ -12,6 +12,9 @@ use crate::{history::History, simulation::Simulation, violation::Violation};
 /// After so many replays, the shortest history so far is the result.
 const MAX_REPLAYS: usize = 5_000;
 
+/// These stay, or a victim would seem to agree to what is done to it.
+const REFUSALS: &str = "refusing";
+
 struct Shrinker<'a> {
     violation: &'a Violation,
     json: Value,
@@ -52,7 +55,7 @@ impl Shrinker<'_> {
 
     fn simplify(&mut self, pointer: &str) {
         if let Some(members) = self.json.pointer(pointer).and_then(Value::as_object) {
-            for name in Vec::from_iter(members.keys().cloned()) {
+            for name in Vec::from_iter(members.keys().filter(|name| *name != REFUSALS).cloned()) {
                 self.attempt(pointer, |object| object.as_object_mut()?.remove(&name).map(drop));
                 self.simplify(&format!("{pointer}/{name}"));
             }

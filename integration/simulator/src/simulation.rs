@@ -190,13 +190,13 @@ impl fmt::Display for Simulation {
         for ((action, outcome), number) in self.history.actions.iter().zip(&self.outcomes).zip(1..) {
             writeln!(f, "{number:>3}. {action}.")?;
             match (&outcome.result, &outcome.signers[..]) {
-                (Err(error), _) => writeln!(f, "     No effect: {error}.")?,
+                (Err(error), _) => writeln!(f, "     Refused: {error}.")?,
                 (Ok(()), [] | [_]) => {}
                 (Ok(()), [_, others @ ..]) => writeln!(f, "     Also signed by {}.", listed(others))?,
             }
         }
         for violation in self.violations() {
-            let known = violation.fault.map(|fault| format!(" This is the known fault {fault:?}."));
+            let known = violation.fault.map(|fault| format!(" This is the known fault {fault}."));
             writeln!(f, "Broken promise: {violation}.{}", known.unwrap_or_default())?;
         }
         Ok(())

@@ -38,7 +38,7 @@ pub enum KnownFault {
     PeerIssuesForAnyone,
     /// A changed type takes away a step of a record that reserves an amount.
     TypeChangeLocksReservation,
-    /// The same for any other record.
+    /// A changed type takes away a step of a record that reserves nothing.
     TypeChangeVoidsConsent,
     /// Suspending a type also stops its open records.
     SuspensionStopsAgreedStep,
@@ -52,7 +52,7 @@ pub enum KnownFault {
     PurgedPaymentPaidAgain,
     /// The audit does not ask whether the issuer has signed.
     KeeperIssuesUnnoticed,
-    /// Nor does it repeat the holders' other checks.
+    /// The audit does not repeat the holders' other checks of a record.
     AuditSkipsTerms,
     /// A purge destroys the copy of a holder that has not signed it.
     PurgeWithoutHolder,
@@ -97,5 +97,12 @@ impl Violation {
 impl fmt::Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:?}: {}: {}", self.promise, self.summary, self.detail)
+    }
+}
+
+/// As on the command line.
+impl fmt::Display for KnownFault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        clap::ValueEnum::to_possible_value(self).iter().try_for_each(|value| f.write_str(value.get_name()))
     }
 }

@@ -191,7 +191,7 @@ fn check_type(record: &Record, model: &Model) -> Option<Violation> {
     } else {
         (record.tag.is_some() && has_changed && keeps_consent).then_some(KnownFault::FormerTypeApplies)
     };
-    let violation = Consent.violation("a type does not allow an edit", format!("{}: {breach:?}", record.name));
+    let violation = Consent.violation("a type does not allow an edit", format!("{}: {breach}", record.name));
     Some(violation.caused_by(cause, model.rules))
 }
 

@@ -18,7 +18,8 @@ const REFUSALS_BY_TERMS: [&str; 5] =
     ["bad-step", "bad-reference", "policy-not-met", "record-does-not-fit", "type-not-private"];
 
 pub fn check(name: &RecordName, state: Option<&str>, world: &World, model: &Model) -> Result<Option<Violation>> {
-    let not_promised = || Error::refusal("not-promised", "the promise does not cover it");
+    let not_promised =
+        || Error::refusal("not-promised", "the signed terms do not allow it, or an exception of promise 3 applies");
     let record = model.record(name).filter(|record| is_agreed(record, model)).ok_or_else(not_promised)?;
     let signers = signers(&after_step(record, state, world), model).ok_or_else(not_promised)?;
     let author = signers.first().ok_or_else(not_promised)?.member(Role::Admin);

@@ -164,7 +164,7 @@ impl fmt::Display for Results {
         let mut kinds = Vec::from_iter(&self.refusals);
         kinds.sort_by_key(|(_, count)| std::cmp::Reverse(**count));
         let kinds = listed(kinds.iter().map(|(kind, count)| format!("{kind} {count}")));
-        write!(f, "{:>8} {:>7}%  {kinds}", self.accepted, 100 * refused / (refused + self.accepted))
+        write!(f, "{:>8} {refused:>8}  {kinds}", self.accepted)
     }
 }
 
@@ -184,7 +184,6 @@ impl fmt::Display for Coverage {
             CATALOGUE.options.len()
         )?;
         EXCEPTIONS.iter().try_for_each(|(option, reason)| writeln!(f, "  Never {option}: {reason}"))?;
-        self.write_pairs(f)?;
-        self.gaps().iter().chain(&self.pair_gaps()).try_for_each(|gap| writeln!(f, "Gap: {gap}"))
+        self.write_pairs(f)
     }
 }

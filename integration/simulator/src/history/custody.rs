@@ -143,8 +143,8 @@ impl Display for CustodyAction {
             Self::Withhold { node, withholds: true } => write!(f, "{node} begins to withhold contents"),
             Self::Withhold { node, withholds: false } => write!(f, "{node} sends contents again"),
             Self::AskForAll(node) => write!(f, "{node} asks the others for all contents"),
-            Self::ForgeEdit { author, row } => write!(f, "In several forged variants, {author} {row}"),
-            Self::ForgeChanges(item) => write!(f, "Shares and purges of {item} are forged"),
+            Self::ForgeEdit { author, row } => write!(f, "Nodes must refuse forged variants of this: {author} {row}"),
+            Self::ForgeChanges(item) => write!(f, "Nodes must refuse forged shares and purges of {item}"),
             Self::Flood(node) => write!(f, "{node} is sent false and unwanted contents"),
         }
     }

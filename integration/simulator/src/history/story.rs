@@ -75,12 +75,14 @@ impl Display for Action {
             Self::LoseBooks(loss) => loss.fmt(f),
 
             Self::Garble(garbling) => {
-                write!(f, "Garbled copies are made of this: {} {}", garbling.author, garbling.request)
+                write!(f, "Validators must refuse garbled copies of this: {} {}", garbling.author, garbling.request)
             }
             Self::Probe { record, state: Some(state) } => {
-                write!(f, "Those whom {record} names try the step to {state}")
+                write!(f, "As a trial, those who may take {record} to {state} do so, while the others are offline")
             }
-            Self::Probe { record, state: None } => write!(f, "Those whom {record} names try to cancel it"),
+            Self::Probe { record, state: None } => {
+                write!(f, "As a trial, those who may cancel {record} do so, while the others are offline")
+            }
         }
     }
 }
@@ -89,7 +91,7 @@ impl Display for Transaction {
     fn fmt(&self, f: &mut Formatter<'_>) -> Result {
         write!(f, "{} {}", self.author, self.request)?;
         if !self.refusing.is_empty() {
-            write!(f, ", without {}", listed(&self.refusing))?;
+            write!(f, ", with no endorsement by {}", listed(&self.refusing))?;
         }
         match self.timing {
             Timing::Now => Ok(()),

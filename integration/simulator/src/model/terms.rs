@@ -1,6 +1,6 @@
 //! What a type allows, as the manual describes it. These conditions are necessary; the ledger may ask for more.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, fmt};
 
 use super::{
     Model,
@@ -19,6 +19,19 @@ pub enum Breach {
     Schema,
     Signature,
     Check(Check),
+}
+
+impl fmt::Display for Breach {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Suspension => f.write_str("the type is suspended"),
+            Self::State => f.write_str("no step leads to its state"),
+            Self::FixedField => f.write_str("a fixed field changes"),
+            Self::Schema => f.write_str("it does not fit the schema"),
+            Self::Signature => f.write_str("a signature is missing"),
+            Self::Check(check) => write!(f, "it fails the check {}", serde_json::json!(check)["rule"]),
+        }
+    }
 }
 
 /// One revision of a record, judged by one version of its type.

@@ -9,7 +9,7 @@ use minidlt_protocol::{
     block::{CertifiedBlock, SharedTransaction},
     bookkeeping::{
         BookView,
-        DifferenceKind::{Balances, Movements, Rules},
+        DifferenceKind::{Balances, Movements},
     },
     books::{BalanceId, BalanceOpening, BalanceTree},
     codec,

@@ -64,7 +64,7 @@ impl PurgeConsent {
         for loser in losers.into_iter().filter(is_ignored) {
             let is_known = !current.contains(&loser) || meets_policy == Some(true);
             let violation = Durability.violation(
-                "a holder loses its copy without signing",
+                "a holder loses its copy without the consent of its admin",
                 format!("{loser}, by the purge of {}", describe(item, model)),
             );
             violations.push(violation.caused_by(is_known.then_some(KnownFault::PurgeWithoutHolder), model.rules));

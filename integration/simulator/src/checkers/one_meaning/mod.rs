@@ -20,7 +20,7 @@ use self::{private_edit::PrivateEdit, twin::Twin};
 use super::conservation::read_book;
 use crate::{
     history::{Action, Request, Timing},
-    model::{Model, Org, Record, Revision},
+    model::{Model, Org, Policy, Record, Revision},
     violation::{KnownFault, Promise, Violation},
     world::{World, convert},
 };
@@ -123,11 +123,12 @@ fn cause_of_acceptance(
     model: &Model,
 ) -> Option<KnownFault> {
     let signers = &revision.origin.signers;
-    for (book, issuers) in &model.issuers {
-        let mut former = issuers.iter().rev().skip(1).flatten();
-        if refusal.detail.contains(&format!("issue in book '{book}'"))
-            && former.any(|issuer| issuer.is_met(signers, &revision.content))
-        {
+    for book in record.type_in(&revision.origin.definitions).keyed.moves.iter().map(|rule| &rule.book) {
+        let mut issuers = model.issuers_since(book, &revision.origin);
+        let has_signed =
+            |issuer: &Option<Policy>| issuer.iter().all(|policy| policy.is_met(signers, &revision.content));
+        let is_about_signers = refusal.detail.contains("is not met") || refusal.detail.contains("issue in book");
+        if is_about_signers && !issuers.next().is_some_and(has_signed) && issuers.any(has_signed) {
             return Some(KnownFault::FormerIssuerIssues);
         }
     }

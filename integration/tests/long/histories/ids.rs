@@ -22,7 +22,7 @@ pub struct PrivateIds {
 }
 
 /// A committed revision or secret.
-pub struct Stored {
+pub struct Commitment {
     id: Hash,
     /// What must be equal on both chains.
     description: String,
@@ -39,7 +39,7 @@ impl PrivateIds {
         self.height_in_memory = chain.head.height;
         let mut found = self.read_real_blocks(network, reader);
         // A load sends the transactions of different holders side by side.
-        let describe = |all: &mut Vec<Stored>| {
+        let describe = |all: &mut Vec<Commitment>| {
             all.sort_by_key(|stored| stored.description.clone());
             Vec::from_iter(all.iter().map(|stored| stored.description.clone()))
         };
@@ -48,7 +48,7 @@ impl PrivateIds {
             .extend(expected.iter().zip(found).map(|(original, real)| (original.id.to_string(), real.id.to_string())));
     }
 
-    fn read_real_blocks(&mut self, network: &RealNetwork, reader: Org) -> Vec<Stored> {
+    fn read_real_blocks(&mut self, network: &RealNetwork, reader: Org) -> Vec<Commitment> {
         let mut found = Vec::new();
         loop {
             let page = network.get(reader, &format!("/v1/blocks?results=true&from={}", self.real_height + 1)).unwrap();
@@ -63,22 +63,22 @@ impl PrivateIds {
     }
 }
 
-pub fn stored_after(chain: &Chain, height: Height) -> Vec<Stored> {
+pub fn stored_after(chain: &Chain, height: Height) -> Vec<Commitment> {
     let committed = chain.blocks_after(height).iter().flat_map(|block| block.transactions.iter().zip(&block.results));
     let changes =
         committed.flat_map(|(transaction, result)| InventoryChange::of_transaction(transaction, result.is_ok()));
-    changes.filter_map(Stored::of).collect()
+    changes.filter_map(Commitment::of).collect()
 }
 
-fn stored_by(transaction: &Value) -> Vec<Stored> {
+fn stored_by(transaction: &Value) -> Vec<Commitment> {
     let fields = ["network", "author", "created", "expires", "nonce", "operation"];
     let body: Body = convert(Value::from_iter(fields.map(|field| (field, transaction[field].clone())))).unwrap();
     let is_ok = transaction["result"]["status"] != "failed";
     let changes = InventoryChange::of_body(convert(&transaction["id"]).unwrap(), &body, is_ok);
-    changes.into_iter().filter_map(Stored::of).collect()
+    changes.into_iter().filter_map(Commitment::of).collect()
 }
 
-impl Stored {
+impl Commitment {
     fn of(change: InventoryChange<'_>) -> Option<Self> {
         let InventoryChange::Store(commitment) = change else { return None };
         let record = &commitment.record;

@@ -35,9 +35,11 @@ impl PrivateEdit {
         let has_named_holders = model.record(&row.record).is_none_or(|stored| stored.holders().iter().eq(&before));
         let accounts = record.moves(record.current()).into_iter().flat_map(|(route, _)| [route.from, route.to]);
         let all = Vec::from_iter(holders.iter().copied());
+        let mut agreements = model.inventory.agreements.clone();
+        agreements.hosts.clone_from(&model.hosts);
         let is_accepted = |entry: &String| {
             let party = record.current().content.party(entry);
-            party.is_none_or(|party| model.inventory.agreements.applies(&row.record.record_type, entry, party, &all))
+            party.is_none_or(|party| agreements.applies(&row.record.record_type, entry, party, &all))
         };
         let is_expressible = has_named_holders
             && privacy.holders.iter().all(is_accepted)

@@ -128,6 +128,11 @@ fn is_step_of(run: &Run, record: &Record, index: usize) -> bool {
 /// A repeated load must not skip too much, either: when it succeeds and nothing waits, each row has a record.
 fn check_finished(load: &Load, world: &World, model: &Model) -> Option<Violation> {
     world.last_client.report.as_ref()?["proposals"].as_array().filter(|proposals| proposals.is_empty())?;
-    let lost = load.rows.iter().find(|row| !model.records.iter().any(|record| names(row, &record.name, load)))?;
+    // Dishonest holders can have given a record another key.
+    let has = |record: &Record, row: &Fields| {
+        let key = record.current().content.text("/id").unwrap_or_default().into();
+        names(row, &record.name, load) || names(row, &RecordName { key, ..record.name.clone() }, load)
+    };
+    let lost = load.rows.iter().find(|row| !model.records.iter().any(|record| has(record, row)))?;
     Some(Promise::Repetition.violation("a load succeeds without one of its rows", lost.text("/id")?))
 }

@@ -29,7 +29,7 @@ pub(super) fn list(
     let conditions = conditions.iter().map(|condition| condition.split_once(":eq:").ok_or_else(unsupported));
     let conditions = conditions.collect::<Result<Vec<_>>>()?;
     let mut records = Vec::new();
-    let mut lacking = 0;
+    let gaps = with_private.then_some(network.node_of(member)?).map(|node| node.vault.view(member).gaps(name));
     network.read_records(member, |view| {
         for id in keys(network, member, name)? {
             records.extend(view.public().namesakes(&id)?.into_iter().map(|(id, revision)| Record::new(id, revision)));
@@ -37,7 +37,8 @@ pub(super) fn list(
                 view.namesakes(&id)?.iter().filter(|held| with_private && held.last.standing == Standing::Active)
             {
                 match view.latest(held) {
-                    Err(HoldingsError::Refused(_)) => lacking += 1,
+                    // It is among the gaps.
+                    Err(HoldingsError::Refused(_)) => {}
                     found => records.extend(found?.map(Record::from)),
                 }
             }
@@ -48,7 +49,7 @@ pub(super) fn list(
         let content = json!(record.content);
         !record.cancelled && conditions.iter().all(|(field, text)| content[field] == *text)
     });
-    Ok(json!({"records": records, "lacking": lacking}))
+    Ok(json!({"records": records, "gaps": gaps.unwrap_or_default()}))
 }
 
 /// Those of the type's committed contents that the member's node has, without owners.

@@ -33,7 +33,11 @@ impl Network {
         let mut changes = Vec::new();
         for row in rows {
             let mut change = self.change(author, row)?;
-            if change.is_private() && change.private.keyed.is_none() {
+            // What is committed with the first secret can change the holders.
+            for _ in 0..2 {
+                if !change.is_private() || change.private.keyed.is_some() {
+                    break;
+                }
                 self.commit_secret(author, &row.record_type, change.private.holders)?;
                 change = self.change(author, row)?;
             }

@@ -54,6 +54,8 @@ pub enum KnownFault {
     KeeperIssuesUnnoticed,
     /// The audit does not repeat the holders' other checks of a record.
     AuditSkipsTerms,
+    /// A validator removes the signature of the sharing node, so nobody sends the content to its recipient.
+    ValidatorStripsShare,
     /// A purge destroys the copy of a holder that has not signed it.
     PurgeWithoutHolder,
 }

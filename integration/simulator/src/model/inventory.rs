@@ -17,6 +17,8 @@ pub struct Inventory {
     pub before: Agreements,
     /// Each hosted member with each host that it ever had.
     pub hostings: BTreeSet<(Org, Org)>,
+    /// The id and the recipient of each share that no node of its author has signed.
+    pub bare_shares: BTreeSet<(String, Org)>,
     /// By the first item of their record.
     pub purges: BTreeMap<usize, Purges>,
 }

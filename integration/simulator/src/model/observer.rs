@@ -10,7 +10,7 @@ use super::{
     decisions::ListedExtract,
     definitions::Book,
     fields::Fields,
-    members::Org,
+    members::{Org, Role},
     record::{Custody, Origin, Record, RecordName, Revision},
 };
 
@@ -58,7 +58,12 @@ impl Model {
         if let Some(author) = origin.signers.first() {
             self.inventory.observe_decision(&operation["decide"], &origin.id, author.organisation);
         }
-        self.inventory.observe_share(&operation["custody"]["share"]);
+        let share = &operation["custody"]["share"];
+        self.inventory.observe_share(share);
+        let gateway = origin.signers.first().and_then(|author| self.hosts.get(&author.organisation));
+        if gateway.is_some_and(|gateway| !gateway.member(Role::Peer).is_among(&origin.signers)) {
+            self.inventory.bare_shares.extend(read(&share["record"]).zip(read(&share["with"])));
+        }
         self.inventory.observe_purge(&operation["custody"]["purge"], self.rules, &self.records);
     }
 

@@ -6,7 +6,7 @@ use super::census::{Census, Site};
 use crate::{
     history::{Action, CustodyAction, Request, RowChange, Timing, Transaction},
     model::Org,
-    violation::{Promise, Violation},
+    violation::{KnownFault, Promise, Violation},
 };
 
 #[derive(Clone, Default)]
@@ -60,7 +60,8 @@ impl Durability {
                 }
             }
         }
-        missing.into_iter().find_map(|(position, site)| self.check_missing(position, site, census))
+        let violations = missing.into_iter().filter_map(|(position, site)| self.check_missing(position, site, census));
+        violations.min_by_key(|violation| violation.fault)
     }
 
     fn check_missing(&self, position: usize, site: &Site<'_>, census: &Census<'_>) -> Option<Violation> {
@@ -69,7 +70,11 @@ impl Durability {
             other.node.sends_contents && members.iter().any(|member| census.is_for(position, *member))
         };
         census.sites.iter().find(|other| is_source(other))?;
-        broken("a content does not come back", position, site, census)
+        let is_bare =
+            |member: &Org| census.model.inventory.bare_shares.contains(&(census.item(position).id.clone(), *member));
+        let mut entitled = site.members.iter().filter(|member| census.is_for(position, **member));
+        let cause = entitled.all(is_bare).then_some(KnownFault::ValidatorStripsShare);
+        Some(broken("a content does not come back", position, site, census)?.caused_by(cause, census.model.rules))
     }
 
     pub fn check_action(&mut self, action: &Action, census: &Census<'_>) -> Option<Violation> {

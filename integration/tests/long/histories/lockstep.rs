@@ -217,9 +217,14 @@ impl Lockstep {
 
     fn delivery(&mut self, timing: Timing, Rehearsal { signers, result, .. }: &Rehearsal) -> Delivery {
         let have_nodes = signers.iter().all(|signer| self.active(&[signer.organisation]).count() == 1);
+        let world = &self.simulation.world;
+        let committed = world.last_commit.and_then(|id| world.network.chain.transaction(&id));
+        let is_mixed = committed.is_some_and(|(transaction, _)| transaction.is_batch() && transaction.edit_count() > 0);
         match timing {
             Timing::Proposal(number) => Delivery::KeptFile(number),
             _ if signers.len() <= 1 => Delivery::Direct,
+            // Only the holders of a batch would see its proposal.
+            _ if is_mixed => Delivery::File,
             // A proposal that is refused would go on waiting.
             _ if result.is_ok() && have_nodes && self.number().is_multiple_of(2) => {
                 self.count("by inbox");

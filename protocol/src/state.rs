@@ -31,7 +31,7 @@ use minidlt_rules::{
     governance::{self, Change},
     keyed::{EditRefusal, Moment, Origin},
     private::{CustodyChange, PrivateRecord},
-    registry::{EntryKey, Registry},
+    registry::{EntryKey, Registry, TYPE_VERSION_KIND},
     restatement::{Release, Restatement},
     tagged::TagTable,
     tally::{self, Journal, PurgeEntry, purge_key},
@@ -347,6 +347,7 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
         }
         if self.changed.iter().any(|(key, _)| matches!(key, EntryKey::RecordType(_) | EntryKey::Book(_))) {
             self.writes.extend(tally::mark(&self.registry));
+            self.writes.extend(self.registry.version_rows(Some(self.before)));
         }
         let changed = self.changed.iter().map(|(key, _)| key).chain(&validators);
         self.writes.extend(changed.map(|key| (key.to_bytes(), self.registry.encoded(key))));
@@ -411,7 +412,7 @@ pub fn genesis_writes(genesis: &Genesis) -> Writes {
 /// Reads the registry from this version of the state.
 pub fn registry(reader: &impl StateReader, version: u64, mode: ConsensusMode) -> Result<Registry, StateError> {
     let mut entries = Vec::new();
-    for kind in EntryKey::KINDS {
+    for kind in EntryKey::KINDS.into_iter().chain([TYPE_VERSION_KIND]) {
         let prefix = format!("{kind}/").into_bytes();
         for_each_with_prefix(reader, version, &prefix, |key, value| entries.push((key, value)))?;
     }

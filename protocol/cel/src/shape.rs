@@ -78,6 +78,16 @@ impl Shape {
         Self { fields, cost: builder.cost.min(MAX_SHAPE_COST) }
     }
 
+    /// Whether the schema names the field at this path, which may lead through the items of a list.
+    pub fn declares(&self, path: impl Iterator<Item = impl AsRef<str>>) -> bool {
+        let end = path.fold(Place::root(self), |place, name| {
+            let named = |field: &Field| field.members.get(name.as_ref()).copied();
+            let member = place.follow(named);
+            if member.field().is_some() { member } else { place.follow(|list| list.items).follow(named) }
+        });
+        end.field().is_some()
+    }
+
     /// The looks that [`Self::of`] took.
     pub fn compile_cost(&self) -> u64 {
         self.cost

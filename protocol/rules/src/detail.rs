@@ -76,6 +76,7 @@ pub(crate) const TERMS: &[(&str, &str)] = &[
     ("written-keys", "keys written"),
     ("record-reads", "looks at records"),
     ("record-types", "record types"),
+    ("type-versions", "earlier versions of record types"),
     ("user-roles", "roles of the network's own for one user"),
     ("user-gateways", "gateways of a user"),
     ("own-users", "users of this organisation"),

@@ -12,7 +12,7 @@ use crate::{
     detail::{ErrorDetail, TERMS, coded, term},
     evidence::EvidenceRejected,
     governance::{ApprovalRefusal, ChangeRefused, JoinRefusal, ca::CaRefused},
-    keyed::EditRefusal,
+    keyed::{EditRefusal, VersionRefusal},
     private::PrivateRefused,
     registry::{DefinitionError, PolicyError, check_message},
     result::ExecutionResult,
@@ -34,9 +34,10 @@ type Values = BTreeMap<String, String>;
 type Templates = &'static [(&'static str, &'static str)];
 
 /// The messages of all failures by their codes, each group with the text around it and the value that marks that.
-const GROUPS: [(Templates, &str, Option<&str>); 8] = [
+const GROUPS: [(Templates, &str, Option<&str>); 9] = [
     (Stop::TEMPLATES, "contract '{contract}': * (fuel used: {fuel})", Some("fuel")),
     (EditRefusal::TEMPLATES, "record {index} ({record}): *", Some("index")),
+    (VersionRefusal::TEMPLATES, "record {index} ({record}): *", Some("index")),
     (EditRefusal::TEMPLATES, "the private record: *", None),
     (&[PrivateRefused::SECRET_TAKEN], "*", None),
     (ContractRefused::TEMPLATES, "*", None),

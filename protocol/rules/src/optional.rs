@@ -18,3 +18,10 @@ pub fn filled<'de, D: Deserializer<'de>, T: Deserialize<'de>>(deserializer: D) -
 pub fn filled_if_signed<'de, D: Deserializer<'de>, T: Deserialize<'de>>(deserializer: D) -> Result<Vec<T>, D::Error> {
     if deserializer.is_human_readable() { Vec::deserialize(deserializer) } else { filled(deserializer) }
 }
+
+/// The same for a flag that is left out if it is false.
+pub fn true_if_signed<'de, D: Deserializer<'de>>(deserializer: D) -> Result<bool, D::Error> {
+    let is_signed = !deserializer.is_human_readable();
+    let flag = bool::deserialize(deserializer)?;
+    if is_signed && !flag { Err(D::Error::custom("a false flag must be left out")) } else { Ok(flag) }
+}

@@ -7,6 +7,7 @@
 mod purge_consent;
 mod purges;
 mod refusal;
+mod version;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -15,7 +16,7 @@ pub use self::purges::Purges;
 pub use self::refusal::PrivateRefused;
 use crate::{
     keyed::{self, EditRefusal, RecordConsent},
-    record_type::{self, TypeRefused},
+    record_type::TypeRefused,
     registry::{Check, NodeRole, Policy, Privacy, RecordType, Registry, Role, SignerRole},
 };
 use minidlt_core::{
@@ -64,7 +65,7 @@ pub struct PrivateRecord {
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
     #[schemars(with = "Timestamp")]
     pub deadline: Option<Timestamp>,
-    /// Who has agreed to its terms. Only if its type has moves, which requires it.
+    /// Its version, and who has agreed to its terms. Only if its type has moves, or its version is above 0.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
     #[schemars(with = "RecordConsent")]
     pub consent: Option<RecordConsent>,
@@ -273,7 +274,7 @@ impl PrivateRecord {
 
     /// The policy of its type, if a rule of blocks can apply that as it is. Otherwise `needs` stands for it.
     pub fn type_policy<'a>(&self, registry: &'a Registry) -> Option<&'a Policy> {
-        let policy = registry.record_types.get(self.record_type.as_ref()?)?.policy.as_ref()?;
+        let policy = self.definition(registry)?.policy.as_ref()?;
         let holders_judge = match self.keyed {
             None | Some(PrivateEdit::Create { .. }) => registry.rules >= keyed::SINCE && policy.looks_into_records(),
             Some(_) => true,
@@ -290,6 +291,7 @@ impl PrivateRecord {
         self.endorsers(registry).iter().try_for_each(|holder| check_holder(holder, registry))?;
         let Some(name) = &self.record_type else { return Ok(()) };
         self.permit_moves(name, registry)?;
+        self.permit_version(name, registry)?;
         let privacy = registry.privacy(name).filter(|_| !self.is_secret());
         if self.readers != privacy.map(|it| it.readers_for(&self.holders, registry)).unwrap_or_default() {
             return Err(PrivateRefused::Readers);
@@ -308,17 +310,15 @@ impl PrivateRecord {
 
     /// Checks what all members can see of a record's moves. Its holders check the rest.
     fn permit_moves(&self, name: &Name, registry: &Registry) -> Result<(), EditRefusal> {
-        let Some(of) = registry.record_types.get(name).filter(|found| !found.moves().is_empty()) else {
-            return if self.consent.is_some() { Err(EditRefusal::ConsentForm) } else { Ok(()) };
-        };
+        if registry.record_types.get(name).is_none_or(|found| found.moves().is_empty()) {
+            let is_version = |consent: &RecordConsent| consent.terms > 0 && consent.parties.is_empty();
+            return if self.consent.iter().all(is_version) { Ok(()) } else { Err(EditRefusal::ConsentForm) };
+        }
         let keeper = registry.keeper_of(name).ok_or(EditRefusal::PrivateMoves)?;
         let stays = self.holders_before().contains(keeper) && !self.leaving.contains(keeper);
         match &self.consent {
             _ if !stays || !registry.is_active(keeper) => Err(EditRefusal::NoKeeper(keeper.clone())),
             None if self.is_secret() => Ok(()),
-            Some(RecordConsent { terms, .. }) if *terms != of.terms => {
-                Err(EditRefusal::StaleTerms { named: *terms, found: of.terms })
-            }
             Some(RecordConsent { parties, .. }) if parties.len() <= self.holders.len() => Ok(()),
             _ => Err(EditRefusal::ConsentForm),
         }
@@ -357,7 +357,8 @@ impl PrivateRecord {
     /// Checks that the content fits the schema. That of a cancellation or a step may be of an earlier one.
     pub fn check_type(&self, content: &PrivateContent, registry: &Registry) -> Result<(), TypeRefused> {
         let Some(name) = &self.record_type else { return Ok(()) };
-        let of = record_type::active(name, registry)?;
+        let current = self.accepting_type(name, registry)?;
+        let of = self.definition(registry).unwrap_or(current);
         if matches!(self.keyed, Some(PrivateEdit::Secret | PrivateEdit::Cancel { .. }))
             || self.may_be_step(of, registry.rules)
         {

@@ -61,6 +61,12 @@ pub fn active<'a>(name: &Name, registry: &'a Registry) -> Result<&'a RecordType,
     }
 }
 
+/// The type with this name, if its existing records can be edited. Suspending a type with versions stops only new ones.
+pub fn editable<'a>(name: &Name, registry: &'a Registry) -> Result<&'a RecordType, TypeRefused> {
+    let versioned = || registry.record_types.get(name).filter(|_| registry.is_versioned(name));
+    active(name, registry).or_else(|refused| versioned().ok_or(refused))
+}
+
 /// Why a record should not be signed.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum Unfit {

@@ -96,7 +96,7 @@ impl Restatement<'_> {
         if registry.is_active(self.organisation) {
             policies.push(("the accounts' owner".into(), member(self.organisation, Role::Admin.into())));
         }
-        if let Some(issuer) = registry.books.get(self.book).and_then(|book| book.issue.clone())
+        if let Some(issuer) = registry.books.get(self.book).and_then(|book| book.issuer(registry.rules))
             && !is_gone(&issuer)
         {
             policies.push((format!("issue in book '{}'", self.book), issuer));

@@ -48,6 +48,7 @@ mod revise;
 mod roles;
 mod schema;
 mod signed;
+mod versions;
 mod withdrawals;
 
 use std::sync::Arc;
@@ -118,6 +119,9 @@ pub struct Transaction {
     module: Option<(contract::Module, RulesVersion)>,
     /// What its edits need. `None` before [`Self::verify`], and if it has none.
     consent: Option<Arc<Consent>>,
+    versions: versions::NamedVersions,
+    /// Whether the types of its private records are known to have no moves. That never changes.
+    moves_nothing: bool,
 }
 
 impl Transaction {
@@ -147,6 +151,8 @@ impl Transaction {
             network: *network,
             leaf: merkle::leaf_hash(bytes.as_slice()),
             documents: body.operation.checked_documents()?,
+            versions: versions::NamedVersions::of(body.operation.edits()),
+            moves_nothing: false,
             effect: Effect::of(body.operation, bytes.as_slice().len(), network)?,
             author: body.author,
             created: body.created,
@@ -207,7 +213,7 @@ impl Transaction {
             Effect::Revise { .. } => {
                 self.permit_private(registry)?;
                 self.permit_kept(registry)?;
-                self.effect.edits().map_or(Ok(()), |edits| revise::permit(edits, registry))?;
+                self.effect.edits().map_or(Ok(()), |edits| self.permit_edits(edits, registry))?;
             }
             Effect::Change(change) if registry.rules < JoinRequest::SINCE && change.needs_fourth_rules() => {
                 return Err(ChangeRefused::from(JoinRefusal::Rules(registry.rules)).into());
@@ -368,6 +374,7 @@ impl Transaction {
         self.ambiguities = self.compile_own_checks()?;
         self.schema_taken_by = self.check_schema(registry)?;
         self.fits_by = registry.rules;
+        self.moves_nothing = self.has_only_types_without_moves(registry);
         self.module = self.check_module(registry.rules)?;
         self.consent = self.consent(registry)?;
         #[expect(clippy::disallowed_methods, reason = "its signatures were checked just now")]
@@ -404,6 +411,7 @@ impl Transaction {
         let endorsed = Verified::new_unchecked(Self {
             keys,
             accused: verified.accused,
+            moves_nothing: verified.moves_nothing,
             ..parsed.with_checks_of(verified, registry)
         });
         Ok(endorsed)

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use super::view::Bookkeeping;
 use crate::{
-    books::{Moves, RecordTransfers, made_of_itself},
-    keyed::{Edit, EditRefusal, Moment, RecordId, keyed_type},
+    books::{RecordTransfers, made_of_itself},
+    keyed::{Edit, EditRefusal, EditVersions, Moment, RecordId, keyed_type},
     private::{ContentId, PrivateContent, PrivateEdit, PrivateRecord},
     state::StateError,
     tagged::{Scope, Standing, TagEntry, TagTable},
@@ -84,8 +84,7 @@ impl<'a> Bookkeeping<'a> {
     }
 
     pub(super) fn books_of(&self, private: &PrivateRecord) -> BTreeSet<&'a Name> {
-        let found = private.record_type.as_ref().and_then(|name| self.registry.record_types.get(name));
-        found.iter().flat_map(|found| found.moves()).map(|one| &one.book).collect()
+        private.books(self.registry)
     }
 
     fn entry(
@@ -117,12 +116,13 @@ impl<'a> Bookkeeping<'a> {
             Ok(before) => before.map(|content| content.record),
             Err(absent) => return Ok(Err(absent)),
         };
-        let (secret, owner) = (content.secret(), replaced.map(|entry| entry.owner));
+        let (secret, owner) = (content.secret(), replaced.as_ref().map(|entry| entry.owner.clone()));
         let content = Some(content.record).filter(|_| !matches!(keyed, PrivateEdit::Cancel { .. }));
         let (record_type, replaces) = (scope.record_type.clone(), keyed.replaces());
-        let edit = Edit { record_type, owner, replaces, before, content, documents: vec![], consent: None };
+        let mut edit = Edit { record_type, owner, replaces, before, content, documents: vec![], consent: None };
+        edit.state_consent(replaced.and_then(|entry| entry.consent).as_ref(), private.consent.clone(), self.registry);
         let record = edit.id(rules, author)?;
-        let [old, new] = Moves::around(rules, &record, &edit)?;
+        let [old, new] = EditVersions::of(&edit, self.registry)?.moves(&record, &edit)?;
         new.check_private(&record, &private.holders_after(), self.registry)?;
         let created = replaces.is_none().then(|| record.name());
         let record = RecordId { key: id.to_string(), owner: None, ..record };

@@ -152,9 +152,10 @@ impl Bookkeeping<'_> {
     }
 
     pub(super) fn is_reader(&self, organisation: &Name, book: &Name) -> bool {
-        let rules = self.registry.record_types.values().filter_map(|found| found.keyed.as_ref());
-        let mut moving = rules.filter(|rules| rules.moves.iter().any(|one| one.book == *book));
-        moving.any(|rules| rules.private.iter().any(|privacy| privacy.readers.contains(organisation)))
+        self.registry.record_types.iter().any(|(name, current)| {
+            current.privacy().is_some_and(|privacy| privacy.readers.contains(organisation))
+                && self.registry.books_moved_by(name, current.terms).contains(book)
+        })
     }
 }
 

@@ -1,6 +1,10 @@
 //! Compares the rows of a type with a key.
 
-use std::{collections::BTreeSet, mem};
+use std::{
+    cell::OnceCell,
+    collections::{BTreeMap, BTreeSet},
+    mem,
+};
 
 use super::{
     new_keys::NewKeys,
@@ -9,7 +13,10 @@ use super::{
     verdicts::{objection, private_objection, refused, shown, with_moves},
 };
 use crate::{
-    keyed::{self, Comparison, Edit, EditRefusal, Matching, RecordId, RowToCompare, Sheet, Verdict},
+    keyed::{
+        self, Comparison, Edit, EditRefusal, Matching, RecordId, Revisions as _, RowToCompare, Sheet, TypeVersion,
+        Verdict, terms_of,
+    },
     private::{Attachment, PrivateRefused},
     registry::{KeyRules, RecordType},
     rows::{ComparedRow, ComparedRows, Objection, Record, SheetRow},
@@ -34,6 +41,8 @@ struct Comparer<'a, R: ?Sized> {
     /// See [`holder_lists`].
     guarded: Vec<Vec<Name>>,
     new_keys: Option<NewKeys>,
+    /// The rules of each version without their references, if the request skips those.
+    unlinked: &'a BTreeMap<u64, OnceCell<KeyRules>>,
     read_bytes: usize,
 }
 
@@ -45,8 +54,10 @@ pub fn compare_keyed<R: StateReader + ?Sized, N: ComparingNode>(
     node: &mut N,
 ) -> Result<ComparedRows, N::Error> {
     let given = mem::take(&mut request.asked.rows);
-    let unlinked = request.asked.skip_references.then(|| KeyRules { references: Default::default(), ..rules.clone() });
-    let mut comparer = Comparer::new(&request, record_type, unlinked.as_ref().unwrap_or(rules), readable)?;
+    let numbers = request.registry.type_versions(request.record_type);
+    let unlinked =
+        BTreeMap::from_iter(numbers.filter(|_| request.asked.skip_references).map(|number| (number, OnceCell::new())));
+    let mut comparer = Comparer::new(&request, record_type, rules, readable, &unlinked)?;
     let mut rows = Vec::new();
     for SheetRow { content, revision, owner } in given {
         if comparer.read_bytes >= N::MAX_READ_BYTES {
@@ -65,6 +76,7 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
         record_type: &'a RecordType,
         rules: &'a KeyRules,
         readable: &'a RecordView<'a, R>,
+        unlinked: &'a BTreeMap<u64, OnceCell<KeyRules>>,
     ) -> Result<Self, HoldingsError> {
         let asked = &request.asked;
         let sheet = Sheet {
@@ -81,7 +93,7 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
         let is_guarded = !asked.insist && !asked.cancel && readable.holders.is_empty();
         let guarded = if is_guarded { holder_lists(readable, request.record_type, sheet.author)? } else { vec![] };
         let new_keys = request.checks_keys().then(|| NewKeys::new(rules));
-        Ok(Self { request, sheet, readable, guarded, new_keys, read_bytes: 0 })
+        Ok(Self { request, sheet, readable, guarded, new_keys, unlinked, read_bytes: 0 })
     }
 
     /// A missing content stops only the rows that need it.
@@ -127,11 +139,30 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
         Ok(if row.refusal.is_some() { row } else { with_moves(ComparedRow { matching, ..row }, preview) })
     }
 
-    fn verdict(&self, row: &mut RowToCompare) -> RowResult<(Comparison, Option<Matching>)> {
-        let compared = match self.request.asked.matching {
+    /// Gives the sheet the version that was asked for, or else that of the row's record.
+    fn select_version(&mut self, row: &RowToCompare) -> Result<(), HoldingsError> {
+        let Request { record_type: name, registry, version, .. } = *self.request;
+        let found = registry.record_types.get(name).map_or(0, |current| current.terms);
+        let may_be_earlier = version.is_none() && registry.type_versions(name).any(|number| number < found);
+        let id = may_be_earlier.then(|| self.id_of(row).ok()).flatten();
+        let current = id.map(|id| self.sheet.table.current(&id)).transpose()?.flatten();
+        let named = current.map(|current| terms_of(current.consent.as_deref())).or(version).unwrap_or(found);
+        let TypeVersion { record_type, rules, .. } =
+            TypeVersion::new(name, named, registry).ok_or(EditRefusal::StaleTerms { named, found })?;
+        if self.sheet.record_type.1.terms != record_type.terms {
+            self.sheet.formats = Formats::of_type(record_type);
+        }
+        let without_references = || KeyRules { references: BTreeMap::new(), ..rules.clone() };
+        let rules = self.unlinked.get(&record_type.terms).map_or(rules, |known| known.get_or_init(without_references));
+        self.sheet.record_type = (name, record_type, rules);
+        Ok(())
+    }
+
+    fn verdict(&mut self, row: &mut RowToCompare) -> RowResult<(Comparison, Option<Matching>)> {
+        let compared = self.select_version(row).and_then(|()| match self.request.asked.matching {
             true => self.sheet.compare_matching(row),
             false => self.sheet.compare(row).map(|comparison| (comparison, None)),
-        };
+        });
         match of_row(compared) {
             // They may never send the missing revision, so it must not fail the other rows.
             Err(HoldingsError::Refused(refused)) if self.is_held_by_others(row)? => Ok(Err(private_objection(refused))),

@@ -54,7 +54,14 @@ impl<'a> SignerFinder<'a> {
         let private = match keyed {
             _ if self.tells_holders => Some(fields),
             None if is_keyed => None,
-            _ => Some(PrivateFields { keyed, needs: fields.needs, deadline, proposal_deadline, ..Default::default() }),
+            _ => Some(PrivateFields {
+                keyed,
+                needs: fields.needs,
+                consent: fields.consent,
+                deadline,
+                proposal_deadline,
+                ..Default::default()
+            }),
         };
         Signers { private, ..missing }
     }

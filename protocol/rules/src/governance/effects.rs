@@ -13,12 +13,12 @@ use crate::{
     record_type::{RecordType, Schema},
     registry::{
         Book, DefinitionError, Entry, EntryKey, FormerKey, KeyRules, MemberStatus, Node, Organisation, PolicyEntry,
-        Privacy, Registry, Revocations, Role, User,
+        Privacy, Registry, Revocations, Role, User, VERSIONS_SINCE,
     },
 };
 use minidlt_core::{
     limits::CLOCK_WINDOW_MILLIS,
-    types::{Identity, RulesVersion, Timestamp},
+    types::{Identity, Name, RulesVersion, Timestamp},
 };
 
 /// Limit: certificates of one member that are revoked by serial number. Revoke further ones by their time of issue.
@@ -30,12 +30,15 @@ pub fn apply(change: &Change, registry: &mut Registry, created: Timestamp) -> Re
     let entries = entries(change, registry, created)?;
     let keys: Vec<EntryKey> = entries.iter().map(Entry::key).collect();
     let excused = invariants::excused_types(change, registry);
+    let earlier_versions = registry.earlier_versions.clone();
+    registry.keep_versions(&entries);
     let before: Vec<Option<Entry>> = entries.into_iter().map(|entry| registry.put(entry)).collect();
     if let Err(broken) = invariants::check(registry, &keys, &before, &excused) {
         for (key, entry) in keys.iter().zip(before) {
             registry.take(key);
             entry.map(|entry| registry.put(entry));
         }
+        registry.earlier_versions = earlier_versions;
         return Err(broken);
     }
     Ok(keys)
@@ -52,7 +55,7 @@ pub fn entries(change: &Change, registry: &Registry, created: Timestamp) -> Resu
         Change::ChangeOrganisation(change) => vec![Entry::Organisation(change_organisation(change, registry)?)],
         Change::RemoveOrganisation(remove) => remove_organisation(remove, registry)?,
         Change::SetPolicy(set) => vec![set_policy(set, registry)?],
-        Change::SetRecordType(set) => vec![set_record_type(set, registry, created)?],
+        Change::SetRecordType(set) => set_record_type(set, registry, created)?,
         Change::AcceptRecordType(accept) => vec![accept_record_type(accept, registry)?],
         Change::SetBook(set) => vec![set_book(set, registry)?],
         Change::Join(join) => joining::entries(join, registry, created)?,
@@ -278,7 +281,7 @@ fn set_policy(set: &SetPolicy, registry: &Registry) -> Result<Entry, ChangeRefus
     Ok(Entry::Policy(set.name.clone(), PolicyEntry { policy: set.policy.clone(), revision }))
 }
 
-fn set_record_type(set: &SetRecordType, registry: &Registry, created: Timestamp) -> Result<Entry, ChangeRefused> {
+fn set_record_type(set: &SetRecordType, registry: &Registry, created: Timestamp) -> Result<Vec<Entry>, ChangeRefused> {
     let key = || EntryKey::RecordType(set.name.clone());
     let before = registry.record_types.get(&set.name);
     let revision = next_revision(key, set.revision, before.map(|it| (it.standing, it.revision)))?;
@@ -300,13 +303,28 @@ fn set_record_type(set: &SetRecordType, registry: &Registry, created: Timestamp)
     }
     let mut after =
         RecordType { policy, keyed, indexes, tally_since, standing, revision, checks, ..RecordType::new(schema) };
-    after.terms = before.map_or(0, |before| after.terms_after(before));
+    let is_new_version = before.is_some_and(|before| registry.is_versioned(&set.name) && !after.has_terms_of(before));
+    after.terms = match before {
+        None => 0,
+        Some(before) if registry.rules < VERSIONS_SINCE => after.terms_after(before),
+        Some(before) => before.terms + u64::from(is_new_version),
+    };
     if before.is_some_and(|before| after == RecordType { revision, ..before.clone() }) {
         return Err(ChangeRefused::Nothing(key()));
     }
     let checked = after.check_definition(&set.name, registry);
     checked.map_err(|reason| ChangeRefused::BadType { name: set.name.clone(), reason })?;
-    Ok(Entry::RecordType(set.name.clone(), after))
+    let dependents = if is_new_version { next_versions_of_dependents(&set.name, registry) } else { vec![] };
+    Ok([Entry::RecordType(set.name.clone(), after)].into_iter().chain(dependents).collect())
+}
+
+/// Their revisions stay, so that changes of several types can be signed at the same time.
+fn next_versions_of_dependents(name: &Name, registry: &Registry) -> Vec<Entry> {
+    let next = |dependent: &Name| {
+        let current = registry.record_types.get(dependent).filter(|_| registry.is_versioned(dependent))?;
+        Some(Entry::RecordType(dependent.clone(), RecordType { terms: current.terms + 1, ..current.clone() }))
+    };
+    registry.dependent_types(name).into_iter().filter_map(next).collect()
 }
 
 /// It names entries instead of a revision, so that all organisations can accept at the same time.

@@ -6,7 +6,9 @@
 //! more is disabled at the end of the block.
 
 use super::{Change, ChangeRefused};
-use crate::registry::{Entry, EntryKey, MAX_BOOKS, MemberStatus, Node, Organisation, Registry, Role, User, policies};
+use crate::registry::{
+    Entry, EntryKey, MAX_BOOKS, MAX_TYPE_VERSIONS, MemberStatus, Node, Organisation, Registry, Role, User, policies,
+};
 use minidlt_core::{
     limits::{
         MAX_MEMBERS, MAX_NODES_PER_ORGANISATION, MAX_OWN_ROLES, MAX_POLICIES, MAX_RECORD_TYPES,
@@ -112,6 +114,7 @@ fn bounds(registry: &Registry) -> Result<(), ChangeRefused> {
         ("users", users, MAX_MEMBERS),
         ("policies", registry.policies.len(), MAX_POLICIES),
         ("record types", registry.record_types.len(), MAX_RECORD_TYPES),
+        ("earlier versions of record types", registry.earlier_versions.count(), MAX_TYPE_VERSIONS),
         ("books", registry.books.len(), MAX_BOOKS),
         ("orderers", registry.nodes.values().filter(|node| Node::votes(node)).count(), MAX_VALIDATORS),
     ];

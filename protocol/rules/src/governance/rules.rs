@@ -319,7 +319,7 @@ pub fn explain(change: &Change, signers: &[Identity], registry: &Registry) -> Ve
     let needed = change.policies(registry).into_iter();
     // A change that names no revision is refused if the book exists, so its issuer is not asked.
     let issuer = match change {
-        Change::SetBook(set) => set.revision.and_then(|_| registry.books.get(&set.name)?.issue.as_ref()),
+        Change::SetBook(set) => set.revision.and_then(|_| registry.books.get(&set.name)?.issuer(registry.rules)),
         _ => None,
     };
     let issuer = issuer.map(|policy| ("issue", policy.explain(&case)));

@@ -13,11 +13,12 @@ use super::{
     entry::{Entry, digest, entry_of},
     id::RecordId,
     links::{EarlierLinks, IsRecent, references, resolve},
-    refusal::{EditRefusal, EditRefused},
+    refusal::{EditRefusal, EditRefused, VersionRefusal},
     revision::{Document, Moment, Revision},
     signing::Signing,
     table::RecordTable,
     targets::{Targets, stored_size},
+    versions::{EditVersions, TypeVersion, terms_of},
 };
 use crate::registry::{KeyRules, Registry};
 use minidlt_core::{
@@ -108,13 +109,15 @@ impl<R: StateReader + ?Sized> Journal<'_, R> {
         let (mut moving, mut moved) = (BTreeMap::new(), Vec::new());
         let (mut referring, mut unchecked, registry) = (Vec::new(), Vec::new(), self.origin.registry);
         for (at, (edit, id)) in edits.iter().zip(ids).enumerate() {
-            let ((record_type, rules), id) = (keyed_type(&edit.record_type, registry)?, id?);
+            let id = id?;
+            let versions = EditVersions::of(edit, registry).map_err(|error| error.of(at, &id))?;
+            let TypeVersion { record_type, rules, .. } = versions.after;
             let entry = self.table().entry(&id)?;
             check_standing(edit, entry.as_ref()).map_err(|error| error.of(at, &id))?;
             let current = entry.map(|entry| self.retire(&id, entry)).transpose()?;
-            let next = self.next(edit, current).map_err(|error| error.of(at, &id))?;
+            let next = self.next(edit, &versions, current).map_err(|error| error.of(at, &id))?;
             if record_type.has_check(needs_ledger) {
-                unchecked.push((at, id.clone(), next.links.clone()));
+                unchecked.push((at, id.clone(), rules, next.links.clone()));
             }
             if !rules.moves.is_empty() {
                 moving.insert(at, (id.clone(), rules, [next.links.clone(), Vec::new()]));
@@ -136,19 +139,21 @@ impl<R: StateReader + ?Sized> Journal<'_, R> {
         // References come last, so the order of the edits does not matter.
         for (at, id, rules, revision) in referring {
             let named = references(rules, &revision.content).map_err(|error| error.of(at, &id))?;
-            let kept = EarlierLinks::of(rules, &edits[at], &revision.links);
+            let kept = EarlierLinks::before(&edits[at], &revision.links, registry);
             let links = resolve(&self.table(), named, &revision.owner, &kept, is_recent, registry)?;
             let links = links.map_err(|error| error.of(at, &id))?;
             moving.entry(at).and_modify(|(_, _, [_, new])| new.clone_from(&links));
             self.put_current(&id, &Revision { links, ..revision });
         }
         // Checks see the records as the whole transaction leaves them.
-        for (at, id, links) in unchecked {
-            let edit @ Edit { content: Some(content), .. } = &edits[at] else { continue };
-            let (record_type, rules) = keyed_type(&edit.record_type, registry)?;
-            let candidate = Candidate::new(record_type, edit.before.as_ref(), content, registry.rules);
-            let (owner, kept) = (edit.owner(&self.origin.author.organisation), EarlierLinks::of(rules, edit, &links));
-            let targets = Targets::public(&self.table(), &candidate.named(rules), (owner, &kept), registry, &mut fuel)?;
+        for (at, id, rules, links) in unchecked {
+            let edit = &edits[at];
+            let author = &self.origin.author.organisation;
+            let candidate = Candidate::of_edit(edit, author, registry).map_err(|error| error.of(at, &id))?;
+            let Some(candidate) = candidate else { continue };
+            let named = candidate.named(rules);
+            let targets =
+                Targets::public(&self.table(), &named, edit, (edit.owner(author), &links), registry, &mut fuel)?;
             let held = candidate.run(needs_ledger, &targets, self.origin.block.created, &mut fuel);
             held.map_err(|error| EditRefusal::Schema(error).of(at, &id))?;
         }
@@ -203,17 +208,28 @@ impl<R: StateReader + ?Sized> Journal<'_, R> {
     }
 
     /// The revision that an edit makes, with the links and the documents of the one before.
-    fn next(&self, edit: &Edit, current: Option<(Revision, Hash)>) -> Result<Revision, EditRefusal> {
+    fn next(
+        &self,
+        edit: &Edit,
+        versions: &EditVersions<'_>,
+        current: Option<(Revision, Hash)>,
+    ) -> Result<Revision, EditRefusal> {
         let (current, previous) = current.unzip();
         let Origin { author, transaction, block: Moment { created, height }, .. } = *self.origin;
         let owner = edit.owner(&author.organisation);
         let consented = edit.consent.as_ref().and_then(|consent| consent.before.as_ref());
+        let has_moves = !versions.after.rules.moves.is_empty();
+        let version = current.as_ref().map(|current| terms_of(current.consent.as_deref()));
+        if let Some(version) = version.filter(|version| !has_moves && *version != versions.before.number()) {
+            return Err(VersionRefusal::OtherVersion(version).into());
+        }
+        let stated = edit.consent.as_ref().filter(|_| has_moves).map(|consent| consent.after.clone());
         // The signatures were judged by what the edit says of these.
         if let Some((current, before)) = current.as_ref().zip(edit.before.as_ref())
             && !(*owner == current.owner
-                && consented == current.consent.as_deref()
+                && (!has_moves || consented == current.consent.as_deref())
                 && are_same(before, &current.content)
-                && !self.hides_links(edit, before, &current.content))
+                && !self.hides_links(versions.before.rules, before, &current.content))
         {
             return Err(EditRefusal::OtherContent(current.revision));
         }
@@ -235,17 +251,16 @@ impl<R: StateReader + ?Sized> Journal<'_, R> {
             height,
             created,
             previous,
-            consent: edit.consent.as_ref().map(|consent| consent.after.clone().into()),
+            consent: stated.or_else(|| versions.after.bare_consent()).map(Box::new),
         })
     }
 
     /// `7.0` equals `7`, but is no key. With it in `before`, all references would count as new, and be resolved again.
-    fn hides_links(&self, edit: &Edit, before: &Content, current: &Content) -> bool {
-        let registry = self.origin.registry;
-        let hides = |rules| references(rules, before).is_err() && references(rules, current).is_ok();
-        registry.rules >= RulesVersion::FOURTH
+    fn hides_links(&self, rules: &KeyRules, before: &Content, current: &Content) -> bool {
+        self.origin.registry.rules >= RulesVersion::FOURTH
             && before != current
-            && keyed_type(&edit.record_type, registry).is_ok_and(|(_, rules)| hides(rules))
+            && references(rules, before).is_err()
+            && references(rules, current).is_ok()
     }
 
     fn table(&self) -> RecordTable<'_, R> {

@@ -6,7 +6,8 @@
 //! | amends a record | those with `oldSelf`, those without `refs` and `now`, and all that read a changed field |
 //! | takes a *pure step*: only the state and the step's fields change | those with `oldSelf`, and all that read a changed field |
 //!
-//! A step's own checks run whenever it is taken.
+//! A step's own checks run whenever it is taken. From version 5 of the rules on, an edit that [counts as new](counts_as_new)
+//! passes all of the type's checks, and those with `always` run on each edit, even a cancellation.
 
 use std::{cell::OnceCell, collections::BTreeSet, slice};
 
@@ -15,18 +16,23 @@ use serde_json::Value;
 
 use super::{
     changes::changes,
-    consent::step,
+    edit::Edit,
+    id::RecordId,
     links::{Reference, references},
+    refusal::EditRefusal,
+    signers::counts_as_new,
     targets::{Targets, referenced},
+    transition::step,
+    versions::EditVersions,
 };
 use crate::{
     detail::pointer,
-    registry::{Check, CompiledCheck, KeyRules, Privacy, RecordType, Records, Step},
+    registry::{Check, CompiledCheck, KeyRules, Privacy, RecordType, Records, Registry, Step, VERSIONS_SINCE},
     schema::SchemaMismatch,
 };
 use minidlt_core::{
     content::Content,
-    types::{RulesVersion, Timestamp},
+    types::{Name, RulesVersion, Timestamp},
 };
 
 /// The deadline of checks that hold at any later time.
@@ -47,12 +53,23 @@ pub(crate) struct Candidate<'a> {
     /// The fields that its pure step may change. Empty if it takes none.
     step_fields: Vec<&'a str>,
     step_fit: OnceCell<Option<Result<(), SchemaMismatch>>>,
+    scope: Scope,
+}
+
+/// Which of a type's own checks are due.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Scope {
+    /// As in the table above.
+    Usual,
+    All,
+    /// Those of a cancellation.
+    OnlyAlways,
 }
 
 impl<'a> Candidate<'a> {
     pub fn new(of: &'a RecordType, before: Option<&'a Content>, content: &'a Content, rules: RulesVersion) -> Self {
         let (changed, step_fields, step_fit) = Default::default();
-        let mut new = Self { of, before, content, changed, step: None, step_fields, step_fit };
+        let mut new = Self { of, before, content, changed, step: None, step_fields, step_fit, scope: Scope::Usual };
         let matters = rules >= Check::SINCE && (of.states().is_some() || !of.checks.is_empty());
         let Some(before) = before.filter(|_| matters) else { return new };
         let [before, content] = [before, content].map(|content| content.to_json().unwrap_or_default());
@@ -65,6 +82,31 @@ impl<'a> Candidate<'a> {
             (new.step, new.step_fields) = (Some(step.name()), if is_pure { fields } else { vec![] });
         }
         new
+    }
+
+    /// `None` for a cancellation that no check concerns.
+    pub fn of_edit(edit: &'a Edit, author: &Name, registry: &'a Registry) -> Result<Option<Self>, EditRefusal> {
+        let versions = EditVersions::of(edit, registry)?;
+        let of = versions.after.record_type;
+        let before = edit.before.as_ref();
+        let Some(content) = &edit.content else {
+            let last = before.filter(|_| of.checks.iter().any(Check::is_always));
+            return Ok(
+                last.map(|last| Self { scope: Scope::OnlyAlways, ..Self::new(of, before, last, registry.rules) })
+            );
+        };
+        let usual = Self::new(of, before, content, registry.rules);
+        let skips_checks = before.is_some() && usual.step_fields.is_empty() && of.has_check(needs_ledger);
+        let is_new = |id: RecordId| counts_as_new(edit, &id, &versions);
+        let needs_all = versions.is_upgrade()
+            || (registry.rules >= VERSIONS_SINCE
+                && skips_checks
+                && edit.id(versions.after.rules, author).is_ok_and(is_new));
+        Ok(Some(if needs_all { Self { scope: Scope::All, step_fields: vec![], ..usual } } else { usual }))
+    }
+
+    pub fn record_type(&self) -> &'a RecordType {
+        self.of
     }
 
     /// For a joining holder, which lacks the old content. It counts as new, unless an old record can have got its
@@ -108,7 +150,9 @@ impl<'a> Candidate<'a> {
         };
         self.of.compiled_checks().unwrap_or_default().iter().filter(move |check| match check.rule.uses() {
             _ if check.step.is_some() => check.step == self.step,
+            _ if self.scope == Scope::OnlyAlways => check.check.is_always(),
             uses if uses.old => self.before.is_some(),
+            _ if self.scope == Scope::All || check.check.is_always() => true,
             uses if !self.step_fields.is_empty() || (self.before.is_some() && needs_ledger(uses)) => reads_change(uses),
             _ => true,
         })
@@ -134,6 +178,7 @@ impl<'a> Candidate<'a> {
         if due.is_empty() {
             return Ok(NO_DEADLINE);
         }
+        targets.check_standing()?;
         let content = self.content.in_place().map_err(SchemaMismatch::unreadable)?;
         let old = self.before.map(Content::in_place).transpose().map_err(SchemaMismatch::unreadable)?;
         let (mut refs, mut missing, mut deadline) = (Vec::new(), BTreeSet::new(), NO_DEADLINE);
@@ -164,6 +209,7 @@ impl<'a> Candidate<'a> {
                 || check.rule.uses().refs.iter().any(|name| name == *field || name.split('.').next() == Some(*field))
         };
         match failure.kind {
+            _ if check.check.is_always() => false,
             _ if self.step_fields.is_empty() || self.step_fields.iter().any(is_cause) => false,
             // The step may have chosen where to look, as in `self.prices[self.method]`.
             FailureKind::MissingValue if failure.literal_path.is_none() => false,

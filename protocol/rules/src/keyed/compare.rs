@@ -8,14 +8,16 @@ use serde_json::Value;
 use super::{
     candidate::{Candidate, NO_DEADLINE},
     changes::{FieldChange, changes, is_same},
-    consent::{Demand, check_parties, demands},
-    edit::{Edit, RecordConsent, check_size, keyed_type},
+    demand::Demand,
+    edit::{Edit, RecordConsent, check_size},
     id::RecordId,
     links::{EarlierLinks, Reference, references, resolve},
     refusal::EditRefusal,
     revision::Revision,
+    signers::Case,
     table::{RecordTable, split_name},
     targets::{REVISION_BYTES, Targets, stored_size},
+    transition::check_parties,
 };
 use crate::{
     registry::{KeyRules, RecordType, Registry},
@@ -88,8 +90,7 @@ impl<R: StateReader + ?Sized> Revisions for RecordTable<'_, R> {
         (owner, links): (&Name, &[RecordId]),
         registry: &Registry,
     ) -> Result<Result<(), EditRefusal>, StateError> {
-        let rules = keyed_type(&edit.record_type, registry);
-        let kept = rules.map(|(_, rules)| EarlierLinks::of(rules, edit, links)).unwrap_or_default();
+        let kept = EarlierLinks::before(edit, links, registry);
         Ok(resolve(self, named, owner, &kept, None, registry)?.map(drop))
     }
 
@@ -101,9 +102,7 @@ impl<R: StateReader + ?Sized> Revisions for RecordTable<'_, R> {
         registry: &Registry,
         fuel: &mut u64,
     ) -> Result<Targets, StateError> {
-        let rules = keyed_type(&edit.record_type, registry);
-        let kept = rules.map(|(_, rules)| EarlierLinks::of(rules, edit, links)).unwrap_or_default();
-        Targets::public(self, named, (owner, &kept), registry, fuel)
+        Targets::public(self, named, edit, (owner, links), registry, fuel)
     }
 }
 
@@ -111,6 +110,7 @@ impl<R: StateReader + ?Sized> Revisions for RecordTable<'_, R> {
 pub struct Sheet<'a, T> {
     pub table: T,
     pub registry: &'a Registry,
+    /// The version that the rows get. Records of an earlier one are upgraded.
     pub record_type: (&'a Name, &'a RecordType, &'a KeyRules),
     /// Those of the type.
     pub formats: Formats,
@@ -173,10 +173,26 @@ pub struct Comparison {
 /// The `read` and `deadline` of the row that is being compared.
 type Notes<'a> = (&'a Cell<usize>, &'a Cell<Timestamp>);
 
+impl<T> Sheet<'_, T> {
+    /// An edit of the `current` revision, with the versions that judge it. Its consent has no parties yet.
+    pub(super) fn with_versions(&self, mut edit: Edit, current: Option<&Revision>) -> Edit {
+        let (_, RecordType { terms, .. }, rules) = self.record_type;
+        let after = (*terms > 0 || !rules.moves.is_empty()).then(|| RecordConsent { terms: *terms, parties: vec![] });
+        edit.state_consent(current.and_then(|current| current.consent.as_deref()), after, self.registry);
+        edit
+    }
+
+    fn upgrades(&self, current: &Revision) -> bool {
+        let (name, RecordType { terms, .. }, _) = self.record_type;
+        self.registry.type_of(name, current.consent.as_deref()).is_some_and(|own| own.terms != *terms)
+    }
+}
+
 impl<T: Revisions> Sheet<'_, T> {
     pub fn compare(&self, row: &RowToCompare) -> Result<Comparison, T::Error> {
         let (name, _, rules) = self.record_type;
         let creation = Edit { owner: row.owner.clone(), ..Edit::create(name.clone(), row.content.clone()) };
+        let creation = self.with_versions(creation, None);
         let id = match creation.id(rules, self.author) {
             Ok(id) => id,
             Err(error) => {
@@ -202,10 +218,11 @@ impl<T: Revisions> Sheet<'_, T> {
                 (vec![], Verdict::Refused(EditRefusal::PrivateType))
             }
             None if row.revision.is_some() || self.cancel => (vec![], Verdict::Refused(EditRefusal::Missing)),
-            None => {
-                (vec![], self.check(&creation, &[], (&read, &deadline))?.map_or_else(Verdict::Refused, Verdict::New))
-            }
-            Some(current) if self.cancel => (vec![], self.cancellation(row, current)),
+            None => (
+                vec![],
+                self.check(&creation, &id, &[], (&read, &deadline))?.map_or_else(Verdict::Refused, Verdict::New),
+            ),
+            Some(current) if self.cancel => (vec![], self.cancellation(row, &id, current, (&read, &deadline))?),
             Some(current) => self.against(row, &id, current, (&read, &deadline))?,
         };
         let verdict = match verdict {
@@ -253,14 +270,21 @@ impl<T: Revisions> Sheet<'_, T> {
         Ok([awaits, follows])
     }
 
-    fn cancellation(&self, row: &RowToCompare, current: &Revision) -> Verdict {
-        let (name, record_type, rules) = self.record_type;
-        match row.revision.filter(|named| *named != current.revision) {
+    fn cancellation(
+        &self,
+        row: &RowToCompare,
+        id: &RecordId,
+        current: &Revision,
+        notes: Notes<'_>,
+    ) -> Result<Verdict, T::Error> {
+        Ok(match row.revision.filter(|named| *named != current.revision) {
             _ if current.cancelled => Verdict::Cancelled,
             Some(named) => Verdict::Refused(EditRefusal::Stale { named, found: current.revision }),
-            None => demands(&current.edit(name.clone(), None), record_type, rules, self.author, self.registry.rules)
-                .map_or_else(Verdict::Refused, Verdict::Changed),
-        }
+            None => {
+                let edit = self.with_versions(current.edit(id.record_type.clone(), None), Some(current));
+                self.check(&edit, id, &current.links, notes)?.map_or_else(Verdict::Refused, Verdict::Changed)
+            }
+        })
     }
 
     fn against(
@@ -290,7 +314,7 @@ impl<T: Revisions> Sheet<'_, T> {
             Ok::<_, T::Error>(is_same(&then, &applied_to(&then)))
         };
         let undoing = || {
-            for earlier in (1..current.revision).rev().filter(|_| !self.insist) {
+            for earlier in (1..current.revision).rev().filter(|_| !self.insist && !changes.is_empty()) {
                 if read.get() > MAX_COMPARED_BYTES {
                     return Ok(row.revision.is_none().then_some(EditRefusal::LongHistory));
                 }
@@ -302,15 +326,16 @@ impl<T: Revisions> Sheet<'_, T> {
         };
         let verdict = match row.revision.filter(|named| *named != current.revision) {
             _ if changes.is_empty() && current.cancelled => Verdict::Cancelled,
-            _ if changes.is_empty() => Verdict::Unchanged,
+            _ if changes.is_empty() && !self.upgrades(current) => Verdict::Unchanged,
             Some(named) if (1..current.revision).contains(&named) && is_as(named)? => Verdict::Outdated,
             _ if current.cancelled => Verdict::Refused(EditRefusal::Cancelled),
             Some(named) => Verdict::Refused(EditRefusal::Stale { named, found: current.revision }),
             None => {
                 let edit = current.edit(id.record_type.clone(), Some(Content::from_json(&content)));
+                let edit = self.with_versions(edit, Some(current));
                 // Before the checks, whose fuel would count as history.
                 let undoing = undoing()?;
-                match (self.check(&edit, &current.links, notes)?, undoing) {
+                match (self.check(&edit, id, &current.links, notes)?, undoing) {
                     (Ok(demands), None) => Verdict::Changed(demands),
                     // Insisting would not help.
                     (Err(reason), Some(EditRefusal::Earlier { earlier })) => {
@@ -339,19 +364,25 @@ impl<T: Revisions> Sheet<'_, T> {
     fn check(
         &self,
         edit: &Edit,
+        id: &RecordId,
         kept: &[RecordId],
         (read, deadline): Notes<'_>,
     ) -> Result<Result<Vec<Demand>, EditRefusal>, T::Error> {
-        let ((name, record_type, rules), of) = (self.record_type, (edit.owner(self.author), kept));
-        let Some(content) = &edit.content else { return Ok(Err(EditRefusal::Nothing)) };
-        let candidate = Candidate::new(record_type, edit.before.as_ref(), content, self.registry.rules);
-        let checked = check_size(content).and_then(|()| {
-            candidate.check_schema().map_err(EditRefusal::Schema)?;
-            check_parties(rules, content, self.registry)?;
-            Ok((demands(edit, record_type, rules, self.author, self.registry.rules)?, references(rules, content)?))
+        let (name, _, rules) = self.record_type;
+        let of = (edit.owner(self.author), kept);
+        let checked = Candidate::of_edit(edit, self.author, self.registry).and_then(|candidate| {
+            if let Some((content, candidate)) = edit.content.as_ref().zip(candidate.as_ref()) {
+                check_size(content)?;
+                candidate.check_schema().map_err(EditRefusal::Schema)?;
+                check_parties(rules, content, self.registry)?;
+            }
+            let demands = Case::new(edit, id, self.author, self.registry)?.by_policies()?;
+            let named = edit.content.as_ref().map(|content| references(rules, content)).transpose()?;
+            Ok((candidate, demands, named.unwrap_or_default()))
         });
-        let (demands, named) = match checked {
-            Ok(checked) => checked,
+        let (candidate, demands, named) = match checked {
+            Ok((Some(candidate), demands, named)) => (candidate, demands, named),
+            Ok((None, demands, _)) => return Ok(Ok(demands)),
             Err(error) => return Ok(Err(error)),
         };
         let named = named.into_iter().filter(|(_, target, _)| *target != name).collect();

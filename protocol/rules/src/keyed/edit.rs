@@ -45,7 +45,7 @@ pub struct Edit {
     /// Files that it adds to the record, which all members get.
     #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::optional::filled")]
     pub documents: Vec<Attachment>,
-    /// Only in a type with moves, which requires it. Comparing a row gives it.
+    /// Required in a type with moves, and for a record of an earlier version. Comparing a row gives it.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
     #[schemars(with = "EditConsent")]
     pub consent: Option<Box<EditConsent>>,
@@ -55,7 +55,7 @@ pub struct Edit {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RecordConsent {
-    /// The `terms` that its type had then.
+    /// The version of its type: the `terms` that this had then.
     pub terms: u64,
     /// Sorted.
     pub parties: Vec<Name>,

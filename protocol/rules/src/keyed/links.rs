@@ -8,6 +8,7 @@ use super::{
     id::{KeyError, RecordId, check_key, text_of},
     refusal::EditRefusal,
     table::{Lookup, RecordTable, split_name},
+    versions::EditVersions,
 };
 use crate::registry::{KeyRules, Registry};
 use minidlt_core::{
@@ -112,6 +113,13 @@ impl<'a> EarlierLinks<'a> {
     pub fn of(rules: &'a KeyRules, edit: &Edit, links: &'a [RecordId]) -> Self {
         let named = edit.before.iter().flat_map(|before| references(rules, before).unwrap_or_default());
         Self { links, names: named.map(|(_, target, name)| (target, name)).collect() }
+    }
+
+    /// The same by the version that the record has had.
+    pub fn before(edit: &Edit, links: &'a [RecordId], registry: &'a Registry) -> Self {
+        EditVersions::of(edit, registry)
+            .map(|versions| Self::of(versions.before.rules, edit, links))
+            .unwrap_or_default()
     }
 
     /// The record that a name goes on to mean. The last argument is what [`split_name`] makes of it.

@@ -6,11 +6,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::{
-    books::{Moves, keeps_terms, step},
+    books::Moves,
     compare::{Comparison, Revisions, RowToCompare, Sheet, Verdict, json},
     edit::Edit,
     id::RecordId,
     revision::Revision,
+    transition::{keeps_terms, step_of},
 };
 use crate::registry::{KeyRules, Step};
 use minidlt_core::content::Content;
@@ -28,7 +29,7 @@ pub enum Matching {
 
 /// `None` unless the edit takes a match step.
 pub fn matching_of(rules: &KeyRules, edit: &Edit) -> Option<Matching> {
-    let step = step(rules, edit).filter(|step| step.is_match())?;
+    let step = step_of(rules, edit).filter(|step| step.is_match())?;
     Some(if keeps_terms(rules, step, edit) { Matching::Match } else { Matching::Break })
 }
 

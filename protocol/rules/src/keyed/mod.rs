@@ -14,7 +14,10 @@
 //! | `spelling` | keys that no record of a type can have |
 //! | `changes` | what differs between two contents |
 //! | `edit` | the operation, and its form |
-//! | `consent` | what a type allows, and whose signatures it asks for |
+//! | `versions` | which versions of its type judge it |
+//! | `transition` | how one content may follow another |
+//! | `signers`, `demand` | who must sign it, and why |
+//! | `consent` | the same for a whole transaction |
 //! | `revision`, `entry`, `table` | records in the state, now or at an earlier moment |
 //! | `links` | the records that references name |
 //! | `signing` | which of these the signers can have seen |
@@ -31,6 +34,7 @@ mod candidate;
 mod changes;
 mod compare;
 mod consent;
+mod demand;
 mod edit;
 mod entry;
 mod id;
@@ -39,10 +43,13 @@ mod matching;
 mod preview;
 mod refusal;
 mod revision;
+mod signers;
 mod signing;
 mod spelling;
 mod table;
 mod targets;
+mod transition;
+mod versions;
 
 /// The name in release 0.3.0.
 pub use self::compare::RowToCompare as Row;
@@ -50,18 +57,20 @@ pub(crate) use self::{
     apply::are_same,
     candidate::{Candidate, needs_ledger},
     compare::json,
-    consent::all_demands,
     edit::check_size,
     id::TAGS,
     links::resolve,
-    targets::{REVISION_BYTES, Target, pay_for_reading, stored_size},
+    refusal::VersionRefusal,
+    signers::check_joining,
+    targets::{REVISION_BYTES, Target, pay_for_reading},
 };
 pub use self::{
     apply::{Origin, apply},
     candidate::NO_DEADLINE,
     changes::{FieldChange, changes, is_same, whole},
     compare::{Comparison, MAX_COMPARED_BYTES, Revisions, RowToCompare, Sheet, Verdict, merged},
-    consent::{Consent, Demand, MAX_DEMANDS, check_parties, demands},
+    consent::{Consent, MAX_DEMANDS},
+    demand::Demand,
     edit::{Edit, EditConsent, Edits, MAX_KEYED_RECORD_BYTES, RecordConsent, SINCE, keyed_type},
     entry::{digest, entry_of},
     id::{KeyError, MAX_RECORD_KEY_BYTES, RecordId, check_key, key_of},
@@ -70,7 +79,10 @@ pub use self::{
     preview::{Preview, PrivateBalances},
     refusal::{EditRefusal, EditRefused},
     revision::{Document, Moment, Revision},
+    signers::{demands, required_signatures},
     spelling::{Misspelling, check_spelling},
     table::{Lookup, RecordTable, split_name},
     targets::Targets,
+    transition::check_parties,
+    versions::{EditVersions, TypeVersion, terms_of},
 };

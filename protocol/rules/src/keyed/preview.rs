@@ -5,17 +5,19 @@ use std::collections::BTreeMap;
 
 use super::{
     apply::Failure,
-    books::{Approval, Balance, BalanceId, BookTable, Funds, OUTSTANDING, RecordTransfers, Transfer, requires},
+    books::{Balance, BalanceId, BookTable, Funds, OUTSTANDING, RecordTransfers, Transfer},
     compare::{Comparison, RowToCompare, Sheet, Verdict, json},
-    consent::Demand,
-    edit::{Edit, EditConsent, RecordConsent, keyed_type},
+    demand::Demand,
+    edit::{Edit, EditConsent, keyed_type},
     id::RecordId,
     links::{EarlierLinks, references, resolve},
     refusal::EditRefusal,
     revision::{Moment, Revision},
+    signers::Case,
     table::{RecordTable, split_name},
+    versions::EditVersions,
 };
-use crate::registry::{KeyRules, Registry, SignerRole};
+use crate::registry::{KeyRules, Registry};
 use minidlt_core::{
     content::Content,
     types::{Identity, Name},
@@ -28,7 +30,7 @@ const TRANSFER_BYTES: usize = 512;
 /// The balances in private books. `None` for one that the caller may not see.
 pub type PrivateBalances<'a> = dyn Fn(&BalanceId) -> Result<Option<Balance>, StateError> + 'a;
 
-/// Empty unless a row is new or changed, and its type has moves.
+/// Empty unless a row is new or changed, and its type has moves or several versions.
 #[derive(Debug, Default)]
 pub struct Preview {
     pub consent: Option<Box<EditConsent>>,
@@ -51,11 +53,12 @@ impl Preview {
         (reader, moment, private): (&R, Moment, &PrivateBalances<'_>),
         registry: &Registry,
     ) -> Result<Self, Failure<EditRefusal>> {
-        let Ok((of, rules)) = keyed_type(&edit.record_type, registry) else { return Ok(Self::default()) };
+        let rules = EditVersions::of(edit, registry)?.after.rules;
+        if rules.moves.is_empty() {
+            return Ok(Self { consent: edit.consent.clone(), ..Self::default() });
+        }
         let before = current.and_then(|current| current.consent.as_deref().cloned());
-        let approval = Approval::of((edit, id), before.as_ref(), (of, rules), &author.organisation, registry)?;
-        let after = RecordConsent { terms: of.terms, parties: consenting(&approval, author, demands, registry) };
-        demands.extend(approval.with_consent(&after)?.into_iter().map(|needed| Demand::of(edit, needed)));
+        let after = Case::new(edit, id, &author.organisation, registry)?.propose_consent(author, demands)?;
 
         let old = current.map(|current| current.links.clone()).unwrap_or_default();
         let new = links(
@@ -91,7 +94,9 @@ impl<T> Sheet<'_, T> {
         state: (&R, Moment, &PrivateBalances<'_>),
     ) -> Result<Preview, StateError> {
         let (name, _, rules) = self.record_type;
-        let id = compared.id.as_ref().filter(|_| !rules.moves.is_empty());
+        let has_moves = !rules.moves.is_empty();
+        let id =
+            compared.id.as_ref().filter(|_| has_moves || self.registry.type_versions(name).any(|number| number > 0));
         let (Some(id), Verdict::New(demands) | Verdict::Changed(demands)) = (id, &mut compared.verdict) else {
             return Ok(Preview::default());
         };
@@ -104,10 +109,12 @@ impl<T> Sheet<'_, T> {
             }
             edit = current.edit(name.clone(), (!self.cancel).then(|| Content::from_json(&content.into())));
         }
+        let edit = self.with_versions(edit, compared.current.as_ref());
         match Preview::of((&edit, id), compared.current.as_ref(), (author, demands), state, self.registry) {
             Ok(preview) => {
                 compared.read += preview.transfers.len() * TRANSFER_BYTES;
-                compared.consent = preview.consent.as_ref().map(|consent| consent.after.clone());
+                let after = preview.consent.as_ref().map(|consent| consent.after.clone());
+                compared.consent = after.filter(|after| has_moves || after.terms > 0);
                 Ok(preview)
             }
             Err(Failure::State(error)) => Err(error),
@@ -125,21 +132,6 @@ impl From<EditRefusal> for Failure<EditRefusal> {
     }
 }
 
-/// The parties that must consent, and those for which it takes no further signature.
-fn consenting(approval: &Approval, author: &Identity, demands: &[Demand], registry: &Registry) -> Vec<Name> {
-    let signs = |party: &Name, role: SignerRole| {
-        let mut policies =
-            demands.iter().map(|it| &it.policy).chain(approval.policies.iter().map(|(_, policy)| policy));
-        (*party == author.organisation && registry.has_role(author, role))
-            || policies.any(|it| requires(it, party, role))
-    };
-    let parties = approval.parties.iter();
-    let parties = parties.filter(|(party, roles)| {
-        approval.required.contains(*party) || roles.iter().all(|role| signs(party, (*role).into()))
-    });
-    parties.map(|(party, _)| party.clone()).collect()
-}
-
 /// The links after an edit. A record that is not there yet is taken to be the owner's: another row may bring it.
 fn links<R: StateReader + ?Sized>(
     table: &RecordTable<'_, R>,
@@ -147,7 +139,7 @@ fn links<R: StateReader + ?Sized>(
     (owner, old): (&Name, &[RecordId]),
     registry: &Registry,
 ) -> Result<Vec<RecordId>, StateError> {
-    let (kept, mut links) = (EarlierLinks::of(rules, edit, old), Vec::new());
+    let (kept, mut links) = (EarlierLinks::before(edit, old, registry), Vec::new());
     for (field, target, name) in edit.content.iter().flat_map(|content| references(rules, content).unwrap_or_default())
     {
         let Ok((_, of_target)) = keyed_type(target, registry) else { continue };

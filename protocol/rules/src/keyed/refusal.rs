@@ -6,6 +6,7 @@ use thiserror::Error;
 use super::id::KeyError;
 use crate::{
     detail::{ErrorDetail, coded},
+    registry::MemberStatus,
     schema::SchemaMismatch,
 };
 use minidlt_core::types::{Name, RulesVersion};
@@ -197,6 +198,42 @@ coded! { EditRefusal:
         "its record has too many revisions to tell whether it would bring one back; load an export, or insist";
 }
 
+/// What is wrong with the version of a record. Programs match all variants of [`EditRefusal`], so it reaches them as a
+/// failed check with its own code.
+pub(crate) enum VersionRefusal {
+    OtherVersion(u64),
+    NeedsUpgrade { version: u64, current: u64 },
+    Inactive(MemberStatus),
+    UnknownState { field: String, found: String },
+    NewerTarget { field: String, target: String, pinned: u64 },
+    OtherTarget { field: String, target: String, pinned: u64 },
+}
+
+coded! { VersionRefusal:
+    OtherVersion(version) => "other-version",
+        "it has version {version} of its type, and this edit is for another; compare it with a current client, and sign again";
+    NeedsUpgrade { version, current } => "needs-upgrade",
+        "it has version {version} of its type, and a higher or redirected amount needs version {current}; upgrade it \
+         (minidlt record upgrade), or make a new record";
+    Inactive(standing) => "type-inactive",
+        "its type is {standing}: open records can take their steps or be cancelled, but none can be created, upgraded \
+         or made to move more";
+    UnknownState { field, found } => "state-dropped",
+        "it has {found} in '{field}', which is no state in the current version of its type; finish it under its own version";
+    NewerTarget { field, target, pinned } => "target-upgraded",
+        "'{field}' names {target}, whose version is newer than the agreed version {pinned}; upgrade this record, too \
+         (minidlt record upgrade)";
+    OtherTarget { field, target, pinned } => "target-version",
+        "'{field}' names {target}, which has not always had the agreed version {pinned} of its type; name a record that \
+         was created under that version";
+}
+
+impl From<VersionRefusal> for EditRefusal {
+    fn from(refusal: VersionRefusal) -> Self {
+        Self::Schema(SchemaMismatch::Check(refusal.detail().into()))
+    }
+}
+
 impl EditRefused {
     /// This error as data. Never empty.
     pub fn details(&self) -> Vec<ErrorDetail> {
@@ -230,6 +267,13 @@ impl EditRefusal {
         match self {
             Self::Key { .. } | Self::OtherKey(_) | Self::Repeated => "bad-record-key",
             Self::OtherOwner(_) => "other-organisation",
+            Self::Schema(SchemaMismatch::Check(error)) => match error.code.as_str() {
+                "other-version" => "stale-revision",
+                "type-inactive" => "record-type-suspended",
+                "state-dropped" => "bad-step",
+                "target-upgraded" | "target-version" | "target-cancelled" => "bad-reference",
+                _ => "record-does-not-fit",
+            },
             Self::Misfit(_) | Self::Schema(_) | Self::Shadowed(_) => "record-does-not-fit",
             Self::NotAMember(_) | Self::Stranger { .. } => "unknown-organisation",
             Self::MoveField(_)

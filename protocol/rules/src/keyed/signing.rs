@@ -7,9 +7,10 @@
 use std::{cell::OnceCell, collections::BTreeSet};
 
 use super::{
-    consent::{Demand, all_demands},
+    demand::Demand,
     edit::{Edit, keyed_type},
     id::RecordId,
+    signers::required_signatures,
 };
 use crate::registry::Registry;
 use minidlt_core::{
@@ -54,9 +55,9 @@ impl<'a> Signing<'a> {
     /// By the policies, and not by the endorsements: anybody could add one to make the transaction fail.
     fn needs_no_other_user(&self) -> bool {
         let of_edit = |edit: &Edit| {
-            let (record_type, rules) = keyed_type(&edit.record_type, self.registry).ok()?;
+            let (_, rules) = keyed_type(&edit.record_type, self.registry).ok()?;
             let author = &self.author.organisation;
-            all_demands((edit, &edit.id(rules, author).ok()?), (record_type, rules), author, self.registry).ok()
+            required_signatures(edit, &edit.id(rules, author).ok()?, author, self.registry).ok()
         };
         let all: BTreeSet<Demand> = self.edits.iter().filter_map(of_edit).flatten().collect();
         let nodes = self.registry.nodes.keys().filter(|_| !all.is_empty());

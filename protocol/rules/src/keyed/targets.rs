@@ -8,13 +8,19 @@ use std::{
 use minidlt_cel::{Record, Referenced};
 
 use super::{
+    edit::Edit,
     id::{RecordId, text_of},
     links::{EarlierLinks, Reference, resolve},
-    refusal::EditRefusal,
+    refusal::{EditRefusal, VersionRefusal},
     revision::Revision,
     table::RecordTable,
+    versions::{EditVersions, TypeVersion, terms_of},
 };
-use crate::{registry::Registry, schema::Schema};
+use crate::{
+    detail::ErrorDetail,
+    registry::{Registry, VERSIONS_SINCE},
+    schema::{Schema, SchemaMismatch},
+};
 use minidlt_core::{codec::Json, content::Content, types::Name};
 use minidlt_state::{StateError, StateReader};
 
@@ -33,51 +39,114 @@ pub(crate) fn pay_for_reading(bytes: usize, fuel: &mut u64) {
     *fuel = fuel.saturating_sub((bytes / READ_BYTES_PER_LOOK) as u64);
 }
 
-/// A record, its current content, and the bytes that were read for it.
-pub(crate) type Target = (RecordId, Content, usize);
+/// A record that a check reads.
+pub(crate) struct Target {
+    pub id: RecordId,
+    pub content: Content,
+    /// The bytes that were read for it.
+    pub bytes: usize,
+    pub is_cancelled: bool,
+    pub terms: u64,
+    /// The `terms` of its first revision.
+    pub first_terms: u64,
+}
 
-/// The records that were found, by field and name.
+impl Target {
+    pub fn public<R: StateReader + ?Sized>(
+        table: &RecordTable<'_, R>,
+        id: &RecordId,
+        registry: &Registry,
+    ) -> Result<Option<Self>, StateError> {
+        let Some(current) = table.get(id)? else { return Ok(None) };
+        let terms = terms_of(current.consent.as_deref());
+        let may_be_upgraded =
+            current.revision > 1 && registry.type_versions(&id.record_type).any(|first| first < terms);
+        let first = may_be_upgraded.then(|| table.replaced(id, 1)).transpose()?;
+        Ok(Some(Self {
+            id: id.clone(),
+            bytes: stored_size(&current) + first.as_ref().map_or(0, stored_size),
+            is_cancelled: current.cancelled,
+            content: current.content,
+            terms,
+            first_terms: first.map_or(terms, |first| terms_of(first.consent.as_deref())),
+        }))
+    }
+
+    /// Why it satisfies no check of `reader`, whatever its content is.
+    fn objection(&self, field: &str, reader: TypeVersion<'_>, registry: &Registry) -> Option<ErrorDetail> {
+        let name = &self.id.record_type;
+        let pinned = registry.pinned_version(reader.name, reader.number(), name)?;
+        let first = registry.type_versions(name).find(|number| *number >= self.first_terms)?;
+        let target = || self.id.to_string();
+        if self.is_cancelled {
+            Some(EditRefusal::CancelledTarget { field: field.into(), target: target() }.detail())
+        } else if self.terms > pinned {
+            Some(VersionRefusal::NewerTarget { field: field.into(), target: target(), pinned }.detail())
+        } else if first < pinned && reader.record_type.is_set_by_step(field) && registry.is_versioned(reader.name) {
+            // The parties have not seen this link, and an older version may have been more lenient.
+            Some(VersionRefusal::OtherTarget { field: field.into(), target: target(), pinned }.detail())
+        } else {
+            None
+        }
+    }
+}
+
+/// The records that the checks of one edit read.
 #[derive(Default)]
-pub struct Targets(BTreeMap<(String, String), (RecordId, Content, Schema)>);
+pub struct Targets {
+    /// By field and name.
+    found: BTreeMap<(String, String), (RecordId, Content, Schema)>,
+    objection: Option<ErrorDetail>,
+}
 
 impl Targets {
     /// Reads records until the fuel runs out, which fails the first check.
     pub(crate) fn read<E>(
+        edit: &Edit,
         named: &[Reference<'_>],
         registry: &Registry,
         fuel: &mut u64,
         find: impl Fn(usize) -> Result<Option<Target>, E>,
     ) -> Result<Self, E> {
-        let mut all = BTreeMap::new();
+        let versions = EditVersions::of(edit, registry).ok().filter(|_| registry.rules >= VERSIONS_SINCE);
+        let mut all = Self::default();
         for (at, (field, record_type, name)) in named.iter().enumerate() {
-            if let Some(of) = registry.record_types.get(*record_type).filter(|_| *fuel > 0)
-                && let Some((id, content, bytes)) = find(at)?
+            if *fuel > 0
+                && let Some(target) = find(at)?
+                && let Some(of) = registry.type_version(record_type, target.terms)
             {
-                pay_for_reading(bytes, fuel);
-                all.insert(((*field).clone(), name.clone()), (id, content, of.schema.clone()));
+                pay_for_reading(target.bytes, fuel);
+                all.objection = all.objection.or_else(|| target.objection(field, versions?.after, registry));
+                all.found.insert(((*field).clone(), name.clone()), (target.id, target.content, of.schema.clone()));
             }
         }
-        Ok(Self(all))
+        Ok(all)
     }
 
-    /// Those of a public record of `owner`.
+    /// Those of an edit of a public record of `owner`, which has had these links.
     pub(super) fn public<R: StateReader + ?Sized>(
         table: &RecordTable<'_, R>,
         named: &[Reference<'_>],
-        (owner, kept): (&Name, &EarlierLinks<'_>),
+        edit: &Edit,
+        (owner, links): (&Name, &[RecordId]),
         registry: &Registry,
         fuel: &mut u64,
     ) -> Result<Self, StateError> {
-        Self::read(named, registry, fuel, |at| {
-            let links = resolve(table, [named[at].clone()], owner, kept, None, registry)?;
-            let Some(id) = links.unwrap_or_default().pop() else { return Ok(None) };
-            Ok(table.get(&id)?.map(|found| (id, found.content.clone(), stored_size(&found))))
+        let kept = EarlierLinks::before(edit, links, registry);
+        Self::read(edit, named, registry, fuel, |at| {
+            let links = resolve(table, [named[at].clone()], owner, &kept, None, registry)?;
+            links.unwrap_or_default().pop().map_or(Ok(None), |id| Target::public(table, &id, registry))
         })
+    }
+
+    /// Refuses a cancelled record, and one whose version was not agreed.
+    pub(super) fn check_standing(&self) -> Result<(), SchemaMismatch> {
+        self.objection.clone().map_or(Ok(()), |error| Err(SchemaMismatch::Check(error.into())))
     }
 
     /// Checks that all of these were found.
     pub(crate) fn require(&self, named: &[Reference<'_>]) -> Result<(), EditRefusal> {
-        let missing = named.iter().find(|(field, _, name)| !self.0.contains_key(&((*field).clone(), name.clone())));
+        let missing = named.iter().find(|(field, _, name)| !self.found.contains_key(&((*field).clone(), name.clone())));
         let Some((field, record_type, name)) = missing else { return Ok(()) };
         Err(EditRefusal::UnreadableTarget { field: (*field).clone(), target: format!("{record_type} {name}") })
     }
@@ -86,7 +155,7 @@ impl Targets {
     pub(super) fn of_field(&self, content: Json<'_>, field: &str) -> Option<Vec<Record<'_>>> {
         let (mut seen, mut records) = (BTreeSet::new(), Vec::new());
         for name in content.at(field).into_iter().flat_map(Json::flattened).filter_map(|value| text_of(value).ok()) {
-            let (id, content, schema) = self.0.get(&(field.to_owned(), name))?;
+            let (id, content, schema) = self.found.get(&(field.to_owned(), name))?;
             if seen.insert(id) {
                 records.push(Record { content: content.in_place().ok()?, shape: schema.shape() });
             }

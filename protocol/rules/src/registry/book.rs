@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{DefinitionError, Policy, PolicyError, Registry, Role};
+use super::{DefinitionError, Policy, PolicyError, Registry, Role, SignerRole, VERSIONS_SINCE};
 use minidlt_core::{
     decimal::Decimal,
     types::{Name, RulesVersion},
@@ -51,6 +51,24 @@ impl Book {
         amount.to_units(self.decimals).is_some_and(|units| units < 10_i128.pow(MAX_BOOK_DIGITS))
     }
 
+    /// Who must sign to issue under these rules. Nodes sign for anybody, so where a book of rules 4 lets them issue,
+    /// their admins take their place.
+    pub fn issuer(&self, rules: RulesVersion) -> Option<Policy> {
+        let issue = self.issue.as_ref()?;
+        let is_of_node = |leaf: &Policy| matches!(leaf.role(), Some(SignerRole::Node(_)));
+        if rules < VERSIONS_SINCE || !issue.is_met_by_leaves(&is_of_node) {
+            return Some(issue.clone());
+        }
+        let role = Role::Admin.into();
+        Some(issue.map_leaves(&|leaf| match leaf {
+            Policy::Leaf { organisation, .. } if is_of_node(leaf) => {
+                Policy::Leaf { organisation: organisation.clone(), role }
+            }
+            Policy::Majority { .. } if is_of_node(leaf) => Policy::Majority { majority: role },
+            other => other.clone(),
+        }))
+    }
+
     fn permanent(&self) -> (u32, Role, Option<&Name>, Option<&Name>) {
         (self.decimals, self.spend, self.assets.as_ref(), self.keeper.as_ref())
     }
@@ -59,13 +77,15 @@ impl Book {
     pub fn check_definition(&self, name: &Name, registry: &Registry) -> Result<(), DefinitionError> {
         let before = registry.books.get(name).unwrap_or(self);
         let asset_type = self.assets.as_ref().and_then(|assets| registry.record_types.get_key_value(assets));
+        let gets_issuer = registry.rules >= VERSIONS_SINCE && before.issue.is_none() && self.issue.is_some();
+        let lacks_issuer = self.issue.is_none() && (self.assets.is_none() || before.issue.is_some());
         if self.decimals > MAX_BOOK_DECIMALS {
             Err(DefinitionError::Decimals(MAX_BOOK_DECIMALS))
-        } else if Self::permanent(before) != self.permanent() {
+        } else if Self::permanent(before) != self.permanent() || gets_issuer {
             Err(DefinitionError::OtherBook)
         } else if let Some(keeper) = self.keeper.as_ref().filter(|it| !registry.organisations.contains_key(*it)) {
             Err(DefinitionError::UnknownKeeper(keeper.clone()))
-        } else if self.issue.is_none() && (self.assets.is_none() || before.issue.is_some()) {
+        } else if lacks_issuer || self.issuer(registry.rules) != self.issue {
             Err(DefinitionError::NoIssuer)
         } else if let Some((assets, found)) = asset_type
             && !found.moves().iter().any(|it| it.book == *name)

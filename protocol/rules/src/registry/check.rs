@@ -12,12 +12,23 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use crate::detail::{ErrorDetail, pointer};
-use minidlt_core::types::RulesVersion;
+use minidlt_core::{private::is_false, types::RulesVersion};
 
 /// A condition that records must meet. From version 4 of the rules on.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+#[serde(from = "WrittenCheck", into = "WrittenCheck")]
 pub struct Check {
+    /// An expression in a subset of CEL. `always(EXPRESSION)` stands for `always: true`, which has no field here because
+    /// programs name all fields of this struct.
+    pub rule: String,
+    pub message: Option<String>,
+    pub field: Option<String>,
+}
+
+#[derive(Serialize, Deserialize, JsonSchema)]
+#[serde(rename = "Check", deny_unknown_fields)]
+#[schemars(inline)]
+struct WrittenCheck {
     /// An expression in a subset of CEL, such as `self.due >= self.issued`.
     pub rule: String,
     /// Shown if a record fails it.
@@ -26,12 +37,37 @@ pub struct Check {
     /// The field to correct: `total`, or `lines.price`. If left out, it is taken from the rule.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub field: Option<String>,
+    /// Whether it also runs on every step, amendment and cancellation. From version 5 of the rules on.
+    #[serde(default, skip_serializing_if = "is_false", deserialize_with = "crate::optional::true_if_signed")]
+    pub always: bool,
+}
+
+impl From<WrittenCheck> for Check {
+    fn from(WrittenCheck { rule, message, field, always }: WrittenCheck) -> Self {
+        Self { rule: if always { format!("always({rule})") } else { rule }, message, field }
+    }
+}
+
+impl From<Check> for WrittenCheck {
+    fn from(check: Check) -> Self {
+        Self { rule: check.expression().into(), always: check.is_always(), message: check.message, field: check.field }
+    }
 }
 
 impl Check {
     pub const SINCE: RulesVersion = RulesVersion::FOURTH;
     /// From these rules on, a new check must not be [ambiguous](CompiledCheck::ambiguity).
     pub const UNAMBIGUOUS_SINCE: RulesVersion = RulesVersion::FIFTH;
+    pub const ALWAYS_SINCE: RulesVersion = RulesVersion::FIFTH;
+
+    /// Its rule as a type file has it.
+    pub fn expression(&self) -> &str {
+        self.rule.strip_prefix("always(").and_then(|rest| rest.strip_suffix(')')).unwrap_or(&self.rule)
+    }
+
+    pub fn is_always(&self) -> bool {
+        self.expression().len() < self.rule.len()
+    }
 }
 
 /// Why a check cannot be set.
@@ -84,7 +120,7 @@ impl CompiledCheck {
         let values = [
             ("check", Some(self.number.to_string())),
             ("step", self.step.clone()),
-            ("rule", Some(one_line(&self.check.rule))),
+            ("rule", Some(one_line(self.check.expression()))),
             ("message", self.check.message.as_deref().map(one_line)),
             ("pointer", self.pointer(field)),
             ("left", left.0),

@@ -7,6 +7,7 @@
 //! | `user/trader@Org01` | [`User`] |
 //! | `policy/orderers` | [`PolicyEntry`] |
 //! | `record-type/trade` | [`RecordType`] |
+//! | `type-version/trade/0` | an earlier [version](super::versions) of it, which never changes and has no [`EntryKey`] |
 //! | `book/bonds` | [`Book`] |
 //! | `contract/settlement` | [`Contract`] |
 //! | `voters/00000000000000000042` | the validators from height 42 on: a list of [`ValidatorEntry`] |
@@ -18,7 +19,7 @@ use thiserror::Error;
 
 use super::{
     Book, Contract, MemberStatus, Node, Organisation, PolicyEntry, RecordType, Registry, SignerRole, User,
-    ValidatorEntry, ValidatorEpoch, ValidatorEpochs,
+    ValidatorEntry, ValidatorEpoch, ValidatorEpochs, versions::EarlierVersions,
 };
 use minidlt_core::{
     codec::{self, CodecError},
@@ -197,6 +198,7 @@ impl Registry {
             users: BTreeMap::new(),
             policies: BTreeMap::new(),
             record_types: BTreeMap::new(),
+            earlier_versions: EarlierVersions::default(),
             books: BTreeMap::new(),
             contracts: BTreeMap::new(),
             validator_epochs: ValidatorEpochs::new(none),
@@ -220,6 +222,7 @@ impl Registry {
         entries: impl IntoIterator<Item = (Vec<u8>, Vec<u8>)>,
     ) -> Result<Self, CodecError> {
         let (mut members, mut sets, mut rules) = (Vec::new(), BTreeMap::new(), RulesVersion::FIRST);
+        let mut earlier_versions = EarlierVersions::default();
         for (key, value) in entries {
             match EntryKey::of_bytes(&key) {
                 Some(EntryKey::Organisation(_)) => members.push(Entry::Organisation(decode(&value)?)),
@@ -233,10 +236,10 @@ impl Registry {
                     sets.insert(from, ValidatorEpoch::of_entries(mode, from, decode::<Vec<ValidatorEntry>>(&value)?));
                 }
                 Some(EntryKey::Rules) => rules = decode(&value)?,
-                None => {}
+                None => earlier_versions.read(&key, &value)?,
             }
         }
-        let mut registry = Self { rules, ..Self::new(mode, members) };
+        let mut registry = Self { rules, earlier_versions, ..Self::new(mode, members) };
         let mut sets = sets.into_values();
         if let Some(oldest) = sets.next() {
             registry.validator_epochs = ValidatorEpochs::new(oldest);
@@ -255,6 +258,15 @@ impl Registry {
             validator_epochs: self.validator_epochs.clone(),
             rules: self.rules,
             ..Self::new(self.mode, organisations.chain(nodes))
+        }
+    }
+
+    /// Keeps the versions of types that the entries of a change are about to replace.
+    pub fn keep_versions(&mut self, entries: &[Entry]) {
+        for entry in entries {
+            if let Entry::RecordType(name, next) = entry {
+                self.keep_version(name, next);
+            }
         }
     }
 

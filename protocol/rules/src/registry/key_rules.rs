@@ -51,7 +51,7 @@ pub struct KeyRules {
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
     #[schemars(with = "Privacy")]
     pub private: Option<Privacy>,
-    /// What its records move in books. Never changes. From version 4 of the rules on.
+    /// What its records move in books. From version 4 of the rules on.
     #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::optional::filled_if_signed")]
     pub moves: Vec<Move>,
 }
@@ -154,8 +154,8 @@ coded! { DefinitionError:
         "'private' has {entry:?}, which is no organisation; write its exact name, or a field as /field";
     NotAdded(entry) => "not-added", "{entry:?} is not a holder or reader that was added to it; look at the type again";
     OtherMoves => "moves-changed",
-        "only a new type can get 'moves', and they, their references and the meaning of existing states never change; \
-         keep them, or make a type with another name";
+        "only a new type can get 'moves'; it then keeps some, its keeper, and the books whose assets are its records. \
+         Under rules 4, moves, their references and the meaning of existing states never change. Keep them, or make a type with another name";
     NoMoves => "no-moves", "'pending', 'posted' and 'match' need 'moves'; add moves, or leave these out";
     PrivateMoves(name) => "private-moves",
         "all members read book '{name}', so it would reveal what a private type moves; use a book with a 'keeper'";
@@ -178,8 +178,10 @@ coded! { DefinitionError:
         "an owner could raise the amount that its record issues; list that field in 'fixed', or require a person of \
          another party wherever it can change: in 'amend', and in the 'policy' of each step that has it in 'fields'";
     Decimals(limit) => "book-decimals", "'decimals' must be from 0 to {limit}";
-    OtherBook => "book-changed", "'decimals', 'spend', 'assets' and 'keeper' never change; make a book with another name";
-    NoIssuer => "no-issuer", "it needs 'issue', the policy for new amounts; only a new book with 'assets' can lack it";
+    OtherBook => "book-changed", "'decimals', 'spend', 'assets' and 'keeper' never change, and a book without 'issue' never gets one; \
+         make a book with another name";
+    NoIssuer => "no-issuer", "it needs 'issue', the policy for new amounts, with a role of people, because nodes sign for anybody; \
+         only a new book with 'assets' can lack it";
     AssetType(name) => "asset-type", "the type '{name}' has no move in it; set the book first, and then a new type";
 }
 
@@ -262,8 +264,13 @@ impl States {
         lists.find(|(list, _)| list.iter().any(|it| it == state)).map_or(Phase::Idle, |(_, phase)| phase)
     }
 
+    /// Whether a step changes this top-level field by its own signatures.
+    pub(crate) fn may_change(&self, step: &Step, field: &str) -> bool {
+        self.field == field || step.fields.iter().any(|own| own == field)
+    }
+
     /// All states, some of them several times.
-    pub(super) fn names(&self) -> impl Iterator<Item = &String> {
+    pub(crate) fn names(&self) -> impl Iterator<Item = &String> {
         self.first.iter().chain(self.steps.iter().flat_map(|step| [&step.from, &step.to]))
     }
 

@@ -20,8 +20,10 @@ mod revocation;
 mod role;
 mod rules;
 mod tenants;
+mod terms;
 mod type_checks;
 mod validators;
+mod versions;
 pub(crate) mod wording;
 
 use std::{collections::BTreeMap, sync::Arc};
@@ -46,6 +48,7 @@ pub use self::{
     tenants::Tenants,
     type_checks::{MAX_CHECK_FUEL, MAX_CHECK_MESSAGE_BYTES, MAX_CHECKS_COMPILE_COST, MAX_TYPE_CHECKS},
     validators::{REMEMBERED, VALIDATOR_UPDATE_DELAY, ValidatorEntry, ValidatorEpoch, ValidatorEpochs, epoch_at},
+    versions::{MAX_TYPE_VERSIONS, TYPE_VERSION_KIND, VERSIONS_SINCE},
     wording::waits_for,
 };
 pub(crate) use self::{
@@ -106,6 +109,7 @@ pub struct Registry {
     pub users: BTreeMap<Identity, User>,
     pub policies: BTreeMap<Name, PolicyEntry>,
     pub record_types: BTreeMap<Name, RecordType>,
+    pub(crate) earlier_versions: versions::EarlierVersions,
     pub books: BTreeMap<Name, Book>,
     pub contracts: BTreeMap<Name, Contract>,
     pub validator_epochs: ValidatorEpochs,

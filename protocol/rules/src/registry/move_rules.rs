@@ -1,15 +1,17 @@
-//! Which moves a type may have, and what of them never changes. A balance is the sum over existing records, so no change
-//! of a type may alter what one of them moves.
+//! Which moves a type may have, and what of them never changes. A balance is the sum over existing records, so up to
+//! rules 4, where they follow the current definition, no change of a type may alter what one of them moves.
+
+use std::collections::BTreeSet;
 
 use super::{
     Book, DefinitionError, KeyRules, MAX_FIELD_BYTES, MAX_TYPE_MOVES, Move, Policy, RecordType, Registry, SignerRole,
-    States, Step,
+    States, Step, VERSIONS_SINCE,
     moves::{organisation_of, points_into},
 };
 use minidlt_core::{codec::clip, decimal::Decimal, types::Name};
 
 impl RecordType {
-    /// Its `terms` if it replaces `before`. The schema counts because it gives the values in checks their types.
+    /// Its `terms` if it replaces `before` under rules 4. The schema gives the values in checks their types.
     pub fn terms_after(&self, before: &Self) -> u64 {
         let are_same = (&self.policy, &self.keyed, &self.checks) == (&before.policy, &before.keyed, &before.checks)
             && (self.schema == before.schema || !self.has_checks());
@@ -23,7 +25,7 @@ impl RecordType {
         registry: &Registry,
     ) -> Result<(), DefinitionError> {
         let (before, count) = (registry.record_types.get(name).and_then(|it| it.keyed.as_ref()), rules.moves.len());
-        if before.is_some_and(|before| before.moves != rules.moves || (count > 0 && !keeps_meaning(before, rules))) {
+        if before.is_some_and(|before| !may_follow(name, before, rules, registry)) {
             return Err(DefinitionError::OtherMoves);
         }
         match &rules.states {
@@ -115,6 +117,21 @@ fn parties(policy: &Policy, named: usize) -> usize {
             parts.iter().take(policy.least()).sum()
         }
     }
+}
+
+fn may_follow(name: &Name, before: &KeyRules, after: &KeyRules, registry: &Registry) -> bool {
+    if registry.rules < VERSIONS_SINCE {
+        return before.moves == after.moves && (after.moves.is_empty() || keeps_meaning(before, after));
+    }
+    // An unknown book has an error of its own.
+    let keeper = |rules: &KeyRules| Some(&registry.books.get(&rules.moves.first()?.book)?.keeper);
+    // A keeper learns of an asset only when its record is created.
+    let is_asset_in = |book: &Name| registry.books.get(book).is_some_and(|book| book.assets.as_ref() == Some(name));
+    let asset_books =
+        |rules: &KeyRules| BTreeSet::from_iter(rules.moves.iter().map(|one| one.book.clone()).filter(is_asset_in));
+    before.moves.is_empty() == after.moves.is_empty()
+        && keeper(after).is_none_or(|new| Some(new) == keeper(before))
+        && asset_books(before) == asset_books(after)
 }
 
 /// No state may be dropped, or a second change could bring it back with another meaning.

@@ -237,6 +237,32 @@ impl Policy {
         excerpt
     }
 
+    /// The same with each leaf replaced.
+    pub(crate) fn map_leaves(&self, replace: &impl Fn(&Self) -> Self) -> Self {
+        let parts = self.parts().iter().map(|part| part.map_leaves(replace)).collect();
+        match self {
+            Self::Any { .. } => Self::Any { any: parts },
+            Self::All { .. } => Self::All { all: parts },
+            Self::AtLeast { at_least, .. } => Self::AtLeast { at_least: *at_least, of: parts },
+            leaf => replace(leaf),
+        }
+    }
+
+    /// Whether it is met if these leaves are.
+    pub(crate) fn is_met_by_leaves(&self, is_met: &impl Fn(&Self) -> bool) -> bool {
+        match self.role() {
+            Some(_) => is_met(self),
+            None => self.parts().iter().filter(|part| part.is_met_by_leaves(is_met)).count() >= self.least(),
+        }
+    }
+
+    /// Whether it cannot be met without an organisation that was removed from the network.
+    pub(crate) fn needs_removed(&self, registry: &Registry) -> bool {
+        let is_removed = |name: &Name| registry.organisations.contains_key(name) && !registry.is_active(name);
+        self.organisations().any(is_removed)
+            && !self.is_met_by_leaves(&|leaf| !leaf.looks_into_records() && !leaf.organisations().any(is_removed))
+    }
+
     /// The same without the parts that need a pointer to be met. `None` if too few are left.
     pub fn without_pointers(&self) -> Option<Self> {
         match self {

@@ -45,7 +45,8 @@ pub struct RecordType {
     /// Conditions that its records must meet.
     #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::optional::filled_if_signed")]
     pub checks: Vec<Check>,
-    /// With moves: how often the rules that parties consent to have changed.
+    /// Its version: how often the rules that parties consent to have changed. It rises only if the type has moves, or
+    /// if the checks of such a type depend on it.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub terms: u64,
     /// A type with another schema or other checks needs a new one.

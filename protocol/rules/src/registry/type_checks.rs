@@ -51,6 +51,15 @@ impl<'a> TypeChecks<'a> {
         self.numbered().map(|(.., check)| check)
     }
 
+    /// Refuses `always` under rules that lack it.
+    pub fn check_rules(self, rules: RulesVersion) -> Result<(), CheckError> {
+        let too_new = self.0.iter().position(Check::is_always).filter(|_| rules < Check::ALWAYS_SINCE);
+        let Some(at) = too_new else { return Ok(()) };
+        let reason =
+            format!("'always' needs version 5 of the rules, and {rules} is in force; run `minidlt rules adopt 5`");
+        Err(CheckError { name: (at + 1).to_string(), reason })
+    }
+
     /// New checks need a `context`. It only refuses some, so the result does not depend on it.
     pub fn compile(self, shape: &Shape, context: Option<Context<'_>>) -> Result<Vec<CompiledCheck>, CheckError> {
         let shape_of = |target: &Name| {
@@ -70,6 +79,10 @@ impl<'a> TypeChecks<'a> {
                 let rule = match (left, compiled.len()) {
                     (None, _) => Err("the type's rules are too long together; shorten or remove some".into()),
                     (_, MAX_TYPE_CHECKS..) => Err(format!("a type has at most {MAX_TYPE_CHECKS} checks")),
+                    _ if step.is_some() && check.is_always() => Err(
+                        "a step's check runs only with that step; remove 'always', or move it to the type's 'checks'"
+                            .into(),
+                    ),
                     _ => self.rule(check, shape, &refs, patterns),
                 };
                 let rule = rule.map_err(|reason| CheckError { name: name.clone(), reason })?;
@@ -81,7 +94,7 @@ impl<'a> TypeChecks<'a> {
 
     fn rule(
         self,
-        Check { rule, message, field }: &Check,
+        check @ Check { rule, message, field }: &Check,
         shape: &Shape,
         refs: &[Reference<'_>],
         patterns: &mut PatternCompiler<'_>,
@@ -94,7 +107,7 @@ impl<'a> TypeChecks<'a> {
         if message.iter().chain([rule]).any(|text| text.contains(is_control)) {
             return Err("its rule or message has a control character; remove that".into());
         }
-        let rule = Rule::compile(rule, shape, refs, patterns).map_err(|error| error.to_string())?;
+        let rule = Rule::compile(check.expression(), shape, refs, patterns).map_err(|error| error.to_string())?;
         if rule.uses().old && self.1.is_none() { Err("oldSelf needs a type with a key".into()) } else { Ok(rule) }
     }
 }
@@ -143,6 +156,7 @@ impl RecordType {
         types: &BTreeMap<Name, Self>,
         rules: RulesVersion,
     ) -> Result<(), CheckError> {
+        self.type_checks().check_rules(rules)?;
         Ambiguities::of(&self.compile_checks(Some((name, types)))?).refuse_new(None, rules)
     }
 

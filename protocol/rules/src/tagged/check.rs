@@ -5,18 +5,18 @@ use std::{collections::BTreeMap, ops::RangeInclusive};
 use super::{
     holdings::{HeldRecord, Holdings, HoldingsError},
     needs::needs,
-    parties::holders_after,
+    parties::{holders_after, privacy_of},
     table::{Scope, TagEntry},
     targets::Referrer,
 };
 use crate::{
     keyed::{
-        Candidate, Edit, EditConsent, EditRefusal, Moment, RecordId, Targets, all_demands, are_same,
-        books::{ExtractSizes, Moves, check_joining},
-        check_size, json, keyed_type, needs_ledger, references,
+        Candidate, Edit, EditRefusal, EditVersions, Moment, RecordId, Targets, TypeVersion, are_same,
+        books::ExtractSizes, check_joining, check_size, json, keyed_type, needs_ledger, references,
+        required_signatures,
     },
     private::{PrivateEdit, PrivateRecord, PrivateRefused},
-    registry::{KeyRules, MAX_CHECK_FUEL, Policy, RecordType},
+    registry::{KeyRules, MAX_CHECK_FUEL, Policy, VERSIONS_SINCE},
     schema::SchemaMismatch,
 };
 use minidlt_core::{
@@ -54,18 +54,19 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
             let checked = self.check_row(*row, author, lifetime).map_err(|error| in_row(at, error))?;
             let Some((id, edit, held)) = checked else { continue };
             self.check_moves(row.0, (&id, &edit), &mut sizes).map_err(|refused| in_row(at, refused.into()))?;
-            if edit.content.is_none() {
-                continue;
+            revised.push((at, id, edit, held));
+        }
+        let counts = |edit: &Edit| edit.content.is_some() || self.registry.rules >= VERSIONS_SINCE;
+        for (at, id, edit, _) in &revised {
+            if counts(edit) && batch.insert(id.clone(), edit).is_some() {
+                return Err(in_row(*at, PrivateRefused::Duplicate.into()));
             }
-            if batch.insert(id, &row.1.record).is_some() {
-                return Err(in_row(at, PrivateRefused::Duplicate.into()));
-            }
-            revised.push((at, edit, held));
         }
         let rules_of = |edit: &Edit| keyed_type(&edit.record_type, self.registry).ok().map(|(_, rules)| rules);
-        batch.extend(edits.iter().filter_map(|edit| edit.id(rules_of(edit)?, author).ok().zip(edit.content.as_ref())));
+        let public = edits.iter().filter(|edit| counts(edit));
+        batch.extend(public.filter_map(|edit| Some((edit.id(rules_of(edit)?, author).ok()?, edit))));
         // References come last, so the order of the rows does not matter.
-        revised.iter().try_for_each(|(at, edit, held)| {
+        revised.iter().try_for_each(|(at, _, edit, held)| {
             let (held, holders) = (held.as_ref(), &rows[*at].0.holders);
             let from = Referrer { edit, held, author, holders, batch: &batch, moment: Moment::LATEST };
             self.check_content(rows[*at], &from, lifetime, &mut fuel).map_err(|error| in_row(*at, error))
@@ -79,10 +80,10 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         (id, edit): (&RecordId, &Edit),
         sizes: &mut ExtractSizes,
     ) -> Result<(), PrivateRefused> {
-        let (Some(consent), Ok((_, rules))) = (&private.consent, keyed_type(&id.record_type, self.registry)) else {
+        let Some(consent) = &private.consent else {
             return Ok(());
         };
-        let [before, after] = Moves::around(rules, id, edit)?;
+        let [before, after] = EditVersions::of(edit, self.registry)?.moves(id, edit)?;
         after.check_private(id, &private.holders_after(), self.registry)?;
         if private.joining.contains(self.own) {
             check_joining(self.own, &after, (consent, private.needs.as_ref()), self.registry)?;
@@ -90,7 +91,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         sizes.add(&after.since(&before)?).then_some(()).ok_or(PrivateRefused::ManyMoves)
     }
 
-    /// Checks the references of a creation or an amendment, and runs its type's checks on fuel from the `pool`.
+    /// Checks the references of a revision, and runs its type's checks on fuel from the `pool`.
     fn check_content(
         &self,
         (private, PrivateContent { record, .. }): Row<'_>,
@@ -98,12 +99,13 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         lifetime: &RangeInclusive<Timestamp>,
         pool: &mut u64,
     ) -> Result<(), HoldingsError> {
-        let Ok((of, rules)) = keyed_type(&from.edit.record_type, self.registry) else { return Ok(()) };
+        let TypeVersion { record_type: of, rules, .. } = EditVersions::of(from.edit, self.registry)?.after;
         let (is_joining, now) = (private.joining.contains(self.own), *lifetime.start());
         let candidate = match is_joining {
-            true => Candidate::joining(of, record),
-            false => Candidate::new(of, from.edit.before.as_ref(), record, self.registry.rules),
+            true => Some(Candidate::joining(of, record)),
+            false => Candidate::of_edit(from.edit, from.author, self.registry)?,
         };
+        let Some(candidate) = candidate else { return Ok(()) };
         if private.may_be_step(of, self.registry.rules) {
             candidate.check_schema().map_err(EditRefusal::Schema)?;
         }
@@ -138,10 +140,11 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         let Some((name, record_type)) = private.record_type.as_ref().and_then(|it| types.get_key_value(it)) else {
             return Ok(None);
         };
+        let record_type = private.definition(self.registry).unwrap_or(record_type);
         let tag = private.keyed.as_ref().and_then(PrivateEdit::tag);
         match (Scope::of(private).zip(tag), &record_type.keyed) {
             (Some((scope, tag)), Some(rules)) => {
-                return self.check_revision(row, (scope, *tag), (record_type, rules), author).map(Some);
+                return self.check_revision(row, (scope, *tag), rules, author).map(Some);
             }
             _ if !private.is_secret() => {
                 let candidate = Candidate::new(record_type, None, &content.record, self.registry.rules);
@@ -159,17 +162,23 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         &self,
         row @ (private, content): Row<'_>,
         (scope, tag): (Scope, Hash),
-        (record_type, rules): (&RecordType, &KeyRules),
+        rules: &KeyRules,
         author: &Name,
     ) -> Result<Revised, HoldingsError> {
         let (registry, before, replaced) = (self.registry, private.holders_before(), self.replaced(private, &scope)?);
         let owner = replaced.as_ref().map(|entry| entry.owner.clone());
         let mut edit = Edit { owner, ..Edit::create(scope.record_type.clone(), content.record.clone()) };
+        edit.state_consent(
+            replaced.as_ref().and_then(|entry| entry.consent.as_ref()),
+            private.consent.clone(),
+            registry,
+        );
         let id = edit.id(rules, author)?;
+        let privacy = privacy_of(&id.record_type, rules, registry);
         check_size(&content.record)?;
         if private.joining.contains(self.own) {
             // It has neither the secret nor the old content, and relies on the other holders for the rest.
-            let named = rules.private.as_ref().map(|privacy| privacy.named(&json(&content.record), &before, registry));
+            let named = privacy.map(|privacy| privacy.named(&json(&content.record), &before, registry));
             if named.is_none_or(|named| !named.contains(self.own)) {
                 return Err(PrivateRefused::OtherHolders.into());
             }
@@ -182,23 +191,21 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         match &held {
             Some(held) => self.add_replaced(&mut edit, row, held)?,
             None if self.tag(&scope, &id)?.ok_or(PrivateRefused::NotHere)? != tag => return Err(OTHER_KEY.into()),
-            None if rules.private.is_some() => self.check_unique(&id, &scope, Some(&tag), author)?,
+            None if privacy.is_some() => self.check_unique(&id, &scope, Some(&tag), author)?,
             None => {}
         }
         // This is now the key of the replaced content.
         if edit.id(rules, author)? != id {
             return Err(OTHER_KEY.into());
         }
-        if let Some(privacy) = &rules.private {
+        if let Some(privacy) = privacy {
             let (old, new) = (edit.before.as_ref().map(json), json(&content.record));
             let before = old.as_ref().map(|old| (&before[..], old));
             if holders_after(privacy, before, &new, author, registry)? != private.holders_after() {
                 return Err(PrivateRefused::OtherHolders.into());
             }
         }
-        let before = held.as_ref().and_then(|held| held.last.consent.clone());
-        edit.consent = private.consent.clone().map(|after| EditConsent { before, after }.into());
-        let demands = all_demands((&edit, &id), (record_type, rules), author, registry)?;
+        let demands = required_signatures(&edit, &id, author, registry)?;
         check_needs(row, &id.record_type, demands.into_iter().map(|demand| demand.policy), author)?;
         Ok((id, edit, held))
     }

@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::{
     holdings::{HeldRecord, Holdings, HoldingsError},
     needs::needs,
-    parties::holders_after,
+    parties::{holders_after, privacy_of},
     table::{Scope, Standing},
     view::RecordView,
 };
@@ -107,8 +107,9 @@ impl<R: StateReader + ?Sized> Sheet<'_, RecordView<'_, R>> {
             return Ok(None);
         };
         let (name, _, rules) = self.record_type;
+        let privacy = self.registry.privacy(name);
         let mut fields = match &compared.current {
-            None if rules.private.is_none() && self.table.holders.is_empty() => return Ok(None),
+            None if privacy.is_none() && self.table.holders.is_empty() => return Ok(None),
             None => self.of_creation(holdings, id, row)?,
             Some(current) => match self.table.held(id)? {
                 None => return Ok(None),
@@ -124,7 +125,7 @@ impl<R: StateReader + ?Sized> Sheet<'_, RecordView<'_, R>> {
         if fields.holders == fields.leaving || fields.holders.len() > MAX_HOLDERS {
             return Err(PrivateRefused::Claim("it would have no holder, or too many").into());
         }
-        fields.readers = rules.private.iter().flat_map(|it| it.readers_for(&fields.holders, self.registry)).collect();
+        fields.readers = privacy.iter().flat_map(|it| it.readers_for(&fields.holders, self.registry)).collect();
         fields.needs = needs(name, demands.iter().map(|demand| demand.policy.clone()), &fields.holders, self.author)?;
         fields.consent.clone_from(&compared.consent);
         let record = fields.record(name, Hash::ZERO);
@@ -144,7 +145,7 @@ impl<R: StateReader + ?Sized> Sheet<'_, RecordView<'_, R>> {
         id: &RecordId,
         row: &RowToCompare,
     ) -> Result<PrivateFields, HoldingsError> {
-        let (given, privacy) = (self.table.holders, self.record_type.2.private.as_ref());
+        let (given, privacy) = (self.table.holders, privacy_of(self.record_type.0, self.record_type.2, self.registry));
         let named = privacy.map(|it| holders_after(it, None, &json(&row.content), self.author, self.registry));
         let holders = named.transpose()?.unwrap_or_else(|| given.to_vec());
         if !given.is_empty() && given != holders {
@@ -183,7 +184,7 @@ impl<R: StateReader + ?Sized> Sheet<'_, RecordView<'_, R>> {
     ) -> Result<PrivateFields, HoldingsError> {
         let (before, tag, replaces) = (held.holders(), held.tag, held.last.revision);
         let new = merged(self.fields.as_ref(), old, &json(&row.content));
-        let after = match self.record_type.2.private.as_ref().filter(|_| !self.cancel) {
+        let after = match privacy_of(self.record_type.0, self.record_type.2, self.registry).filter(|_| !self.cancel) {
             Some(privacy) => holders_after(privacy, Some((before, old)), &new, self.author, self.registry)?,
             None => before.to_vec(),
         };

@@ -11,7 +11,7 @@ use super::{
 use crate::{
     keyed::{EditRefusal, Moment, RecordId, RecordTable},
     private::{PrivateRefused, without},
-    registry::{Privacy, Registry},
+    registry::{KeyRules, Privacy, Registry},
 };
 use minidlt_core::{
     codec::clip,
@@ -20,6 +20,11 @@ use minidlt_core::{
     types::{Hash, Name},
 };
 use minidlt_state::StateReader;
+
+/// What names the holders under a version of a type. One from before the type was private has no say in that.
+pub(super) fn privacy_of<'a>(name: &Name, version: &'a KeyRules, registry: &'a Registry) -> Option<&'a Privacy> {
+    version.private.as_ref().or(registry.privacy(name))
+}
 
 /// The holders after a revision, in order. `before` has the holders and the content that it replaces. Only what changes
 /// in the content moves a record, and never a change of its type.

@@ -2,7 +2,7 @@
 
 use super::table::{NOT_CURRENT, Scope, Standing, TagTable};
 use crate::{
-    keyed::{Moment, books::Moves, keyed_type},
+    keyed::{Moment, books::Moves},
     private::{PrivateRecord, PrivateRefused},
     registry::{Phase, Registry},
 };
@@ -16,10 +16,10 @@ pub fn check_purge(
     reader: &(impl StateReader + ?Sized),
     registry: &Registry,
 ) -> Result<Result<(), PrivateRefused>, StateError> {
-    let kept = Scope::of(private).zip(private.keyed).filter(|_| private.consent.is_some());
+    let kept = Scope::of(private).zip(private.keyed).filter(|_| private.keeper(registry).is_some());
     let Some((scope, keyed)) = kept else { return Ok(Ok(())) };
     let last = TagTable::at(reader, Moment::LATEST).last(&scope, keyed.tag())?;
-    let rules = keyed_type(&scope.record_type, registry).ok().map(|(_, rules)| rules);
+    let rules = private.definition(registry).and_then(|version| version.keyed.as_ref());
     let phase = rules.zip(content).and_then(|(rules, content)| Moves::phase_of(rules, &content.record).ok());
     Ok(match (last.map(|last| (last.revision, last.standing)), phase) {
         (Some((_, Standing::Purged)), _) => Ok(()),

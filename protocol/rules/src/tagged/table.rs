@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
 use crate::{
-    keyed::{EditRefusal, Moment, Origin, RecordConsent, TAGS},
+    keyed::{EditRefusal, Moment, Origin, RecordConsent, TAGS, terms_of},
     private::{ContentId, CustodyChange, PrivateEdit, PrivateRecord, PrivateRefused, Purge, Purges, private_id},
     registry::Registry,
 };
@@ -315,9 +315,10 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
             (Some(last), Some(named)) if named != last.revision => {
                 Some(EditRefusal::Stale { named, found: last.revision })
             }
-            (Some(last), Some(_)) => {
-                (last.holders_in(&scope) != private.holders_before()).then_some(EditRefusal::OtherHolders)
+            (Some(last), Some(_)) if last.holders_in(&scope) != private.holders_before() => {
+                Some(EditRefusal::OtherHolders)
             }
+            (Some(last), Some(_)) => version_conflict(private, last, origin.registry),
         };
         if let Some(conflict) = conflict {
             return Ok(Err(conflict.into()));
@@ -343,7 +344,9 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
         }
         let last = self.last(&scope, keyed.tag())?.filter(|last| last.standing != Standing::Purged);
         // Its holders have checked that the named revision reserves nothing.
-        if private.consent.is_some() && last.as_ref().is_some_and(|last| last.revision != keyed.revision()) {
+        if private.keeper(origin.registry).is_some()
+            && last.as_ref().is_some_and(|last| last.revision != keyed.revision())
+        {
             return Ok(Err(NOT_CURRENT));
         }
         let end = last.map(|last| TagEntry::after(Some(last), Standing::Purged, Hash::ZERO, origin));
@@ -361,6 +364,15 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
         }
         Ok(all)
     }
+}
+
+/// A revision keeps its record's version, or has the current one.
+fn version_conflict(private: &PrivateRecord, last: &TagEntry, registry: &Registry) -> Option<EditRefusal> {
+    let name = private.record_type.as_ref()?;
+    let named = private.terms();
+    let found = registry.record_types.get(name).filter(|current| current.terms != named)?.terms;
+    let own = registry.type_versions(name).find(|number| *number >= terms_of(last.consent.as_ref()))?;
+    (named != own).then_some(EditRefusal::StaleTerms { named, found })
 }
 
 fn write(scope: &Scope, tag: Option<&Hash>, entry: &TagEntry) -> StateRow {

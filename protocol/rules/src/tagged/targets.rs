@@ -7,10 +7,10 @@ use super::{
     table::Standing,
 };
 use crate::keyed::{
-    EarlierLinks, Edit, EditRefusal, Lookup, Moment, REVISION_BYTES, RecordId, RecordTable, Reference, Target, Targets,
-    keyed_type, pay_for_reading, references, resolve, split_name, stored_size,
+    EarlierLinks, Edit, EditRefusal, EditVersions, Lookup, Moment, REVISION_BYTES, RecordId, RecordTable, Reference,
+    Target, Targets, keyed_type, pay_for_reading, references, resolve, split_name, terms_of,
 };
-use minidlt_core::{content::Content, types::Name};
+use minidlt_core::types::Name;
 use minidlt_state::StateReader;
 
 /// Most bytes of earlier revisions that are read to find since when a record has had a reference.
@@ -24,8 +24,8 @@ pub(super) struct Referrer<'a> {
     pub author: &'a Name,
     /// Unless its type is private, it names only private records with these holders.
     pub holders: &'a [Name],
-    /// The records that its transaction creates or amends.
-    pub batch: &'a BTreeMap<RecordId, &'a Content>,
+    /// The edits of its transaction. Up to rules 4, without cancellations.
+    pub batch: &'a BTreeMap<RecordId, &'a Edit>,
     pub moment: Moment,
 }
 
@@ -36,7 +36,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         named: &[Reference<'_>],
         from: &Referrer<'_>,
     ) -> Result<Result<(), EditRefusal>, HoldingsError> {
-        let rules = keyed_type(&from.edit.record_type, self.registry).ok().map(|(_, rules)| rules);
+        let rules = EditVersions::of(from.edit, self.registry).ok().map(|versions| versions.before.rules);
         let kept = rules.zip(from.edit.before.as_ref()).and_then(|(rules, before)| references(rules, before).ok());
         let (kept, public) = (kept.unwrap_or_default(), RecordTable::at(self.reader, from.moment));
         let (owner, none) = (from.edit.owner(from.author), EarlierLinks::default());
@@ -64,8 +64,8 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         from: &Referrer<'_>,
     ) -> Result<Option<Standing>, HoldingsError> {
         let owner = from.edit.owner(from.author);
-        if [owner, from.author].into_iter().any(|owner| self.in_batch(reference, owner, from).is_some()) {
-            return Ok(Some(Standing::Active));
+        if let Some(id) = [owner, from.author].into_iter().find_map(|owner| self.in_batch(reference, owner, from)) {
+            return Ok(Some(if from.batch[&id].content.is_some() { Standing::Active } else { Standing::Cancelled }));
         }
         let among = (self.target_holders(from), from.moment);
         Ok(match self.lookup((target, name, owner), among, |held| self.is_shared(held, from))? {
@@ -123,7 +123,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
     ) -> Result<Targets, HoldingsError> {
         let (owner, holders, since) =
             (from.edit.owner(from.author), self.target_holders(from), self.since(named, from, fuel)?);
-        Targets::read(named, self.registry, fuel, |at| {
+        Targets::read(from.edit, named, self.registry, fuel, |at| {
             let link = |moment| self.link(&named[at], owner, (holders, moment), |held| self.is_shared(held, from));
             // A record that took the same key later must not redirect a reference.
             let kept = since.get(&at).copied().map(link).transpose()?.flatten();
@@ -143,7 +143,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         fuel: &mut u64,
     ) -> Result<BTreeMap<usize, Moment>, HoldingsError> {
         let (mut kept, mut since, mut bytes) = (BTreeSet::from_iter(0..named.len()), BTreeMap::new(), 0);
-        let (Some(held), Ok((_, rules))) = (from.held, keyed_type(&from.edit.record_type, self.registry)) else {
+        let (Some(held), Ok(versions)) = (from.held, EditVersions::of(from.edit, self.registry)) else {
             return Ok(since);
         };
         let mut revisions = back_from(held.last.revision);
@@ -154,7 +154,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
                 Ok(Some(found)) => found,
                 Err(error) => return Err(error),
             };
-            let then = references(rules, &content.record).unwrap_or_default();
+            let then = references(versions.before.rules, &content.record).unwrap_or_default();
             kept.retain(|at| then.contains(&named[*at]));
             since.extend(kept.iter().map(|at| (*at, entry.moment())));
             bytes += REVISION_BYTES + content.size();
@@ -163,19 +163,35 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         Ok(since)
     }
 
+    /// A record as the transaction leaves it.
     fn target(&self, id: RecordId, from: &Referrer<'_>) -> Result<Option<Target>, HoldingsError> {
-        let target = |content: &Content| (id.clone(), content.clone(), REVISION_BYTES + content.as_bytes().len());
-        if let Some(content) = from.batch.get(&id) {
-            return Ok(Some(target(content)));
+        let Some(edit) = from.batch.get(&id) else { return self.committed_target(&id, from) };
+        let content = edit.content.as_ref().or(edit.before.as_ref()).ok_or(EditRefusal::Nothing)?.clone();
+        let terms = EditVersions::of(edit, self.registry)?.after.number();
+        let committed = if terms > 0 && edit.before.is_some() { self.committed_target(&id, from)? } else { None };
+        let first_terms = committed.map_or(terms, |committed| committed.first_terms);
+        let bytes = REVISION_BYTES + content.as_bytes().len();
+        Ok(Some(Target { id, content, bytes, is_cancelled: edit.content.is_none(), terms, first_terms }))
+    }
+
+    fn committed_target(&self, id: &RecordId, from: &Referrer<'_>) -> Result<Option<Target>, HoldingsError> {
+        let public = Target::public(&RecordTable::at(self.reader, from.moment), id, self.registry)?;
+        if public.as_ref().is_some_and(|found| !found.is_cancelled) {
+            return Ok(public);
         }
-        let public = RecordTable::at(self.reader, from.moment).get(&id)?;
-        if public.as_ref().is_none_or(|found| found.cancelled) {
-            let mut all = self.namesakes((&id.record_type, &id.key), self.target_holders(from), from.moment)?;
-            all.retain(|held| held.id == id && held.last.standing != Standing::Purged && self.is_shared(held, from));
-            if let Some(held) = self.choose(all)? {
-                return Ok(self.revision(&held, held.last.revision)?.map(|(_, content)| target(&content.record)));
-            }
-        }
-        Ok(public.map(|found| (id, found.content.clone(), stored_size(&found))))
+        let mut all = self.namesakes((&id.record_type, &id.key), self.target_holders(from), from.moment)?;
+        all.retain(|held| held.id == *id && held.last.standing != Standing::Purged && self.is_shared(held, from));
+        let Some(held) = self.choose(all)? else { return Ok(public) };
+        let Some((entry, content)) = self.revision(&held, held.last.revision)? else { return Ok(None) };
+        let terms = terms_of(entry.consent.as_ref());
+        let first = if terms > 0 { self.table().get(&held.scope, Some(&held.tag), 1)? } else { None };
+        Ok(Some(Target {
+            id: held.id,
+            bytes: REVISION_BYTES + content.record.as_bytes().len(),
+            content: content.record,
+            is_cancelled: entry.standing == Standing::Cancelled,
+            terms,
+            first_terms: first.map_or(terms, |first| terms_of(first.consent.as_ref())),
+        }))
     }
 }

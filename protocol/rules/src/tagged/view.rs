@@ -10,7 +10,7 @@ use super::{
 use crate::{
     keyed::{
         Document, Edit, EditRefusal, Lookup, Moment, RecordId, RecordTable, Reference, Revision, Revisions, Targets,
-        keyed_type, references,
+        TypeVersion, keyed_type, references,
     },
     private::PrivateRefused,
     registry::Registry,
@@ -178,7 +178,8 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
     /// Fills in the links and the documents of a private revision. This reads up to [`MAX_LOOKBACK`] revisions.
     pub fn complete(&self, mut found: ViewedRecord) -> Result<ViewedRecord, HoldingsError> {
         let Some((holdings, private)) = self.private.zip(found.private.as_ref()) else { return Ok(found) };
-        let Ok((_, rules)) = keyed_type(&found.id.record_type, self.registry) else { return Ok(found) };
+        let version = TypeVersion::of(&found.id.record_type, private.entry.consent.as_ref(), self.registry);
+        let Some(TypeVersion { rules, .. }) = version else { return Ok(found) };
         let mut kept = references(rules, &found.revision.content).unwrap_or_default();
         let (mut since, mut documents) = (BTreeMap::new(), Vec::<Document>::new());
         let (held, mut has_joined) = (&private.record, false);

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    keyed::{Edit, books::Moves, keyed_type},
+    keyed::{Edit, EditVersions, books::Moves},
     registry::{Policy, RecordType, Registry, party_at},
     transaction::{Batch, Body, Endorsement, Operation},
 };
@@ -110,10 +110,13 @@ impl<'a> Parties<'a> {
 
     /// The positions of the edits of this type, each with the organisations that it names.
     fn of_edits(&self, edits: &[Edit], author: &Name) -> impl Iterator<Item = (u32, BTreeSet<Name>)> {
-        let rules = keyed_type(self.name, self.registry).ok().map(|(_, rules)| rules).filter(|it| !it.moves.is_empty());
+        let moves_of = move |edit: &Edit| {
+            let versions = EditVersions::of(edit, self.registry).ok().filter(|_| self.has_moves)?;
+            versions.moves(&edit.id(versions.after.rules, author).ok()?, edit).ok()
+        };
         edits.iter().zip(0..).filter(|(edit, _)| edit.record_type == *self.name).map(move |(edit, at)| {
             let named = edit.before.iter().chain(&edit.content).flat_map(|content| self.named_in(content));
-            let moves = rules.and_then(|rules| Moves::of_edit(rules, edit, author).ok()).unwrap_or_default();
+            let moves = moves_of(edit).unwrap_or_default();
             (at, named.chain(edit.owner.clone()).chain(moves.iter().flat_map(Moves::parties)).collect())
         })
     }

@@ -76,7 +76,7 @@ impl Transaction {
         }
         let (mut looks, mut values, mut bytes) = (0_u64, 0, 0);
         for (private, content) in self.private_records().iter().zip(contents) {
-            let Some(found) = private.record_type.as_ref().and_then(|it| registry.record_types.get(it)) else {
+            let Some(found) = private.definition(registry) else {
                 continue;
             };
             let size = Records::one([&content.record]);
@@ -113,8 +113,8 @@ impl Transaction {
         plain.into_iter().chain(keyed.iter().map(|(name, records)| (name, records)))
     }
 
-    fn sum_by_type(&self, registry: &Registry, looks: fn(&RecordType, &Records) -> u64) -> u64 {
-        let each = self.typed_records().filter_map(|(name, size)| Some(looks(registry.record_types.get(name)?, size)));
+    pub(super) fn sum_by_type(&self, registry: &Registry, looks: fn(&RecordType, &Records) -> u64) -> u64 {
+        let each = self.typed_records().map(|(name, size)| self.versions.cost(name, registry, |of| looks(of, size)));
         each.fold(0, u64::saturating_add)
     }
 
@@ -205,7 +205,7 @@ impl Transaction {
             Effect::Records { record_type: Some(name), records } => {
                 registry.record_types.get(name).map_or(0, |record_type| record_type.validation_cost(records))
             }
-            Effect::Revise { edits, .. } => edits.cost(registry),
+            Effect::Revise { .. } => self.sum_by_type(registry, RecordType::revision_cost),
             Effect::Change(_) if self.with_type_checks().is_some() => SCHEMA_CHECK_COST + MAX_CHECKS_COMPILE_COST,
             Effect::Change(change) if matches!(**change, Change::SetRecordType(_)) => SCHEMA_CHECK_COST,
             // The first version of the rules does not count them.

@@ -36,21 +36,25 @@ impl Transaction {
 
     /// Whether it is valid only with a keeper's decision.
     pub fn needs_decision(&self) -> bool {
-        self.private_records().iter().any(|private| private.consent.is_some())
+        !self.moves_nothing && self.private_records().iter().any(|private| private.consent.is_some())
+    }
+
+    /// In such a type, `consent` only names the record's version.
+    pub(super) fn has_only_types_without_moves(&self, registry: &Registry) -> bool {
+        let mut names = self.private_records().iter().filter_map(|private| private.record_type.as_ref());
+        names.all(|name| registry.record_types.get(name).is_some_and(|found| found.moves().is_empty()))
     }
 
     /// Who decides it.
     pub fn keeper<'a>(&self, registry: &'a Registry) -> Option<&'a Name> {
-        let kept = self.private_records().iter().find(|private| private.consent.is_some())?;
-        registry.keeper_of(kept.record_type.as_ref()?)
+        self.private_records().iter().find_map(|private| private.keeper(registry))
     }
 
     /// Adds the extracts that a decision has if it accepts this transaction: each book that its types move, with each of
     /// its holders. They do not tell whose balances change.
     pub fn add_extracts<'a>(&'a self, extracts: &mut ExtractReaders<'a>, registry: &'a Registry) {
         for (_, private) in self.distinct_private() {
-            let Some((name, of)) = private.record_type.as_ref().and_then(|it| registry.record_types.get_key_value(it))
-            else {
+            let Some(name) = &private.record_type else {
                 continue;
             };
             // A reader does not lose the whole book by being a party.
@@ -60,8 +64,10 @@ impl Transaction {
                 privacy.is_some_and(|privacy| privacy.readers_for(&others, registry).contains(holder))
             };
             let readers = BTreeSet::from_iter(private.readers.iter().chain(private.holders.iter().filter(would_read)));
-            for (book, holder) in
-                of.moves().iter().flat_map(|one| private.holders.iter().map(|holder| (&one.book, holder)))
+            for (book, holder) in private
+                .books(registry)
+                .into_iter()
+                .flat_map(|book| private.holders.iter().map(move |holder| (book, holder)))
             {
                 let known = extracts.entry((book, holder)).or_insert_with(|| readers.iter().copied().collect());
                 known.retain(|reader| readers.contains(reader) && *reader != holder);
@@ -135,7 +141,7 @@ pub fn check_decisions(all: &[&Transaction], registry: &Registry) -> Result<(), 
         }
         at = end;
     }
-    let stray = all[at..].iter().position(|one| one.decision().is_some() || one.needs_decision());
+    let stray = all[at..].iter().position(|one| one.decision().is_some() || one.keeper(registry).is_some());
     stray.map_or(Ok(()), |stray| Err((at + stray, malformed("decisions and their transactions must come first"))))
 }
 

@@ -8,7 +8,7 @@ use super::{Effect, Refusal, Transaction, TransactionBytes, open, without_key};
 use crate::{
     keyed::{self, EditRefusal, EditRefused, Edits},
     private::{ContentId, CustodyChange, PrivateRecord, PrivateRefused, Share, check_root, private_id},
-    record_type::{self, TypeRefused},
+    record_type::TypeRefused,
     registry::{Privacy, Registry, Tenants},
     tagged::{Holdings, HoldingsError},
 };
@@ -110,7 +110,7 @@ impl Transaction {
             private.permit(&self.author, registry).map_err(|refused| refused.in_row(self.row(at)))?;
             match &private.record_type {
                 Some(name) if private.keyed.is_none() => without_key(name, registry).map(drop),
-                Some(name) if record_type::active(name, registry)?.keyed.is_none() => {
+                Some(name) if private.accepting_type(name, registry)?.keyed.is_none() => {
                     Err(EditRefused::NoKey(name.clone()).into())
                 }
                 _ => Ok(()),

@@ -8,11 +8,11 @@ use super::{
 };
 use crate::{
     keyed::{
-        self, Candidate, Consent, Edit, EditRefusal, EditRefused, Edits, Moment, Origin, Targets, books::Journal,
-        needs_ledger,
+        self, Candidate, Consent, Edit, EditRefusal, EditRefused, EditVersions, Edits, Moment, Origin, Targets,
+        books::Journal, needs_ledger,
     },
     record_type::{self, MAX_BLOCK_CHECK_COST, SchemaMismatch},
-    registry::Registry,
+    registry::{RecordType, Registry},
     tagged::TagTable,
 };
 use minidlt_core::types::{Name, Timestamp};
@@ -37,6 +37,23 @@ impl Transaction {
         Ok(edits)
     }
 
+    /// Makes the checks that need only the sizes of the edits.
+    pub(super) fn permit_edits(&self, sizes: &Edits, registry: &Registry) -> Result<(), Refusal> {
+        if registry.rules < keyed::SINCE {
+            return Err(EditRefused::Rules(registry.rules).into());
+        }
+        for name in sizes.types() {
+            if record_type::editable(name, registry)?.keyed.is_none() {
+                return Err(EditRefused::NoKey(name.clone()).into());
+            }
+        }
+        self.versions.check_count(registry)?;
+        if self.sum_by_type(registry, RecordType::revision_cost) > MAX_BLOCK_CHECK_COST {
+            return Err(EditRefused::TooMany("checking its records takes more than a whole block may").into());
+        }
+        Ok(())
+    }
+
     /// Checks the edits against their types, and returns what they need. [`Self::verify`] keeps the result, so this is
     /// done again only if a type has changed. `None` for other operations.
     pub(super) fn consent(&self, registry: &Registry) -> Result<Option<Arc<Consent>>, Refusal> {
@@ -44,7 +61,7 @@ impl Transaction {
         if let Some(known) = self.consent.as_ref().filter(|known| known.holds_for(sizes, registry)) {
             return Ok(Some(known.clone()));
         }
-        permit(sizes, registry)?;
+        self.permit_edits(sizes, registry)?;
         let (edits, author) = (self.edits()?, &self.author.organisation);
         check_public(&edits, registry)?;
         self.check_edited(&edits, registry)?;
@@ -59,22 +76,25 @@ impl Transaction {
             let id = keyed::keyed_type(name, registry).ok().and_then(|(_, rules)| edits[at].id(rules, author).ok());
             EditRefusal::Schema(mismatch).of(at, &id.map_or_else(|| name.to_string(), |id| id.to_string()))
         };
-        let mut by_type: BTreeMap<&Name, (Vec<usize>, Vec<Content>)> = BTreeMap::new();
+        let mut by_version: BTreeMap<(&Name, u64), (&RecordType, Vec<usize>)> = BTreeMap::new();
         let (mut candidates, mut fuel) = (Vec::new(), self.check_fuel(registry));
         for (at, edit) in edits.iter().enumerate() {
-            let (of, Some(content)) = (record_type::active(&edit.record_type, registry)?, &edit.content) else {
-                continue;
-            };
-            let candidate = Candidate::new(of, edit.before.as_ref(), content, registry.rules);
-            if candidate.step_fit().cloned().transpose().map_err(|mismatch| refused(at, mismatch))?.is_none() {
-                let (places, contents) = by_type.entry(&edit.record_type).or_default();
+            if edit.before.is_none() {
+                record_type::active(&edit.record_type, registry)?;
+            }
+            let candidate = Candidate::of_edit(edit, &self.author.organisation, registry);
+            let Some(candidate) = candidate.map_err(|error| error.of(at, &edit.record_type))? else { continue };
+            let of = candidate.record_type();
+            let step_fit = candidate.step_fit().cloned().transpose().map_err(|mismatch| refused(at, mismatch))?;
+            if step_fit.is_none() && edit.content.is_some() {
+                let (_, places) = by_version.entry((&edit.record_type, of.terms)).or_insert((of, Vec::new()));
                 places.push(at);
-                contents.push(content.clone());
             }
             candidates.extend(of.has_checks().then_some((at, candidate)));
         }
-        for (name, (places, contents)) in by_type {
-            record_type::active(name, registry)?.schema.check_exactly(&contents).map_err(|(nth, mismatch)| {
+        for (of, places) in by_version.into_values() {
+            let contents = Vec::from_iter(places.iter().filter_map(|at| edits[*at].content.clone()));
+            of.schema.check_exactly(&contents).map_err(|(nth, mismatch)| {
                 if nth > 0 && !matches!(mismatch, SchemaMismatch::Value { .. }) {
                     return EditRefused::TooMany("checking its records against their schema takes too long");
                 }
@@ -149,25 +169,9 @@ fn check_public(edits: &[Edit], registry: &Registry) -> Result<(), EditRefused> 
     })
 }
 
-/// Makes the checks that need only the sizes of the edits.
-pub(super) fn permit(sizes: &Edits, registry: &Registry) -> Result<(), Refusal> {
-    if registry.rules < keyed::SINCE {
-        return Err(EditRefused::Rules(registry.rules).into());
-    }
-    for name in sizes.types() {
-        if record_type::active(name, registry)?.keyed.is_none() {
-            return Err(EditRefused::NoKey(name.clone()).into());
-        }
-    }
-    if sizes.cost(registry) > MAX_BLOCK_CHECK_COST {
-        return Err(EditRefused::TooMany("checking its records takes more than a whole block may").into());
-    }
-    Ok(())
-}
-
 fn check_parties(edits: &[Edit], registry: &Registry) -> Result<(), Refusal> {
-    edits.iter().enumerate().try_for_each(|(at, Edit { record_type, content, .. })| {
-        let rules = registry.record_types.get(record_type).and_then(|found| found.keyed.as_ref());
+    edits.iter().enumerate().try_for_each(|(at, edit @ Edit { record_type, content, .. })| {
+        let rules = EditVersions::of(edit, registry).ok().map(|versions| versions.after.rules);
         let checked =
             rules.zip(content.as_ref()).map(|(rules, content)| keyed::check_parties(rules, content, registry));
         Ok(checked.unwrap_or(Ok(())).map_err(|error| error.of(at, record_type))?)

@@ -88,5 +88,6 @@ fn compile_checks(set: &SetRecordType, types: &BTreeMap<Name, RecordType>) -> Re
 }
 
 fn refuse_new(ambiguities: &Ambiguities, set: &SetRecordType, registry: &Registry) -> Result<(), ChangeRefused> {
+    set.type_checks().check_rules(registry.rules).map_err(ChangeRefused::BadCheck)?;
     ambiguities.refuse_new(registry.record_types.get(&set.name), registry.rules).map_err(ChangeRefused::BadCheck)
 }

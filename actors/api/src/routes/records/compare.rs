@@ -81,7 +81,16 @@ fn compare(
     let now = state.api.members.ledger_clock().now;
     let holders = asked.holders.clone();
     let is_unkeyed = registry.record_types.get(name).is_some_and(|found| found.keyed.is_none() && !asked.cancel);
-    let request = Request { caller, record_type: name, asked, check_keys: query.check_keys, registry, height, now };
+    let request = Request {
+        caller,
+        record_type: name,
+        asked,
+        check_keys: query.check_keys,
+        version: None,
+        registry,
+        height,
+        now,
+    };
     // This tells nothing of what is held, so whoever submits may ask.
     if is_unkeyed {
         let found = record_type::active(name, registry).map_err(|refused| Problem::refused(&Refusal::from(refused)))?;

@@ -16,6 +16,7 @@ use crate::{
         id::RecordId,
         refusal::{EditRefusal, EditRefused},
         revision::Moment,
+        versions::EditVersions,
     },
     postings::{Balance, Posting, PostingLog},
     registry::{KeyRules, Registry},
@@ -47,7 +48,11 @@ impl RecordTransfers {
         [old, new]: &[Vec<RecordId>; 2],
         registry: &Registry,
     ) -> Result<Self, EditRefusal> {
-        let [before, after] = Moves::around(rules, id, edit)?;
+        let [before, after] = match EditVersions::of(edit, registry) {
+            Ok(versions) => versions.moves(id, edit)?,
+            // A client's registry may have only the books.
+            Err(_) => Moves::around(rules, id, edit)?,
+        };
         let written = before.transfers.iter().chain(&after.transfers).take_while(|_| !old.is_empty());
         let written: Vec<String> = written.map(|it| it.asset.clone()).collect();
         let (before, after) = match rules.private {

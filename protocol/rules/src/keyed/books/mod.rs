@@ -8,18 +8,17 @@
 //! |---|---|
 //! | `table` | balances and their movements in a state, now or at an earlier moment |
 //! | `moves` | what a content moves, and what an edit changes of that |
-//! | `approval` | who must consent to an edit, and who must sign it |
+//! | `validity` | which moves a new content may state |
 //! | `journal` | what a block does to balances |
 //! | `tree` | the root of one organisation's balances in a private book |
 
-mod approval;
 mod journal;
 mod moves;
 mod table;
 mod tree;
+mod validity;
 
-pub(crate) use self::approval::check_joining;
-pub(super) use self::approval::{Approval, keeps_terms, requires, step};
+pub(super) use self::validity::{check_lines, check_members, check_moves};
 pub use self::{
     journal::{Journal, MAX_POSTING_MOVEMENTS, RecordTransfers, made_of_itself, movements},
     moves::{ExtractSizes, MAX_EXTRACT_BYTES, Moves, Transfer},

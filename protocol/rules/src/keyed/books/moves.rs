@@ -10,9 +10,11 @@ use super::table::{BalanceId, OUTSTANDING};
 use crate::{
     keyed::{
         edit::{Edit, in_place, keyed_type},
-        id::{MAX_RECORD_KEY_BYTES, RecordId, check_key, text_of},
+        id::{MAX_RECORD_KEY_BYTES, RecordId, check_key},
         refusal::EditRefusal,
         revision::Revision,
+        transition::state_of,
+        versions::{EditVersions, TypeVersion},
     },
     postings::Balance,
     registry::{KeyRules, MAX_RECORD_MOVES, Move, Phase, Registry, organisation_of, pointer_steps},
@@ -107,15 +109,17 @@ impl Moves {
     }
 
     pub fn around(rules: &KeyRules, id: &RecordId, edit: &Edit) -> Result<[Self; 2], EditRefusal> {
-        let of =
-            |content: Option<&Content>| content.map_or(Ok(Self::default()), |content| Self::of(rules, id, content));
-        Ok([of(edit.before.as_ref())?, of(edit.content.as_ref())?])
+        Ok([Self::if_any(rules, id, edit.before.as_ref())?, Self::if_any(rules, id, edit.content.as_ref())?])
+    }
+
+    fn if_any(rules: &KeyRules, id: &RecordId, content: Option<&Content>) -> Result<Self, EditRefusal> {
+        content.map_or(Ok(Self::default()), |content| Self::of(rules, id, content))
     }
 
     /// What a revision adds to balances while it is current.
     pub fn of_revision(id: &RecordId, revision: &Revision, registry: &Registry) -> Result<Self, EditRefusal> {
-        match keyed_type(&id.record_type, registry) {
-            Ok((_, rules)) if !revision.cancelled => {
+        match TypeVersion::of(&id.record_type, revision.consent.as_deref(), registry) {
+            Some(TypeVersion { rules, .. }) if !revision.cancelled => {
                 Self::of(rules, id, &revision.content)?.linked(id, &revision.links, registry)
             }
             _ => Ok(Self::default()),
@@ -202,8 +206,18 @@ impl Moves {
         Ok(changed.collect())
     }
 
+    /// Whether they state more than `before` for some asset, payer and receiver, in whatever states.
+    pub(crate) fn exceed(&self, before: &Self) -> bool {
+        if self.transfers == before.transfers {
+            return false;
+        }
+        let posted = |moves: &Self| Self { phase: Phase::Posted, ..moves.clone() };
+        let changes = posted(self).since(&posted(before));
+        !changes.is_ok_and(|changes| changes.iter().all(|change| change.amount <= Decimal::ZERO))
+    }
+
     /// Whether the record `id` states more of its own asset than `before` did, in a book without an issuer.
-    pub(super) fn raises_own_issue(&self, before: &Self, id: &RecordId, registry: &Registry) -> bool {
+    pub(crate) fn raises_own_issue(&self, before: &Self, id: &RecordId, registry: &Registry) -> bool {
         let issued = |moves: &Self, book: &Name| {
             let own = moves.transfers.iter().filter(|it| it.book == *book && it.from.is_none());
             own.map(|it| it.amount).reduce(|sum, amount| sum.checked_add(amount).unwrap_or(sum))
@@ -219,6 +233,14 @@ impl Moves {
     /// The organisations whose accounts they name.
     pub fn parties(&self) -> BTreeSet<Name> {
         self.transfers.iter().flat_map(Transfer::accounts).filter_map(organisation_of).collect()
+    }
+}
+
+impl EditVersions<'_> {
+    /// The moves before and after an edit.
+    pub fn moves(&self, id: &RecordId, edit: &Edit) -> Result<[Moves; 2], EditRefusal> {
+        let before = Moves::if_any(self.before.rules, id, edit.before.as_ref())?;
+        Ok([before, Moves::if_any(self.after.rules, id, edit.content.as_ref())?])
     }
 }
 
@@ -249,16 +271,11 @@ pub(super) fn referenced_type<'a>(transfer: &Transfer, id: &RecordId, registry: 
     assets.filter(|assets| **assets != id.record_type || transfer.asset != id.name())
 }
 
-/// Empty if it has none.
-pub(super) fn state_of(record: Json<'_>, field: &str) -> String {
-    record.member(field).and_then(|state| text_of(state).ok()).unwrap_or_default()
-}
-
-fn find<'a>(within: Json<'a>, pointer: &str) -> Option<Json<'a>> {
+pub(super) fn find<'a>(within: Json<'a>, pointer: &str) -> Option<Json<'a>> {
     pointer_steps(pointer).try_fold(within, |value, step| value.member(&step))
 }
 
-fn items<'a>(record: Json<'a>, each: &str) -> Result<Vec<Json<'a>>, EditRefusal> {
+pub(super) fn items<'a>(record: Json<'a>, each: &str) -> Result<Vec<Json<'a>>, EditRefusal> {
     let list = find(record, each).filter(|list| list.scalar() != Some(Value::Null));
     let items = list.map(Json::flattened).unwrap_or_default();
     if items.iter().any(|item| item.scalar().is_some()) { Err(EditRefusal::MoveList(each.into())) } else { Ok(items) }

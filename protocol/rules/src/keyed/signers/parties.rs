@@ -1,0 +1,134 @@
+//! Who must sign an edit because of its moves, whatever its type's policies say.
+//!
+//! | who | signs |
+//! |---|---|
+//! | a payer | before its payment grows. Its consent is kept with the record |
+//! | whoever has consented | any edit but an *agreed step*: one under the same version that changes none of the terms |
+//! | a receiver | when a posted amount is taken back |
+//! | a book's issuer | when the amount outstanding grows; once a record has issued, as one who has consented |
+//! | an asset's owner | its upgrade; in a book without an issuer, also a higher amount |
+//! | all parties | by the step with `match`; the record's creator is one of them |
+
+use std::slice;
+
+use super::{
+    Case,
+    approval::{Approval, CONSENT, member, roles, signatures},
+};
+use crate::{
+    keyed::{
+        books::{Moves, Transfer, check_lines, check_members, check_moves},
+        demand::Demand,
+        refusal::EditRefusal,
+        transition::{keeps_terms, step_of},
+    },
+    registry::{Phase, Policy, Registry, Role, Step, organisation_of},
+};
+use minidlt_core::{decimal::Decimal, types::Name};
+
+/// Also checks the new moves against their books.
+pub(super) fn approval(case: &Case<'_>) -> Result<Approval, EditRefusal> {
+    let Case { edit, id, author, versions, registry } = *case;
+    let rules = versions.after.rules;
+    let [before, after] = versions.moves(id, edit)?;
+    let step = step_of(rules, edit);
+    let is_agreed_step = !versions.is_upgrade() && step.is_some_and(|step| keeps_terms(rules, step, edit));
+    if let Some(content) = &edit.content {
+        check_moves(&after, (id, content), rules, registry)?;
+        if !is_agreed_step {
+            check_lines(versions.after.record_type, content)?;
+        }
+    }
+    check_members(&after.transfers, |name| registry.is_active(name) || before.parties().contains(name))?;
+
+    let mut approval = Approval::new(roles(&after, registry), versions.after.number());
+    add_consenting(&mut approval, case, &before, is_agreed_step)?;
+    if !is_agreed_step {
+        add_past_issuers(&mut approval, &before, registry);
+    }
+    for change in after.since(&before)? {
+        add_losers(&mut approval, &change, registry)?;
+    }
+    let is_asset = || registry.books.values().any(|book| book.assets.as_ref() == Some(&id.record_type));
+    if (versions.is_upgrade() && is_asset()) || after.raises_own_issue(&before, id, registry) {
+        approval.ask("issue of the record", member(edit.owner(author), Role::Submitter));
+    }
+    if step.is_some_and(Step::is_match) {
+        approval.require_all();
+    } else if edit.before.is_none() && rules.match_steps().next().is_some() {
+        approval.require_creator(author)?;
+    }
+    Ok(approval)
+}
+
+fn add_consenting(
+    approval: &mut Approval,
+    case: &Case<'_>,
+    before: &Moves,
+    is_agreed_step: bool,
+) -> Result<(), EditRefusal> {
+    let Some(consent) = case.former_consent() else { return Ok(()) };
+    // A removed organisation cannot sign, and must not keep the others' amounts reserved.
+    let parties = consent.parties.iter().filter(|party| case.registry.is_active(party));
+    approval.required.extend(parties.clone().filter(|party| approval.parties.contains_key(*party)).cloned());
+    // Consent from rules 4 may be to a definition that is gone.
+    if is_agreed_step && consent.terms == case.versions.after.number() {
+        approval.carried.extend(parties.cloned());
+        return Ok(());
+    }
+    let roles = roles(before, case.registry);
+    for party in parties {
+        let roles = roles.get(party).ok_or(EditRefusal::ConsentForm)?;
+        signatures(party, roles).for_each(|policy| approval.ask(CONSENT, policy));
+    }
+    Ok(())
+}
+
+fn add_past_issuers(approval: &mut Approval, before: &Moves, registry: &Registry) {
+    let is_issued = |one: &&Transfer| before.phase == Phase::Posted && one.from.is_none() && one.amount > Decimal::ZERO;
+    for Transfer { book, .. } in before.transfers.iter().filter(is_issued) {
+        if let Some(issuer) = issuer(book, registry).filter(|issuer| !issuer.needs_removed(registry)) {
+            approval.ask_issuer(book, issuer);
+        }
+    }
+}
+
+/// Adds whoever loses by a change: its payer or its receiver, and the issuer in place of a missing one.
+fn add_losers(approval: &mut Approval, change: &Transfer, registry: &Registry) -> Result<(), EditRefusal> {
+    let grows = change.amount.max(change.reserved) > Decimal::ZERO;
+    let is_reversed = change.amount < Decimal::ZERO;
+    let Some(book) = registry.books.get(&change.book).filter(|_| grows || is_reversed) else { return Ok(()) };
+    check_members(slice::from_ref(change), |name| registry.is_active(name))?;
+    let payer = change.from.as_deref().and_then(organisation_of);
+    let receiver = change.to.as_deref().and_then(organisation_of);
+    let creates_amount = (grows && payer.is_none()) || (is_reversed && receiver.is_none());
+    if creates_amount && let Some(issuer) = issuer(&change.book, registry) {
+        approval.ask_issuer(&change.book, issuer);
+    }
+    approval.required.extend(payer.filter(|_| grows));
+    if let Some(receiver) = receiver.filter(|_| is_reversed) {
+        approval.ask("reversal", member(&receiver, book.spend));
+    }
+    Ok(())
+}
+
+fn issuer(book: &Name, registry: &Registry) -> Option<Policy> {
+    registry.books.get(book)?.issuer(registry.rules)
+}
+
+/// To cancel an unposted record, all remaining parties sign in place of a removed organisation. A version never changes,
+/// so it would otherwise reserve their amounts for ever.
+pub(super) fn replace_removed(case: &Case<'_>, demands: &mut [Demand]) -> Result<(), EditRefusal> {
+    let Case { edit, id, versions, registry, .. } = *case;
+    for demand in demands.iter_mut().filter(|demand| edit.content.is_none() && demand.policy.needs_removed(registry)) {
+        let [before, _] = versions.moves(id, edit)?;
+        let remaining = before.parties().into_iter().filter(|party| registry.is_active(party));
+        let all = Vec::from_iter(remaining.map(|party| member(&party, Role::Submitter)));
+        if before.phase != Phase::Posted && !all.is_empty() {
+            let parties = Policy::All { all };
+            demand.policy =
+                demand.policy.map_leaves(&|leaf| if leaf.needs_removed(registry) { &parties } else { leaf }.clone());
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,147 @@
+//! Whom a type's policies name for an edit.
+//!
+//! | edit | must be signed by |
+//! |---|---|
+//! | creation | `policy` |
+//! | amendment | `amend`; without it, `policy` and a submitter of the owner |
+//! | step | the step's `policy`; without it, or if more than the step's fields change, as an amendment |
+//! | step with `match` | the same, but without a `policy` only by the parties of its moves |
+//! | cancellation | `cancel`; without it, as an amendment |
+//! | upgrade | as an amendment, under both versions |
+//!
+//! Documents are a change like any other. A policy that looks into records must be met for the old content and for the
+//! new one.
+
+use serde_json::Value;
+
+use crate::{
+    keyed::{
+        changes::changes,
+        demand::Demand,
+        edit::Edit,
+        refusal::EditRefusal,
+        transition::{check_first, check_fixed, check_known_state, check_paths, step, steps_with_other_parties},
+        versions::{EditVersions, TypeVersion},
+    },
+    registry::{Policy, Role},
+};
+use minidlt_core::{content::Content, types::Name};
+
+const AMEND: &str = "amend";
+const CANCEL: &str = "cancel";
+
+pub(super) fn demands(edit: &Edit, versions: &EditVersions<'_>, author: &Name) -> Result<Vec<Demand>, EditRefusal> {
+    edit.content.iter().try_for_each(|content| check_paths(versions.after.rules, content))?;
+    let Some(before) = &edit.before else { return of_creation(edit, versions.after, author) };
+    edit.content.iter().try_for_each(|content| check_fixed(versions.before.rules, before, content))?;
+    let content = edit.content.as_ref().map(decoded).transpose()?;
+    let change = Change {
+        edit,
+        version: versions.before,
+        before: &decoded(before)?,
+        content: content.as_ref(),
+        owner: &Policy::Leaf { organisation: edit.owner(author).clone(), role: Role::Submitter.into() },
+        is_upgrade: versions.is_upgrade(),
+    };
+    let Some(content) = &content else { return Ok(change.of_cancellation()) };
+    let mut demands = change.of_amendment(content)?;
+    if versions.is_upgrade() {
+        versions.after.rules.states.iter().try_for_each(|states| check_known_state(states, content))?;
+        demands.extend(Change { version: versions.after, ..change }.of_amendment(content)?);
+    }
+    Ok(demands)
+}
+
+fn of_creation(edit: &Edit, version: TypeVersion<'_>, author: &Name) -> Result<Vec<Demand>, EditRefusal> {
+    let TypeVersion { record_type, rules, .. } = version;
+    if edit.owner(author) != author {
+        return Err(EditRefusal::OtherOwner(edit.owner(author).clone()));
+    }
+    // The usual case is decided without decoding the record.
+    if record_type.policy.is_none() && rules.states.is_none() {
+        return Ok(vec![]);
+    }
+    let content = decoded(edit.content.as_ref().ok_or(EditRefusal::Nothing)?)?;
+    rules.states.iter().try_for_each(|states| check_first(states, &content))?;
+    let policy = record_type.policy.iter().map(|policy| policy.with_parties(&content, !rules.moves.is_empty()));
+    Ok(policy.map(|policy| Demand::new(edit, "", policy)).collect())
+}
+
+/// An edit of an existing record, under one version of its type.
+#[derive(Clone, Copy)]
+struct Change<'a> {
+    edit: &'a Edit,
+    version: TypeVersion<'a>,
+    before: &'a Value,
+    content: Option<&'a Value>,
+    /// A submitter of the record's owner.
+    owner: &'a Policy,
+    is_upgrade: bool,
+}
+
+impl Change<'_> {
+    fn of_cancellation(&self) -> Vec<Demand> {
+        let Some(policy) = &self.version.rules.cancel else { return self.as_amendment(CANCEL) };
+        let mut demands = self.with_parties(CANCEL, policy);
+        if !self.edit.documents.is_empty() {
+            demands.extend(self.as_amendment(AMEND));
+        }
+        demands
+    }
+
+    fn of_amendment(&self, content: &Value) -> Result<Vec<Demand>, EditRefusal> {
+        let rules = self.version.rules;
+        let changed = changes(self.before, content);
+        let adds_documents = !self.edit.documents.is_empty();
+        // This is how the parties take a private record from rules 4 to rules 5.
+        let may_be_renewal = rules.private.is_some() && self.has_moves();
+        if changed.is_empty() && !adds_documents && !self.is_upgrade && !may_be_renewal {
+            return Err(EditRefusal::Nothing);
+        }
+        let Some(states) = &rules.states else { return Ok(self.as_amendment(AMEND)) };
+        let mut demands = Vec::new();
+        let mut is_amendment = true;
+        if let Some(step) = step(states, self.before, content)?.filter(|step| step.policy.is_some() || step.is_match())
+        {
+            demands.extend(step.policy.iter().flat_map(|policy| self.with_parties(&step.name(), policy)));
+            is_amendment = self.is_upgrade
+                || changed.iter().any(|change| !states.may_change(step, &change.field))
+                || (adds_documents && step.documents != Some(true));
+        }
+        if is_amendment {
+            demands.extend(self.as_amendment(AMEND));
+        }
+        // Otherwise one could take a step as oneself, and then put in another's name.
+        for (rule, policy) in steps_with_other_parties(states, self.before, content, self.has_moves()) {
+            demands.push(Demand::new(self.edit, rule, policy.with_substitute(self.owner)));
+        }
+        Ok(demands)
+    }
+
+    fn as_amendment(&self, rule: &str) -> Vec<Demand> {
+        let policies = match &self.version.rules.amend {
+            Some(amend) => vec![amend],
+            None => self.version.record_type.policy.iter().chain([self.owner]).collect(),
+        };
+        policies.into_iter().flat_map(|policy| self.with_parties(rule, policy)).collect()
+    }
+
+    /// A policy for each content. The owner signs for a party that the old one does not name. In a private type, where
+    /// a party can leave, that also holds for the new one; but a step needs its party in one of them.
+    fn with_parties(&self, rule: &str, policy: &Policy) -> Vec<Demand> {
+        let old = policy.with_parties(self.before, self.has_moves());
+        let may_leave = self.version.rules.private.is_some() && (rule == AMEND || !old.looks_into_records());
+        let new = self.content.map(|content| policy.with_parties(content, self.has_moves()));
+        let new = new.map(|new| if may_leave { new.with_substitute(self.owner) } else { new });
+        let both = [old.with_substitute(self.owner)].into_iter().chain(new);
+        both.map(|policy| Demand::new(self.edit, rule, policy)).collect()
+    }
+
+    fn has_moves(&self) -> bool {
+        !self.version.rules.moves.is_empty()
+    }
+}
+
+fn decoded(content: &Content) -> Result<Value, EditRefusal> {
+    content.to_json().map_err(|error| EditRefusal::Misfit(error.to_string()))
+}

@@ -1,0 +1,187 @@
+//! The versions of record types. A record lives under the version that its parties signed, so none is ever dropped.
+//!
+//! A version's number is its `terms`. It also fixes the versions of the types that its checks read: when one of those
+//! changes, its readers get a new version, too.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::{Arc, OnceLock},
+};
+
+use serde::{Deserialize, Serialize};
+
+use super::{RecordType, Registry};
+use minidlt_core::{
+    codec::{self, CodecError},
+    limits::MAX_BULK_TRANSACTION_BYTES,
+    types::{Name, RulesVersion},
+};
+use minidlt_state::StateRow;
+
+/// The first version of the rules that keeps the versions of types.
+pub const VERSIONS_SINCE: RulesVersion = RulesVersion::FIFTH;
+/// The keys of earlier versions in the state are `type-version/NAME/NUMBER`.
+pub const TYPE_VERSION_KIND: &str = "type-version";
+/// Limit: most earlier versions of all record types. After that, other rules need a type with another name.
+pub const MAX_TYPE_VERSIONS: usize = 4_096;
+
+/// The earlier versions of all types. Clones share them.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct EarlierVersions(Arc<BTreeMap<(Name, u64), Arc<EarlierVersion>>>);
+
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct EarlierVersion {
+    /// The type's last entry with this number. It is compiled only when a record needs it.
+    #[serde(with = "serde_bytes")]
+    definition: Vec<u8>,
+    /// The books that it moves.
+    books: BTreeSet<Name>,
+    /// The types that its checks read, each with the version that it had.
+    reads: BTreeMap<Name, u64>,
+    /// Those of them to which a step can link it.
+    later_links: BTreeSet<Name>,
+    #[serde(skip)]
+    compiled: OnceLock<Option<RecordType>>,
+}
+
+impl PartialEq for EarlierVersion {
+    fn eq(&self, other: &Self) -> bool {
+        self.definition == other.definition && self.reads == other.reads
+    }
+}
+
+impl Eq for EarlierVersion {}
+
+impl EarlierVersion {
+    fn of(record_type: &RecordType, registry: &Registry) -> Self {
+        let with_version = |(_, target): (_, &Name)| Some((target.clone(), registry.record_types.get(target)?.terms));
+        let later_links = record_type.checked_references().filter(|(field, _)| record_type.is_set_by_step(field));
+        Self {
+            definition: codec::encode(record_type),
+            books: record_type.moves().iter().map(|one| one.book.clone()).collect(),
+            reads: record_type.checked_references().filter_map(with_version).collect(),
+            later_links: later_links.map(|(_, target)| target.clone()).collect(),
+            compiled: OnceLock::new(),
+        }
+    }
+
+    fn record_type(&self) -> Option<&RecordType> {
+        self.compiled.get_or_init(|| codec::decode(&self.definition, MAX_BULK_TRANSACTION_BYTES).ok()).as_ref()
+    }
+}
+
+impl EarlierVersions {
+    /// Adds an entry of the state, if it is a version.
+    pub(super) fn read(&mut self, key: &[u8], value: &[u8]) -> Result<(), CodecError> {
+        if let Some(id) = parse_key(key) {
+            let version: EarlierVersion = codec::decode_canonical(value, MAX_BULK_TRANSACTION_BYTES)?;
+            Arc::make_mut(&mut self.0).insert(id, version.into());
+        }
+        Ok(())
+    }
+
+    pub fn count(&self) -> usize {
+        self.0.len()
+    }
+
+    /// Those of a type from this number on.
+    fn since(&self, name: &Name, first: u64) -> impl Iterator<Item = (u64, &EarlierVersion)> + use<'_> {
+        let range = self.0.range((name.clone(), first)..=(name.clone(), u64::MAX));
+        range.map(|((_, number), version)| (*number, &**version))
+    }
+}
+
+fn parse_key(key: &[u8]) -> Option<(Name, u64)> {
+    let rest = std::str::from_utf8(key).ok()?.strip_prefix(TYPE_VERSION_KIND)?.strip_prefix('/')?;
+    let (name, number) = rest.split_once('/')?;
+    Some((name.parse().ok()?, number.parse().ok()?))
+}
+
+impl Registry {
+    /// The definition that judges a record with these `terms`. Rules 4 kept none, so their numbers mean the first one.
+    pub fn type_version(&self, name: &Name, terms: u64) -> Option<&RecordType> {
+        let current = self.record_types.get(name).filter(|current| terms <= current.terms)?;
+        if terms == current.terms {
+            return Some(current);
+        }
+        self.earlier_versions.since(name, terms).next().map_or(Some(current), |(_, earlier)| earlier.record_type())
+    }
+
+    /// The numbers of a type's versions, in order. The last is the current one.
+    pub fn type_versions(&self, name: &Name) -> impl Iterator<Item = u64> + use<'_> {
+        let earlier = self.earlier_versions.since(name, 0).map(|(number, _)| number);
+        earlier.chain(self.record_types.get(name).map(|current| current.terms))
+    }
+
+    /// Whether a type's records keep their version. Changes of any other type apply to its existing records, too.
+    pub fn is_versioned(&self, name: &Name) -> bool {
+        let binds = |name: &Name| {
+            self.record_types.get(name).is_some_and(|found| !found.moves().is_empty() || found.terms > 0)
+                || self.earlier_versions.0.values().any(|earlier| earlier.reads.contains_key(name))
+        };
+        self.rules >= VERSIONS_SINCE && (binds(name) || self.dependent_types(name).into_iter().any(binds))
+    }
+
+    /// The other types whose checks read this one, directly or through further types.
+    pub fn dependent_types(&self, name: &Name) -> BTreeSet<&Name> {
+        let mut found = BTreeSet::new();
+        let mut open = vec![name];
+        while let Some(read) = open.pop() {
+            for (reader, definition) in self.record_types.iter().filter(|(reader, _)| *reader != name) {
+                if definition.reads_type(read) && found.insert(reader) {
+                    open.push(reader);
+                }
+            }
+        }
+        found
+    }
+
+    /// The newest version of `target` that the checks of a version of `reader` accept.
+    pub fn pinned_version(&self, reader: &Name, terms: u64, target: &Name) -> Option<u64> {
+        match self.earlier_versions.since(reader, terms).next() {
+            Some((_, earlier)) => earlier.reads.get(target).copied(),
+            None => self.record_types.get(target).map(|current| current.terms),
+        }
+    }
+
+    /// Whether a new record may have this version: the current one, or one to which a step may still have to link.
+    pub fn is_open_version(&self, name: &Name, terms: u64) -> bool {
+        let awaits =
+            |reader: &EarlierVersion| reader.later_links.contains(name) && reader.reads.get(name) == Some(&terms);
+        self.record_types.get(name).is_some_and(|current| current.terms == terms)
+            || self.earlier_versions.0.values().any(|reader| awaits(reader))
+    }
+
+    /// The books that a revision with these `terms` may change. An upgrade also takes back an earlier version's moves.
+    pub fn books_moved_by(&self, name: &Name, terms: u64) -> BTreeSet<&Name> {
+        let mut books = BTreeSet::new();
+        for (number, earlier) in self.earlier_versions.since(name, 0) {
+            books.extend(&earlier.books);
+            if number >= terms {
+                return books;
+            }
+        }
+        books.extend(self.record_types.get(name).into_iter().flat_map(RecordType::moves).map(|one| &one.book));
+        books
+    }
+
+    /// Keeps a type's current version if `next` is another one.
+    pub(super) fn keep_version(&mut self, name: &Name, next: &RecordType) {
+        let replaced = self.record_types.get(name).filter(|current| current.terms < next.terms);
+        if let Some(replaced) = replaced.filter(|_| self.rules >= VERSIONS_SINCE) {
+            let id = (name.clone(), replaced.terms);
+            let version = EarlierVersion::of(replaced, self);
+            Arc::make_mut(&mut self.earlier_versions.0).insert(id, version.into());
+        }
+    }
+
+    /// The earlier versions as entries of the state, without those that `known` has.
+    pub fn version_rows(&self, known: Option<&Self>) -> Vec<StateRow> {
+        let is_known = |id: &(Name, u64)| known.is_some_and(|known| known.earlier_versions.0.contains_key(id));
+        let row = |((name, number), version): (&(Name, u64), &Arc<EarlierVersion>)| {
+            (format!("{TYPE_VERSION_KIND}/{name}/{number}").into_bytes(), Some(codec::encode(&**version)))
+        };
+        self.earlier_versions.0.iter().filter(|(id, _)| !is_known(id)).map(row).collect()
+    }
+}

@@ -4,6 +4,10 @@
 //! without a key cannot fail, and anybody could use up another's id by endorsing it and withdrawing that. Without the
 //! withdrawn endorsement, the transaction is judged like any other.
 //!
+//! From version 5 on, a submitter can also replace a colleague's *offer*: a transaction that only amends one record with
+//! their organisation's consent. A withdrawal names just an id, so its mark counts only if the transaction is an offer.
+//! Otherwise a clerk could veto all that an admin signs.
+//!
 //! Signatures of nodes are never withdrawn. They are no offer, and a peer that endorsed first and then withdrew could
 //! keep a gateway from collecting those of others.
 
@@ -31,7 +35,8 @@ pub struct Withdrawal {
     pub proposal: Hash,
     /// Its author or an endorser: the user who withdraws, or for an admin any user of the organisation.
     pub user: Identity,
-    /// Whether a correction follows. Holders then keep a private content, so that both can be compared.
+    /// Whether a correction follows. Holders then keep a private content, so that both can be compared. From
+    /// version 5 of the rules on, it also lets a submitter name a colleague who has offered to amend one record with moves.
     #[serde(default, skip_serializing_if = "is_false")]
     pub replaced: bool,
 }
@@ -90,7 +95,20 @@ impl Withdrawal {
         if !registry.users.contains_key(&self.user) {
             return Err(WithdrawalRefused::NoUser(self.user.clone()));
         }
-        if voids(author, &self.user, registry) { Ok(()) } else { Err(WithdrawalRefused::NotOwn(self.user.clone())) }
+        if voids(author, &self.user, registry) || self.replaces_offer(author, registry) {
+            Ok(())
+        } else {
+            Err(WithdrawalRefused::NotOwn(self.user.clone()))
+        }
+    }
+
+    /// Whether a submitter replaces a colleague's offer with it.
+    pub(crate) fn replaces_offer(&self, author: &Identity, registry: &Registry) -> bool {
+        registry.rules >= RulesVersion::FIFTH
+            && self.replaced
+            && *author != self.user
+            && author.organisation == self.user.organisation
+            && registry.has_role(author, Role::Submitter.into())
     }
 
     /// What it writes to the state, which `get` reads.
@@ -107,7 +125,8 @@ impl Withdrawal {
             return Ok(vec![row(key, mark)]);
         }
         let first = get(&key)?.is_none().then(|| row(key, Mark::Users));
-        Ok(first.into_iter().chain([row(user_key(&self.proposal, author), mark)]).collect())
+        let offer = self.replaces_offer(author, registry).then(|| row(offer_key(&self.proposal, &self.user), mark));
+        Ok(first.into_iter().chain([row(user_key(&self.proposal, author), mark)]).chain(offer).collect())
     }
 }
 
@@ -117,10 +136,22 @@ pub(crate) fn voids(author: &Identity, signer: &Identity, registry: &Registry) -
     author == signer || (is_colleague && registry.has_role(author, Role::Admin.into()))
 }
 
-/// How this member's signature on a transaction was withdrawn, by the latest state. `None` if it stands.
+/// How this member's signature on a transaction was withdrawn, by the latest state. `None` if it stands. An id does not
+/// tell whether it is an offer: `Transaction::withdrawal_mark` also finds those that a colleague has replaced.
 pub fn mark_of(
     id: &Hash,
     signer: &Identity,
+    reader: &(impl StateReader + ?Sized),
+    registry: &Registry,
+) -> Result<Option<Mark>, StateError> {
+    find_mark(id, signer, || false, reader, registry)
+}
+
+/// `is_offer` tells whether the transaction is an offer of this signer.
+pub(crate) fn find_mark(
+    id: &Hash,
+    signer: &Identity,
+    is_offer: impl FnOnce() -> bool,
     reader: &(impl StateReader + ?Sized),
     registry: &Registry,
 ) -> Result<Option<Mark>, StateError> {
@@ -132,7 +163,10 @@ pub fn mark_of(
         mark.map_err(|error| StateError(format!("{}: {error}", key.escape_ascii())))
     };
     match read(organisation_key(id, signer))? {
-        Some(Mark::Users) => read(user_key(id, signer)),
+        Some(Mark::Users) => match read(user_key(id, signer))? {
+            None => Ok(read(offer_key(id, signer))?.filter(|_| is_offer())),
+            mark => Ok(mark),
+        },
         mark => Ok(mark),
     }
 }
@@ -148,4 +182,8 @@ fn organisation_key(id: &Hash, user: &Identity) -> Vec<u8> {
 
 fn user_key(id: &Hash, user: &Identity) -> Vec<u8> {
     format!("withdrawal/{id}/{}/{}", user.organisation, user.name).into_bytes()
+}
+
+fn offer_key(id: &Hash, user: &Identity) -> Vec<u8> {
+    [user_key(id, user), b"/offer".into()].concat()
 }

@@ -18,7 +18,7 @@ use crate::{
     state::{ExecutionResult, StateError, StateReader},
     transaction::{Endorsement, Refusal, Transaction, TransactionBytes, open},
     types::{Hash, Height, Identity, Name, Timestamp},
-    withdrawal::{Mark, mark_of},
+    withdrawal::Mark,
 };
 
 /// Signatures of people: of which organisation, and in which role.
@@ -342,10 +342,11 @@ impl Proposal {
         if !self.can_be_withdrawn() {
             return Ok(None);
         }
-        Ok(match (mark_of(&self.id(), &self.transaction().author, reader, registry)?, self.waiting()) {
+        let transaction = self.transaction();
+        Ok(match (transaction.withdrawal_mark(&transaction.author, reader, registry)?, self.waiting()) {
             // The note that names the replacement may come later.
             (Some(Mark::Replaced), _) => (self.outcome() != Some(Outcome::Replaced))
-                .then(|| self.ended(Ending::new(Outcome::Replaced, now, "replaced by its author"))),
+                .then(|| self.ended(Ending::new(Outcome::Replaced, now, "replaced by its author or a colleague"))),
             (Some(_), _) => self.withdrawn(now).ok(),
             (None, Some(known)) => match known.not_withdrawn(&known.endorsements, reader, registry)? {
                 left if left == known.endorsements => None,

@@ -11,7 +11,7 @@ use minidlt_protocol::{
     proposals::{Ending, NotKept, Outcome, Proposal, ProposalCopy, SignedNote},
     transaction::{Endorsement, Refusal, SignedTransaction, Transaction, open},
     types::{Hash, Identity, Name},
-    withdrawal::{WithdrawalRefused, mark_of},
+    withdrawal::WithdrawalRefused,
 };
 use minidlt_storage::vault::New;
 
@@ -52,7 +52,7 @@ impl Inbox {
         self.check_endorsements(new.transaction(), endorsements)?;
         let own = endorsements.iter().map(|one| &one.endorser).find(|endorser| **endorser == by.identity);
         for signer in known.is_none().then_some(&new.transaction().author).into_iter().chain(own) {
-            if sure(mark_of(&new.id(), signer, &*self.ledger.state(), &registry)).is_some() {
+            if sure(new.transaction().withdrawal_mark(signer, &*self.ledger.state(), &registry)).is_some() {
                 return Err(Refusal::from(WithdrawalRefused::Withdrawn(signer.clone())).into());
             }
         }

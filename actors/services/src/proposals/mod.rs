@@ -55,7 +55,12 @@ impl Inbox {
     /// be committed, now or later, whatever its author or another node says.
     pub fn lacks_withdrawal(&self, id: &Hash, author: &Identity) -> bool {
         let registry = self.members.registry();
-        registry.rules >= withdrawal::SINCE && sure(mark_of(id, author, &*self.ledger.state(), &registry)).is_none()
+        let state = &*self.ledger.state();
+        let mark = match self.store.get(id) {
+            Some(proposal) => proposal.transaction().withdrawal_mark(author, state, &registry),
+            None => mark_of(id, author, state, &registry),
+        };
+        registry.rules >= withdrawal::SINCE && sure(mark).is_none()
     }
 
     fn failed(&self, proposal: &Proposal, reason: impl ToString) -> Proposal {

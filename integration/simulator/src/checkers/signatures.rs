@@ -5,10 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use minidlt_protocol::{
     transaction::{Operation, Transaction},
-    types::{Hash, Timestamp},
+    types::{Hash, RulesVersion, Timestamp},
     withdrawal::{Withdrawal, mark_of},
 };
 use minidlt_sandbox::{CommittedBlock, Result};
+use serde_json::json;
 
 use crate::{
     model::{Member, Org, Role},
@@ -21,6 +22,8 @@ pub struct Signatures {
     /// Each transaction in a block, and whether it took effect.
     committed: BTreeMap<Hash, bool>,
     withdrawn: BTreeMap<Hash, BTreeSet<Member>>,
+    /// The authors whose transactions a colleague has replaced. That counts only for an offer.
+    replaced: BTreeSet<(Hash, Member)>,
     /// The transactions that withdrawals have named since the ledger's marks were compared.
     named: BTreeSet<Hash>,
 }
@@ -33,11 +36,12 @@ impl Signatures {
             let deadlines = body.operation.private_records().iter().filter_map(|record| record.deadline);
             let has_expired = deadlines.fold(body.expires, Timestamp::min) < block.header.created;
             let mut summary = self.check_transaction(transaction, has_expired);
+            summary = summary.or(self.is_replaced(transaction)?.then_some("a replaced offer counts"));
             self.committed.insert(transaction.id, result.is_ok());
             if let Operation::Withdraw(withdrawal) = &body.operation
                 && let Some(author) = Member::of(&body.author)
             {
-                summary = summary.or(self.check_withdrawal(withdrawal, author, result.is_ok()));
+                summary = summary.or(self.check_withdrawal(withdrawal, author, result.is_ok(), block.header.rules));
             }
             let place = || format!("by {} in block {}", body.author, block.header.height);
             violations.extend(summary.map(|summary| Consent.violation(summary, place())));
@@ -56,7 +60,13 @@ impl Signatures {
         }
     }
 
-    fn check_withdrawal(&mut self, withdrawal: &Withdrawal, author: Member, is_ok: bool) -> Option<&'static str> {
+    fn check_withdrawal(
+        &mut self,
+        withdrawal: &Withdrawal,
+        author: Member,
+        is_ok: bool,
+        rules: RulesVersion,
+    ) -> Option<&'static str> {
         self.named.insert(withdrawal.proposal);
         let is_late = self.committed.get(&withdrawal.proposal) == Some(&true);
         if is_late || !is_ok {
@@ -69,7 +79,27 @@ impl Signatures {
         };
         self.withdrawn.entry(withdrawal.proposal).or_default().extend(&voided);
         let user = Member::of(&withdrawal.user)?;
+        if rules >= RulesVersion::FIFTH && withdrawal.replaced && user.organisation == author.organisation {
+            self.replaced.insert((withdrawal.proposal, user));
+            return None;
+        }
         (!voided.contains(&user)).then_some("somebody withdraws the signature of another")
+    }
+
+    /// An offer amends one record, with the consent of its author's organisation.
+    fn is_replaced(&self, transaction: &Transaction) -> Result<bool> {
+        if !Member::of(&transaction.author).is_some_and(|author| self.replaced.contains(&(transaction.id, author))) {
+            return Ok(false);
+        }
+        let operation = json!(transaction.body()?.operation);
+        let consent = match operation["revise"].as_array().map(Vec::as_slice) {
+            Some([edit]) if edit["before"].is_object() => &edit["consent"]["after"],
+            _ if operation["private"]["keyed"]["create"].is_null() => &operation["private"]["consent"],
+            _ => return Ok(false),
+        };
+        Ok(consent["parties"]
+            .as_array()
+            .is_some_and(|parties| parties.contains(&json!(transaction.author.organisation))))
     }
 
     fn is_withdrawn(&self, id: &Hash, signer: Member) -> bool {
@@ -80,6 +110,15 @@ impl Signatures {
     pub fn check_marks(&mut self, world: &World) -> Result<Option<Violation>> {
         let chain = &world.network.chain;
         for id in std::mem::take(&mut self.named) {
+            if let Some(file) = world.proposals.values().find(|file| file.id == id)
+                && let Ok(transaction) = Transaction::parse((&file.transaction).into(), &chain.network)
+                && let Some(author) = Member::of(&transaction.author)
+                    .filter(|author| transaction.id == id && !self.is_withdrawn(&id, *author))
+                && transaction.withdrawal_mark(&transaction.author, &*chain.state, &chain.registry)?.is_some()
+                    != self.is_replaced(&transaction)?
+            {
+                return Ok(Some(Consent.violation("a colleague replaces more or less than an offer", author)));
+            }
             for member in Org::FOUNDERS.into_iter().flat_map(|founder| Role::ALL.map(|role| founder.member(role))) {
                 let is_void = mark_of(&id, &member.identity(), &*chain.state, &chain.registry)?.is_some();
                 if is_void != self.is_withdrawn(&id, member) {

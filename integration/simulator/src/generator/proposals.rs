@@ -67,7 +67,7 @@ impl Generator {
         let authors = [signer, signer, signer.organisation.member(self.one_of(Role::ALL)), self.person(stranger)];
         let author = self.one_of(authors);
         let user = self.one_of([signer, signer, signer, author, author, author.organisation.member(Role::Peer)]);
-        Some(Withdrawal { proposal: file.number, author, user })
+        Some(Withdrawal { proposal: file.number, author, user, replaced: self.chance(50) })
     }
 
     pub(super) fn own_block(&mut self, world: &World, model: &Model) -> Option<Action> {
@@ -106,7 +106,9 @@ impl Generator {
             });
         }
         let user = self.pick(transaction.signed_by().filter_map(Member::of))?;
-        Some(Action::Proposal(ProposalAction::Withdraw(Withdrawal { proposal: number, author: user, user })))
+        let author = self.one_of([user, user, user.organisation.member(Role::Submitter)]);
+        let withdrawal = Withdrawal { proposal: number, author, user, replaced: author != user };
+        Some(Action::Proposal(ProposalAction::Withdraw(withdrawal)))
     }
 
     /// A recent one, rarely one that is committed.

@@ -29,6 +29,9 @@ pub struct Withdrawal {
     pub author: Member,
     /// Whose signature it names.
     pub user: Member,
+    /// Whether it says that a correction follows.
+    #[serde(default)]
+    pub replaced: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -58,7 +61,8 @@ impl fmt::Display for ProposalAction {
 
 impl fmt::Display for Withdrawal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} withdraws the signature of {} from proposal {}", self.author, self.user, self.proposal)
+        write!(f, "{} withdraws the signature of {} from proposal {}", self.author, self.user, self.proposal)?;
+        f.write_str(if self.replaced { ", to replace it" } else { "" })
     }
 }
 

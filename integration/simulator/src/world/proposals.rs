@@ -65,8 +65,9 @@ impl World {
         Ok(())
     }
 
-    fn sign_withdrawal(&mut self, Withdrawal { proposal, author, user }: &Withdrawal) -> Result<Submission> {
-        let operation = json!({"withdraw": {"proposal": self.proposal(*proposal)?.id, "user": user.identity()}});
+    fn sign_withdrawal(&mut self, Withdrawal { proposal, author, user, replaced }: &Withdrawal) -> Result<Submission> {
+        let id = self.proposal(*proposal)?.id;
+        let operation = json!({"withdraw": {"proposal": id, "user": user.identity(), "replaced": replaced}});
         self.network.sign(&author.identity(), convert::<Operation>(operation)?.into())
     }
 

@@ -77,8 +77,10 @@ fn is_possible(action: &Action, world: &World, model: &Model) -> bool {
         }
         Action::Send(number) => can_act(signers_of(&world.proposals[number])[0].organisation, world, model),
         Action::Proposal(ProposalAction::Sign { person, .. }) => can_act(person.organisation, world, model),
-        Action::Proposal(ProposalAction::Withdraw(Withdrawal { proposal, author, user })) => {
-            can_act(author.organisation, world, model) && withdrawn_signer(*proposal, *author, world) == Some(*user)
+        Action::Proposal(ProposalAction::Withdraw(Withdrawal { proposal, author, user, replaced })) => {
+            !replaced
+                && can_act(author.organisation, world, model)
+                && withdrawn_signer(*proposal, *author, world) == Some(*user)
         }
         // A process cannot be killed at a given transaction.
         Action::Load(Load { author, killed_after, .. }) | Action::Run(Run { author, killed_after, .. }) => {

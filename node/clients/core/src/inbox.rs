@@ -328,7 +328,8 @@ pub async fn breaks<H: Host>(host: &H, of: &Name, rules: &KeyRules) -> Result<Ve
     Ok(drafts((host, &types), listed, read).await?.concat())
 }
 
-/// The user's earlier breaks that these changes correct. Until they are withdrawn, the other party can sign them.
+/// The earlier breaks of the user's organisation that these changes correct. Until they are withdrawn, the other party
+/// can sign them.
 pub async fn outdated_breaks<H: Host>(
     (host, types, user): (&H, &KeyedTypes, &Identity),
     changes: &[Change],
@@ -341,11 +342,27 @@ pub async fn outdated_breaks<H: Host>(
     let read = |Draft { id: proposal, body, .. }: Draft, edits: Vec<Option<Edit>>, _: bool| {
         let [Some(edit)] = &edits[..] else { return None };
         matching_of(types.get(&edit.record_type)?, edit)?;
-        let is_outdated = body.author == *user && content(reports.get(&record(edit))?) != content(edit);
-        is_outdated.then(|| Withdrawal { proposal, user: user.clone(), replaced: false })
+        let is_outdated =
+            body.author.organisation == user.organisation && content(reports.get(&record(edit))?) != content(edit);
+        // Only as a replacement can a submitter withdraw a colleague's offer.
+        is_outdated.then(|| Withdrawal { proposal, replaced: body.author != *user, user: body.author })
     };
-    let listed = waiting(host, &first.record_type, |one| one["author"] == json!(user)).await?;
+    let is_own = |proposal: &Value| proposal["author"]["organisation"] == user.organisation.as_str();
+    let listed = waiting(host, &first.record_type, is_own).await?;
     Ok(drafts((host, types), listed, read).await?.into_iter().flatten().collect())
+}
+
+/// Says what to do if the user may not withdraw an outdated break, as under version 4 of the rules.
+pub fn explain_withdrawal<E>(Withdrawal { proposal, user, .. }: &Withdrawal, error: Error<E>) -> Error<E> {
+    const NOT_PERMITTED: &str = "withdrawal-not-permitted";
+    if !error.is(NOT_PERMITTED) {
+        return error;
+    }
+    let detail = format!(
+        "a row corrects a break of {user}, which the other party can still accept; have that user or an admin withdraw \
+         proposal {proposal}, and load the rows again"
+    );
+    Error::refused(NOT_PERMITTED, detail)
 }
 
 /// A condition for each state in which records wait for a match.

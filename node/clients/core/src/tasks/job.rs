@@ -22,7 +22,7 @@ use crate::{
     batches::waits_for,
     error::{Error, Result},
     host::{Host, PAUSE_MILLIS, compare_path},
-    inbox::{Offer, outdated_breaks},
+    inbox::{Offer, explain_withdrawal, outdated_breaks},
     private::{build, deadline, derived},
     sheet::{Change, Sheet},
 };
@@ -104,9 +104,12 @@ impl Job {
 
     pub async fn withdraw_outdated(&self, changes: &[Change]) -> Result<(), RequestId> {
         for withdrawal in outdated_breaks((self, &self.sheet.types(), &self.author), changes).await? {
-            let mut transaction = self.transaction(&Operation::Withdraw(withdrawal.into()), vec![])?;
+            let mut transaction = self.transaction(&Operation::Withdraw(withdrawal.clone().into()), vec![])?;
             transaction["attach"] = false.into();
-            self.exchange.request("submit", transaction).await?;
+            self.exchange
+                .request("submit", transaction)
+                .await
+                .map_err(|error| explain_withdrawal(&withdrawal, error))?;
         }
         Ok(())
     }

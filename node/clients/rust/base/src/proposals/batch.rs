@@ -5,7 +5,7 @@ use std::cell::RefCell;
 use minidlt_client_core::{
     batches::{by_parties, cut},
     error::Error,
-    inbox::{Offer, outdated_breaks, sign_crossed, take_offered},
+    inbox::{Offer, explain_withdrawal, outdated_breaks, sign_crossed, take_offered},
     proposals::{propose, skip_proposed},
     sheet::{Change, Options, Sheet},
 };
@@ -107,7 +107,8 @@ impl Batch<'_> {
         if replaces.is_none() {
             let outdated = outdated_breaks((node, &types, &session.user.identity), &changes).await;
             for withdrawal in outdated.map_err(|error| node.error_of(error))? {
-                withdraw(session, withdrawal).await?;
+                let withdrawn = withdraw(session, withdrawal.clone()).await;
+                withdrawn.map_err(|error| node.error_of(explain_withdrawal(&withdrawal, error.into())))?;
             }
             let reveal =
                 |record: &Value| self.openings.reveal(Content::from_json(record)).to_json().unwrap_or_default();

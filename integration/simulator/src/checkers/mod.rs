@@ -2,6 +2,7 @@
 
 mod accountability;
 mod authority;
+mod clients;
 mod consent;
 mod conservation;
 mod custody;
@@ -59,6 +60,7 @@ impl Checkers {
             self.violations.extend(self.signatures.check_block(block)?);
         }
         self.violations.extend(self.signatures.check_marks(world)?);
+        self.violations.extend(clients::check_offers(action, world, model)?);
         self.violations.extend(self.repetition.check(action, world, model));
         self.violations.extend(self.one_meaning.check(action, result, blocks, world, model)?);
         Ok(())

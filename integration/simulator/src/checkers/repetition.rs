@@ -6,6 +6,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
+use super::clients;
 use crate::{
     history::{Action, Load, Run},
     model::{Fields, Model, Org, Record, RecordName, Revision},
@@ -59,6 +60,7 @@ impl Repetition {
             Action::Load(load) if index == 0 => return check_creation(load, command, record, model),
             Action::Load(load) => check_amendment(load, record, index)?,
             Action::Run(run) if !is_step_of(run, record, index) => "a run does more than its step",
+            Action::Run(run) => return clients::check_run(run, record, index),
             _ => return None,
         };
         Some(Promise::Repetition.violation(summary, &record.name))

@@ -32,11 +32,18 @@ impl Generator {
                 let other = self.pick(named.filter(|party| *party != load.author.organisation))?;
                 Action::Load(self.sheet(other, &load.record_type, load.rows))
             }
+            // A correction, often by a colleague.
+            Action::Load(load) if !load.approved && self.chance(50) => Action::Load(self.correction(&load)),
             Action::Load(load) if self.chance(40) => {
                 Action::Load(self.sheet(load.author.organisation, &load.record_type, load.rows))
             }
             same => same,
         })
+    }
+
+    fn correction(&mut self, load: &Load) -> Load {
+        let rows = load.rows.iter().map(|row| row.clone().with("amount", self.random.u32(1..10))).collect();
+        Load { approved: false, ..self.sheet(load.author.organisation, &load.record_type, rows) }
     }
 
     fn kill(&mut self) -> Option<usize> {
@@ -137,6 +144,8 @@ impl Generator {
         let step = self.pick(steps.filter(|step| step.from == content.state()))?;
         let named: Option<Member> = self.pick(step.policy.iter().flat_map(|policy| policy.members(content)));
         let organisation = named.map_or(record.owner, |member| member.organisation);
+        // A payer's own run must not agree to what the other party wrote.
+        let organisation = content.party("/from").filter(|_| self.chance(30)).unwrap_or(organisation);
         let author = if self.chance(70) { organisation.member(Role::Admin) } else { self.person(organisation) };
         let texts = ["/id", "/from", "/to"]
             .into_iter()
@@ -147,6 +156,7 @@ impl Generator {
             record_type: record.name.record_type.clone(),
             state: step.to.clone(),
             only,
+            consent: self.chance(30),
             killed_after: None,
         };
         self.commands.push(Action::Run(run.clone()));

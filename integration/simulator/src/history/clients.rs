@@ -35,6 +35,9 @@ pub struct Run {
     pub state: String,
     /// The fields by which it selects records, each with the text that it must equal.
     pub only: BTreeMap<String, String>,
+    /// `--consent`.
+    #[serde(default)]
+    pub consent: bool,
     /// As in [`Load`].
     pub killed_after: Option<usize>,
 }
@@ -52,6 +55,9 @@ impl fmt::Display for Run {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} takes the step to {} for each {}", self.author, self.state, self.record_type)?;
         self.only.iter().try_for_each(|(field, value)| write!(f, " with {field}: {value}"))?;
+        if self.consent {
+            f.write_str(" --consent")?;
+        }
         write_kill(f, self.killed_after)
     }
 }

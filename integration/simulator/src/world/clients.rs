@@ -35,7 +35,7 @@ impl World {
         client.killed_after = run.killed_after;
         let conditions = Vec::from_iter(run.only.iter().map(|(field, text)| format!("{field}:eq:{text}")));
         let task = json!({"step": {"state": run.state, "where": conditions}});
-        let report = client.run(&task, json!({"type": run.record_type}), &json!([]));
+        let report = client.run(&task, json!({"type": run.record_type, "consent": run.consent}), &json!([]));
         self.last_client = ClientLog { sent: client.sent, report: report.clone().ok() };
         report.map(drop)
     }

@@ -45,8 +45,9 @@ pub fn load(network: &RealNetwork, load: &Load, signers: &[Member]) -> Verdict {
     }
 }
 
-pub fn run(network: &RealNetwork, Run { author, record_type, state, only, .. }: &Run) -> Verdict {
+pub fn run(network: &RealNetwork, Run { author, record_type, state, only, consent, .. }: &Run) -> Verdict {
     let mut command = network.command_as(*author, &format!("record step {record_type} {state}"));
+    command.args(consent.then_some("--consent"));
     network.run(command.args(only.iter().map(|(field, text)| format!("--where={field}:eq:{text}"))))
 }
 

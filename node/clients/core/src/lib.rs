@@ -5,6 +5,7 @@
 pub mod audience;
 pub mod batches;
 pub mod book_names;
+pub mod consent;
 pub mod currency;
 pub mod differences;
 pub mod edits;
@@ -25,6 +26,7 @@ pub mod private;
 pub mod private_matches;
 pub mod proposals;
 pub mod sheet;
+mod sheet_payments;
 pub mod states;
 pub mod steps;
 pub mod survey;

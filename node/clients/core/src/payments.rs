@@ -11,7 +11,7 @@ use minidlt_rules::{
 };
 use serde::Serialize;
 
-use crate::{currency, host::KeyedTypes, private::creation};
+use crate::{currency, host::KeyedTypes, private::creation, states::later_states};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Payment {
@@ -33,9 +33,33 @@ pub fn payments<'a>(
     organisation: &Name,
     types: &KeyedTypes,
 ) -> Result<Vec<Payment>, EditRefusal> {
-    let mut sums = BTreeMap::<_, Decimal>::new();
-    for edit in edits {
-        let Some(rules) = types.get(&edit.record_type).filter(|rules| !rules.moves.is_empty()) else { continue };
+    let mut sums = PaymentSums::default();
+    edits.into_iter().try_for_each(|edit| sums.add(edit, author, organisation, types))?;
+    Ok(sums.into_payments())
+}
+
+/// Adds up [`payments`] of edits that are not in memory together.
+#[derive(Debug, Default)]
+pub(crate) struct PaymentSums(BTreeMap<SumKey, Decimal>);
+
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct SumKey {
+    upon: Option<String>,
+    kind: &'static str,
+    book: Name,
+    account: String,
+    asset: String,
+}
+
+impl PaymentSums {
+    pub fn add(
+        &mut self,
+        edit: &Edit,
+        author: &Name,
+        organisation: &Name,
+        types: &KeyedTypes,
+    ) -> Result<(), EditRefusal> {
+        let Some(rules) = types.get(&edit.record_type).filter(|rules| !rules.moves.is_empty()) else { return Ok(()) };
         let [before, after] = Moves::of_edit(rules, edit, author)?;
         let upon = posting_state(rules, edit).filter(|_| after.phase != Phase::Posted);
         let now = after.since(&before)?.into_iter().map(|transfer| (None, transfer));
@@ -48,19 +72,24 @@ pub fn payments<'a>(
             let others = [(&to, ("receive", amount)), (&to, ("pay", -amount)), (&issued_to, ("issue", amount))];
             for (account, (kind, amount)) in of_payer.map(|it| (&from, it)).into_iter().chain(others) {
                 if let Some(account) = account.clone().filter(|_| amount > Decimal::ZERO) {
-                    let sum = sums.entry((upon.cloned(), kind, book.clone(), account, asset.clone())).or_default();
+                    let key = SumKey { upon: upon.cloned(), kind, book: book.clone(), account, asset: asset.clone() };
+                    let sum = self.0.entry(key).or_default();
                     *sum = sum.checked_add(amount).map_err(|_| EditRefusal::Overflow(book.clone()))?;
                 }
             }
         }
+        Ok(())
     }
-    let all = sums.into_iter().map(|((upon, kind, book, account, asset), amount)| {
-        let verb = if kind == "issue" { "is issued".into() } else { format!("{kind}s") };
-        let when = upon.as_ref().map_or("now".into(), |state| format!("upon '{state}'"));
-        let text = format!("{account} {verb} {} of {asset} (book {book}) {when}", currency::shown(amount, &asset));
-        Payment { kind, book, account, asset, amount, upon, text }
-    });
-    Ok(all.collect())
+
+    pub fn into_payments(self) -> Vec<Payment> {
+        let all = self.0.into_iter().map(|(SumKey { upon, kind, book, account, asset }, amount)| {
+            let verb = if kind == "issue" { "is issued".into() } else { format!("{kind}s") };
+            let when = upon.as_ref().map_or("now".into(), |state| format!("upon '{state}'"));
+            let text = format!("{account} {verb} {} of {asset} (book {book}) {when}", currency::shown(amount, &asset));
+            Payment { kind, book, account, asset, amount, upon, text }
+        });
+        all.collect()
+    }
 }
 
 /// Those of a transaction. `private` comes from [`crate::private::edits_of`], or is empty if no node was asked.
@@ -85,13 +114,6 @@ pub fn payments_of(
 
 /// A posted state that steps can reach after an edit.
 fn posting_state<'a>(rules: &'a KeyRules, edit: &Edit) -> Option<&'a String> {
-    let (states, content) = (rules.states.as_ref()?, edit.content.as_ref()?.to_json().ok()?);
-    let mut reached = vec![content[&states.field].as_str()?];
-    loop {
-        let step = rules.steps().find(|step| reached.contains(&&*step.from) && !reached.contains(&&*step.to))?;
-        if states.posted.contains(&step.to) {
-            return Some(&step.to);
-        }
-        reached.push(&step.to);
-    }
+    let posted = &rules.states.as_ref()?.posted;
+    later_states(rules, edit).into_iter().find(|state| posted.contains(state))
 }

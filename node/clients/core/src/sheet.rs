@@ -14,6 +14,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::{
+    consent::ConsentGuard,
     error::{Error, Reason, Result},
     host::{Host, KeyedTypes, compare_all},
     merge::{Column, OWNER, REVISION, complete, merge},
@@ -65,6 +66,14 @@ pub struct Options {
     /// Whether rows that need other people are refused.
     #[serde(skip)]
     pub is_alone: bool,
+    /// Whether a run over a filter may agree to pay or issue what its records say.
+    pub consent: bool,
+    /// Refuses the rows that would do so.
+    #[serde(skip)]
+    pub consent_guard: Option<ConsentGuard>,
+    /// The user's organisation, if the survey is to add up its payments.
+    #[serde(skip)]
+    pub payments_of: Option<Name>,
 }
 
 /// Which rows may amend their records.
@@ -318,6 +327,11 @@ impl Sheet {
                     "policy-not-met",
                     format!("it needs {who}; have them take the step, or propose it as an amendment"),
                 ))
+            }
+            RowStatus::Changed => {
+                let guard = self.options.consent_guard.as_ref()?;
+                let change = self.change::<()>(row.clone(), verdict.clone()).ok()?;
+                guard.objection(&change.edit, verdict.current.as_ref()?, &self.options.rules)
             }
             _ => None,
         }

@@ -1,7 +1,7 @@
 //! Rows without a state. A sheet that grows has the terms of its records, and only the ledger knows their steps.
 
 use minidlt_core::content::Content;
-use minidlt_rules::{registry::KeyRules, rows::ComparedRow};
+use minidlt_rules::{keyed::Edit, registry::KeyRules, rows::ComparedRow};
 use serde_json::Value;
 
 /// A new record with the only first state of its type. `None` if it has a state, or there is a choice.
@@ -39,4 +39,18 @@ pub(crate) fn advise(rules: &KeyRules, verdict: &mut ComparedRow) {
 
 fn is_blank(value: &Value) -> bool {
     value.is_null() || value == ""
+}
+
+/// The other states that steps can reach after an edit.
+pub(crate) fn later_states<'a>(rules: &'a KeyRules, edit: &Edit) -> Vec<&'a String> {
+    let (Some(states), Some(content)) = (&rules.states, &edit.content) else { return vec![] };
+    let content = content.to_json().unwrap_or_default();
+    let mut later = Vec::new();
+    loop {
+        let is_reached = |state: &String| content[&states.field] == *state || later.contains(&state);
+        match rules.steps().find(|step| is_reached(&step.from) && !is_reached(&step.to)) {
+            Some(step) => later.push(&step.to),
+            None => return later,
+        }
+    }
 }

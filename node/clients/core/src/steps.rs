@@ -6,20 +6,21 @@ use minidlt_core::{content::Content, types::Name};
 use minidlt_rules::{
     books::Moves,
     inventory::Gaps,
-    keyed::RecordId,
-    registry::{KeyRules, Policy, Step, organisation_of},
+    keyed::{Edit, RecordId},
+    registry::{KeyRules, Policy, Step},
     rows::{COMPARED_ROWS, ComparedRow, Record, SheetRow},
 };
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
 use crate::{
+    consent::{ConsentGuard, may_ask},
     error::{Error, NOT_HERE, REFUSED_BY_KEEPER, Reason, Result, RowError},
     host::{Host, escaped, for_each_item},
     load::{IDLE_ROUNDS, Load, Sending, in_memory},
     payments::{Payment, payments},
-    sheet::{Amend, Change, InputRow, Sheet},
-    survey::survey,
+    sheet::{Amend, Change, InputRow, Sheet, replaced},
+    survey::{Plan, survey},
 };
 
 /// Limit: most records of one run, which are in memory.
@@ -51,37 +52,83 @@ pub struct StepReport<T, E = RowError> {
     pub payments: Vec<Payment>,
 }
 
+/// What a run would do with the records as they are now.
+struct Round {
+    plan: Plan,
+    /// The edits that can be made, by row.
+    due: BTreeMap<usize, Edit>,
+    /// The name of each row's record.
+    names: Vec<Option<String>>,
+    errors: Vec<RowError>,
+}
+
+impl Round {
+    async fn plan<H: Host>(host: &H, sheet: &Sheet, rows: &[InputRow]) -> Result<Self, H::Error> {
+        let mut edits = Vec::new();
+        let mut names = Vec::new();
+        let mut errors = Vec::new();
+        let each = |row, verdict: ComparedRow, _| {
+            names.push(verdict.name.clone());
+            if replaced(&verdict).is_some() {
+                edits.push(sheet.change(row, verdict).map(|change| (change.row, change.edit)));
+            }
+        };
+        let mut plan = survey((host, sheet), in_memory(rows), each, |error| errors.push(error)).await?;
+        let mut due = edits.into_iter().collect::<Result<BTreeMap<_, _>, H::Error>>()?;
+        errors.extend(plan.deferred.values().cloned());
+        for error in &errors {
+            plan.open[error.row] = None;
+            due.remove(&error.row);
+        }
+        Ok(Self { plan, due, names, errors })
+    }
+}
+
 impl StepRun {
     /// `own` is the user's organisation. `progress` gets how many records are done, and of how many.
     pub async fn run<H: Host, T>(
         &self,
+        target: (&H, Sheet, &Name),
+        commit: impl AsyncFn(&[Change]) -> Result<T, H::Error>,
+        progress: impl FnMut(u64, u64),
+    ) -> Result<StepReport<T>, H::Error> {
+        self.run_announcing(target, commit, progress, |_| {}).await
+    }
+
+    /// The same. `announce` gets each payment before it is signed. The report has those that took effect.
+    pub async fn run_announcing<H: Host, T>(
+        &self,
         (host, mut sheet, own): (&H, Sheet, &Name),
         commit: impl AsyncFn(&[Change]) -> Result<T, H::Error>,
         mut progress: impl FnMut(u64, u64),
+        mut announce: impl FnMut(Payment),
     ) -> Result<StepReport<T>, H::Error> {
         // Without `force`, a record could not return to an earlier state.
         let options = &mut sheet.options;
         (options.fields, options.amend, options.force) = (Some([].into()), Amend::All, true);
         (options.signer, options.is_alone) = (None, !self.endorsers);
+        if !options.consent && !options.rules.moves.is_empty() {
+            options.consent_guard = Some(ConsentGuard::read(host, own, self.endorsers).await?);
+        }
+        let sum = |edits: &[Edit]| payments(edits, own, own, &sheet.types()).map_err(Error::<H::Error>::unfit);
+        let mut announced = BTreeSet::new();
         let (mut edits, mut transactions, mut idle) = (Vec::new(), Vec::new(), 0);
         let mut gaps;
         let mut errors = loop {
             let rows;
             (rows, gaps) = self.rows_after_arrivals(host, &sheet, own).await?;
-            let mut errors = Vec::new();
             let before = edits.len();
-            let mut names = Vec::new();
-            let each = |_, verdict: ComparedRow, _| names.push(verdict.name);
-            let mut plan = survey((host, &sheet), in_memory(&rows), each, |error| errors.push(error)).await?;
-            errors.extend(plan.deferred.values().cloned());
-            errors.iter().for_each(|error| plan.open[error.row] = None);
-            let load = Load::new(host, sheet.clone(), || in_memory(&rows), plan);
+            let Round { plan, mut due, mut names, mut errors } = Round::plan(host, &sheet, &rows).await?;
+            // A later round repeats the records that the first one has left.
+            due.retain(|row, edit| announced.insert((names[*row].clone(), edit.replaces)));
+            let due = Vec::from_iter(due.into_values());
             if self.check {
-                for page in load.pages(usize::MAX) {
-                    edits.extend(load.changes(page?).await?.into_iter().map(|change| change.edit));
-                }
+                edits = due;
                 break errors;
             }
+            sum(&due)?.into_iter().for_each(&mut announce);
+            drop(due);
+            let load = Load::new(host, sheet.clone(), || in_memory(&rows), plan);
             let total = before as u64 + load.left();
             let report = |part: &[Change], id| {
                 edits.extend(part.iter().map(|change| change.edit.clone()));
@@ -113,7 +160,7 @@ impl StepRun {
         if !self.selects_key(&sheet.options.rules) || edits.is_empty() {
             errors.extend(unseen(&gaps));
         }
-        let payments = payments(&edits, own, own, &sheet.types()).map_err(Error::unfit)?;
+        let payments = sum(&edits)?;
         Ok(StepReport { stepped: edits.len() as u64, transactions, errors, payments })
     }
 
@@ -217,15 +264,4 @@ fn is_for_others(rules: &KeyRules, step: &Step, record: &Record, own: &Name) -> 
     };
     // Without a policy, the step is for the owner or the parties.
     policy.is_none_or(names_others) && !is_party()
-}
-
-fn may_ask(policy: &Policy, content: &Value, own: &Name) -> bool {
-    match policy {
-        Policy::Majority { .. } => true,
-        Policy::Leaf { organisation, .. } | Policy::Several { organisation, .. } => organisation == own,
-        Policy::Named { organisation_in, .. } | Policy::SeveralNamed { organisation_in, .. } => {
-            content.pointer(organisation_in).and_then(Value::as_str).and_then(organisation_of).as_ref() == Some(own)
-        }
-        _ => policy.parts().iter().any(|part| may_ask(part, content, own)),
-    }
 }

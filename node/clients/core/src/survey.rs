@@ -19,7 +19,9 @@ use crate::{
     inbox::{Inbox, Offer},
     new_names::{NamingRow, NewNames},
     order::groups,
+    payments::Payment,
     sheet::{InputRow, Sheet, pages, replaced, waits_for_party},
+    sheet_payments::SheetPayments,
 };
 
 /// How many rows are of each kind.
@@ -95,6 +97,8 @@ pub struct Plan {
     pub(crate) skipped: Counts,
     /// The waiting proposals that rows sign.
     pub offers: Vec<Offer>,
+    /// What the whole sheet pays and receives, if its options ask for that.
+    pub payments: Vec<Payment>,
     /// The first row that is proposed only on request, with the people whom it needs.
     pub waits_for: Option<(usize, String)>,
     /// Of the private rows that are new or changed.
@@ -245,6 +249,7 @@ pub async fn survey<H: Host>(
     let (mut plan, mut references, mut held) = (Plan::default(), Vec::new(), Vec::new());
     let (mut names, mut plain_names) = (BTreeMap::new(), BTreeMap::new());
     let types = sheet.types();
+    let mut payments = SheetPayments::new(sheet);
     let mut new_names = NewNames::default();
     let (mut funding, mut inbox, mut candidates) = (Funding::default(), None::<Inbox>, Vec::new());
     let compare = async |page: Result<Vec<InputRow>, H::Error>| -> Result<_, H::Error> {
@@ -288,6 +293,7 @@ pub async fn survey<H: Host>(
             let is_acceptable = reason.is_none() && !is_candidate;
             if (is_acceptable || is_candidate) && replaced(&verdict).is_some() {
                 plan.add_private::<H::Error>(sheet, row.number, &verdict)?;
+                payments.add::<H::Error>(&row, &verdict, is_candidate)?;
             }
             if reason.is_none() {
                 add_names(&mut new_names, sheet, &row, &verdict);
@@ -308,6 +314,7 @@ pub async fn survey<H: Host>(
         }
     }
     plan.offers = inbox.map(Inbox::offers).unwrap_or_default();
+    plan.payments = payments.finish::<H::Error>(&plan.offers)?;
     let offered = plan.offered();
     plan.counts.signed = offered.len() as u64;
     for (row, verdict, reason) in candidates {

@@ -57,7 +57,9 @@ pub(super) fn answer(network: &mut Network, user: &Identity, target: &str, body:
         }
         ["books"] => {
             let books = registry.books.iter();
-            let books = books.map(|(name, book)| json!({"name": name, "keeper": book.keeper, "assets": book.assets}));
+            let books = books.map(
+                |(name, book)| json!({"name": name, "keeper": book.keeper, "assets": book.assets, "issue": book.issue}),
+            );
             json!({"books": Value::from_iter(books)})
         }
         ["books", name, "balances"] => balances(network, member, &named(name)?, &query)?,

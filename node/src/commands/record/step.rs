@@ -6,7 +6,7 @@ use minidlt_client::{
     ClientError, Progress as _,
     api::record_types::{existing_type, fields},
     counted,
-    keyed::{StepReport, StepRun, step_all},
+    keyed::{CONSENT_REQUIRED, StepOptions, StepReport, StepRun, step_all_with},
 };
 use minidlt_networks::interrupt::Interrupts;
 use minidlt_protocol::types::Name;
@@ -42,11 +42,14 @@ pub struct Step {
     /// Show what would happen without signing anything
     #[arg(long)]
     check: bool,
+    /// Also take the records that your organisation has not yet agreed to pay or issue; review them first
+    #[arg(long)]
+    consent: bool,
 }
 
 impl Step {
     pub async fn run(self) -> Result<(), Failure> {
-        let Self { connect, record_type, state, values, conditions, check } = self;
+        let Self { connect, record_type, state, values, conditions, check, consent } = self;
         let session = connect.session()?;
         let fields = fields(&existing_type(&session.first_alive().await?.0, &record_type).await?);
         conditions.iter().filter_map(|condition| doubt(condition, &fields.names())).for_each(say::warn);
@@ -58,20 +61,25 @@ impl Step {
             run.set.insert(field.clone(), one.get(&field).ok_or_else(unfit)?.clone());
         }
         let (mut progress, mut out) = (Meter::new("records"), say::out());
-        let ended =
-            Interrupts::listen()?.unless_told(step_all(&session, &record_type, &run, None, &mut progress)).await;
+        let mut options = StepOptions::default();
+        options.consent = consent;
+        let stepping = step_all_with(&session, &record_type, &run, options, &mut progress);
+        let ended = Interrupts::listen()?.unless_told(stepping).await;
         progress.finish();
         let StepReport { stepped, errors, payments, .. } =
             ended.map_err(|signal| Failure::interrupted(signal, Interruption(signal)))??;
-        payments.iter().for_each(|payment| say::note(&payment.text));
+        if check {
+            payments.iter().for_each(|payment| say::note(&payment.text));
+        }
         let done = format!("{} {}{}", counted(stepped, "record"), if check { "would be " } else { "" }, run.state);
         let left = errors.iter().map(|(name, why)| format!("{record_type} {name}: {}", why.detail));
         let printed = left.chain([done]).try_for_each(|line| writeln!(out, "{line}"));
-        let what = format!(
-            "{} cannot be {}; fix the causes, and repeat the command",
-            counted(errors.len(), "record"),
-            run.state
-        );
+        let advice = if errors.iter().any(|(_, why)| why.kind == CONSENT_REQUIRED) {
+            "review the list, select what you agree to with --where, and add --consent"
+        } else {
+            "fix the causes, and repeat the command"
+        };
+        let what = format!("{} cannot be {}; {advice}", counted(errors.len(), "record"), run.state);
         if errors.is_empty() { Ok(printed?) } else { Err(Failure::failed(ClientError::Usage(what))) }
     }
 }

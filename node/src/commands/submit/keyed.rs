@@ -11,7 +11,8 @@ use minidlt_client::{
     changes::write_new_draft,
     counted,
     keyed::{
-        Change, Counts, Holders, Load, LoadError, Objections, PrivateMatches, Sending, Sheet, Survey, SurveyOptions,
+        Change, Counts, Holders, Load, LoadError, Objections, Payment, PrivateMatches, Sending, Sheet, Survey,
+        SurveyOptions,
     },
     proofs::receipts::{ReceiptCounts, fetch_all},
     submission::input::InputFile,
@@ -39,6 +40,9 @@ use crate::{
     progress::Meter,
     say,
 };
+
+/// Most sums of payments that are printed without `--check`. A file of lots has one for each row.
+const PRINTED_PAYMENTS: usize = 20;
 
 #[derive(Debug, Error)]
 enum NotLoaded {
@@ -144,6 +148,7 @@ impl Submit {
         for (place, what) in survey.breaks.iter().filter(|_| self.check || self.out.is_some()) {
             writeln!(say::out(), "{place}: break in {what}")?;
         }
+        self.print_payments(&survey.plan.payments);
         let people = survey.waits_for.clone().map(NeedsPeople);
         if self.check {
             survey.first.iter().try_for_each(|record| writeln!(say::out(), "{record}"))?;
@@ -176,6 +181,17 @@ impl Submit {
             }
         }
         self.commit(load, &sheet, session).await
+    }
+
+    /// What the organisation gives comes first.
+    fn print_payments(&self, payments: &[Payment]) {
+        let mut payments = Vec::from_iter(payments);
+        payments.sort_by_key(|payment| !matches!(payment.kind, "pay" | "reserve"));
+        let most = if self.check { usize::MAX } else { PRINTED_PAYMENTS };
+        payments.iter().take(most).for_each(|payment| say::note(&payment.text));
+        if payments.len() > most {
+            say::note(format_args!("… and {} more; --check lists all before a load", payments.len() - most));
+        }
     }
 
     fn check_flags(&self, name: &Name) -> Result<(), ClientError> {

@@ -28,7 +28,7 @@ use crate::{
     },
     changes::{decide_with, result_of},
     error::ClientError,
-    keyed::{Request, StepReport, StepRun, changes_of, step_all},
+    keyed::{Request, StepOptions, StepReport, StepRun, changes_of, step_all_with},
     notices::Notices,
     proofs::{
         receipts,
@@ -116,7 +116,17 @@ impl Client {
 
     /// Takes a step for all selected records that balances cover, and lists the others.
     pub async fn step(&self, record_type: &Name, run: &StepRun) -> Result<StepReport, ClientError> {
-        step_all(&self.session, record_type, run, None, &mut ()).await
+        self.step_with(record_type, run, StepOptions::default()).await
+    }
+
+    /// The same with options, such as the consent to pay what the records say.
+    pub async fn step_with(
+        &self,
+        record_type: &Name,
+        run: &StepRun,
+        options: StepOptions,
+    ) -> Result<StepReport, ClientError> {
+        step_all_with(&self.session, record_type, run, options, &mut ()).await
     }
 
     /// Adds or changes a book, if the user's signature is enough for that.

@@ -78,6 +78,8 @@ export interface StepOptions extends Pick<ListOptions, "where">, Pick<LoadOption
   readonly fields?: Fields;
   /** Only report what would happen. */
   readonly check?: boolean;
+  /** Also take the records that you have not yet agreed to pay or issue. Otherwise they are skipped as `consent-required`. */
+  readonly consent?: boolean;
   readonly onProgress?: (progress: { readonly stepped: number }) => void;
 }
 
@@ -202,12 +204,12 @@ export class KeyedRecords<Content extends object = Fields> {
 
   /** Takes records to a state, the oldest first, as far as balances cover it. It is safe to repeat. Check its `errors`. */
   async step(state: string, options: StepOptions = {}): Promise<StepReport> {
-    known(options, { where: true, fields: true, check: true, endorsers: true, onProgress: true });
-    const { where = [], fields = {}, check, endorsers = [], onProgress } = options;
+    known(options, { where: true, fields: true, check: true, consent: true, endorsers: true, onProgress: true });
+    const { where = [], fields = {}, check, consent, endorsers = [], onProgress } = options;
     checkJson(fields, "fields");
     const step = { state, where: conditionsOf(where), set: fields, check, endorsers: endorsers.length > 0 };
     const send = (transaction: Prepared) => this.#table.commit(transaction, { endorsers });
-    return this.#table.run({ step }, [], {}, { send, onProgress });
+    return this.#table.run({ step }, [], { consent }, { send, onProgress });
   }
 
   /** Returns the open breaks. To find unmatched records, `list` those in the state before the match. */

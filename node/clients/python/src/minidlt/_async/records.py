@@ -154,16 +154,20 @@ class AsyncKeyedRecords:
         *where: tuple[str, str, Json],
         fields: Mapping[str, Json] | None = None,
         check: bool = False,
+        consent: bool = False,
         endorsers: Sequence[User] = (),
     ) -> dict[str, Any]:
         """Take records to a state, the oldest first, as far as balances cover it. It is safe to repeat.
 
         `fields` are those of the step. With `check`, only report. Return the number `stepped`, the `transactions`, the
         `payments`, and in `errors` each skipped record's `name`, `detail` and `kind`, such as ``shortfall``.
+
+        A record that you have not yet agreed to pay or issue is skipped as ``consent-required``, unless `consent` is true.
         """
         how: Json = {"state": text(state, "state"), "where": [condition(*one) for one in where], "check": bool(check)}
         how |= {"set": (await self._rows([fields or {}]))[0], "endorsers": bool(endorsers)}
-        report = await AsyncTask(self._table.ledger, self._table.sheet, endorsers).run({"step": how}, [])
+        sheet = {**self._table.sheet, "consent": bool(consent)}
+        report = await AsyncTask(self._table.ledger, sheet, endorsers).run({"step": how}, [])
         return {**report, "payments": with_decimals(report["payments"])}
 
     async def breaks(self) -> builtins.list[dict[str, Any]]:

@@ -11,6 +11,7 @@ mod words;
 
 pub use minidlt_client_core::{
     audience::{Audience, Audiences},
+    consent::CONSENT_REQUIRED,
     edits::HeldEdit,
     inbox::{Break, unmatched},
     load::Sending,
@@ -27,7 +28,7 @@ pub use self::{
     load::{Load, LoadError, WaitingRows},
     request::{Request, first_refused, held_privately},
     sheet::{RowEdit, Sheet},
-    steps::{StepReport, step_all},
+    steps::{StepOptions, StepReport, step_all, step_all_with},
     survey::{Objections, Survey, SurveyOptions},
     words::{Keys, differences, listed},
 };

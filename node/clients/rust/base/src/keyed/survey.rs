@@ -51,7 +51,7 @@ pub struct Survey {
     pub first: Vec<Value>,
     /// The people who must sign the first row that needs any, in words.
     pub waits_for: Option<String>,
-    /// Also tells who will see the private rows.
+    /// Also tells who will see the private rows, and what the user's organisation pays.
     pub plan: Plan,
     pub(super) options: Options,
     pub(super) places: Vec<Place>,
@@ -111,11 +111,11 @@ impl Sheet<'_> {
             accept_keys,
             amend,
             private_matches,
-            repeat_declined: false,
             attachments,
             signer,
             only_commits: !propose,
-            is_alone: false,
+            payments_of: self.node.asker.as_ref().map(|asker| asker.organisation.clone()),
+            ..Options::default()
         };
         let sheet = sheet::Sheet { record_type: self.record_type.clone(), options };
         let (places, mut found, mut objections) = (self.places()?, Survey::default(), Objections::default());

@@ -1,0 +1,51 @@
+//! Adds up what the rows of a sheet pay and receive, so that the user sees it before anything is signed.
+
+use std::collections::BTreeMap;
+
+use minidlt_core::types::Name;
+use minidlt_rules::{keyed::Edit, rows::ComparedRow};
+
+use crate::{
+    error::{Error, Result},
+    host::KeyedTypes,
+    inbox::Offer,
+    payments::{Payment, PaymentSums},
+    sheet::{InputRow, Sheet},
+};
+
+pub(crate) struct SheetPayments<'a> {
+    sheet: &'a Sheet,
+    types: KeyedTypes,
+    /// `None` if no sums are wanted.
+    own: Option<&'a Name>,
+    sums: PaymentSums,
+    /// The rows that may sign a proposal, whose edit then counts instead.
+    candidates: BTreeMap<usize, Edit>,
+}
+
+impl<'a> SheetPayments<'a> {
+    pub fn new(sheet: &'a Sheet) -> Self {
+        let own = sheet.options.payments_of.as_ref().filter(|_| !sheet.options.rules.moves.is_empty());
+        Self { sheet, types: sheet.types(), own, sums: PaymentSums::default(), candidates: BTreeMap::new() }
+    }
+
+    /// Adds a row that is new or changed.
+    pub fn add<E>(&mut self, row: &InputRow, verdict: &ComparedRow, is_candidate: bool) -> Result<(), E> {
+        let Some(own) = self.own else { return Ok(()) };
+        let edit = self.sheet.change::<E>(row.clone(), verdict.clone())?.edit;
+        if is_candidate {
+            self.candidates.insert(row.number, edit);
+            return Ok(());
+        }
+        self.sums.add(&edit, own, own, &self.types).map_err(Error::unfit)
+    }
+
+    pub fn finish<E>(mut self, offers: &[Offer]) -> Result<Vec<Payment>, E> {
+        let Some(own) = self.own else { return Ok(vec![]) };
+        self.candidates.extend(offers.iter().flat_map(|offer| offer.matches.clone()));
+        for edit in self.candidates.values() {
+            self.sums.add(edit, own, own, &self.types).map_err(Error::<E>::unfit)?;
+        }
+        Ok(self.sums.into_payments())
+    }
+}

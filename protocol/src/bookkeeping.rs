@@ -11,6 +11,7 @@
 //! | `entry` | what the private records of a transaction move |
 //! | `extract` | what a decision does to one organisation's accounts in one book |
 //! | `keeper` | makes a decision |
+//! | `recheck`, `passed` | repeat the holders' check for it, and remember what needs no repeating |
 //! | `audit` | follows a committed one, and compares it with the records |
 //! | `following` | whose decisions a node follows, and when it begins again |
 //! | `pass`, `recount` | its work on each extract, and on the records |
@@ -30,6 +31,8 @@ mod following;
 mod gaps;
 mod keeper;
 mod pass;
+mod passed;
+mod recheck;
 mod recount;
 mod reset;
 mod restating;
@@ -45,7 +48,9 @@ pub use self::{
     charges::CONTENT_OVERHEAD_BYTES,
     extract::{Extract, ExtractLine},
     gaps::{BlockedAccounts, MAX_LISTED_GAPS, UncheckedDecision},
-    keeper::{DecisionDraft, Round},
+    keeper::{DecisionDraft, KeeperChecks, Round},
+    passed::PassedChecks,
+    recheck::{Recheck, Rechecked},
     restating::{RestatedAccounts, SkippedRoots},
     review::RestatementError,
     view::{BookAudit, BookView, Bookkeeping, Difference, DifferenceKind, Position},

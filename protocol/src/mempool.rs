@@ -20,6 +20,7 @@ use std::{
 
 use crate::{
     block::SharedTransaction,
+    decision::{Basis, KeeperEntry},
     limits::{MAX_BLOCK_TRANSACTIONS, MEMPOOL_BYTES, MEMPOOL_TRANSACTIONS, MEMPOOL_USER_SHARE},
     load::BlockUsage,
     registry::Registry,
@@ -109,7 +110,7 @@ pub struct Mempool {
     /// The latest decision of each node of a keeper.
     decisions: BTreeMap<Identity, SharedTransaction>,
     /// What the next decision of each keeper follows.
-    follows: BTreeMap<Name, Hash>,
+    bases: BTreeMap<Name, Basis>,
     bytes: usize,
     /// Counts arrivals and commits, to tell who has waited longest.
     arrivals: u64,
@@ -155,8 +156,13 @@ impl Mempool {
     }
 
     /// Notes what a keeper's next decision follows.
+    pub fn set_basis(&mut self, keeper: Name, basis: Basis) {
+        self.bases.insert(keeper, basis);
+    }
+
+    /// The same up to version 4 of the rules.
     pub fn set_follows(&mut self, keeper: Name, last: Hash) {
-        self.follows.insert(keeper, last);
+        self.set_basis(keeper, KeeperEntry { last, ..KeeperEntry::default() }.into());
     }
 
     /// Removes the decisions that follow something else, or have expired. Their keepers decide again.
@@ -166,8 +172,8 @@ impl Mempool {
     }
 
     fn is_current(&self, transaction: &Transaction) -> bool {
-        let last = self.follows.get(&transaction.author.organisation).unwrap_or(&Hash::ZERO);
-        transaction.decision().is_some_and(|decision| decision.follows == *last)
+        let basis = self.bases.get(&transaction.author.organisation).cloned().unwrap_or_default();
+        transaction.decision().is_some_and(|decision| basis.check(decision, transaction.expires).is_ok())
     }
 
     /// The transactions of a decision, if a block created at this time may have it and all of them.

@@ -10,6 +10,7 @@
 //! blocks of plain records cost the tree nothing, unless their type has a tally.
 
 mod contracts;
+mod keepers;
 mod replaced;
 
 use std::{collections::BTreeMap, sync::Arc};
@@ -132,6 +133,7 @@ pub fn execute<'a, R: RecordReader + Send + Sync + 'static>(
         Arc::make_mut(&mut state.registry).rules = header.rules;
         state.writes.insert(EntryKey::Rules.to_bytes(), Some(codec::encode(&header.rules)));
     }
+    state.update_bases(header)?;
     let PendingState { writes, registry, changed, called, .. } = state;
     Ok(Execution { outcomes, results_root: merkle::root(&leaves), writes, registry, changed, called })
 }

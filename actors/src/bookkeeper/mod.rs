@@ -23,8 +23,8 @@ use actix::{MailboxError, Recipient};
 
 use minidlt_protocol::{
     block::SharedTransaction,
-    bookkeeping::{DecisionDraft, Round},
-    decision::KeeperEntry,
+    bookkeeping::{DecisionDraft, KeeperChecks, Round},
+    decision::{Basis, KeeperEntry},
     private::ContentId,
     registry::{NodeRole, Registry},
     state::StateError,
@@ -87,6 +87,7 @@ pub struct Bookkeeper {
 
 struct OwnDecision {
     id: Hash,
+    /// The keeper's `last` when it was made.
     follows: Hash,
     transactions: Vec<Hash>,
     /// The organisations of their authors.
@@ -158,6 +159,14 @@ impl Bookkeeper {
         if is_under_way || waiting.is_empty() {
             return Ok(());
         }
+        let basis =
+            Basis::read(&*self.links.reader.state(), &self.me.organisation).unwrap_or_else(|error| fatal::stop(error));
+        // The state shows a block a moment before the registry and the index can. That block starts the next round.
+        if basis.moment().is_some_and(|moment| moment.height > self.links.reader.head().height) {
+            return Ok(());
+        }
+        let registry = self.links.reader.registry();
+        let follows = basis.keeper.last;
         let ready = authors(waiting.iter().filter(|one| !self.lacking.contains(&one.id)));
         let served = self.turns.next(&ready, Instant::now());
         waiting.retain(|one| served.contains(&one.author.organisation) || !ready.contains(&one.author.organisation));
@@ -168,7 +177,12 @@ impl Bookkeeper {
             let committed = reader.contain(&Vec::from_iter(waiting.iter().map(|one| one.id)));
             let committed = committed.unwrap_or_else(|error| fatal::stop(error));
             let open = waiting.iter().zip(committed).filter(|(_, is_committed)| !is_committed);
-            vault.bookkeeping(&reader.state(), &registry, |books| books.decide(&me, open.map(|(one, _)| &***one), now))
+            let open = Vec::from_iter(open.map(|(transaction, _)| &***transaction));
+            let state = reader.state();
+            let contents = vault.contents(&me.organisation, &state);
+            let has_passed = |id: &Hash| vault.passed_checks().has(id, &registry);
+            let checks = KeeperChecks::new(&basis, &contents, &has_passed);
+            vault.bookkeeping(&state, &registry, |books| books.decide_checked(&me, open, now, &checks))
         });
         match round.await {
             Ok(Round { draft, lacking }) => {
@@ -176,7 +190,7 @@ impl Bookkeeper {
                 let Some(draft) = draft else { return Ok(()) };
                 let decided = BTreeSet::from_iter(&draft.decision.transactions);
                 let served = authors(candidates.iter().filter(|one| decided.contains(&one.id)));
-                self.send(draft, served, now).await
+                self.send(draft, follows, served, now).await
             }
             // The next step of the follower rebuilds them.
             Err(_) if self.links.vault.books.is_damaged() => Ok(()),
@@ -204,6 +218,7 @@ impl Bookkeeper {
     async fn send(
         &mut self,
         DecisionDraft { decision, extracts }: DecisionDraft,
+        follows: Hash,
         served: BTreeSet<Name>,
         now: Timestamp,
     ) -> Result<(), MailboxError> {
@@ -232,7 +247,7 @@ impl Bookkeeper {
         if let Some((error, more)) = failure.and_then(|error| Some((error, self.warnings.allow()?))) {
             log::warn!(error, held_back = more; "a decision on private books cannot be sent: {error}{more}");
         }
-        let (follows, transactions) = (decision.follows, decision.transactions);
+        let transactions = decision.transactions;
         self.under_way = Some(OwnDecision { id, follows, transactions, served, sent: Instant::now() });
         Ok(())
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use actix::{Handler, MessageResult};
 use minidlt_protocol::{
-    decision::KeeperEntry,
+    decision::Basis,
     types::{Name, Timestamp},
 };
 use minidlt_services::messages::mempool::{ListUndecided, MAX_LISTED_UNDECIDED};
@@ -21,8 +21,8 @@ impl Mempool {
 
     /// Tells the pool what the next decision of a keeper must follow.
     pub(super) fn follow_keeper(&mut self, keeper: &Name) {
-        let entry = KeeperEntry::read(&*self.links.reader.state(), keeper).unwrap_or_else(|error| fatal::stop(error));
-        self.pool.set_follows(keeper.clone(), entry.last);
+        let basis = Basis::read(&*self.links.reader.state(), keeper).unwrap_or_else(|error| fatal::stop(error));
+        self.pool.set_basis(keeper.clone(), basis);
     }
 
     /// Drops the decisions that a block has made stale.

@@ -3,11 +3,14 @@
 //!
 //! Such a transaction is valid only in the block of its decision. So it is pending until then, and its result is final.
 
+mod basis;
+
 use std::collections::BTreeSet;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+pub use self::basis::{Basis, RecentBlocks};
 use crate::{
     keyed::Moment,
     postings::{decode, latest},
@@ -30,7 +33,8 @@ pub const MAX_EXTRACTS: usize = 1_000;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Decision {
-    /// The last decision of this keeper, or a later purge of one of its records. Zeros before the first.
+    /// The last decision of this keeper, or a later purge of one of its records. Zeros before the first. From version 5 of
+    /// the rules on, its second half has the time and the height of the block as of which the keeper has read the ledger.
     pub follows: Hash,
     /// In the order in which they are executed.
     pub transactions: Vec<Hash>,

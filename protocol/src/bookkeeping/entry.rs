@@ -22,6 +22,8 @@ pub(super) struct Entry<'a> {
     pub moved: RecordTransfers,
     /// Its name, if it is new. It is an asset in the books that have its type as `assets`.
     pub created: Option<String>,
+    /// The same as an id.
+    pub new_id: Option<RecordId>,
     pub secret: Hash,
 }
 
@@ -124,9 +126,10 @@ impl<'a> Bookkeeping<'a> {
         let record = edit.id(rules, author)?;
         let [old, new] = EditVersions::of(&edit, self.registry)?.moves(&record, &edit)?;
         new.check_private(&record, &private.holders_after(), self.registry)?;
-        let created = replaces.is_none().then(|| record.name());
+        let new_id = replaces.is_none().then(|| record.clone());
+        let created = new_id.as_ref().map(RecordId::name);
         let record = RecordId { key: id.to_string(), owner: None, ..record };
         let moved = RecordTransfers { index, record, revision: keyed.revision(), transfers: new.since(&old)? };
-        Ok(Ok(Entry { private, books: self.books_of(private), moved, created, secret }))
+        Ok(Ok(Entry { private, books: self.books_of(private), moved, created, new_id, secret }))
     }
 }

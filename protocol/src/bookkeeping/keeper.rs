@@ -8,17 +8,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{
     entry::{Entry, Obstacle},
     extract::Drafts,
+    recheck::{Recheck, Rechecked},
     view::Bookkeeping,
 };
 use crate::{
     books::{BalanceId, BookTable, ExtractSizes, Journal, Transfer, latest},
     decimal::Decimal,
-    decision::{Decision, ExtractRoots, KeeperEntry, MAX_DECIDED, MAX_EXTRACTS, balances_key},
-    keyed::{Moment, Origin},
+    decision::{Basis, Decision, ExtractRoots, MAX_DECIDED, MAX_EXTRACTS, balances_key},
+    keyed::{Moment, Origin, RecordId},
     load::{BLOCK, BlockUsage},
-    private::PrivateContent,
+    private::{PrivateContent, PrivateRecord},
     restatement::Restatement,
     state::{StateError, Writes},
+    tagged::Contents,
     transaction::{ExtractReaders, Transaction},
     types::{Hash, Identity, Name, Timestamp},
 };
@@ -42,9 +44,31 @@ pub struct DecisionDraft {
     pub extracts: Vec<PrivateContent>,
 }
 
+/// What a keeper's node needs to repeat the holders' check.
+pub struct KeeperChecks<'a> {
+    basis: &'a Basis,
+    contents: &'a dyn Contents,
+    has_passed: &'a dyn Fn(&Hash) -> bool,
+}
+
+impl<'a> KeeperChecks<'a> {
+    /// The registry and the index of `contents` must not be older than `basis`. `has_passed` tells whether this node has
+    /// checked a transaction under that registry.
+    pub fn new(basis: &'a Basis, contents: &'a dyn Contents, has_passed: &'a dyn Fn(&Hash) -> bool) -> Self {
+        Self { basis, contents, has_passed }
+    }
+}
+
+/// Those checks while a decision is made.
+struct Scrutiny<'a> {
+    recheck: Recheck<'a>,
+    has_passed: &'a dyn Fn(&Hash) -> bool,
+}
+
 /// What the transactions of a decision have done so far.
 #[derive(Default)]
 struct Progress<'a> {
+    scrutiny: Option<Scrutiny<'a>>,
     records: Writes,
     journal: Journal,
     assets: BTreeSet<(Name, String)>,
@@ -70,19 +94,42 @@ enum Verdict {
 
 impl<'a> Bookkeeping<'a> {
     /// Decides as many of these as fit into half a block, in their order. `author` is this node.
+    pub fn decide_checked(
+        &self,
+        author: &Identity,
+        waiting: impl IntoIterator<Item = &'a Transaction>,
+        now: Timestamp,
+        &KeeperChecks { basis, contents, has_passed }: &KeeperChecks<'a>,
+    ) -> Result<Round, StateError> {
+        let recheck = basis.moment().map(|moment| Recheck::of_keeper(self, contents, moment));
+        self.round(author, waiting, now, basis, recheck.map(|recheck| Scrutiny { recheck, has_passed }))
+    }
+
+    /// The same without repeating the holders' check. That is enough only up to version 4 of the rules.
     pub fn decide(
         &self,
         author: &Identity,
         waiting: impl IntoIterator<Item = &'a Transaction>,
         now: Timestamp,
     ) -> Result<Round, StateError> {
-        // Read first: if the ledger moves on meanwhile, the decision is stale, and no block takes it.
-        let KeeperEntry { decisions, last: follows } = KeeperEntry::read(self.ledger, self.own)?;
+        self.round(author, waiting, now, &Basis::read(self.ledger, self.own)?, None)
+    }
+
+    fn round(
+        &self,
+        author: &Identity,
+        waiting: impl IntoIterator<Item = &'a Transaction>,
+        now: Timestamp,
+        basis: &Basis,
+        scrutiny: Option<Scrutiny<'a>>,
+    ) -> Result<Round, StateError> {
+        let decisions = basis.keeper.decisions;
+        let block = basis.moment().unwrap_or(Moment::after(now));
         if self.position(self.own)?.decisions != decisions {
             return Ok(Round::default());
         }
         let (mut transactions, mut refused, mut lacking) = (Vec::new(), Vec::new(), Vec::new());
-        let mut progress = Progress { blocked: self.all_blocked()?, ..Progress::default() };
+        let mut progress = Progress { scrutiny, blocked: self.all_blocked()?, ..Progress::default() };
         let mut usage = BlockUsage::default();
         for transaction in waiting.into_iter().filter(|one| one.keeper(self.registry) == Some(self.own)) {
             let more = usage.plus(BlockUsage::of(transaction, self.registry));
@@ -90,7 +137,7 @@ impl<'a> Bookkeeping<'a> {
             if transactions.len() == MAX_DECIDED || (!is_first && more.weight() > BLOCK.bytes / 2) {
                 break;
             }
-            match self.judge(transaction, &mut progress, now)? {
+            match self.judge(transaction, &mut progress, block)? {
                 Verdict::Accept => {}
                 Verdict::Postpone if !is_first => break,
                 Verdict::Refuse | Verdict::Postpone => refused.push(transaction.id),
@@ -106,7 +153,7 @@ impl<'a> Bookkeeping<'a> {
             return Ok(Round { draft: None, lacking });
         }
         let (extracts, contents) = self.seal(progress, author, decisions + 1)?;
-        let decision = Decision { follows, transactions, refused, extracts };
+        let decision = Decision { follows: basis.follows(), transactions, refused, extracts };
         Ok(Round { draft: Some(DecisionDraft { decision, extracts: contents }), lacking })
     }
 
@@ -114,10 +161,10 @@ impl<'a> Bookkeeping<'a> {
         &self,
         transaction: &'a Transaction,
         so_far: &mut Progress<'a>,
-        now: Timestamp,
+        block: Moment,
     ) -> Result<Verdict, StateError> {
         let (Transaction { author, id, created, .. }, registry) = (transaction, self.registry);
-        let (head, block) = (Moment::LATEST, Moment::after(now));
+        let head = Moment::LATEST;
         let origin = Origin { author, transaction: *id, created: *created, head, block, registry };
         let Ok(rows) = transaction.private_rows(&origin, self.ledger, &so_far.records)? else {
             return Ok(Verdict::Refuse);
@@ -134,6 +181,15 @@ impl<'a> Bookkeeping<'a> {
         if !absent.is_empty() || entries.iter().any(|entry| self.needs_blocked(entry, &so_far.blocked)) {
             so_far.unsettled.extend(balances());
             return Ok(Verdict::Wait);
+        }
+        let created = Vec::from_iter(entries.iter().filter_map(|entry| Some((entry.private, entry.new_id.clone()?))));
+        match so_far.scrutiny.as_ref().map(|scrutiny| self.recheck(transaction, &created, scrutiny)).transpose()? {
+            None | Some(Rechecked::Passed(_)) => {}
+            Some(Rechecked::Missing) => {
+                so_far.unsettled.extend(balances());
+                return Ok(Verdict::Wait);
+            }
+            Some(Rechecked::Purged | Rechecked::Refused(_)) => return Ok(Verdict::Refuse),
         }
         let (mut sizes, mut extracts) = (so_far.sizes.clone(), ExtractReaders::new());
         transaction.add_extracts(&mut extracts, registry);
@@ -157,12 +213,34 @@ impl<'a> Bookkeeping<'a> {
                 Verdict::Refuse
             });
         }
+        if let Some(scrutiny) = &mut so_far.scrutiny {
+            scrutiny.recheck.add(&rows, created, &author.organisation);
+        }
         so_far.records.extend(rows);
         so_far.assets.extend(assets);
         transaction.add_extracts(&mut so_far.extracts, registry);
         so_far.sizes = sizes;
         self.add(&mut so_far.drafts, (*id, self.own), entries);
         Ok(Verdict::Accept)
+    }
+
+    /// Besides the registry, only other records can change the result of a check: by their keys, or as its targets.
+    fn recheck(
+        &self,
+        transaction: &Transaction,
+        created: &[(&PrivateRecord, RecordId)],
+        Scrutiny { recheck, has_passed }: &Scrutiny<'_>,
+    ) -> Result<Rechecked, StateError> {
+        let has_no_references = |private: &PrivateRecord| {
+            let version =
+                private.record_type.as_ref().and_then(|name| self.registry.type_of(name, private.consent.as_ref()));
+            version.and_then(|version| version.keyed.as_ref()).is_some_and(|rules| rules.references.is_empty())
+        };
+        if has_passed(&transaction.id) && transaction.private_records().iter().all(has_no_references) {
+            recheck.check_keys(created, &transaction.author.organisation)
+        } else {
+            recheck.check(transaction)
+        }
     }
 
     /// After a false restatement, an account may have reserved less than its records say.

@@ -3,6 +3,7 @@
 use crate::{
     bookkeeping::{Bookkeeping, RestatementError},
     crypto::NotSigned,
+    decision::KeeperEntry,
     limits::MAX_PROPOSED_BYTES,
     private::{ContentId, PrivateContent, PrivateRefused},
     registry::Tenants,
@@ -65,18 +66,28 @@ impl ContentCheck<'_> {
                 return Ok(Err(refused.in_row(transaction.row(at)).into()));
             }
         }
+        let is_behind = transaction.keeper(books.registry) == Some(books.own) && self.is_keeper_behind()?;
         // Each holder is checked as its own node would, so a host's members cannot tell that they share one.
         for holder in transaction.holders().unwrap_or_default().iter().filter(|holder| tenants.contains(holder)) {
             let held = store.contents_of(holder);
-            let holdings = Holdings::new(ledger, &held, holder, books.registry);
-            if let Err(refusal) = transaction.check_held(contents, &holdings)? {
-                return Ok(Err(refusal));
+            let holdings =
+                Holdings::new(ledger, &held, holder, books.registry).with_books(books.books).behind(is_behind);
+            match transaction.check_held(contents, &holdings) {
+                Ok(Ok(())) => {}
+                Err(_) if store.are_books_damaged() => return Ok(Err(PrivateRefused::NotHere.into())),
+                failed => return failed,
             }
         }
         match transaction.restatement() {
             Some(restatement) => self.check_restatement(&restatement, store),
             None => Ok(self.check_decidable()),
         }
+    }
+
+    /// Whether this keeper's books lack one of its decisions, or are being rebuilt.
+    fn is_keeper_behind(&self) -> Result<bool, StateError> {
+        let decisions = KeeperEntry::read(self.books.ledger, self.books.own)?.decisions;
+        Ok(!self.books.position(self.books.own).is_ok_and(|position| position.decisions >= decisions))
     }
 
     fn check_restatement(

@@ -121,7 +121,7 @@ impl PrivateRecords {
         caller: &Identity,
         transaction: &Transaction,
         content: Option<PrivateContents>,
-        registry: &Registry,
+        registry: &Arc<Registry>,
     ) -> Result<Result<Vec<New>, Refusal>, ServiceError> {
         let not_here = || Ok(Err(PrivateRefused::Gateway(self.me.clone()).into()));
         let ids = transaction.contents_for(registry.tenants(&self.me.organisation));

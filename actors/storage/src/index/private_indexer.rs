@@ -37,14 +37,14 @@ use crate::{
         Vault, VaultError,
         index::{
             AWAITED_AS_HOLDER, AWAITED_AS_READER, COMPLETE, KEYS, LINKS, PRESENT, PURGED, Partition, Status, Trace,
-            VALUES, entry, location, subject, target,
+            VALUES, entry, location, purged_scope, subject, target,
         },
         sorted_set::{MAX_ENTRY_BYTES, SetError},
     },
 };
 
 /// An index of another format is rebuilt.
-const FORMAT: u8 = 1;
+const FORMAT: u8 = 2;
 /// Most blocks between two markers, and most records of one step.
 const AT_ONCE: usize = 1_024;
 /// Most entries that a purge reads in one step, and most records of one sweep.
@@ -171,8 +171,12 @@ impl<'a> Writer<'a> {
         match codec::decode::<(u8, Height, Hash, u64)>(&found, MAX_ENTRY_BYTES) {
             Ok((_, last, ..)) if last <= ledger.head().height && found == marker(ledger, last, moved)? => height = last,
             _ if found.is_empty() && !is_damaged => {}
-            _ => {
-                log::warn!("the index of private records is damaged or does not match the ledger, and is rebuilt");
+            decoded => {
+                if decoded.is_ok_and(|(format, ..)| format != FORMAT) {
+                    log::info!("the index of private records is from another release, and is rebuilt");
+                } else {
+                    log::warn!("the index of private records is damaged or does not match the ledger, and is rebuilt");
+                }
                 // Only those who were served can have read it.
                 index.update(|status| status.generation += u64::from(status.served > 0));
                 index.set.clear()?;
@@ -311,6 +315,9 @@ impl<'a> Writer<'a> {
             && let Some(first) = TagTable::at(&self.state, Moment::LATEST).get(&scope, Some(tag), 1)?
         {
             let location = Location { owner: first.owner, first_holders: scope.holders.clone(), tag: *tag };
+            if self.registry.tenants(&self.vault.own).contains_any(&scope.holders) {
+                self.entries.push(purged_scope(&scope));
+            }
             self.purged.entry(scope.record_type.clone()).or_default().insert(trace(&scope, tag), location);
         }
         Ok(())

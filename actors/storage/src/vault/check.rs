@@ -2,12 +2,12 @@
 
 use std::{
     collections::VecDeque,
-    sync::{Arc, Mutex, PoisonError, Weak},
+    sync::{Arc, Mutex, MutexGuard, PoisonError, Weak},
     time::{Duration, Instant},
 };
 
 use minidlt_protocol::{
-    bookkeeping::Bookkeeping,
+    bookkeeping::{Bookkeeping, PassedChecks},
     contract::SharedReader,
     custody::{ContentCheck, HolderStore, checked_for},
     private::{ContentId, PrivateContent, PrivateRecord, PrivateRefused},
@@ -79,13 +79,23 @@ impl Vault {
         transaction: &Transaction,
         (ids, contents): (&[ContentId], &[PrivateContent]),
         state: &SharedReader,
-        registry: &Registry,
+        registry: &Arc<Registry>,
     ) -> Result<Result<(), Refusal>, VaultError> {
         let checked = self.bookkeeping(state, registry, |books| {
             let check = ContentCheck { transaction, ids, contents, ledger: &**state, books };
             check.run(tenants, &DiskStore { vault: self, state })
         });
+        if matches!(checked, Ok(Ok(())))
+            && transaction.keeper(registry) == Some(&self.own)
+            && tenants.contains(&self.own)
+        {
+            self.passed_checks().add(transaction.id, registry);
+        }
         checked.map_err(|error| self.failed(error))
+    }
+
+    pub fn passed_checks(&self) -> MutexGuard<'_, PassedChecks> {
+        self.passed.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

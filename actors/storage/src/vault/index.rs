@@ -13,6 +13,9 @@
 //!
 //! All but `c` end with the record's [`Trace`], so a purge needs no erased content. Readers check each candidate against the
 //! ledger.
+//!
+//! After all partitions come the [scopes](purged_scope) in which a record was purged. They have nothing that the ledger
+//! does not show.
 
 use std::{
     cell::{Cell, OnceCell, RefCell},
@@ -77,6 +80,15 @@ impl Partition {
         let mut names = std::str::from_utf8(entry.split(|byte| *byte == 0).next()?).ok()?.split('@').map(str::parse);
         Some(Self { record_type: names.next()?.ok()?, hosted: names.next().transpose().ok()? })
     }
+}
+
+/// The entry which says that a record with these first holders was purged.
+pub fn purged_scope(scope: &Scope) -> Vec<u8> {
+    [purged_scopes_of(&scope.record_type), codec::encode(&scope.holders)].concat()
+}
+
+fn purged_scopes_of(record_type: &Name) -> Vec<u8> {
+    format!("~{record_type}\0").into_bytes()
 }
 
 /// `kind` is [`VALUES`] or [`LINKS`].
@@ -192,9 +204,10 @@ pub struct IndexedContents<'a> {
     /// Their missing revisions.
     pub(super) gaps: RefCell<BTreeMap<Hash, Gap>>,
     pub(super) missed: Cell<Option<Hash>>,
-    /// By type. Only the organisation's own new records ask for this, so the owner does not vary.
-    unknown_keys: RefCell<BTreeMap<Name, Option<Hash>>>,
+    unknown_keys: RefCell<BTreeMap<TypeAndOwner, Option<Hash>>>,
 }
+
+type TypeAndOwner = (Name, Option<Name>);
 
 impl Vault {
     pub(crate) fn partition(&self, record_type: &Name, organisation: &Name) -> Partition {
@@ -302,9 +315,10 @@ impl Contents for IndexedContents<'_> {
     }
 
     fn has_unknown_key(&self, record_type: &Name, owner: Option<&Name>) -> Result<bool, HoldingsError> {
-        let known = self.unknown_keys.borrow().get(record_type).copied();
+        let subject = (record_type.clone(), owner.cloned());
+        let known = self.unknown_keys.borrow().get(&subject).copied();
         let found = known.map_or_else(|| self.find_unknown_key(record_type, owner), Ok)?;
-        self.unknown_keys.borrow_mut().insert(record_type.clone(), found);
+        self.unknown_keys.borrow_mut().insert(subject, found);
         self.missed.set(found);
         Ok(found.is_some())
     }
@@ -319,6 +333,18 @@ impl Contents for IndexedContents<'_> {
 
     fn lacks_share(&self, id: &ContentId) -> Result<bool, StateError> {
         Ok(self.vault.is_lacking(id).map_err(|error| StateError(error.to_string()))? && self.is_shared(id)?)
+    }
+
+    fn purged_scopes(&self, record_type: &Name) -> Result<Vec<Scope>, HoldingsError> {
+        // It waits for the index. The type may have no other entries left.
+        self.has(record_type)?;
+        let prefix = purged_scopes_of(record_type);
+        let mut scopes = Vec::new();
+        for entry in self.scan(&prefix, &[]) {
+            let holders = codec::decode(&entry?[prefix.len()..], MAX_ENTRY_BYTES).ok();
+            scopes.extend(holders.map(|holders| Scope { record_type: record_type.clone(), holders }));
+        }
+        Ok(scopes)
     }
 
     fn locate(&self, record_type: &Name, key: &str) -> Result<Vec<Location>, HoldingsError> {

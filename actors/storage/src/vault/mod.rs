@@ -48,6 +48,7 @@ use minidlt_config::WrappingKeys;
 use minidlt_protocol::custody::VaultNotes as _;
 use minidlt_protocol::{
     bookkeeping::CONTENT_OVERHEAD_BYTES as OVERHEAD_BYTES,
+    bookkeeping::PassedChecks,
     private::{ContentId, PrivateContent, PrivateContents, PrivateRefused},
     transaction::Transaction,
     types::{Hash, Height, Name, Timestamp},
@@ -133,6 +134,7 @@ pub struct Vault {
     pub own: Name,
     pub(crate) index: index::PrivateIndex,
     pub checks: check::RecentChecks,
+    passed: Mutex<PassedChecks>,
     pub books: books::BookStore,
     db: DB,
     keys: Keys,
@@ -220,6 +222,7 @@ impl Vault {
             own,
             index,
             checks,
+            passed: Mutex::default(),
             books,
             db,
             keys,

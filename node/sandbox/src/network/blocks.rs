@@ -2,7 +2,7 @@
 
 use minidlt_protocol::{
     block::SharedTransaction,
-    decision::KeeperEntry,
+    decision::Basis,
     endorsement::without_withdrawn,
     mempool::BlockBudget,
     transaction::Effect,
@@ -57,8 +57,8 @@ impl Network {
             }
         }
         for keeper in self.mempool.deciding() {
-            let last = KeeperEntry::read(&*self.chain.state, &keeper)?.last;
-            self.mempool.set_follows(keeper, last);
+            let basis = Basis::read(&*self.chain.state, &keeper)?;
+            self.mempool.set_basis(keeper, basis);
         }
         self.mempool.drop_stale_decisions(self.now);
         self.catch_up()

@@ -77,8 +77,9 @@ impl Network {
     ) -> Result<T> {
         let reader = &*self.chain.state;
         let registry = &*self.chain.registry;
-        let contents = self.node_of(member)?.vault.view(member);
-        let holdings = Holdings::new(reader, &contents, member, registry);
+        let node = self.node_of(member)?;
+        let contents = node.vault.view(member);
+        let holdings = Holdings::new(reader, &contents, member, registry).with_books(node.books());
         read(&RecordView { reader, registry, moment: Moment::LATEST, private: Some(&holdings), holders: &[] })
     }
 }

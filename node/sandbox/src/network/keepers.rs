@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use minidlt_protocol::{
-    bookkeeping::DecisionDraft,
-    decision::KeeperEntry,
+    bookkeeping::{DecisionDraft, KeeperChecks},
+    decision::Basis,
     private::ContentId,
     transaction::Operation,
     types::{Identity, Name},
@@ -34,13 +34,21 @@ impl Network {
         let Ok(node) = self.node_of(keeper) else { return Ok(None) };
         let waiting = self.mempool.undecided().map(|shared| &***shared);
         let waiting = Vec::from_iter(waiting.filter(|transaction| transaction.check_time(self.now).is_ok()));
-        Ok(node.bookkeeping(&self.chain, |books| books.decide(&node.identity, waiting, self.now))?.draft)
+        let basis = Basis::read(&*self.chain.state, keeper)?;
+        let contents = node.vault.view(keeper);
+        let has_passed = |id: &_| node.passed.has(id, &self.chain.registry);
+        let checks = KeeperChecks::new(&basis, &contents, &has_passed);
+        let round = node.bookkeeping(&self.chain, |books| match node.is_honest {
+            true => books.decide_checked(&node.identity, waiting, self.now, &checks),
+            false => books.decide(&node.identity, waiting, self.now),
+        });
+        Ok(round?.draft)
     }
 
     fn send_decision(&mut self, author: &Identity, draft: DecisionDraft) -> Result<()> {
         let keeper = &author.organisation;
         let submission = self.sign_decision(author, draft)?;
-        self.mempool.set_follows(keeper.clone(), KeeperEntry::read(&*self.chain.state, keeper)?.last);
+        self.mempool.set_basis(keeper.clone(), Basis::read(&*self.chain.state, keeper)?);
         Ok(self.mempool.insert(self.verify(&submission)?, self.now)?)
     }
 

@@ -33,6 +33,10 @@ impl StateReader for Books {
 }
 
 impl Node {
+    pub(crate) fn books(&self) -> &dyn StateReader {
+        &self.books
+    }
+
     pub fn bookkeeping<T>(&self, chain: &Chain, read: impl FnOnce(&Bookkeeping<'_>) -> T) -> T {
         read(&Bookkeeping {
             own: &self.identity.organisation,

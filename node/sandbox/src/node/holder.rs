@@ -70,6 +70,9 @@ impl Node {
             let Reason { kind, reason } = Reason::from(&refusal);
             return Err(Error::refusal(&kind, reason));
         }
+        if transaction.keeper(&chain.registry) == Some(&self.identity.organisation) {
+            self.passed.add(transaction.id, &chain.registry);
+        }
         for (id, content) in transaction.contents_for(served).into_iter().zip(contents) {
             self.vault.keep_waiting(id, content.clone(), transaction.expires);
             if self.is_honest && self.vault.get(&id).is_none() {

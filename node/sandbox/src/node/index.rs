@@ -1,6 +1,9 @@
 //! The keys of a node's private records, apart for each organisation that it serves.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use minidlt_protocol::{
     custody::{LedgerHistory as _, wholly_missing},
@@ -22,6 +25,7 @@ pub(super) struct Index {
     pub awaited: Vec<Arc<IndexedRevision>>,
     /// Those of `awaited` whose holder has no other revision of their record.
     pub unknown_keys: Vec<Arc<IndexedRevision>>,
+    pub purged_scopes: BTreeSet<Scope>,
 }
 
 pub(super) struct IndexedRevision {
@@ -44,8 +48,9 @@ impl Index {
                 self.add(holding.id, recipient, chain)?;
             }
         } else if let InventoryChange::Purge(purge) = change
-            && let Some(PrivateRecord { keyed: Some(keyed), .. }) = chain.private_record(&purge.record)?
+            && let Some(purged @ PrivateRecord { keyed: Some(keyed), .. }) = &chain.private_record(&purge.record)?
         {
+            self.purged_scopes.extend(Scope::of(purged));
             let mut affected = Vec::new();
             for list in self.known.values_mut().chain([&mut self.awaited]) {
                 affected.extend(list.extract_if(.., |revision| keyed.tag() == Some(&revision.location.tag)));

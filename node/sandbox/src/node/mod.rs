@@ -10,6 +10,7 @@ mod view;
 use std::{collections::BTreeMap, sync::Arc};
 
 use minidlt_protocol::{
+    bookkeeping::PassedChecks,
     private::{ContentId, PrivateContent},
     types::{Hash, Identity},
 };
@@ -31,6 +32,7 @@ pub struct Node {
     pub vault: Vault,
     archive: BTreeMap<Hash, Arc<PrivateContent>>,
     books: Books,
+    pub(crate) passed: PassedChecks,
 }
 
 impl Node {
@@ -46,6 +48,7 @@ impl Node {
             vault,
             archive: BTreeMap::new(),
             books: Books::default(),
+            passed: PassedChecks::default(),
         }
     }
 
@@ -60,5 +63,6 @@ impl Node {
         self.disk_faults += 1;
         self.vault = Vault::new(self.identity.organisation.clone());
         self.books = Books::default();
+        self.passed = PassedChecks::default();
     }
 }

@@ -7,7 +7,7 @@ use minidlt_protocol::{
     inventory::{Gap, Gaps},
     private::{ContentId, PrivateContent},
     state::StateError,
-    tagged::{Contents, HoldingsError, Location},
+    tagged::{Contents, HoldingsError, Location, Scope},
     types::Name,
 };
 
@@ -61,6 +61,10 @@ impl Contents for VaultView<'_> {
         let Some(revisions) = self.vault.index.known.get(key) else { return Ok(vec![]) };
         let locations = BTreeSet::from_iter(self.select(revisions, record_type).map(|revision| &revision.location));
         Ok(locations.into_iter().cloned().collect())
+    }
+
+    fn purged_scopes(&self, record_type: &Name) -> Result<Vec<Scope>, HoldingsError> {
+        Ok(self.vault.index.purged_scopes.iter().filter(|scope| scope.record_type == *record_type).cloned().collect())
     }
 
     fn has_unknown_key(&self, record_type: &Name, owner: Option<&Name>) -> Result<bool, HoldingsError> {

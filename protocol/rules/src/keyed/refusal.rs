@@ -173,8 +173,8 @@ coded! { EditRefusal:
     NotAHolder(account) => "account-not-holder",
         "it moves the account {account}, whose organisation would not hold it; list that field among the type's holders";
     KeeperRefused(keeper) => "refused-by-keeper",
-        "{keeper}, the keeper of its books, refused it: an account has too little, or its asset exists already; check \
-         your balances, and ask the other party to check theirs";
+        "{keeper}, the keeper of its books, refused it: an account has too little, its key or asset exists already, or \
+         what its checks read has changed; check your balances, ask the other party to check theirs, and try again";
     NotAMember(account) => "account-not-member",
         "the account {account} belongs to no current member of the network; correct the name, or if that organisation \
          was removed, cancel its unsettled records";

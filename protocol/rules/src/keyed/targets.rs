@@ -97,6 +97,7 @@ pub struct Targets {
     /// By field and name.
     found: BTreeMap<(String, String), (RecordId, Content, Schema)>,
     objection: Option<ErrorDetail>,
+    left_to_keeper: BTreeSet<(String, String)>,
 }
 
 impl Targets {
@@ -144,9 +145,18 @@ impl Targets {
         self.objection.clone().map_or(Ok(()), |error| Err(SchemaMismatch::Check(error.into())))
     }
 
-    /// Checks that all of these were found.
+    pub(crate) fn has(&self, (field, _, name): &Reference<'_>) -> bool {
+        let key = ((*field).clone(), name.clone());
+        self.found.contains_key(&key) || self.left_to_keeper.contains(&key)
+    }
+
+    pub(crate) fn leave_to_keeper(&mut self, (field, _, name): &Reference<'_>) {
+        self.left_to_keeper.insert(((*field).clone(), name.clone()));
+    }
+
+    /// Checks that each of these was found, or is left to a keeper.
     pub(crate) fn require(&self, named: &[Reference<'_>]) -> Result<(), EditRefusal> {
-        let missing = named.iter().find(|(field, _, name)| !self.found.contains_key(&((*field).clone(), name.clone())));
+        let missing = named.iter().find(|reference| !self.has(reference));
         let Some((field, record_type, name)) = missing else { return Ok(()) };
         Err(EditRefusal::UnreadableTarget { field: (*field).clone(), target: format!("{record_type} {name}") })
     }

@@ -2,11 +2,13 @@
 
 use thiserror::Error;
 
-use crate::{detail::ErrorDetail, keyed::EditRefusal};
+use crate::{detail::ErrorDetail, keyed::EditRefusal, registry::VALUES_HIDDEN, schema::SchemaMismatch};
 use minidlt_core::{
     private::PrivateError,
     types::{Identity, Name, RulesVersion},
 };
+
+const NOT_ALLOWED: &str = "the rules of its type do not allow this content of the private record";
 
 /// Why a private record was refused.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
@@ -131,12 +133,19 @@ impl PrivateRefused {
     pub fn redacted(&self) -> String {
         match self {
             Self::Row { at, reason } => format!("record {at}: {}", reason.redacted()),
-            Self::Edit(edit) if matches!(**edit, EditRefusal::NoKeeper(_) | EditRefusal::MixedKeepers(_)) => {
-                edit.to_string()
-            }
-            Self::Edit(_) | Self::Ambiguous(_) => {
-                "the rules of its type do not allow this content of the private record".into()
-            }
+            Self::Edit(edit) => match &**edit {
+                EditRefusal::NoKeeper(_) | EditRefusal::MixedKeepers(_) | EditRefusal::Purged => edit.to_string(),
+                EditRefusal::Schema(SchemaMismatch::Check(error)) if error.values.contains_key(VALUES_HIDDEN) => {
+                    error.message.clone()
+                }
+                // Only a keeper tells this to another organisation.
+                EditRefusal::UnreadableTarget { field, .. } => format!(
+                    "'{field}' names a record that the keeper does not have, or that the author may not name; the keeper \
+                     must hold or read each record that a check reads, or get a share of it"
+                ),
+                _ => NOT_ALLOWED.into(),
+            },
+            Self::Ambiguous(_) => NOT_ALLOWED.into(),
             Self::Content(_) => "the content of the private record is malformed".into(),
             _ => self.to_string(),
         }

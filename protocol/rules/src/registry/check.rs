@@ -11,7 +11,10 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use crate::detail::{ErrorDetail, pointer};
+use crate::{
+    detail::{ErrorDetail, pointer},
+    schema::SchemaMismatch,
+};
 use minidlt_core::{private::is_false, types::RulesVersion};
 
 /// A condition that records must meet. From version 4 of the rules on.
@@ -143,6 +146,20 @@ impl CompiledCheck {
         };
         Some(found.filter(is_within).unwrap_or(own))
     }
+}
+
+/// The value that marks an error from [`without_values`].
+pub(crate) const VALUES_HIDDEN: &str = "values_hidden";
+
+/// What remains of a failed check that has read a record which the author lacks: only what its type says.
+pub(crate) fn without_values(mismatch: SchemaMismatch) -> SchemaMismatch {
+    let SchemaMismatch::Check(mut error) = mismatch else { return mismatch };
+    // The others say that a target is cancelled, or of another version.
+    let Some(kind) = FailureKind::from_code(&error.code) else { return SchemaMismatch::Check(error) };
+    let kind = if kind == FailureKind::Cost { kind } else { FailureKind::Failed };
+    error.values.retain(|name, _| ["check", "step", "rule", "message"].contains(&name.as_str()));
+    let bare = ErrorDetail::new(kind.code(), &check_message(kind, &error.values));
+    SchemaMismatch::Check(ErrorDetail { values: error.values, ..bare }.with(VALUES_HIDDEN, &true).into())
 }
 
 pub(super) fn check_name(number: &impl fmt::Display, step: Option<&String>) -> String {

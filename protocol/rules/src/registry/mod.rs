@@ -52,7 +52,7 @@ pub use self::{
     wording::waits_for,
 };
 pub(crate) use self::{
-    check::check_message,
+    check::{VALUES_HIDDEN, check_message, without_values},
     moves::{pointer_steps, points_into},
     policy::party_at,
     type_checks::{Ambiguities, TypeChecks},

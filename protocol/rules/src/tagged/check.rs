@@ -1,9 +1,11 @@
 //! What a holder checks of a content before it endorses. That is no rule of blocks, because only holders can do it.
+//! A keeper repeats it when it decides, and its auditors do so after the commit.
 
 use std::{collections::BTreeMap, ops::RangeInclusive};
 
 use super::{
-    holdings::{HeldRecord, Holdings, HoldingsError},
+    holdings::{HeldRecord, Holdings, HoldingsError, Occasion},
+    kept_targets::KeptTargets,
     needs::needs,
     parties::{holders_after, privacy_of},
     table::{Scope, TagEntry},
@@ -11,12 +13,12 @@ use super::{
 };
 use crate::{
     keyed::{
-        Candidate, Edit, EditRefusal, EditVersions, Moment, RecordId, Targets, TypeVersion, are_same,
+        Candidate, Demand, Edit, EditRefusal, EditVersions, RecordId, Targets, TypeVersion, are_same,
         books::ExtractSizes, check_joining, check_size, json, keyed_type, needs_ledger, references,
         required_signatures,
     },
     private::{PrivateEdit, PrivateRecord, PrivateRefused},
-    registry::{KeyRules, MAX_CHECK_FUEL, Policy, VERSIONS_SINCE},
+    registry::{KeyRules, MAX_CHECK_FUEL, Policy, VERSIONS_SINCE, without_values},
     schema::SchemaMismatch,
 };
 use minidlt_core::{
@@ -31,6 +33,18 @@ type Row<'a> = (&'a PrivateRecord, &'a PrivateContent);
 /// The record of a row, its edit, and what that amends.
 type Revised = (RecordId, Edit, Option<HeldRecord>);
 
+/// What a check has found, short of a refusal.
+#[derive(Debug, Default)]
+#[non_exhaustive]
+pub struct CheckReport {
+    /// In an audit: the signatures that each private record needs, by its position.
+    pub demands: Vec<(usize, Demand)>,
+    /// In an audit: whether the `needs` of one say something else.
+    pub has_other_needs: bool,
+    /// Whether a part was skipped, because this organisation does not get what that needs.
+    pub is_partial: bool,
+}
+
 impl<R: StateReader + ?Sized> Holdings<'_, R> {
     /// Checks what the private records of a transaction say of their contents: tags, holders, and the signatures that
     /// they need. `edits` are its public ones, and `author` is an organisation. The checks of their types must hold
@@ -42,6 +56,18 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         author: &Name,
         lifetime: &RangeInclusive<Timestamp>,
     ) -> Result<(), HoldingsError> {
+        self.report(edits, rows, author, lifetime).map(drop)
+    }
+
+    /// The same, with what an auditor needs to know.
+    pub fn report(
+        &self,
+        edits: &[Edit],
+        rows: &[Row<'_>],
+        author: &Name,
+        lifetime: &RangeInclusive<Timestamp>,
+    ) -> Result<CheckReport, HoldingsError> {
+        let mut report = CheckReport::default();
         let in_row = |at: usize, error| match error {
             HoldingsError::Refused(refused) => {
                 refused.in_row((edits.len() + rows.len() > 1).then_some(edits.len() + at)).into()
@@ -53,6 +79,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         for (at, row) in rows.iter().enumerate() {
             let checked = self.check_row(*row, author, lifetime).map_err(|error| in_row(at, error))?;
             let Some((id, edit, held)) = checked else { continue };
+            self.check_signers((at, *row), (&id, &edit), author, &mut report).map_err(|error| in_row(at, error))?;
             self.check_moves(row.0, (&id, &edit), &mut sizes).map_err(|refused| in_row(at, refused.into()))?;
             revised.push((at, id, edit, held));
         }
@@ -68,9 +95,40 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         // References come last, so the order of the rows does not matter.
         revised.iter().try_for_each(|(at, _, edit, held)| {
             let (held, holders) = (held.as_ref(), &rows[*at].0.holders);
-            let from = Referrer { edit, held, author, holders, batch: &batch, moment: Moment::LATEST };
-            self.check_content(rows[*at], &from, lifetime, &mut fuel).map_err(|error| in_row(*at, error))
-        })
+            let from = Referrer {
+                edit,
+                held,
+                author,
+                holders,
+                batch: &batch,
+                moment: self.moment,
+                sources: Default::default(),
+            };
+            self.check_content(rows[*at], &from, lifetime, &mut fuel, &mut report).map_err(|error| in_row(*at, error))
+        })?;
+        Ok(report)
+    }
+
+    /// Checks that a revision's `needs` are the signatures that it requires.
+    fn check_signers(
+        &self,
+        (at, row): (usize, Row<'_>),
+        (id, edit): (&RecordId, &Edit),
+        author: &Name,
+        report: &mut CheckReport,
+    ) -> Result<(), HoldingsError> {
+        if row.0.joining.contains(self.own) {
+            report.is_partial = true;
+            return Ok(());
+        }
+        let demands = required_signatures(edit, id, author, self.registry)?;
+        let checked = check_needs(row, &id.record_type, demands.iter().map(|demand| demand.policy.clone()), author);
+        if self.occasion != Occasion::Audit {
+            return Ok(checked?);
+        }
+        report.has_other_needs |= checked.is_err();
+        report.demands.extend(demands.into_iter().map(|demand| (at, demand)));
+        Ok(())
     }
 
     /// Checks what a row's moves need because they are private.
@@ -98,6 +156,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         from: &Referrer<'_>,
         lifetime: &RangeInclusive<Timestamp>,
         pool: &mut u64,
+        report: &mut CheckReport,
     ) -> Result<(), HoldingsError> {
         let TypeVersion { record_type: of, rules, .. } = EditVersions::of(from.edit, self.registry)?.after;
         let (is_joining, now) = (private.joining.contains(self.own), *lifetime.start());
@@ -116,6 +175,20 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
             candidate
                 .run(|uses| !needs_ledger(uses), &Targets::default(), now, &mut fuel)
                 .map_err(EditRefusal::Schema)?;
+        } else if self.reads_as_keeper(&from.edit.record_type) {
+            self.check_targets(&Vec::from_iter(references(rules, record)?), from)??;
+            let named = candidate.named(rules);
+            let KeptTargets { targets, has_hidden } = self.kept_targets(&named, from, &mut fuel)?;
+            let held = candidate.run(|_| true, &targets, now, &mut fuel);
+            check_lifetime(if has_hidden { held.map_err(without_values) } else { held }, lifetime)?;
+            match targets.require(&named) {
+                Err(_) if self.occasion == Occasion::Audit => report.is_partial = true,
+                found => found?,
+            }
+        } else if self.occasion == Occasion::Audit {
+            // Up to rules 4, nothing tells when the holders have read the targets.
+            check_lifetime(candidate.run(|uses| uses.refs.is_empty(), &Targets::default(), now, &mut fuel), lifetime)?;
+            report.is_partial |= !candidate.named(rules).is_empty();
         } else {
             self.check_targets(&Vec::from_iter(references(rules, record)?), from)??;
             let named = candidate.named(rules);
@@ -129,7 +202,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         Ok(())
     }
 
-    /// Returns a revision, which still needs [`Self::check_moves`] and [`Self::check_content`]. Other rows are checked in full.
+    /// Returns a revision, whose signers, moves and content are still to be checked. Other rows are checked in full.
     fn check_row(
         &self,
         row @ (private, content): Row<'_>,
@@ -190,8 +263,8 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         let held = replaced.map(|last| HeldRecord { id: id.clone(), scope: scope.clone(), tag, last });
         match &held {
             Some(held) => self.add_replaced(&mut edit, row, held)?,
-            None if self.tag(&scope, &id)?.ok_or(PrivateRefused::NotHere)? != tag => return Err(OTHER_KEY.into()),
-            None if privacy.is_some() => self.check_unique(&id, &scope, Some(&tag), author)?,
+            None if self.has_other_tag(&scope, &id, &tag)? => return Err(OTHER_KEY.into()),
+            None if privacy.is_some() => self.check_new_key(&id, private, author)?,
             None => {}
         }
         // This is now the key of the replaced content.
@@ -205,9 +278,15 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
                 return Err(PrivateRefused::OtherHolders.into());
             }
         }
-        let demands = required_signatures(&edit, &id, author, registry)?;
-        check_needs(row, &id.record_type, demands.into_iter().map(|demand| demand.policy), author)?;
         Ok((id, edit, held))
+    }
+
+    /// After the endorsement, a tag counts as right without its secret, which readers never get.
+    fn has_other_tag(&self, scope: &Scope, id: &RecordId, tag: &Hash) -> Result<bool, HoldingsError> {
+        match self.tag(scope, id) {
+            Ok(None) | Err(HoldingsError::Refused(_)) if self.occasion != Occasion::Endorsement => Ok(false),
+            own => Ok(own?.ok_or(PrivateRefused::NotHere)? != *tag),
+        }
     }
 
     /// The entry that a revision replaces. Its holders are checked before any content is read, or others could test

@@ -159,6 +159,9 @@ impl<R: StateReader + ?Sized> Sheet<'_, RecordView<'_, R>> {
         } else if privacy.is_some() {
             holdings.check_keys_known(id)?;
         }
+        if privacy.is_some() {
+            holdings.check_not_purged(id, self.author)?;
+        }
         // The index lacks what was purged, and what this node is still getting.
         match tag.map(|tag| holdings.table().last(&scope, Some(&tag))).transpose()?.flatten() {
             Some(last) if last.standing == Standing::Purged => Err(EditRefusal::Purged.into()),

@@ -1,6 +1,6 @@
 //! The private records that one organisation has: where they are in the state, and their revisions.
 
-use std::{cell::RefCell, collections::BTreeMap};
+use std::{cell::RefCell, collections::BTreeMap, rc::Rc};
 
 use hmac::{Hmac, Mac as _};
 use sha2::Sha256;
@@ -43,6 +43,11 @@ pub trait Contents {
     /// missing. `owner` is `None` where keys are common.
     fn has_unknown_key(&self, _record_type: &Name, _owner: Option<&Name>) -> Result<bool, HoldingsError> {
         Ok(false)
+    }
+
+    /// The scopes of a type in which a record was purged: at least those that this organisation is in.
+    fn purged_scopes(&self, _record_type: &Name) -> Result<Vec<Scope>, HoldingsError> {
+        Ok(vec![])
     }
 
     /// Whether the organisation has accepted the loss of a content.
@@ -100,18 +105,61 @@ impl HeldRecord {
     }
 }
 
+/// Why a transaction is checked.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Occasion {
+    Endorsement,
+    /// By its keeper.
+    Decision,
+    /// After its commit, by a holder or a reader. Only what must have failed at the keeper fails.
+    Audit,
+}
+
 /// The private records of the organisation `own`. Keep it for a whole request: it reads each secret once.
 pub struct Holdings<'a, R: ?Sized> {
     pub(super) reader: &'a R,
     pub(super) registry: &'a Registry,
     pub(super) own: &'a Name,
     pub(super) contents: &'a dyn Contents,
+    pub(super) occasion: Occasion,
+    /// As of which a check reads other records.
+    pub(super) moment: Moment,
+    pub(super) books: Option<&'a dyn StateReader>,
+    pub(super) are_books_behind: bool,
+    pub(super) purged_scopes: RefCell<BTreeMap<Name, Rc<[Scope]>>>,
     secrets: RefCell<BTreeMap<Scope, Option<Hmac<Sha256>>>>,
 }
 
 impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
     pub fn new(reader: &'a R, contents: &'a dyn Contents, own: &'a Name, registry: &'a Registry) -> Self {
-        Self { reader, registry, own, contents, secrets: RefCell::default() }
+        Self {
+            reader,
+            registry,
+            own,
+            contents,
+            occasion: Occasion::Endorsement,
+            moment: Moment::LATEST,
+            books: None,
+            are_books_behind: false,
+            purged_scopes: RefCell::default(),
+            secrets: RefCell::default(),
+        }
+    }
+
+    /// With the node's private books, which show the assets that were bought.
+    pub fn with_books(self, books: &'a dyn StateReader) -> Self {
+        Self { books: Some(books), ..self }
+    }
+
+    /// Says whether these lack a committed decision.
+    pub fn behind(self, are_books_behind: bool) -> Self {
+        Self { are_books_behind, ..self }
+    }
+
+    /// For a check after the endorsement.
+    pub fn on(self, occasion: Occasion, moment: Moment) -> Self {
+        Self { occasion, moment, ..self }
     }
 
     pub(super) fn table(&self) -> TagTable<'a, R> {

@@ -16,14 +16,17 @@
 //! | `holdings` | the records that one organisation has |
 //! | `parties` | who holds a revision, and what a new holder gets |
 //! | `targets` | which records a private one may name |
-//! | `check` | what a holder checks before it endorses |
+//! | `kept_targets`, `bought` | the same for a keeper, and for the buyer of an asset |
+//! | `check` | what a holder checks before it endorses, and a keeper and its auditors again |
 //! | `purge` | the same for a purge |
 //! | `view` | public and private records together |
 //! | `fields` | what a compared row needs to become a private record |
 
+mod bought;
 mod check;
 mod fields;
 mod holdings;
+mod kept_targets;
 mod needs;
 mod parties;
 mod purge;
@@ -32,8 +35,9 @@ mod targets;
 mod view;
 
 pub use self::{
+    check::CheckReport,
     fields::PrivateFields,
-    holdings::{Contents, HeldRecord, Holdings, HoldingsError, Location, MAX_LOOKBACK},
+    holdings::{Contents, HeldRecord, Holdings, HoldingsError, Location, MAX_LOOKBACK, Occasion},
     needs::needs,
     purge::check_purge,
     table::{MAX_SCOPES, Scope, Standing, TagEntry, TagTable},

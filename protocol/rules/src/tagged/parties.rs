@@ -1,16 +1,17 @@
 //! Who holds a revision, and what a new holder gets. The author's node derives this, and each holder again.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, rc::Rc};
 
 use serde_json::Value;
 
 use super::{
-    holdings::{HeldRecord, Holdings, HoldingsError, back_from},
+    holdings::{HeldRecord, Holdings, HoldingsError, MAX_LOOKBACK, Occasion, back_from},
     table::{Scope, Standing},
 };
 use crate::{
+    decision::Basis,
     keyed::{EditRefusal, Moment, RecordId, RecordTable},
-    private::{PrivateRefused, without},
+    private::{PrivateEdit, PrivateRecord, PrivateRefused, without},
     registry::{KeyRules, Privacy, Registry},
 };
 use minidlt_core::{
@@ -19,7 +20,7 @@ use minidlt_core::{
     private::Attachment,
     types::{Hash, Name},
 };
-use minidlt_state::StateReader;
+use minidlt_state::{StateError, StateReader};
 
 /// What names the holders under a version of a type. One from before the type was private has no say in that.
 pub(super) fn privacy_of<'a>(name: &Name, version: &'a KeyRules, registry: &'a Registry) -> Option<&'a Privacy> {
@@ -59,6 +60,63 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         Ok(())
     }
 
+    /// Refuses a new record whose name another one has, or had until it was purged.
+    pub fn check_new_key(&self, id: &RecordId, private: &PrivateRecord, author: &Name) -> Result<(), HoldingsError> {
+        let Some(scope) = Scope::of(private) else { return Ok(()) };
+        self.check_unique(id, &scope, private.keyed.as_ref().and_then(PrivateEdit::tag), author)?;
+        self.check_not_purged(id, author)
+    }
+
+    /// Only its tag is left of a purged record, so the key is tried with each secret under which one was purged. A keeper
+    /// has the secrets of all its records, and an owner those of its own.
+    pub(super) fn check_not_purged(&self, id: &RecordId, author: &Name) -> Result<(), HoldingsError> {
+        if self.registry.rules < Basis::SINCE || self.occasion == Occasion::Audit {
+            return Ok(());
+        }
+        let scopes = self.purged_scopes_of(&id.record_type)?;
+        for scope in scopes.iter().filter(|scope| id.owner.iter().all(|owner| scope.holders.contains(owner))) {
+            let tag = match self.tag(scope, id) {
+                Err(HoldingsError::Refused(PrivateRefused::NotHere)) if !self.awaits_secret(scope, author)? => None,
+                tag => tag?,
+            };
+            if let Some(tag) = tag
+                && self.table().last(scope, Some(&tag))?.is_some_and(|last| last.standing == Standing::Purged)
+                && self.has_held(author, scope, &tag)?
+            {
+                return Err(EditRefusal::Purged.into());
+            }
+        }
+        Ok(())
+    }
+
+    fn purged_scopes_of(&self, record_type: &Name) -> Result<Rc<[Scope]>, HoldingsError> {
+        if let Some(known) = self.purged_scopes.borrow().get(record_type) {
+            return Ok(known.clone());
+        }
+        let scopes = Rc::<[Scope]>::from(self.contents.purged_scopes(record_type)?);
+        self.purged_scopes.borrow_mut().insert(record_type.clone(), scopes.clone());
+        Ok(scopes)
+    }
+
+    /// Whether a missing secret stops the author. The gaps of others do not, if it has that secret itself.
+    fn awaits_secret(&self, scope: &Scope, author: &Name) -> Result<bool, StateError> {
+        let is_needed =
+            self.own == author || (self.reads_as_keeper(&scope.record_type) && !scope.holders.contains(author));
+        let Some(secret) = self.table().get(scope, None, 1)?.filter(|_| is_needed) else { return Ok(false) };
+        Ok(!self.contents.is_written_off(&secret.content())?)
+    }
+
+    /// Others must not learn that its key was used.
+    fn has_held(&self, organisation: &Name, scope: &Scope, tag: &Hash) -> Result<bool, StateError> {
+        for revision in self.table().revisions_from(scope, tag, 1).take(MAX_LOOKBACK as usize) {
+            let (_, holders) = revision?;
+            if holders.contains(organisation) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
     /// Refuses a record whose name another one has.
     pub(super) fn check_unique(
         &self,
@@ -67,8 +125,12 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         tag: Option<&Hash>,
         author: &Name,
     ) -> Result<(), HoldingsError> {
+        // An honest keeper may have lost the other record.
+        if self.occasion == Occasion::Audit {
+            return Ok(());
+        }
         // Another holder's gaps must not stop the author, whose own node knows all its keys.
-        if self.own == author {
+        if self.own == author && self.occasion == Occasion::Endorsement {
             self.check_keys_known(id)?;
         }
         let is_other = |held: &HeldRecord| held.id == *id && (held.scope != *scope || Some(&held.tag) != tag);

@@ -1,6 +1,9 @@
 //! Which records a private record may name, and which its checks read.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    cell::OnceCell,
+    collections::{BTreeMap, BTreeSet},
+};
 
 use super::{
     holdings::{HeldRecord, Holdings, HoldingsError, back_from},
@@ -8,13 +11,16 @@ use super::{
 };
 use crate::keyed::{
     EarlierLinks, Edit, EditRefusal, EditVersions, Lookup, Moment, REVISION_BYTES, RecordId, RecordTable, Reference,
-    Target, Targets, keyed_type, pay_for_reading, references, resolve, split_name, terms_of,
+    Target, Targets, books::BalanceId, keyed_type, pay_for_reading, references, resolve, split_name, terms_of,
 };
 use minidlt_core::types::Name;
 use minidlt_state::StateReader;
 
 /// Most bytes of earlier revisions that are read to find since when a record has had a reference.
 const HISTORY_BYTES: usize = 128 << 10;
+
+/// The balances from which a record pays before or after an edit, by their assets.
+pub(super) type Sources = BTreeMap<String, Vec<BalanceId>>;
 
 /// A private edit whose references are checked.
 pub(super) struct Referrer<'a> {
@@ -27,6 +33,15 @@ pub(super) struct Referrer<'a> {
     /// The edits of its transaction. Up to rules 4, without cancellations.
     pub batch: &'a BTreeMap<RecordId, &'a Edit>,
     pub moment: Moment,
+    pub sources: OnceCell<Sources>,
+}
+
+/// The revision since which a record has had a reference.
+pub(super) struct LinkOrigin {
+    pub revision: u64,
+    pub moment: Moment,
+    /// If not, earlier revisions could not be read.
+    pub is_exact: bool,
 }
 
 impl<R: StateReader + ?Sized> Holdings<'_, R> {
@@ -67,18 +82,27 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         if let Some(id) = [owner, from.author].into_iter().find_map(|owner| self.in_batch(reference, owner, from)) {
             return Ok(Some(if from.batch[&id].content.is_some() { Standing::Active } else { Standing::Cancelled }));
         }
+        if self.reads_as_keeper(&from.edit.record_type) {
+            return self.kept_status(reference, from);
+        }
         let among = (self.target_holders(from), from.moment);
         Ok(match self.lookup((target, name, owner), among, |held| self.is_shared(held, from))? {
             Lookup::Found(_, all) => all.iter().map(|held| held.last.standing).min_by_key(|it| *it != Standing::Active),
             Lookup::Missing | Lookup::Ambiguous(_) => {
                 let are_private =
                     [&from.edit.record_type, *target].iter().all(|it| self.registry.privacy(it).is_some());
-                (self.own != from.author && are_private).then_some(Standing::Active)
+                let is_trusted = self.own != from.author || self.has_bought(from.author, reference, from)?;
+                (is_trusted && are_private).then_some(Standing::Active)
             }
         })
     }
 
-    fn in_batch(&self, (_, target, name): &Reference<'_>, owner: &Name, from: &Referrer<'_>) -> Option<RecordId> {
+    pub(super) fn in_batch(
+        &self,
+        (_, target, name): &Reference<'_>,
+        owner: &Name,
+        from: &Referrer<'_>,
+    ) -> Option<RecordId> {
         let (_, rules) = keyed_type(target, self.registry).ok()?;
         let (key, named) = split_name(name, rules, self.registry);
         Some(RecordId::new(target, rules, key.into(), named.as_ref().unwrap_or(owner)))
@@ -114,34 +138,49 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         Ok(if let Lookup::Found(id, _) = private { Some(id) } else { cancelled })
     }
 
-    /// Reads those of these records that both this organisation and the author's have.
+    /// Reads those of these records that both this organisation and the author's have. The author leaves existing links
+    /// and bought assets that it lacks to a keeper.
     pub(super) fn targets(
         &self,
         named: &[Reference<'_>],
         from: &Referrer<'_>,
         fuel: &mut u64,
     ) -> Result<Targets, HoldingsError> {
-        let (owner, holders, since) =
-            (from.edit.owner(from.author), self.target_holders(from), self.since(named, from, fuel)?);
-        Targets::read(from.edit, named, self.registry, fuel, |at| {
+        if self.reads_as_keeper(&from.edit.record_type) {
+            return Ok(self.kept_targets(named, from, fuel)?.targets);
+        }
+        let owner = from.edit.owner(from.author);
+        let holders = self.target_holders(from);
+        let origins = self.origins(named, from, fuel)?;
+        let mut targets = Targets::read(from.edit, named, self.registry, fuel, |at| {
             let link = |moment| self.link(&named[at], owner, (holders, moment), |held| self.is_shared(held, from));
             // A record that took the same key later must not redirect a reference.
-            let kept = since.get(&at).copied().map(link).transpose()?.flatten();
+            let kept = origins.get(&at).map(|origin| link(origin.moment)).transpose()?.flatten();
             let id = match kept.or_else(|| self.in_batch(&named[at], owner, from)) {
                 None => link(from.moment)?.or_else(|| self.in_batch(&named[at], from.author, from)),
                 found => found,
             };
             id.map_or(Ok(None), |id| self.target(id, from))
-        })
+        })?;
+        if self.own == from.author && self.checking_keeper(&from.edit.record_type).is_some() {
+            for (at, reference) in named.iter().enumerate() {
+                if !targets.has(reference)
+                    && (origins.contains_key(&at) || self.has_bought(from.author, reference, from)?)
+                {
+                    targets.leave_to_keeper(reference);
+                }
+            }
+        }
+        Ok(targets)
     }
 
     /// Since when the amended record has had each of these references, by their positions.
-    fn since(
+    pub(super) fn origins(
         &self,
         named: &[Reference<'_>],
         from: &Referrer<'_>,
         fuel: &mut u64,
-    ) -> Result<BTreeMap<usize, Moment>, HoldingsError> {
+    ) -> Result<BTreeMap<usize, LinkOrigin>, HoldingsError> {
         let (mut kept, mut since, mut bytes) = (BTreeSet::from_iter(0..named.len()), BTreeMap::new(), 0);
         let (Some(held), Ok(versions)) = (from.held, EditVersions::of(from.edit, self.registry)) else {
             return Ok(since);
@@ -156,15 +195,18 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
             };
             let then = references(versions.before.rules, &content.record).unwrap_or_default();
             kept.retain(|at| then.contains(&named[*at]));
-            since.extend(kept.iter().map(|at| (*at, entry.moment())));
+            since.extend(kept.iter().map(|at| (*at, LinkOrigin { revision, moment: entry.moment(), is_exact: true })));
             bytes += REVISION_BYTES + content.size();
+        }
+        for (at, origin) in &mut since {
+            origin.is_exact = origin.revision == 1 || !kept.contains(at);
         }
         pay_for_reading(bytes, fuel);
         Ok(since)
     }
 
     /// A record as the transaction leaves it.
-    fn target(&self, id: RecordId, from: &Referrer<'_>) -> Result<Option<Target>, HoldingsError> {
+    pub(super) fn target(&self, id: RecordId, from: &Referrer<'_>) -> Result<Option<Target>, HoldingsError> {
         let Some(edit) = from.batch.get(&id) else { return self.committed_target(&id, from) };
         let content = edit.content.as_ref().or(edit.before.as_ref()).ok_or(EditRefusal::Nothing)?.clone();
         let terms = EditVersions::of(edit, self.registry)?.after.number();
@@ -181,7 +223,10 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         }
         let mut all = self.namesakes((&id.record_type, &id.key), self.target_holders(from), from.moment)?;
         all.retain(|held| held.id == *id && held.last.standing != Standing::Purged && self.is_shared(held, from));
-        let Some(held) = self.choose(all)? else { return Ok(public) };
+        self.choose(all)?.map_or(Ok(public), |held| self.private_target(held))
+    }
+
+    pub(super) fn private_target(&self, held: HeldRecord) -> Result<Option<Target>, HoldingsError> {
         let Some((entry, content)) = self.revision(&held, held.last.revision)? else { return Ok(None) };
         let terms = terms_of(entry.consent.as_ref());
         let first = if terms > 0 { self.table().get(&held.scope, Some(&held.tag), 1)? } else { None };

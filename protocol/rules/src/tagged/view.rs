@@ -235,7 +235,15 @@ impl<'a, R: StateReader + ?Sized> RecordView<'a, R> {
         let (held, batch) = (held.as_ref(), &BTreeMap::new());
         let holders = held.map_or(self.holders, HeldRecord::holders);
         let is_private = !holders.is_empty() || (rules.private.is_some() && self.public().standing(&id)?.is_none());
-        let from = Referrer { edit, held, author: holdings.own, holders, batch, moment: self.moment };
+        let from = Referrer {
+            edit,
+            held,
+            author: holdings.own,
+            holders,
+            batch,
+            moment: self.moment,
+            sources: Default::default(),
+        };
         is_private.then(|| look(holdings, &from)).transpose()
     }
 }

@@ -8,7 +8,7 @@ use std::{
 
 use super::{Effect, Refusal, Transaction};
 use crate::{
-    decision::{Decision, KeeperEntry},
+    decision::{Basis, Decision},
     keyed::EditRefusal,
     private::{PrivateRefused, without},
     registry::{Book, NodeRole, Registry},
@@ -125,8 +125,7 @@ impl Transaction {
     /// The refusal of a decision that does not follow the latest state. A rule of blocks.
     pub fn stale(&self, reader: &(impl StateReader + ?Sized)) -> Result<Option<Refusal>, StateError> {
         let Some(decision) = self.decision() else { return Ok(None) };
-        let last = KeeperEntry::read(reader, &self.author.organisation)?.last;
-        Ok((decision.follows != last).then(|| malformed("the decision does not follow the last one of its keeper")))
+        Ok(Basis::read(reader, &self.author.organisation)?.check(decision, self.expires).err().map(malformed))
     }
 }
 

@@ -87,7 +87,9 @@ impl Selection {
         let (reader, registry) = (&state.api.ledger.state(), &*state.api.members.registry());
         let own = self.access.as_ref().map(|access| access.view().organisation);
         let contents = own.map(|own| state.api.vault.contents(own, reader));
-        let holdings = own.zip(contents.as_ref()).map(|(own, contents)| Holdings::new(reader, contents, own, registry));
+        let holdings = own
+            .zip(contents.as_ref())
+            .map(|(own, contents)| Holdings::new(reader, contents, own, registry).with_books(&state.api.vault.books));
         let view = View { reader, registry, moment, private: holdings.as_ref(), holders: &self.holders };
         let mut answer = read(&view, contents.as_ref());
         if let Err(problem) = &mut answer

@@ -1,0 +1,31 @@
+//! What a keeper's node has checked when it endorsed, so that it need not repeat all of that when it decides.
+
+use std::{
+    collections::BTreeSet,
+    sync::{Arc, Weak},
+};
+
+use crate::{decision::MAX_DECIDED, registry::Registry, types::Hash};
+
+/// With more, all are forgotten, and those that still wait are checked in full.
+const REMEMBERED: usize = 16 * MAX_DECIDED;
+
+/// The transactions that have passed the keeper's check under one registry.
+#[derive(Clone, Default)]
+pub struct PassedChecks {
+    registry: Weak<Registry>,
+    transactions: BTreeSet<Hash>,
+}
+
+impl PassedChecks {
+    pub fn add(&mut self, transaction: Hash, registry: &Arc<Registry>) {
+        if self.registry.as_ptr() != Arc::as_ptr(registry) || self.transactions.len() == REMEMBERED {
+            *self = Self { registry: Arc::downgrade(registry), transactions: BTreeSet::new() };
+        }
+        self.transactions.insert(transaction);
+    }
+
+    pub fn has(&self, transaction: &Hash, registry: &Arc<Registry>) -> bool {
+        self.registry.as_ptr() == Arc::as_ptr(registry) && self.transactions.contains(transaction)
+    }
+}

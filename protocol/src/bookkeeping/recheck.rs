@@ -1,0 +1,198 @@
+//! Repeats the holders' check for the transactions of a decision. Its keeper and its auditors see the same ledger: that
+//! of the block which the decision names, with the transactions that it has accepted so far.
+
+use std::collections::BTreeMap;
+
+use super::{view::Bookkeeping, visit::CommittedDecision};
+use crate::{
+    decision::{Basis, DecisionEntry},
+    keyed::{EditRefusal, Moment, Origin, RecordId},
+    private::{ContentId, PrivateContent, PrivateEdit, PrivateRecord, PrivateRefused},
+    registry::Registry,
+    state::{Entry, StateError, StateReader, StateRow, Table, Writes, encode_row},
+    tagged::{CheckReport, Contents, Holdings, HoldingsError, Location, Occasion, Scope, Standing, TagTable},
+    transaction::{Refusal, Transaction},
+    types::{Height, Name},
+};
+
+#[derive(Debug)]
+pub enum Rechecked {
+    Passed(CheckReport),
+    /// A content that the organisation should have, or its index, is not here.
+    Missing,
+    Purged,
+    /// It may quote a content.
+    Refused(Refusal),
+}
+
+impl Rechecked {
+    fn of(checked: Result<CheckReport, HoldingsError>) -> Result<Self, StateError> {
+        match checked {
+            Ok(report) => Ok(Self::Passed(report)),
+            Err(HoldingsError::State(error)) => Err(error),
+            Err(HoldingsError::Refused(refused)) => Ok(match refused.cause() {
+                PrivateRefused::NotHere => Self::Missing,
+                PrivateRefused::Edit(edit) if **edit == EditRefusal::Purged => Self::Purged,
+                _ => Self::Refused(refused.into()),
+            }),
+        }
+    }
+}
+
+/// The ledger and one organisation's contents, partway through a decision.
+pub struct Recheck<'a> {
+    ledger: &'a dyn StateReader,
+    registry: &'a Registry,
+    contents: &'a dyn Contents,
+    own: &'a Name,
+    moment: Moment,
+    /// Only for the keeper that decides.
+    books: Option<&'a dyn StateReader>,
+    /// The entries of the accepted revisions, as if the block of `moment` had them.
+    records: Writes,
+    /// The new records among them, by type and key. An auditor's index has them already.
+    created: BTreeMap<Name, BTreeMap<String, Vec<Location>>>,
+}
+
+impl<'a> Recheck<'a> {
+    /// For an auditor. `registry` is the one before the decision's block, and `contents` are those of `own`.
+    pub fn of_decision(
+        ledger: &'a dyn StateReader,
+        registry: &'a Registry,
+        contents: &'a dyn Contents,
+        own: &'a Name,
+        committed: &CommittedDecision<'_>,
+        number: u64,
+    ) -> Result<Self, StateError> {
+        let moment = if registry.rules < Basis::SINCE {
+            Moment { height: Height::new(committed.entry.height.get() - 1), ..committed.entry.moment() }
+        } else {
+            // No keeper can claim not to have known its own decisions.
+            let previous = DecisionEntry::read(ledger, &committed.author.organisation, number - 1)?;
+            previous.iter().map(DecisionEntry::moment).fold(committed.decision.read_at(), Moment::max)
+        };
+        Ok(Self {
+            ledger,
+            registry,
+            contents,
+            own,
+            moment,
+            books: None,
+            records: Writes::new(),
+            created: BTreeMap::new(),
+        })
+    }
+
+    pub(super) fn of_keeper(keeper: &Bookkeeping<'a>, contents: &'a dyn Contents, moment: Moment) -> Self {
+        let Bookkeeping { own, ledger, registry, books, .. } = *keeper;
+        let books = Some(books);
+        Self { ledger, registry, contents, own, moment, books, records: Writes::new(), created: BTreeMap::new() }
+    }
+
+    fn holdings(&self) -> Holdings<'_, Self> {
+        let holdings = Holdings::new(self, self, self.own, self.registry);
+        match self.books {
+            Some(books) => holdings.with_books(books).on(Occasion::Decision, self.moment),
+            None => holdings.on(Occasion::Audit, self.moment),
+        }
+    }
+
+    /// Checks the next transaction of the decision.
+    pub fn check(&self, transaction: &Transaction) -> Result<Rechecked, StateError> {
+        let mut ids = Vec::new();
+        let mut contents = Vec::new();
+        for (record, private) in transaction.private_ids() {
+            let id = ContentId { record, root: private.root };
+            let Some(content) = self.contents.content(&id)? else {
+                return Ok(if self.is_purged(private)? { Rechecked::Purged } else { Rechecked::Missing });
+            };
+            ids.push(id);
+            contents.push(content);
+        }
+        if let Err(refusal) = transaction.check_contents(&ids, &contents, self.registry) {
+            return Ok(Rechecked::Refused(refusal));
+        }
+        let rows = Vec::from_iter(transaction.private_records().iter().zip(&contents));
+        let lifetime = transaction.created..=transaction.expires;
+        Rechecked::of(self.holdings().report(&[], &rows, &transaction.author.organisation, &lifetime))
+    }
+
+    /// Checks only that the keys of these new records are still free.
+    pub(super) fn check_keys(
+        &self,
+        created: &[(&PrivateRecord, RecordId)],
+        author: &Name,
+    ) -> Result<Rechecked, StateError> {
+        let holdings = self.holdings();
+        let checked = created.iter().try_for_each(|(private, id)| holdings.check_new_key(id, private, author));
+        Rechecked::of(checked.map(|()| CheckReport::default()))
+    }
+
+    fn is_purged(&self, private: &PrivateRecord) -> Result<bool, StateError> {
+        let Some((scope, keyed)) = Scope::of(private).zip(private.keyed) else { return Ok(false) };
+        let last = TagTable::at(self.ledger, Moment::LATEST).last(&scope, keyed.tag())?;
+        Ok(last.is_some_and(|last| last.standing == Standing::Purged))
+    }
+
+    /// Lets the later transactions of the decision see this one.
+    pub fn accept(&mut self, transaction: &Transaction) -> Result<(), StateError> {
+        let Self { moment, registry, .. } = *self;
+        let Transaction { author, id, created, .. } = transaction;
+        let origin = Origin { author, transaction: *id, created: *created, head: moment, block: moment, registry };
+        let rows = transaction.private_rows(&origin, self.ledger, &self.records)?;
+        self.records.extend(rows.unwrap_or_default());
+        Ok(())
+    }
+
+    /// The same for the keeper, which has its rows and its new records at hand.
+    pub(super) fn add(&mut self, rows: &[StateRow], created: Vec<(&PrivateRecord, RecordId)>, owner: &Name) {
+        self.records.extend(rows.iter().cloned());
+        for (private, id) in created {
+            let Some(PrivateEdit::Create { tag }) = private.keyed else { continue };
+            let location = Location { owner: owner.clone(), first_holders: private.holders.clone(), tag };
+            self.created.entry(id.record_type).or_default().entry(id.key).or_default().push(location);
+        }
+    }
+}
+
+impl StateReader for Recheck<'_> {
+    fn get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, StateError> {
+        match self.records.get(key).filter(|_| table == Table::Current) {
+            Some(value) => Ok(Some(encode_row(key, 0, value.as_deref()))),
+            None => self.ledger.get(table, key),
+        }
+    }
+
+    /// The entries of revisions are never listed.
+    fn range(&self, table: Table, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<Entry>, StateError> {
+        self.ledger.range(table, from, to, limit)
+    }
+}
+
+impl Contents for Recheck<'_> {
+    fn content(&self, id: &ContentId) -> Result<Option<PrivateContent>, StateError> {
+        self.contents.content(id)
+    }
+
+    fn is_shared(&self, id: &ContentId) -> Result<bool, StateError> {
+        self.contents.is_shared(id)
+    }
+
+    fn locate(&self, record_type: &Name, key: &str) -> Result<Vec<Location>, HoldingsError> {
+        let mut locations = self.contents.locate(record_type, key)?;
+        locations.extend(self.created.get(record_type).and_then(|keys| keys.get(key)).into_iter().flatten().cloned());
+        Ok(locations)
+    }
+
+    fn has_unknown_key(&self, record_type: &Name, owner: Option<&Name>) -> Result<bool, HoldingsError> {
+        self.contents.has_unknown_key(record_type, owner)
+    }
+
+    fn is_written_off(&self, id: &ContentId) -> Result<bool, StateError> {
+        self.contents.is_written_off(id)
+    }
+
+    fn purged_scopes(&self, record_type: &Name) -> Result<Vec<Scope>, HoldingsError> {
+        self.contents.purged_scopes(record_type)
+    }
+}

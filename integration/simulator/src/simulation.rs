@@ -164,7 +164,7 @@ impl Simulation {
 
     fn observe(&mut self, block: &CommittedBlock, action: &Action) -> Result<()> {
         self.observed = block.header.height;
-        self.model.rules = block.header.rules.get();
+        self.model.adopt(block.header.rules.get(), block.header.created.millis());
         self.model.inventory.begin_block(&self.model.hosts);
         let definitions = self.model.definitions.clone();
         for (transaction, result) in block.transactions.iter().zip(&block.results) {

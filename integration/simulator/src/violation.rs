@@ -44,8 +44,6 @@ pub enum KnownFault {
     SuspensionStopsAgreedStep,
     /// An agreed private step needs the node of a holder that need not sign it.
     PartyVetoesSettlement,
-    /// A holder that joins a private record refuses it if it pays nothing but an amount of zero.
-    ZeroFeeBlocksNewParty,
     /// Whoever has an amount of a private record cannot spend it without holding that record.
     BoughtAssetStuck,
     /// A purged key is remembered only for the record's first holders, so a row for its later ones counts as new.
@@ -64,6 +62,15 @@ impl KnownFault {
     /// The first version of the rules without it.
     pub fn fixed_in(self) -> Option<u32> {
         match self {
+            Self::MajorityBecomesIssuer
+            | Self::MajorityPostsIssue
+            | Self::MajorityOpensEscrow
+            | Self::CheckReadsCancelledRecord
+            | Self::FormerTypeApplies
+            | Self::PeerIssuesForAnyone
+            | Self::TypeChangeLocksReservation
+            | Self::TypeChangeVoidsConsent
+            | Self::SuspensionStopsAgreedStep => Some(5),
             Self::PurgeWithoutHolder => Some(5),
             _ => None,
         }

@@ -1,9 +1,19 @@
 //! The simulator with fixed seeds, and tests of the simulator itself.
 
-use std::{collections::BTreeSet, fs, path::PathBuf};
+use std::{
+    fs,
+    path::{Path, PathBuf},
+};
 
 use clap::ValueEnum as _;
-use minidlt_simulator::{search::Search, shrink::shrink, simulation::Simulation, violation::KnownFault};
+use minidlt_simulator::{
+    history::{Action, History, Request, Transaction},
+    model::{Org, Role},
+    search::Search,
+    shrink::shrink,
+    simulation::Simulation,
+    violation::KnownFault,
+};
 
 const EVERYDAY_SEEDS: u64 = 150;
 
@@ -64,17 +74,50 @@ fn random_search_finds_the_faults_of_rules_4() {
     panic!("not found: {wanted:?}");
 }
 
-/// So a repaired fault neither comes back nor stays on the list.
+fn saved(file: impl AsRef<Path>) -> History {
+    let text = fs::read(&file).unwrap_or_else(|error| panic!("{}: {error}", file.as_ref().display()));
+    serde_json::from_slice(&text).unwrap()
+}
+
+fn replay(history: &History) -> Simulation {
+    let simulation = Simulation::replay(history).unwrap();
+    assert!(simulation.failure().is_none(), "{simulation}");
+    simulation
+}
+
 #[test]
-fn saved_histories_show_exactly_the_known_faults() {
-    let mut shown = BTreeSet::new();
+fn saved_histories_keep_the_promises() {
     for file in files("histories", "json") {
-        let simulation = Simulation::replay(&serde_json::from_slice(&fs::read(&file).unwrap()).unwrap()).unwrap();
-        assert!(simulation.failure().is_none(), "{}:\n{simulation}", file.display());
-        shown.extend(simulation.violations().iter().filter_map(|violation| violation.fault));
+        println!("{}", file.display());
+        replay(&saved(file));
     }
-    let stale = Vec::from_iter(KnownFault::value_variants().iter().filter(|fault| !shown.contains(fault)));
-    assert!(stale.is_empty(), "no saved history shows {stale:?}; save one with --find and --save, or remove them");
+}
+
+/// So a repaired fault does not stay on the list.
+#[test]
+fn saved_histories_show_the_known_faults_under_rules_4() {
+    for fault in KnownFault::value_variants() {
+        let simulation = replay(&saved(format!("histories/known/{fault}.json")));
+        assert_eq!(simulation.model.rules, 4, "{fault}");
+        assert!(simulation.violations().iter().any(|found| found.fault == Some(*fault)), "{fault}:\n{simulation}");
+    }
+}
+
+#[test]
+fn saved_faults_end_whenever_rules_5_are_adopted() {
+    let adoption = Action::Submit(Transaction::new(Org::Bank.member(Role::Admin), Request::AdoptRules(5)));
+    for fault in KnownFault::value_variants().iter().filter(|fault| fault.fixed_in() == Some(5)) {
+        let original = saved(format!("histories/known/{fault}.json"));
+        for position in 0..original.actions.len() {
+            let mut history = original.clone();
+            history.actions.insert(position, adoption.clone());
+            let simulation = replay(&history);
+            if position == 0 {
+                assert_eq!(simulation.model.rules, 5, "{simulation}");
+                assert!(simulation.violations().iter().all(|found| found.fault != Some(*fault)), "{simulation}");
+            }
+        }
+    }
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Promise 2: whoever loses or issues an amount has signed that revision, or an earlier one whose terms allow it.
 
 use crate::{
-    model::{Breach, Check, Commit, Definitions, Fields, Member, Model, Org, Record, Role, Transition},
+    model::{Breach, Commit, Definitions, Fields, Member, Model, Org, Origin, Record, Role, Transition},
     violation::{KnownFault, Promise::Consent, Violation},
 };
 
@@ -33,6 +33,7 @@ pub fn check(record: &Record, model: &Model) -> Vec<Violation> {
     if is_vouched_for(record, model) || model.has_dishonest_keeper(record) {
         violations.extend(check_type(record, model));
         violations.extend(check_parties(record, model));
+        violations.extend(check_amended_issue(record, model));
     }
     violations
 }
@@ -50,15 +51,15 @@ fn is_vouched_for(record: &Record, model: &Model) -> bool {
 }
 
 fn check_payment(record: &Record, payer: Member, model: &Model) -> Option<Violation> {
-    let is_allowed = |transition: &Transition<'_>, signed: &Signature<'_>| match transition.check(model) {
+    let is_allowed = |transition: &Transition<'_>, signed: &Signature<'_>| match transition.check_terms(model) {
         _ if !transition.keeps_terms() => Err(None),
-        Err(Breach::Check(Check::LinkIsDone)) if has_unchecked_link(transition, model) => {
+        Err(Breach::Check(check)) if check.reads_link() && has_unchecked_link(transition, model) => {
             Err(Some(KnownFault::PrivateReferenceUnchecked))
         }
         Err(_) => Err(None),
         Ok(()) => check_link(transition, signed, model),
     };
-    let cause = trace(record, payer, is_allowed).err()?;
+    let cause = trace(record, payer, model, is_allowed).err()?;
     let detail = format!("{} takes an amount of {}", record.name, payer.organisation);
     Some(Consent.violation("a payer has not agreed", detail).caused_by(cause, model.rules))
 }
@@ -81,26 +82,29 @@ fn has_unchecked_link(transition: &Transition<'_>, model: &Model) -> bool {
 /// What somebody saw when they signed.
 struct Signature<'a> {
     signer: Member,
-    sequence: usize,
-    definitions: &'a Definitions,
+    origin: &'a Origin,
 }
 
 /// Finds a signer's last signature on a record, and judges all later revisions by the type as it was then.
 fn trace(
     record: &Record,
     signer: Member,
+    model: &Model,
     is_allowed: impl Fn(&Transition<'_>, &Signature<'_>) -> Result<(), Cause>,
 ) -> Result<(), Cause> {
     let signed = record.revisions.iter().rposition(|revision| signer.is_among(&revision.origin.signers)).ok_or(None)?;
     let origin = &record.revisions[signed].origin;
-    let signature = Signature { signer, sequence: origin.sequence, definitions: &origin.definitions };
-    let terms = record.type_in(&origin.definitions);
-    (signed + 1..record.revisions.len()).try_for_each(|later| is_allowed(&record.transition(later, terms), &signature))
+    // Revisions from before the adoption were judged then.
+    let is_due = |index: &usize| record.revisions[*index].origin.definitions.rules == model.rules;
+    let mut later = (signed + 1..record.revisions.len()).filter(is_due);
+    later.try_for_each(|index| {
+        is_allowed(&record.transition_in(index, model.binding(origin)), &Signature { signer, origin })
+    })
 }
 
 /// The record that a check reads must have got there in a way that the payer could foresee.
 fn check_link(transition: &Transition<'_>, signed: &Signature<'_>, model: &Model) -> Result<(), Cause> {
-    if !transition.checks().contains(&Check::LinkIsDone) {
+    if !transition.reads_link() {
         return Ok(());
     }
     let [(target, count)] = transition.targets("link", model)[..] else { return Ok(()) };
@@ -109,11 +113,11 @@ fn check_link(transition: &Transition<'_>, signed: &Signature<'_>, model: &Model
     }
     for (index, revision) in target.revisions[..count].iter().enumerate() {
         let origin = &revision.origin;
-        let foreseen = target.transition(index, target.type_in(signed.definitions));
+        let foreseen = target.transition_in(index, model.binding(signed.origin));
         let changes_state = foreseen.before.is_none_or(|before| before.content.state() != revision.content.state());
-        let is_unseen = origin.sequence > signed.sequence && !signed.signer.is_among(&origin.signers);
-        let is_valid_now = || target.transition(index, target.type_in(&origin.definitions)).check(model).is_ok();
-        let is_unforeseen = || foreseen.check(model).is_err_and(|breach| breach != Breach::Suspension);
+        let is_unseen = origin.sequence > signed.origin.sequence && !signed.signer.is_among(&origin.signers);
+        let is_valid_now = || target.transition_in(index, &origin.definitions).check(model).is_ok();
+        let is_unforeseen = || origin.definitions.rules == model.rules && foreseen.check_terms(model).is_err();
         if is_unseen && changes_state && is_unforeseen() && is_valid_now() {
             return Err(Some(KnownFault::MajorityOpensEscrow));
         }
@@ -133,7 +137,7 @@ fn check_issue(record: &Record, book: &str, model: &Model) -> Option<Violation> 
 
 fn check_issuer(record: &Record, book: &str, model: &Model) -> Option<Violation> {
     let origin = &record.current().origin;
-    let issuer = origin.definitions.books.get(book)?.issue.as_ref()?;
+    let issuer = origin.definitions.issuer(book)?;
     let people = Vec::from_iter(origin.signers.iter().copied().filter(|signer| signer.role != Role::Peer));
     let content = &Fields::default();
     if issuer.is_met(&people, content) {
@@ -150,22 +154,37 @@ fn check_issuer(record: &Record, book: &str, model: &Model) -> Option<Violation>
     Some(Consent.violation(UNSIGNED_ISSUE, &record.name).caused_by(cause, model.rules))
 }
 
+/// Whoever has issued an amount is a party to its record, and so is the owner of an asset.
+fn check_amended_issue(record: &Record, model: &Model) -> Option<Violation> {
+    let transition = record.last_transition();
+    let is_asset = model.definitions.books.values().any(|book| book.assets.as_ref() == Some(&record.name.record_type));
+    let has_owner = record.owner.member(Role::Submitter).is_among(&transition.after.origin.signers);
+    if is_asset && transition.is_upgrade() && !has_owner {
+        return Some(Consent.violation("an asset is upgraded without its owner", &record.name));
+    }
+    let mut books =
+        transition.amended_issues(model).into_iter().filter(|_| model.rules_of(transition.after) == model.rules);
+    books.find_map(|book| check_issuer(record, &book, model))
+}
+
 /// In a book that began without an issuer, each record's owner issues it.
 fn check_owner(record: &Record, book: &str, model: &Model) -> Option<Violation> {
-    if record.revisions[0].origin.definitions.books.get(book)?.issue.is_some() {
+    if model.binding(&record.revisions[0].origin).books.get(book)?.issue.is_some() {
         return None;
     }
     let is_allowed = |transition: &Transition<'_>, _: &Signature<'_>| {
         let definitions = &transition.after.origin.definitions;
         let amount = transition.after.content.amount("/amount");
         let is_raised = transition.before.is_some_and(|before| before.content.amount("/amount") < amount);
-        match transition.check(model) {
+        match transition.check_terms(model) {
             _ if is_raised => Err(definitions.books[book].issue.as_ref().map(|_| KnownFault::MajorityBecomesIssuer)),
             Ok(()) => Ok(()),
-            Err(_) => Err((record.type_in(definitions) != transition.terms).then_some(KnownFault::MajorityPostsIssue)),
+            Err(_) => {
+                Err((record.type_of(transition.after) != transition.terms).then_some(KnownFault::MajorityPostsIssue))
+            }
         }
     };
-    let cause = trace(record, record.owner.member(Role::Submitter), is_allowed).err()?;
+    let cause = trace(record, record.owner.member(Role::Submitter), model, is_allowed).err()?;
     Some(
         Consent
             .violation("a record issues what its owner has not agreed to", &record.name)
@@ -183,14 +202,24 @@ fn check_succession(record: &Record) -> Option<Violation> {
 fn check_type(record: &Record, model: &Model) -> Option<Violation> {
     let breach = record.last_transition().check(model).err()?;
     let transition = record.last_transition();
-    let has_changed = model.type_changes.get(&record.name.record_type) >= Some(&transition.after.origin.signed_millis);
+    let allows = |former: &Definitions| {
+        let is_known =
+            former.types.get(&record.name.record_type).is_some_and(|known| known.version >= transition.after.version);
+        is_known && record.transition_in(record.revisions.len() - 1, former).check(model).is_ok()
+    };
+    let was_allowed = record.tag.is_some() && model.definitions_since(&transition.after.origin).any(allows);
+    // Holders check an edit when they endorse it. A version never changes, and no payment reads a type without versions.
+    if was_allowed && model.definitions.keeps_versions() {
+        return None;
+    }
     // Changing a schema alone does not change the terms of a type with moves.
     let keeps_consent = transition.terms.keyed.moves.is_empty() || breach == Breach::Schema;
-    let cause = if breach == Breach::Check(Check::LinkIsDone) && has_unchecked_link(&transition, model) {
-        Some(KnownFault::PrivateReferenceUnchecked)
-    } else {
-        (record.tag.is_some() && has_changed && keeps_consent).then_some(KnownFault::FormerTypeApplies)
-    };
+    let cause =
+        if matches!(breach, Breach::Check(check) if check.reads_link()) && has_unchecked_link(&transition, model) {
+            Some(KnownFault::PrivateReferenceUnchecked)
+        } else {
+            (was_allowed && keeps_consent).then_some(KnownFault::FormerTypeApplies)
+        };
     let violation = Consent.violation("a type does not allow an edit", format!("{}: {breach}", record.name));
     Some(violation.caused_by(cause, model.rules))
 }
@@ -201,8 +230,7 @@ fn check_parties(record: &Record, model: &Model) -> Option<Violation> {
     let earlier = transition.before.map_or(&[][..], |before| &before.consent);
     let mut parties = [earlier, &transition.after.consent].concat();
     if transition.step().is_some_and(|step| step.is_match) {
-        let accounts = record.moves(transition.after).into_iter().flat_map(|(route, _)| [route.from, route.to]);
-        parties.extend(accounts.filter_map(|account| Org::of(&account?)));
+        parties.extend(record.parties(transition.after));
     }
     let is_carried =
         |party: &Org| earlier.contains(party) && transition.after.consent.contains(party) && transition.keeps_terms();
@@ -217,7 +245,11 @@ fn check_parties(record: &Record, model: &Model) -> Option<Violation> {
 /// Only an issuer hands over its book.
 pub fn check_issuer_change(commit: &Commit, model: &Model) -> Option<Violation> {
     let book = commit.operation["change"]["set_book"]["name"].as_str()?;
-    let former = model.issuers.get(book)?.iter().nth_back(1)?.as_ref()?;
+    let Some(former) = model.issuers.get(book)?.iter().nth_back(1)? else {
+        let gains_issuer = model.definitions.keeps_versions() && model.definitions.issuer(book).is_some();
+        return gains_issuer.then(|| Consent.violation("a book without an issuer gets one", book));
+    };
+    let former = former.as_issuer(model.rules);
     (!former.is_met(&commit.origin.signers, &Fields::default()))
         .then(|| Consent.violation("an issuer is replaced without its signature", book))
 }

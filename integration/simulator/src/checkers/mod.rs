@@ -11,9 +11,9 @@ mod one_meaning;
 mod repetition;
 mod reproducibility;
 mod signatures;
+mod validity;
 
 use std::sync::Arc;
-mod validity;
 
 use minidlt_protocol::{rows::Objection, state::ExecutionResult, transaction::Transaction};
 use minidlt_sandbox::{CommittedBlock, Result};
@@ -118,6 +118,7 @@ impl Checkers {
             self.violations.extend(no_veto::check(record, state.as_deref(), world, model)?);
             return Ok(());
         }
+        self.violations.extend(validity::check_versions(world, model));
         self.violations.extend(self.authority.check(world)?);
         self.violations.extend(self.reproducibility.check(action, world, model)?);
         self.violations.extend(conservation::check_books(world, model)?);

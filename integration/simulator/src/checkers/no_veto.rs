@@ -8,7 +8,7 @@ use minidlt_sandbox::{Error, Result};
 
 use crate::{
     history::{Row, RowChange, Transaction, listed},
-    model::{Check, Fields, Model, Org, Origin, Record, RecordName, Revision, Role},
+    model::{Fields, Model, Org, Origin, Record, RecordName, Revision, Role},
     violation::{KnownFault, Promise::NoVeto, Violation},
     world::World,
 };
@@ -21,7 +21,7 @@ pub fn check(name: &RecordName, state: Option<&str>, world: &World, model: &Mode
     let not_promised =
         || Error::refusal("not-promised", "the signed terms do not allow it, or an exception of promise 3 applies");
     let record = model.record(name).filter(|record| is_agreed(record, model)).ok_or_else(not_promised)?;
-    let signers = signers(&after_step(record, state, world), model).ok_or_else(not_promised)?;
+    let signers = signers(&after_step(record, state, world, model), model).ok_or_else(not_promised)?;
     let author = signers.first().ok_or_else(not_promised)?.member(Role::Admin);
     let change = state.map_or(RowChange::Cancel, |state| RowChange::Set(Fields::default().with("status", state)));
     let mut transaction = Transaction::new(author, Row { record: name.clone(), change }.into());
@@ -54,7 +54,7 @@ fn attempt(
     transaction: &Transaction,
     model: &Model,
 ) -> Result<Option<Objection>> {
-    let hosts = BTreeSet::from_iter(running.iter().map(|member| model.hosts[member].name()));
+    let hosts = BTreeSet::from_iter(running.iter().filter_map(|member| Some(model.hosts.get(member)?.name())));
     world.network.nodes.iter_mut().for_each(|(host, node)| node.is_running = hosts.contains(host));
     match world.submit(transaction, model) {
         Err(Error::Refusal(objection)) => Ok(Some(objection)),
@@ -67,17 +67,19 @@ fn is_agreed(record: &Record, model: &Model) -> bool {
 }
 
 /// The record as it would be if everybody signed the step today, under the terms of its last revision.
-fn after_step(record: &Record, state: Option<&str>, world: &World) -> Record {
+fn after_step(record: &Record, state: Option<&str>, world: &World, model: &Model) -> Record {
     let current = record.current();
     let origin = Origin {
         sequence: usize::MAX,
         signers: Org::ALL.iter().flat_map(|organisation| Role::ALL.map(|role| organisation.member(role))).collect(),
         day: rfc3339(world.network.now)[..10].into(),
+        definitions: model.binding(&current.origin).clone().into(),
         ..Origin::clone(&current.origin)
     };
     let mut revision = Revision {
         is_cancelled: state.is_none(),
         has_documents: false,
+        version: record.type_in(&origin.definitions).version,
         origin: origin.into(),
         ..Revision::clone(current)
     };
@@ -91,14 +93,17 @@ fn after_step(record: &Record, state: Option<&str>, world: &World) -> Record {
 fn signers(record: &Record, model: &Model) -> Option<BTreeSet<Org>> {
     let transition = record.last_transition();
     let Revision { content, consent, is_cancelled, .. } = transition.after;
-    transition.check(model).ok()?;
+    transition.check_terms(model).ok()?;
     let mut signers =
-        BTreeSet::from_iter(transition.policy().members(content).iter().map(|member| member.organisation));
-    if *is_cancelled {
-        signers.extend(consent);
-    } else if transition.step()?.is_match {
+        BTreeSet::from_iter(transition.policy(model).members(content).iter().map(|member| member.organisation));
+    if transition.step().is_some_and(|step| step.is_match) || !(*is_cancelled || transition.is_pure_step()) {
         return None;
     }
+    // Consent to a version that was gone before the adoption must be given again.
+    if !transition.keeps_terms() {
+        signers.extend(consent.iter().filter(|party| model.is_member(**party)));
+    }
+    let mut issued = transition.amended_issues(model);
     let flows = record.last_change();
     for (route, change) in &flows {
         let grows = change.posted > 0 || change.reserved > 0;
@@ -106,20 +111,22 @@ fn signers(record: &Record, model: &Model) -> Option<BTreeSet<Org>> {
         signers.extend(route.from.as_deref().and_then(Org::of).filter(|payer| grows && !consent.contains(payer)));
         signers.extend(route.to.as_deref().and_then(Org::of).filter(|_| shrinks));
         if (grows && route.from.is_none()) || (shrinks && route.to.is_none()) {
-            let issuers = model.definitions.books[&route.book].issue.iter().flat_map(|issue| issue.members(content));
-            signers.extend(issuers.map(|issuer| issuer.organisation));
+            issued.insert(route.book.clone());
         }
     }
+    let issuers = issued.iter().filter_map(|book| model.definitions.issuer(book));
+    signers.extend(issuers.flat_map(|issue| issue.members(content)).map(|issuer| issuer.organisation));
 
     let mut balances = model.balances.clone();
     balances.apply(&flows);
-    let holders = record.holders();
-    let accounts = record.moves(transition.after).into_iter().flat_map(|(route, _)| [route.from, route.to]);
-    let mut involved = accounts.filter_map(|account| Org::of(&account?)).chain(signers.iter().chain(&holders).copied());
-    let are_members = involved.all(|member| model.hosts.get(&member).is_some_and(|host| model.is_member(*host)));
+    let mut involved = record.parties(transition.after);
+    involved.extend(record.holders());
+    involved.retain(|party| model.is_member(*party) || !transition.is_stranded(model));
+    involved.extend(signers.iter().copied().chain(model.definitions.keeper_of(&record.name.record_type)));
+    let are_members = involved.iter().all(|member| model.hosts.get(member).is_some_and(|host| model.is_member(*host)));
     let can_read =
         |record: &Record| record.tag.is_none() || signers.iter().all(|signer| record.holders().contains(signer));
-    let has_link = !transition.checks().contains(&Check::LinkIsDone)
+    let has_link = !transition.reads_link()
         || matches!(transition.targets("link", model)[..], [(target, _)] if target.is_open() && can_read(target));
     (are_members && can_read(record) && has_link && balances.overdraft(&flows).is_none()).then_some(signers)
 }

@@ -102,7 +102,7 @@ fn check_amendment(load: &Load, record: &Record, index: usize) -> Option<&'stati
     let revision = &record.revisions[index];
     let row = load.rows.iter().find(|row| names(row, &record.name, load));
     let Some(row) = row.filter(|_| !revision.is_cancelled) else { return Some("a load does what no row says") };
-    let step = record.transition(index, record.type_in(&revision.origin.definitions)).step();
+    let step = record.transition_in(index, &revision.origin.definitions).step();
     let mut known = record.revisions[..index].iter().filter(|earlier| is_known_to(earlier, load.author.organisation));
     if known.any(|earlier| earlier.content == revision.content) {
         Some("a load brings back an earlier revision")

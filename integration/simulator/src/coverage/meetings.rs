@@ -10,7 +10,7 @@ use serde_json::Value;
 use crate::{
     feature::Feature,
     history::{Action, Request, Transaction},
-    model::{Check, Commit, Model, Org, Record},
+    model::{Commit, Model, Org, Record},
     world::World,
 };
 
@@ -133,9 +133,7 @@ impl Occasion<'_> {
                     .iter()
                     .any(|party| involves(record, *party) && signers().all(|signer| signer != *party))
             }
-            Feature::Deadlines => {
-                edit.checks().iter().any(|check| matches!(check, Check::AfterDeadline | Check::BeforeDeadline))
-            }
+            Feature::Deadlines => edit.checks().iter().any(|check| check.field() == "until"),
             Feature::Dishonesty => signers().any(|signer| model.dishonest.contains(&signer)),
             Feature::Documents => {
                 edit.after.has_documents

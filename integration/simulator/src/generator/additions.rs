@@ -21,7 +21,7 @@ impl Generator {
     }
 
     pub(super) fn define(&mut self, _: &World, model: &Model) -> Option<Action> {
-        let Definitions { books, types } = &self.postponed;
+        let Definitions { books, types, .. } = &self.postponed;
         let request = match books.iter().find(|(name, _)| !model.definitions.books.contains_key(*name)) {
             Some((name, book)) => Request::AddBook { name: name.clone(), book: book.clone() },
             None => {

@@ -1,7 +1,7 @@
 //! For a while, one party of a record signs nothing. A rival works on that record and on the one that it waits for, and
 //! the majority gives the rival whatever power it can.
 
-use super::{Generator, edits::awaited};
+use super::{Generator, edits::awaited, versions::is_outdated};
 use crate::{
     feature::Feature,
     history::{Action, Request, Row, RowChange, Transaction, TypeChange},
@@ -65,7 +65,7 @@ impl Generator {
 
     /// Puts the rival into each policy of a record's book or type, and drops the type's restrictions.
     fn takeover(&mut self, record: &Record, rival: Member, model: &Model) -> Option<Request> {
-        let record_type = record.type_in(&model.definitions);
+        let record_type = &model.definitions.types[&record.name.record_type];
         let policy = Some(Policy::Member(rival));
         if let Some(rule) = record_type.keyed.moves.iter().find(|rule| rule.from.is_none())
             && model.definitions.books[&rule.book].issue != policy
@@ -95,7 +95,8 @@ impl Generator {
             _ if self.sometimes(Feature::Cancellations, 10) => RowChange::Cancel,
             _ => RowChange::Set(self.amendment(record_type, model)),
         };
-        Row { record: record.name.clone(), change }.into()
+        let row = Row { record: record.name.clone(), change };
+        if is_outdated(record, model) && self.chance(50) { Request::Upgrade(vec![row]) } else { row.into() }
     }
 }
 

@@ -12,7 +12,7 @@ pub(super) fn strings<const N: usize>(texts: [&str; N]) -> Vec<String> {
     texts.map(String::from).into()
 }
 
-fn payment(book: &str, asset: &str) -> Move {
+pub(super) fn payment(book: &str, asset: &str) -> Move {
     let [asset, from, to] = [asset, "/from", "/to"].map(|value| Some(value.to_owned()));
     Move { book: book.into(), asset, from, to, amount: "/amount".into(), each: None }
 }
@@ -54,12 +54,12 @@ impl Generator {
     }
 
     fn book(&mut self, keeper: Option<Org>) -> Book {
-        let issue = Some(self.issuer());
+        let issue = Some(self.issuer().as_issuer(self.rules));
         Book { decimals: self.one_of([0, 2]), issue, spend: self.role(), assets: None, keeper }
     }
 
     pub(super) fn issuer(&mut self) -> Policy {
-        let role = if self.chance(2) { Role::Peer } else { self.role() };
+        let role = if self.chance(5) { Role::Peer } else { self.role() };
         Policy::Member(self.one_of(Org::FOUNDERS).member(role))
     }
 
@@ -68,7 +68,7 @@ impl Generator {
     }
 
     /// A move, perhaps for each line, and perhaps with a fee that goes back or is consumed.
-    fn moves(&mut self, mut main: Move, cash: Option<&Move>) -> Vec<Move> {
+    pub(super) fn moves(&mut self, mut main: Move, cash: Option<&Move>) -> Vec<Move> {
         main.each = self.sometimes(Feature::Lines, 70).then(|| "/lines".into());
         let fee = cash.filter(|_| self.chance(50)).map(|cash| Move {
             from: Some(self.one_of(["/from", "/to", "/to"]).into()),
@@ -93,8 +93,10 @@ impl Generator {
             new.keyed.references.insert("lot".into(), "lot".into());
         }
         let can_link = |order: &RecordType| order.keyed.private.is_none() || new.keyed.private.is_some();
-        if !issues && self.has(Feature::References) && definitions.types.get("order").is_some_and(can_link) {
-            new.keyed.references.insert("link".into(), "order".into());
+        // A trade can wait for a payment that waits for an order.
+        let target = if definitions.types.contains_key("payment") && self.chance(40) { "payment" } else { "order" };
+        if !issues && self.has(Feature::References) && definitions.types.get(target).is_some_and(can_link) {
+            new.keyed.references.insert("link".into(), target.into());
         }
         if issues && book.is_some_and(|book| book.issue.is_none()) {
             new.keyed.fixed = strings(["amount"]);
@@ -103,7 +105,7 @@ impl Generator {
         new.policy = self.chance(20).then(|| self.policy(&new));
         new.keyed.amend = self.chance(50).then(|| self.policy(&new));
         new.keyed.cancel = self.chance(40).then(|| self.policy(&new));
-        new.checks = self.type_checks();
+        new.checks = self.type_checks(&new, self.rules >= 5);
         if book.is_none() || self.chance(if issues { 20 } else { 85 }) {
             new.keyed.states = Some(self.states(&new));
             new.keyed.common |= new.steps().iter().any(|step| step.is_match);
@@ -148,9 +150,14 @@ impl Generator {
         }
     }
 
-    pub(super) fn type_checks(&mut self) -> Vec<Check> {
+    pub(super) fn type_checks(&mut self, record_type: &RecordType, may_be_always: bool) -> Vec<Check> {
         let mut checks: Vec<_> = self.some_of([Check::SmallAmount, Check::NoReduction], 20);
         checks.extend(self.sometimes(Feature::Deadlines, 10).then_some(Check::BeforeDeadline));
+        let always = may_be_always && self.chance(70);
+        checks.extend(self.sometimes(Feature::Deadlines, 10).then_some(Check::Unexpired { always }));
+        if record_type.keyed.references.contains_key("link") && self.chance(30) {
+            checks.push(Check::LinkIsNotVoid { always });
+        }
         checks
     }
 
@@ -180,6 +187,7 @@ impl Generator {
         step.fields = self.some_of(strings(["note", "fee", "agent", "to"]), 12);
         if record_type.keyed.references.contains_key("link") && self.chance(if to == "done" { 80 } else { 5 }) {
             step.checks.push(Check::LinkIsDone);
+            step.fields.extend(self.chance(30).then(|| "link".into()));
         }
         if self.sometimes(Feature::Deadlines, 30) {
             step.checks.push(if to == "void" { Check::AfterDeadline } else { Check::BeforeDeadline });

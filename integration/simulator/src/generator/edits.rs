@@ -115,13 +115,13 @@ impl Generator {
         if let Some(field) = main.asset.as_ref().and_then(|asset| asset.strip_prefix('/')) {
             fields = fields.with(field, account.asset.as_str());
         }
-        if record_type.keyed.references.contains_key("link") {
+        if let Some(target) = record_type.keyed.references.get("link") {
             let payer = Org::of(&account.name)?;
             let is_known = |order: &Record| order.tag.is_none() || order.holders().contains(&payer);
             let may_be_over = self.chance(25);
             let is_due = |order: &Record| may_be_over || is_under_way(order);
             let order =
-                self.record(model, |order| order.name.record_type == "order" && is_known(order) && is_due(order))?;
+                self.record(model, |order| order.name.record_type == *target && is_known(order) && is_due(order))?;
             fields = fields.with("link", order.name.reference());
             if let Some(other) = self.pick(order.holders().into_iter().filter(|holder| *holder != payer)) {
                 fields = fields.with("to", other.as_str());
@@ -190,10 +190,18 @@ impl Generator {
             "until" => json!(self.one_of(["2020-01-01", "2030-01-01", "2030-01-02", "2030-01-04"])),
             "lines" => {
                 let count = self.random.u32(1..=3);
-                (0..count).map(|_| json!({"to": self.value("to", model), "amount": self.random.u32(..8)})).collect()
+                (0..count).map(|_| self.line(model)).collect()
             }
             _ => json!(self.chance(85).then(|| format!("text {}", self.number()))),
         }
+    }
+
+    fn line(&mut self, model: &Model) -> Value {
+        let mut line = json!({"to": self.value("to", model)});
+        if self.chance(95) {
+            line["amount"] = self.random.u32(..8).into();
+        }
+        line
     }
 
     pub(super) fn probe(&mut self, _: &World, model: &Model) -> Option<Action> {
@@ -220,7 +228,7 @@ pub(super) fn awaited<'a>(record: &Record, model: &'a Model) -> Option<&'a Recor
 }
 
 /// The fields that its records have, besides the key and the state.
-fn fields_of(record_type: &RecordType) -> Vec<&str> {
+pub(super) fn fields_of(record_type: &RecordType) -> Vec<&str> {
     let rules = &record_type.keyed;
     let of_moves = rules.moves.iter().flat_map(|rule| rule.asset.iter().chain(&rule.each).chain([&rule.amount]));
     let pointers = of_moves.chain(rules.private.iter().flat_map(|privacy| &privacy.holders));

@@ -46,9 +46,10 @@ impl Generator {
             4..9 => TypeChange::Amend(policy),
             9 => TypeChange::Cancel(policy),
             10..13 => TypeChange::Fixed(self.fixed_fields()),
-            16..18 => TypeChange::Checks(self.type_checks()),
+            13 => TypeChange::Indexes(self.some_of(strings(["from", "to"]), 50)),
+            15..18 => TypeChange::Checks(self.type_checks(record_type, true)),
             18 => TypeChange::NoStep { from: step?.from.clone(), to: step?.to.clone() },
-            19 => TypeChange::Standing("suspended".into()),
+            14 | 19 => TypeChange::Standing("suspended".into()),
             20..24 if self.has(Feature::Privacy) => {
                 let readers: Vec<_> = self.some_of(model.hosts.keys().copied(), 25);
                 TypeChange::Private(self.chance(90).then(|| self.privacy(model.definitions.keeper_of(name), &readers)))
@@ -92,8 +93,12 @@ impl Generator {
         self.govern(Request::Remove(member), model)
     }
 
-    pub(super) fn adopt_rules(&mut self, _: &World, model: &Model) -> Option<Action> {
+    /// Mostly while amounts are reserved and proposals wait.
+    pub(super) fn adopt_rules(&mut self, world: &World, model: &Model) -> Option<Action> {
         let version = Some(RulesVersion::LATEST.get()).filter(|latest| model.rules < *latest)?;
-        self.govern(Request::AdoptRules(version), model)
+        let has_reservation = model.balances.0.values().any(|balance| balance.reserved > 0);
+        let has_proposal = world.proposals.values().next_back().is_some_and(|last| !world.is_committed(&last.id));
+        let percent = 7 + 40 * u32::from(has_reservation) + 15 * u32::from(has_proposal);
+        self.govern(Request::AdoptRules(version), model).filter(|_| self.chance(percent))
     }
 }

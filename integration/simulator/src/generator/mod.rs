@@ -18,6 +18,7 @@ mod proposals;
 mod recovery;
 mod restatements;
 mod sheets;
+mod versions;
 
 use std::collections::BTreeSet;
 
@@ -75,11 +76,17 @@ const SOURCES: &[(Source, u32, &[Feature])] = &[
     (Generator::repeat, 10, &[Feature::Sheets]),
     //
     (Generator::change_type, 16, &[Feature::TypeChanges]),
+    (Generator::change_moves, 5, &[Feature::TypeChanges]),
+    (Generator::upgrade, 25, &[Feature::TypeChanges]),
+    (Generator::create_under_old_version, 8, &[Feature::TypeChanges]),
+    (Generator::forge_version, 12, &[Feature::TypeChanges]),
+    (Generator::end_target, 5, &[Feature::References]),
+    (Generator::cancel_stranded, 20, &[Feature::Removals]),
     (Generator::accept_type, 20, &[Feature::TypeChanges, Feature::Privacy]),
     (Generator::set_issuer, 2, &[Feature::BookChanges]),
     (Generator::host, 20, &[Feature::Hosting]),
     (Generator::remove, 3, &[Feature::Removals]),
-    (Generator::adopt_rules, 4, &[Feature::Adoption]),
+    (Generator::adopt_rules, 40, &[Feature::Adoption]),
     (Generator::recover, 4, &[Feature::Recovery]),
     (Generator::administer, 30, &[Feature::Administration]),
     (Generator::resume_clerk, 60, &[Feature::Administration]),
@@ -155,6 +162,7 @@ impl Generator {
     }
 
     pub fn action(&mut self, world: &World, model: &Model) -> Action {
+        self.rules = model.rules;
         if self.chance(85)
             && let Some(action) = self.collude(model)
         {

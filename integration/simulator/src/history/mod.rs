@@ -119,6 +119,13 @@ pub enum Request {
 
     /// An edit that also adds a document.
     Attach(Row),
+    /// Edits that also take their records to the current versions of their types.
+    Upgrade(Vec<Row>),
+    /// A new record under a version of its type that may have been replaced.
+    CreateUnder {
+        version: u64,
+        row: Row,
+    },
 
     AddBook {
         name: String,
@@ -177,6 +184,10 @@ pub enum Forgery {
     EarlierConsent(BTreeSet<Org>),
     /// Claims that the earlier consent was given to the current terms.
     EarlierTerms,
+    /// Names this version of the type.
+    Version(u64),
+    /// Names no version, as an old client does.
+    NoVersion,
     Owner(Org),
     Replaces(u64),
     /// Has the row twice.

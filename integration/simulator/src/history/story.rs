@@ -111,6 +111,8 @@ impl Display for Request {
             Self::Withdraw { proposal } => write!(f, "withdraws from proposal {proposal}"),
 
             Self::Attach(row) => write!(f, "{row}, with a document"),
+            Self::Upgrade(rows) => write!(f, "{}, as an upgrade", listed(rows)),
+            Self::CreateUnder { version, row } => write!(f, "{row}, under version {version}"),
 
             Self::AddBook { name, book } => write!(f, "adds the book {name} {}", plain(&compact(book))),
             Self::AddType { name, definition } => write!(f, "adds the type {name} {}", plain(&compact(definition))),
@@ -150,6 +152,8 @@ impl Display for Forgery {
             Self::Consent(parties) => write!(f, "states the consent of {}", plain(parties)),
             Self::EarlierConsent(parties) => write!(f, "claims the earlier consent of {}", plain(parties)),
             Self::EarlierTerms => f.write_str("claims earlier consent to today's terms"),
+            Self::Version(version) => write!(f, "names version {version}"),
+            Self::NoVersion => f.write_str("names no version"),
             Self::Owner(owner) => write!(f, "names {owner} as its owner"),
             Self::Replaces(revision) => write!(f, "replaces revision {revision}"),
             Self::Repetition => f.write_str("has that row twice"),

@@ -8,6 +8,7 @@ use crate::model::{Check, Move, Policy, Privacy, RecordType, Step};
 #[serde(rename_all = "snake_case")]
 pub enum TypeChange {
     Title(String),
+    Indexes(Vec<String>),
     Required(Vec<String>),
     Policy(Option<Policy>),
     Amend(Option<Policy>),
@@ -22,9 +23,10 @@ pub enum TypeChange {
     },
     Standing(String),
     Private(Option<Privacy>),
-    // These would change what existing records mean.
+    // Under rules 4, these would change what existing records mean.
     Moves(Vec<Move>),
     Posted(Vec<String>),
+    Pending(Vec<String>),
     Common(bool),
 }
 
@@ -33,6 +35,7 @@ impl TypeChange {
         let rules = &mut record_type.keyed;
         match (self, &mut rules.states) {
             (Self::Title(title), _) => record_type.schema.title = Some(title),
+            (Self::Indexes(fields), _) => record_type.indexes = fields,
             (Self::Required(fields), _) => record_type.schema.required = fields,
             (Self::Policy(policy), _) => record_type.policy = policy,
             (Self::Amend(policy), _) => rules.amend = policy,
@@ -49,7 +52,8 @@ impl TypeChange {
             }
             (Self::NoStep { from, to }, Some(states)) => states.steps.retain(|step| step.from != from || step.to != to),
             (Self::Posted(posted), Some(states)) => states.posted = posted,
-            (Self::Step(_) | Self::NoStep { .. } | Self::Posted(_), None) => {}
+            (Self::Pending(pending), Some(states)) => states.pending = pending,
+            (Self::Step(_) | Self::Pending(_) | Self::NoStep { .. } | Self::Posted(_), None) => {}
         }
     }
 }

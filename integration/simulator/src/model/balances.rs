@@ -1,6 +1,6 @@
 //! A balance is the sum of what all current revisions move.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
     definitions::Move,
@@ -110,7 +110,7 @@ impl Record {
     pub fn moves(&self, revision: &Revision) -> Vec<(Route, Amount)> {
         let content = &revision.content;
         let mut moves = Vec::new();
-        for rule in &self.type_in(&revision.origin.definitions).keyed.moves {
+        for rule in &self.type_of(revision).keyed.moves {
             let Some(list) = &rule.each else {
                 moves.extend(self.stated(rule, content));
                 continue;
@@ -119,6 +119,29 @@ impl Record {
             moves.extend(lines.filter_map(|line| self.stated(rule, &content.merged(line.as_object()?))));
         }
         moves
+    }
+
+    /// The sum of those amounts on each route.
+    pub fn totals(&self, revision: &Revision) -> BTreeMap<Route, Amount> {
+        let mut totals = BTreeMap::new();
+        for (route, amount) in self.moves(revision) {
+            *totals.entry(route).or_default() += amount;
+        }
+        totals
+    }
+
+    /// Those that its current revision may change. An upgrade also takes back the moves of an earlier version.
+    pub fn books(&self) -> BTreeSet<&String> {
+        let current = self.current();
+        let versions = current.origin.definitions.versions(&self.name.record_type);
+        let so_far = versions.filter(|kept| kept.version <= self.type_of(current).version);
+        so_far.flat_map(|kept| &kept.keyed.moves).map(|rule| &rule.book).collect()
+    }
+
+    /// The organisations whose accounts a revision names.
+    pub fn parties(&self, revision: &Revision) -> BTreeSet<Org> {
+        let accounts = self.moves(revision).into_iter().flat_map(|(route, _)| [route.from, route.to]);
+        accounts.filter_map(|account| Org::of(&account?)).collect()
     }
 
     fn stated(&self, rule: &Move, content: &Fields) -> Option<(Route, Amount)> {
@@ -133,7 +156,7 @@ impl Record {
 
     /// What a revision posts and reserves while it is current.
     pub fn flows(&self, revision: &Revision) -> Flows {
-        let states = self.type_in(&revision.origin.definitions).keyed.states.as_ref();
+        let states = self.type_of(revision).keyed.states.as_ref();
         let state = revision.content.state().to_owned();
         let is_posted = states.is_none_or(|states| states.posted.contains(&state));
         let is_pending = states.is_some_and(|states| states.pending.contains(&state));

@@ -153,13 +153,13 @@ impl Decisions {
     pub(super) fn accept(&mut self, position: usize, record: &Record) -> Option<()> {
         let revision = record.current();
         let holders = &revision.private.as_ref()?.holders;
-        let moves = &record.type_in(&revision.origin.definitions).keyed.moves;
-        moves.first()?;
+        let books = record.books();
+        books.first()?;
         let entry = Arc::new(Entry::of(position, record)?);
         let mut changes = Balances::default();
         changes.apply(&entry.flows);
         for extract in &mut self.extracts[self.latest..] {
-            if !holders.contains(&extract.organisation) || moves.iter().all(|rule| rule.book != extract.book) {
+            if !holders.contains(&extract.organisation) || !books.contains(&extract.book) {
                 continue;
             }
             let extract = Arc::make_mut(extract);

@@ -14,6 +14,12 @@ use super::{
 pub struct Definitions {
     pub books: BTreeMap<String, Book>,
     pub types: BTreeMap<String, RecordType>,
+    /// The version of the rules that gives them their meaning.
+    #[serde(skip)]
+    pub rules: u32,
+    /// The replaced versions of each type, the oldest first.
+    #[serde(skip)]
+    pub(super) earlier: BTreeMap<String, Vec<RecordType>>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,6 +36,11 @@ pub struct Book {
 pub struct RecordType {
     /// The one that it replaces.
     pub revision: Option<u64>,
+    #[serde(skip)]
+    pub version: u64,
+    /// In a replaced version: the version that the type which its checks read had then.
+    #[serde(skip)]
+    pub pinned: Option<u64>,
     pub schema: Schema,
     pub policy: Option<Policy>,
     pub standing: Option<String>,
@@ -114,9 +125,42 @@ pub enum Check {
     BeforeDeadline,
     #[serde(rename = "refs.link.status == 'done'")]
     LinkIsDone,
+    #[serde(rename = "refs.link.status != 'void'")]
+    LinkIsNotVoid {
+        #[serde(default)]
+        always: bool,
+    },
+    #[serde(rename = "self.until >= now")]
+    Unexpired {
+        #[serde(default)]
+        always: bool,
+    },
+}
+
+impl Check {
+    /// The one that it reads.
+    pub fn field(self) -> &'static str {
+        match self {
+            Self::SmallAmount | Self::NoReduction => "amount",
+            Self::AfterDeadline | Self::BeforeDeadline | Self::Unexpired { .. } => "until",
+            Self::LinkIsDone | Self::LinkIsNotVoid { .. } => "link",
+        }
+    }
+
+    pub fn reads_link(self) -> bool {
+        self.field() == "link"
+    }
+
+    pub fn is_always(self) -> bool {
+        matches!(self, Self::LinkIsNotVoid { always: true } | Self::Unexpired { always: true })
+    }
 }
 
 impl Definitions {
+    pub fn issuer(&self, book: &str) -> Option<Policy> {
+        Some(self.books.get(book)?.issue.as_ref()?.as_issuer(self.rules))
+    }
+
     pub fn keeper_of(&self, record_type: &str) -> Option<Org> {
         self.books.get(&self.types.get(record_type)?.keyed.moves.first()?.book)?.keeper
     }
@@ -135,6 +179,11 @@ impl RecordType {
         self.steps().iter().find(|step| step.from == from && step.to == to)
     }
 
+    /// With those of its steps.
+    pub fn all_checks(&self) -> impl Iterator<Item = Check> {
+        self.checks.iter().chain(self.steps().iter().flat_map(|step| &step.checks)).copied()
+    }
+
     /// With what all types have in common.
     pub fn to_json(&self) -> Value {
         let mut whole = compact(self);
@@ -147,6 +196,13 @@ impl RecordType {
             "until": {"type": "string", "format": "date"},
             "lines": {"type": "array", "items": {"properties": {"to": text, "amount": number}}},
         });
+        // A title stands for all texts that only people read.
+        if let Some(title) = &self.schema.title {
+            whole["schema"]["properties"]["amount"]["description"] = json!(title);
+            if self.checks.first().is_some_and(|check| !check.reads_link()) {
+                whole["checks"][0]["message"] = json!(title);
+            }
+        }
         whole["keyed"]["key"] = json!(["id"]);
         if self.keyed.states.is_some() {
             whole["keyed"]["states"]["field"] = "status".into();

@@ -14,6 +14,7 @@ mod policy;
 mod record;
 mod terms;
 mod validity;
+mod versions;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -43,8 +44,8 @@ pub struct Model {
     pub issuers: BTreeMap<String, Vec<Option<Policy>>>,
     /// When each of them but the first was set, in milliseconds.
     issuer_changes: BTreeMap<String, Vec<u64>>,
-    /// When each type was last changed.
-    pub type_changes: BTreeMap<String, u64>,
+    /// The earlier definitions, each with when it was replaced.
+    replaced: Vec<(Arc<Definitions>, u64)>,
     /// The current members, each with the organisation whose node serves it.
     pub hosts: BTreeMap<Org, Org>,
     pub dishonest: BTreeSet<Org>,
@@ -61,7 +62,7 @@ impl Model {
         Self {
             rules,
             issuers: definitions.books.iter().map(|(name, book)| (name.clone(), vec![book.issue.clone()])).collect(),
-            definitions: definitions.into(),
+            definitions: Definitions { rules, ..definitions }.into(),
             hosts: Org::FOUNDERS.map(|founder| (founder, founder)).into(),
             dishonest,
             ..Self::default()
@@ -74,8 +75,33 @@ impl Model {
         self.issuers[book].iter().rev().take(1 + changes.filter(|time| **time >= origin.signed_millis).count())
     }
 
+    /// The replaced definitions under which holders may have endorsed a transaction.
+    pub fn definitions_since(&self, origin: &Origin) -> impl Iterator<Item = &Definitions> {
+        let since = self.replaced.iter().filter(|(_, time)| *time >= origin.signed_millis);
+        since.map(|(definitions, _)| &**definitions)
+    }
+
+    /// The oldest rules under which a revision may have been checked.
+    pub fn rules_of(&self, revision: &Revision) -> u32 {
+        let endorsed = self.definitions_since(&revision.origin).next().filter(|_| revision.private.is_some());
+        endorsed.unwrap_or(&revision.origin.definitions).rules
+    }
+
+    /// The definitions on which the signers of a transaction can rely today. What a majority has changed between their
+    /// signature and the adoption of rules 5 stays changed.
+    pub fn binding<'a>(&'a self, origin: &'a Origin) -> &'a Definitions {
+        let later = self.replaced.iter().map(|(definitions, _)| definitions);
+        let mut all = [&origin.definitions].into_iter().chain(later);
+        all.find(|definitions| definitions.rules == self.rules).unwrap_or(&self.definitions)
+    }
+
     pub fn is_member(&self, organisation: Org) -> bool {
         self.hosts.contains_key(&organisation)
+    }
+
+    /// All who can still sign.
+    pub fn everybody(&self) -> Vec<Member> {
+        self.hosts.keys().flat_map(|member| Role::ALL.map(|role| member.member(role))).collect()
     }
 
     pub fn has_honest_node(&self, organisation: Org) -> bool {

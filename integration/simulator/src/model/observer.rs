@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::{
     Model,
     decisions::ListedExtract,
-    definitions::Book,
+    definitions::{Book, Definitions},
     fields::Fields,
     members::{Org, Role},
     record::{Custody, Origin, Record, RecordName, Revision},
@@ -29,15 +29,26 @@ fn read<T: DeserializeOwned>(value: &Value) -> Option<T> {
 }
 
 impl Model {
+    /// `time` is in milliseconds.
+    pub fn adopt(&mut self, rules: u32, time: u64) {
+        if rules != self.rules {
+            self.rules = rules;
+            self.redefine(time).rules = rules;
+        }
+    }
+
+    fn redefine(&mut self, time: u64) -> &mut Definitions {
+        self.replaced.push((self.definitions.clone(), time));
+        Arc::make_mut(&mut self.definitions)
+    }
+
     /// Returns the positions of the records that have got a revision.
     pub fn observe(&mut self, commit: &Commit) -> Vec<usize> {
         self.commits += 1;
         let Commit { origin, operation, private, extracts } = commit;
         self.decisions.observe(&operation["decide"], extracts, origin, self.rules, &mut self.balances);
         self.inventory.agreements.observe(&operation["change"], &origin.signers, &self.definitions);
-        self.observe_change(&operation["change"]);
-        let changed_type = read(&operation["change"]["set_record_type"]["name"]);
-        self.type_changes.extend(changed_type.map(|name| (name, origin.committed_millis)));
+        self.observe_change(&operation["change"], origin.committed_millis);
         if let Some(book) = read(&operation["change"]["set_book"]["name"]) {
             self.issuer_changes.entry(book).or_default().push(origin.committed_millis);
         }
@@ -67,18 +78,18 @@ impl Model {
         self.inventory.observe_purge(&operation["custody"]["purge"], self.rules, &self.records);
     }
 
-    fn observe_change(&mut self, change: &Value) -> Option<()> {
+    fn observe_change(&mut self, change: &Value, time: u64) -> Option<()> {
         let (kind, change) = change.as_object()?.iter().next()?;
         match kind.as_str() {
             "set_record_type" => {
                 change.get("keyed")?;
-                Arc::make_mut(&mut self.definitions).types.insert(read(&change["name"])?, read(change)?);
+                self.redefine(time).set_type(change["name"].as_str()?, read(change)?);
             }
             "set_book" => {
                 let name: String = read(&change["name"])?;
                 let book: Book = read(change)?;
                 self.issuers.entry(name.clone()).or_default().push(book.issue.clone());
-                Arc::make_mut(&mut self.definitions).books.insert(name, book);
+                self.redefine(time).books.insert(name, book);
             }
             "join" => {
                 let member = read(&change["request"]["organisation"])?;
@@ -94,12 +105,14 @@ impl Model {
     }
 
     fn observe_edit(&mut self, edit: &Value, origin: &Arc<Origin>) -> Option<usize> {
+        let current = origin.definitions.types.get(edit["type"].as_str()?)?;
         let revision = Revision {
             content: read(edit.get("content").unwrap_or(&edit["before"]))?,
             is_cancelled: edit["content"].is_null(),
             has_documents: edit["documents"].is_array(),
             replaces: read(&edit["replaces"]).unwrap_or_default(),
             consent: read(&edit["consent"]["after"]["parties"]).unwrap_or_default(),
+            version: read(&edit["consent"]["after"]["terms"]).unwrap_or(current.version),
             private: None,
             origin: origin.clone(),
         };
@@ -117,6 +130,7 @@ impl Model {
             has_documents: false,
             replaces: read(&keyed["replaces"]).unwrap_or_default(),
             consent: read(&private["consent"]["parties"]).unwrap_or_default(),
+            version: read(&private["consent"]["terms"]).unwrap_or_default(),
             private: Some(read::<Custody>(private)?),
             origin: origin.clone(),
         };

@@ -36,6 +36,30 @@ impl Policy {
         }
     }
 
+    /// From rules 5 on, an admin issues instead of a node.
+    pub fn as_issuer(&self, rules: u32) -> Self {
+        match self {
+            Self::Member(node) if node.role == Role::Peer && rules >= 5 => {
+                Self::Member(node.organisation.member(Role::Admin))
+            }
+            people => people.clone(),
+        }
+    }
+
+    /// With `substitute` in place of each signer of these organisations.
+    pub fn replacing(&self, removed: &[Org], substitute: &Self, content: &Fields) -> Self {
+        let replace = |parts: &[Self]| parts.iter().map(|part| part.replacing(removed, substitute, content)).collect();
+        match self {
+            Self::Any { any } => Self::Any { any: replace(any) },
+            Self::All { all } => Self::All { all: replace(all) },
+            Self::AtLeast { at_least, of } => Self::AtLeast { at_least: *at_least, of: replace(of) },
+            _ if self.members(content).iter().any(|member| removed.contains(&member.organisation)) => {
+                substitute.clone()
+            }
+            _ => self.clone(),
+        }
+    }
+
     /// All whom it names.
     pub fn members(&self, content: &Fields) -> BTreeSet<Member> {
         match self {

@@ -41,6 +41,8 @@ pub struct Revision {
     pub replaces: usize,
     /// The parties that it lists as having consented.
     pub consent: Vec<Org>,
+    /// That of its type.
+    pub version: u64,
     pub private: Option<Custody>,
     pub origin: Arc<Origin>,
 }
@@ -94,8 +96,14 @@ impl Record {
         !self.is_purged && !self.current().is_cancelled
     }
 
+    /// The version of its type under which it lives.
     pub fn type_in<'a>(&self, definitions: &'a Definitions) -> &'a RecordType {
-        &definitions.types[&self.name.record_type]
+        definitions.version(&self.name.record_type, self.current().version)
+    }
+
+    /// The version under which one of its revisions was written.
+    pub fn type_of<'a>(&self, revision: &'a Revision) -> &'a RecordType {
+        revision.origin.definitions.version(&self.name.record_type, revision.version)
     }
 
     /// Empty if it is public.

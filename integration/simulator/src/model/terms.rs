@@ -4,8 +4,8 @@ use std::{collections::BTreeSet, fmt};
 
 use super::{
     Model,
-    definitions::{Check, RecordType, Step},
-    members::Role,
+    definitions::{Check, Definitions, RecordType, States, Step},
+    members::{Org, Role},
     policy::Policy,
     record::{Record, Revision},
 };
@@ -14,6 +14,8 @@ use super::{
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Breach {
     Suspension,
+    Version,
+    EmptyLine,
     State,
     FixedField,
     Schema,
@@ -25,6 +27,8 @@ impl fmt::Display for Breach {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Suspension => f.write_str("the type is suspended"),
+            Self::Version => f.write_str("it needs another version of its type"),
+            Self::EmptyLine => f.write_str("a line has no amount"),
             Self::State => f.write_str("no step leads to its state"),
             Self::FixedField => f.write_str("a fixed field changes"),
             Self::Schema => f.write_str("it does not fit the schema"),
@@ -40,22 +44,42 @@ pub struct Transition<'a> {
     pub before: Option<&'a Revision>,
     pub after: &'a Revision,
     pub terms: &'a RecordType,
+    /// The version of `before`. It differs from `terms` only in an upgrade.
+    former_terms: &'a RecordType,
+    definitions: &'a Definitions,
 }
 
 impl Record {
     /// `index` counts from 0.
-    pub fn transition<'a>(&'a self, index: usize, terms: &'a RecordType) -> Transition<'a> {
+    pub fn transition_in<'a>(&'a self, index: usize, definitions: &'a Definitions) -> Transition<'a> {
         let before = index.checked_sub(1).map(|previous| &*self.revisions[previous]);
-        Transition { record: self, before, after: &self.revisions[index], terms }
+        let after = &*self.revisions[index];
+        let terms = definitions.version(&self.name.record_type, after.version);
+        let former_terms = definitions.version(&self.name.record_type, before.unwrap_or(after).version);
+        Transition { record: self, before, after, terms, former_terms, definitions }
     }
 
-    /// Its current revision, under the type as it was then.
+    /// Its current revision, under the definitions as they were then.
     pub fn last_transition(&self) -> Transition<'_> {
-        self.transition(self.revisions.len() - 1, self.type_in(&self.current().origin.definitions))
+        self.transition_in(self.revisions.len() - 1, &self.current().origin.definitions)
     }
 }
 
 impl<'a> Transition<'a> {
+    pub fn is_upgrade(&self) -> bool {
+        self.former_terms.version != self.terms.version
+    }
+
+    /// Whether it is a creation, an upgrade, or an amendment that increases or redirects a move.
+    pub fn counts_as_new(&self) -> bool {
+        let Some(before) = self.before else { return true };
+        let moves_more = || {
+            let old = self.record.totals(before);
+            self.record.totals(self.after).iter().any(|(route, amount)| amount > old.get(route).unwrap_or(&0))
+        };
+        self.is_upgrade() || (self.definitions.keeps_versions() && !self.is_pure_step() && moves_more())
+    }
+
     fn changes(&self) -> BTreeSet<&'a str> {
         self.before.map(|before| before.content.differences(&self.after.content)).unwrap_or_default()
     }
@@ -67,19 +91,62 @@ impl<'a> Transition<'a> {
     /// Whether it takes a step, and changes only the fields of that.
     pub fn is_pure_step(&self) -> bool {
         let is_of = |step: &Step, field: &str| field == "status" || step.fields.iter().any(|own| own == field);
-        self.step().is_some_and(|step| self.changes().iter().all(|field| is_of(step, field)))
+        !self.is_upgrade() && self.step().is_some_and(|step| self.changes().iter().all(|field| is_of(step, field)))
     }
 
     /// Whether consent lasts through it.
     pub fn keeps_terms(&self) -> bool {
-        self.is_pure_step()
-            && self.before.is_some_and(|before| self.record.moves(before) == self.record.moves(self.after))
+        let is_same = |before: &Revision| {
+            before.version == self.after.version && self.record.moves(before) == self.record.moves(self.after)
+        };
+        self.is_pure_step() && self.before.is_some_and(is_same)
     }
 
-    pub fn policy(&self) -> Policy {
-        let rules = &self.terms.keyed;
+    /// The books in which the replaced revision has issued an amount, if their issuers must agree to this one.
+    pub fn amended_issues(&self, model: &Model) -> BTreeSet<String> {
+        let is_step =
+            |before: &Revision| self.is_pure_step() && self.record.moves(before) == self.record.moves(self.after);
+        let amended = self.before.filter(|before| self.definitions.keeps_versions() && !is_step(before));
+        let flows = amended.into_iter().flat_map(|before| self.record.flows(before));
+        let books = flows.filter(|(route, flow)| route.from.is_none() && flow.posted > 0).map(|(route, _)| route.book);
+        let can_sign = |issuer: Policy| issuer.is_met(&model.everybody(), &self.after.content);
+        books.filter(|book| model.definitions.issuer(book).is_some_and(can_sign)).collect()
+    }
+
+    /// Who must sign, according to the type.
+    pub fn policy(&self, model: &Model) -> Policy {
+        let policy = self.stated_policy();
+        if self.is_upgrade() {
+            let former = self.former_terms.keyed.amend.clone().unwrap_or(self.default_policy(self.former_terms));
+            Policy::All { all: vec![former, policy] }
+        } else if self.is_stranded(model) {
+            let remaining = self.record.parties(self.after).into_iter().filter(|party| model.is_member(*party));
+            let all = remaining.map(|party| Policy::Member(party.member(Role::Submitter))).collect();
+            let removed = Vec::from_iter(Org::ALL.into_iter().filter(|organisation| !model.is_member(*organisation)));
+            policy.replacing(&removed, &Policy::All { all }, &self.after.content)
+        } else {
+            policy
+        }
+    }
+
+    /// Whether it cancels an unposted record whose own policy for that needs a removed organisation.
+    pub fn is_stranded(&self, model: &Model) -> bool {
+        let Some(before) = self.before.filter(|_| self.after.is_cancelled) else { return false };
+        let is_unposted = |states: &States| states.posted.iter().all(|posted| posted != before.content.state());
+        self.definitions.keeps_versions()
+            && self.terms.keyed.states.as_ref().is_some_and(is_unposted)
+            && self.record.parties(before).iter().any(|party| model.is_member(*party))
+            && !self.stated_policy().is_met(&model.everybody(), &before.content)
+    }
+
+    fn default_policy(&self, terms: &RecordType) -> Policy {
         let owner = Policy::Member(self.record.owner.member(Role::Submitter));
-        let default = Policy::All { all: self.terms.policy.iter().cloned().chain([owner]).collect() };
+        Policy::All { all: terms.policy.iter().cloned().chain([owner]).collect() }
+    }
+
+    fn stated_policy(&self) -> Policy {
+        let rules = &self.terms.keyed;
+        let default = self.default_policy(self.terms);
         let amend = rules.amend.as_ref().unwrap_or(&default);
         let is_enough = |step: &Step| self.is_pure_step() && (step.documents || !self.after.has_documents);
         match self.step() {
@@ -97,16 +164,13 @@ impl<'a> Transition<'a> {
 
     /// The checks that it must pass.
     pub fn checks(&self) -> Vec<Check> {
-        let reads_change = |check: &&Check| {
-            let field = match check {
-                Check::SmallAmount | Check::NoReduction => "amount",
-                Check::AfterDeadline | Check::BeforeDeadline => "until",
-                Check::LinkIsDone => "link",
-            };
-            self.before.is_none() || self.changes().contains(field)
-        };
+        let runs = |check: &&Check| check.is_always() || self.counts_as_new() || self.changes().contains(check.field());
         let of_step = self.step().into_iter().flat_map(|step| &step.checks);
-        self.terms.checks.iter().filter(reads_change).chain(of_step).copied().collect()
+        self.terms.checks.iter().filter(runs).chain(of_step).copied().collect()
+    }
+
+    pub fn reads_link(&self) -> bool {
+        self.checks().into_iter().any(Check::reads_link)
     }
 
     /// The records that a field may name, each with the number of revisions that it had after this transaction.
@@ -131,12 +195,26 @@ impl<'a> Transition<'a> {
             Check::SmallAmount => amount.is_some_and(|amount| amount <= 9_000),
             Check::NoReduction => self.before.is_none_or(|before| amount >= before.content.amount("/amount")),
             Check::AfterDeadline => deadline.is_some_and(|deadline| today > deadline),
-            Check::BeforeDeadline => deadline.is_some_and(|deadline| today <= deadline),
-            Check::LinkIsDone => {
-                let targets = self.targets("link", model);
-                targets.iter().any(|(target, count)| target.revisions[count - 1].content.state() == "done")
-            }
+            Check::BeforeDeadline | Check::Unexpired { .. } => deadline.is_some_and(|deadline| today <= deadline),
+            Check::LinkIsDone => self.linked_states(model).contains(&"done"),
+            Check::LinkIsNotVoid { .. } => self.linked_states(model).iter().any(|state| *state != "void"),
         }
+    }
+
+    /// Those of the targets that a check may read.
+    fn linked_states<'m>(&self, model: &'m Model) -> Vec<&'m str> {
+        let mut targets = self.targets("link", model);
+        targets.retain(|(target, count)| self.may_read(target, &target.revisions[count - 1]));
+        targets.iter().map(|(target, count)| target.revisions[count - 1].content.state()).collect()
+    }
+
+    fn may_read(&self, target: &Record, linked: &Revision) -> bool {
+        let Some(pinned) = self.definitions.pinned_by(self.terms).filter(|_| self.definitions.keeps_versions()) else {
+            return true;
+        };
+        let first = self.definitions.version(&target.name.record_type, target.revisions[0].version);
+        let is_unseen = self.terms.links_later();
+        !linked.is_cancelled && linked.version <= pinned && (!is_unseen || first.version == pinned)
     }
 
     fn has_allowed_state(&self) -> bool {
@@ -147,14 +225,43 @@ impl<'a> Transition<'a> {
         }
     }
 
-    pub fn check(&self, model: &Model) -> Result<(), Breach> {
-        if self.terms.is_suspended() {
-            return Err(Breach::Suspension);
+    /// Such a line would pay the amount of the whole record.
+    fn adds_empty_line(&self) -> bool {
+        let mut lines = self.after.content.0.get("lines").and_then(|lines| lines.as_array()).into_iter().flatten();
+        self.definitions.keeps_versions()
+            && self.terms.keyed.moves.iter().any(|rule| rule.each.is_some() && rule.amount == "/amount")
+            && lines.any(|line| line["amount"].is_null())
+            && self.counts_as_new()
+    }
+
+    /// Whether the type is open for it today.
+    fn check_admission(&self) -> Result<(), Breach> {
+        let name = &self.record.name.record_type;
+        let is_awaited = self.before.is_none() && self.definitions.is_awaited(name, self.terms.version);
+        if self.terms.is_suspended() && (self.counts_as_new() || !self.definitions.is_versioned(name)) {
+            Err(Breach::Suspension)
+        } else if self.terms.version != self.definitions.types[name].version && self.counts_as_new() && !is_awaited {
+            Err(Breach::Version)
+        } else {
+            Ok(())
         }
+    }
+
+    pub fn check(&self, model: &Model) -> Result<(), Breach> {
+        self.check_admission()?;
+        self.check_terms(model)
+    }
+
+    /// All that its own version demands.
+    pub fn check_terms(&self, model: &Model) -> Result<(), Breach> {
         if !self.has_allowed_state() {
             return Err(Breach::State);
         }
-        let is_fixed = |field: &&str| *field == "id" || self.terms.keyed.fixed.iter().any(|fixed| fixed == field);
+        if self.adds_empty_line() {
+            return Err(Breach::EmptyLine);
+        }
+        let is_fixed =
+            |field: &&str| *field == "id" || self.former_terms.keyed.fixed.iter().any(|fixed| fixed == field);
         if self.changes().iter().any(|field| is_fixed(field) || self.after.is_cancelled) {
             return Err(Breach::FixedField);
         }
@@ -166,9 +273,12 @@ impl<'a> Transition<'a> {
         if !fits && !self.after.is_cancelled {
             return Err(Breach::Schema);
         }
-        let policy = self.policy();
-        let mut both = self.before.into_iter().chain([self.after]);
-        if !both.all(|revision| policy.is_met(&self.after.origin.signers, &revision.content)) {
+        let is_met = |policy: Policy| {
+            let mut both = self.before.into_iter().chain([self.after]);
+            both.all(|revision| policy.is_met(&self.after.origin.signers, &revision.content))
+        };
+        // An organisation can have signed before it was removed.
+        if !(is_met(self.policy(model)) || (self.is_stranded(model) && is_met(self.stated_policy()))) {
             return Err(Breach::Signature);
         }
         self.checks()

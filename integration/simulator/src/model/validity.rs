@@ -13,9 +13,6 @@ use super::{
 
 pub type Flaw = Option<&'static str>;
 
-/// No history changes a type so often.
-const FUTURE_TERMS: u64 = 99;
-
 fn first<const N: usize>(rules: [(bool, &'static str); N]) -> Flaw {
     rules.into_iter().find_map(|(is_broken, flaw)| is_broken.then_some(flaw))
 }
@@ -146,30 +143,49 @@ impl Model {
     }
 
     fn flaw_of_edit(&self, edit: &Value, author: Org) -> Flaw {
-        let record_type = self.definitions.types.get(edit["type"].as_str()?)?;
+        let name = edit["type"].as_str()?;
+        let current = self.definitions.types.get(name)?;
+        let consent = &edit["consent"]["after"];
+        let version = consent["terms"].as_u64().unwrap_or(current.version);
+        let record_type = self.definitions.version(name, version);
+        let former = self.definitions.version(name, edit["consent"]["before"]["terms"].as_u64().unwrap_or_default());
+        let is_upgrade = !consent.is_null() && former.version < record_type.version;
         let moves = &record_type.keyed.moves;
         let content = &edit["content"];
         let is_new = edit["before"].is_null();
-        let consent = &edit["consent"]["after"];
         let comes_later =
             |field: &str| record_type.steps().iter().any(|step| step.fields.iter().any(|own| own == field));
         let is_missing = |field: &str| content.is_object() && (content[field].is_null() || content[field] == "");
         let sources = moves.iter().filter(|rule| rule.each.is_none()).flat_map(sources);
         let mut read = sources.filter_map(|source| source.strip_prefix('/'));
         first([
-            (is_new && record_type.keyed.private.is_some(), "a private type gets a public record"),
+            (is_new && current.keyed.private.is_some(), "a private type gets a public record"),
             (
                 is_new && edit["owner"].as_str().is_some_and(|owner| owner != author.as_str()),
                 "it is created for another",
             ),
             (!is_new && content.is_object() && content["id"] != edit["before"]["id"], "its key changes"),
-            (!is_new && *content == edit["before"] && edit["documents"].is_null(), "it changes nothing"),
+            (!is_new && !is_upgrade && *content == edit["before"] && edit["documents"].is_null(), "it changes nothing"),
             (self.consumes_itself(edit, author, RecordName::reference), "it is its own input"),
-            (moves.is_empty() != consent.is_null(), "it has only one of moves and consent"),
-            (consent["terms"] == FUTURE_TERMS, "it consents to other terms"),
             (!is_ordered(items(&consent["parties"])), "its parties are not in order"),
             (read.any(|field| is_missing(field) && !comes_later(field)), "a move reads an empty field"),
             (moves.iter().any(|rule| rule.each.is_some()) && content["lines"][0].is_number(), "a line has no fields"),
+        ])
+        .or(self.flaw_of_consent(consent, name, is_new))
+    }
+
+    fn flaw_of_consent(&self, consent: &Value, name: &str, is_new: bool) -> Flaw {
+        let current = &self.definitions.types[name];
+        let has_moves = !current.keyed.moves.is_empty();
+        let Some(version) = consent["terms"].as_u64() else {
+            return has_moves.then_some("it has moves and no consent");
+        };
+        let is_open = version == current.version || self.definitions.is_awaited(name, version);
+        first([
+            (!has_moves && !self.definitions.is_versioned(name), "it has consent and no versions"),
+            (!has_moves && !items(&consent["parties"]).is_empty(), "it has parties and no moves"),
+            (self.definitions.version(name, version).version != version, "it consents to unknown terms"),
+            (is_new && !is_open, "it is created under a replaced version"),
         ])
     }
 
@@ -187,12 +203,8 @@ impl Model {
             (keeper.is_none() && !rules.moves.is_empty(), "it moves a public book"),
             (Org::ALL.iter().any(|member| lists("readers", *member) && !may_read(member)), "it has a further reader"),
             (changes_holders && rules.private.is_none(), "holders change outside a private type"),
-            (
-                record["keyed"].is_object() && rules.moves.is_empty() != record["consent"].is_null(),
-                "its consent does not fit",
-            ),
-            (record["consent"]["terms"] == FUTURE_TERMS, "it consents to other terms"),
         ])
+        .or_else(|| self.flaw_of_consent(&record["consent"], name, record["keyed"].as_object()?.contains_key("create")))
     }
 
     fn flaw_of_book(&self, change: &Value) -> Flaw {
@@ -202,9 +214,12 @@ impl Model {
         let name = change["name"].as_str()?;
         let book = Book::deserialize(change).ok()?;
         let before = self.definitions.books.get(name).unwrap_or(&book);
+        let is_new_issuer = self.definitions.books.get(name).is_none_or(|before| before.issue != book.issue);
         let asset_type = book.assets.as_ref().and_then(|assets| self.definitions.types.get(assets));
         first([
             (book.decimals > 18, "it has too many decimals"),
+            (self.definitions.keeps_versions() && before.issue.is_none() && book.issue.is_some(), "it gains an issuer"),
+            (is_new_issuer && book.issue.iter().any(|issue| issue.as_issuer(self.rules) != *issue), "a node issues"),
             (Book { issue: book.issue.clone(), ..before.clone() } != book, "more than its issuer changes"),
             (book.issue.is_none() && (book.assets.is_none() || before.issue.is_some()), "anybody could issue"),
             (
@@ -220,11 +235,14 @@ impl Model {
         let rules = &new.keyed;
         let before = &self.definitions.types.get(name).unwrap_or(&new).keyed;
         let [old_posted, posted] = [before, rules].map(|rules| rules.states.as_ref().map(|states| &states.posted));
+        let has_other_moves = before.moves != rules.moves || old_posted != posted && !rules.moves.is_empty();
+        let [old_keeper, keeper] =
+            [before, rules].map(|rules| Some(self.definitions.books.get(&rules.moves.first()?.book)?.keeper));
+        let keeps_versions = self.definitions.keeps_versions();
         rules.moves.iter().find_map(|rule| self.flaw_of_move(rule, name, &new)).or(first([
-            (
-                before.moves != rules.moves || old_posted != posted && !rules.moves.is_empty(),
-                "its records would move other amounts",
-            ),
+            (has_other_moves && !keeps_versions, "its records would move other amounts"),
+            (old_keeper != keeper, "it gains or loses all moves, or gets another keeper"),
+            (!keeps_versions && new.all_checks().any(|check| check.is_always()), "its rules have no `always`"),
             (before.common != rules.common, "its keys change"),
             (before.private.is_some() && rules.private.is_none(), "it becomes public"),
             (

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use minidlt_protocol::{
-    keyed::{Edit, EditConsent},
+    keyed::{Edit, EditConsent, RecordConsent},
     private::{PrivateContent, PrivateEdit, PrivateRecord},
     transaction::{Content, Operation},
     types::Name,
@@ -43,6 +43,11 @@ fn forge_public(edit: &mut Edit, forgery: &Forgery) -> Option<()> {
             let EditConsent { before, after } = edit.consent.as_deref_mut()?;
             before.as_mut()?.terms = after.terms;
         }
+        Forgery::Version(version) => {
+            let consent = edit.consent.get_or_insert_with(|| EditConsent { before: None, after: no_consent() }.into());
+            consent.after.terms = *version;
+        }
+        Forgery::NoVersion => edit.consent = None,
         Forgery::Owner(owner) => edit.owner = Some(owner.name()),
         Forgery::Replaces(revision) => *edit.replaces.as_mut()? = *revision,
         _ => return None,
@@ -57,6 +62,8 @@ fn forge_private(record: &mut PrivateRecord, content: &mut PrivateContent, forge
         (Forgery::Replaces(revision), PrivateEdit::Amend { replaces, .. } | PrivateEdit::Cancel { replaces, .. }) => {
             *replaces = *revision;
         }
+        (Forgery::Version(version), _) => record.consent.get_or_insert_with(|| no_consent().into()).terms = *version,
+        (Forgery::NoVersion, _) => record.consent = None,
         (Forgery::NoNeeds, _) => record.needs = None,
         (Forgery::Tag, PrivateEdit::Create { tag }) => *tag = record.root,
         (Forgery::Readers(readers), _) => record.readers = names(readers),
@@ -75,6 +82,10 @@ fn forge_private(record: &mut PrivateRecord, content: &mut PrivateContent, forge
         _ => return None,
     }
     Some(())
+}
+
+fn no_consent() -> RecordConsent {
+    RecordConsent { terms: 0, parties: vec![] }
 }
 
 fn overwrite(content: &mut Content, fields: &Fields) -> Option<()> {

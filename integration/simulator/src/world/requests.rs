@@ -28,6 +28,14 @@ impl World {
             }
 
             Request::Attach(row) => return attach(self.network.prepare(&author.identity(), &[row_edit(row)?])?),
+            Request::Upgrade(rows) => {
+                let rows = rows.iter().map(|row| upgrade(row, model)).collect::<Result<Vec<_>>>()?;
+                return self.network.prepare(&author.identity(), &rows);
+            }
+            Request::CreateUnder { version, row } => {
+                let row = RowEdit { version: Some(*version), ..row_edit(row)? };
+                return self.network.prepare(&author.identity(), &[row]);
+            }
 
             Request::AddBook { name, book } => addition("set_book", name, compact(book))?,
             Request::AddType { name, definition } => addition("set_record_type", name, definition.to_json())?,
@@ -109,7 +117,13 @@ fn row_edit(Row { record, change }: &Row) -> Result<RowEdit> {
         owner: record.owner.map(Org::name),
         fields: fields.with("id", record.key.as_str()).0,
         cancels: *change == RowChange::Cancel,
+        version: None,
     })
+}
+
+fn upgrade(row: &Row, model: &Model) -> Result<RowEdit> {
+    let current = model.definitions.types.get(&row.record.record_type).ok_or_else(|| absent("type"))?;
+    Ok(RowEdit { version: Some(current.version), ..row_edit(row)? })
 }
 
 fn attach(mut draft: Draft) -> Result<Draft> {

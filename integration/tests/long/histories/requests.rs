@@ -39,7 +39,9 @@ pub fn command(network: &RealNetwork, transaction: &Transaction, model: &Model, 
             format!("private purge {}", ids.real(&custody.id).unwrap())
         }
         Request::Custody(request) => custody(network, request, model, ids),
-        Request::Attach(_) | Request::Restate(_) => unreachable!("the selection leaves it out"),
+        Request::Attach(_) | Request::Upgrade(_) | Request::CreateUnder { .. } | Request::Restate(_) => {
+            unreachable!("the selection leaves it out")
+        }
     };
     network.command_as(transaction.author, &line)
 }

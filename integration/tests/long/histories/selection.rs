@@ -149,6 +149,7 @@ fn has_command(Transaction { author, request, timing, .. }: &Transaction, world:
         // For the commands, a name that is taken makes it a change.
         Request::AddBook { name, .. } => !model.definitions.books.contains_key(name),
         Request::AddType { name, .. } => !model.definitions.types.contains_key(name),
+        Request::Upgrade(_) | Request::CreateUnder { .. } => false,
         // The sandbox does not replicate files.
         Request::Attach(_) => false,
         Request::Custody(CustodyRequest::Memo { holders, .. }) => is_now && holders.contains(&author.organisation),

@@ -37,7 +37,14 @@ struct ServingNode<'a> {
 }
 
 impl Network {
-    pub(crate) fn compare(&self, caller: &Identity, name: &Name, asked: Rows, cover: Cover) -> Result<ComparedRows> {
+    pub(crate) fn compare(
+        &self,
+        caller: &Identity,
+        name: &Name,
+        asked: Rows,
+        version: Option<u64>,
+        cover: Cover,
+    ) -> Result<ComparedRows> {
         let registry = &*self.chain.registry;
         let member = &caller.organisation;
         let mut node = ServingNode { node: self.node_of(member)?, chain: &self.chain, member, cover };
@@ -46,16 +53,8 @@ impl Network {
             others => minidlt_client_core::private::holders(member, others),
         };
         let height = self.chain.head.height;
-        let request = Request {
-            caller,
-            record_type: name,
-            asked,
-            check_keys: None,
-            version: None,
-            registry,
-            height,
-            now: self.now,
-        };
+        let request =
+            Request { caller, record_type: name, asked, check_keys: None, version, registry, height, now: self.now };
         if registry.record_types.get(name).is_some_and(|found| found.keyed.is_none()) && !request.asked.cancel {
             return Ok(compare_unkeyed(
                 &request,

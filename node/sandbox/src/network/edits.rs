@@ -25,6 +25,8 @@ pub struct RowEdit {
     /// With those of the key. The record keeps all others, and loses those that are null.
     pub fields: Map<String, Value>,
     pub cancels: bool,
+    /// The version of its type under which it is created, or to which it is upgraded.
+    pub version: Option<u64>,
 }
 
 impl Network {
@@ -80,7 +82,7 @@ impl Network {
             private: true,
             ..Rows::default()
         };
-        let verdict = self.compare(author, &edit.record_type, asked, Cover::LeftToKeeper)?.rows.remove(0);
+        let verdict = self.compare(author, &edit.record_type, asked, edit.version, Cover::LeftToKeeper)?.rows.remove(0);
         let revised = match (&verdict.refusal, &verdict.current) {
             (Some(refusal), _) => return Err(Error::Refusal(refusal.clone())),
             (None, Some(current)) => {

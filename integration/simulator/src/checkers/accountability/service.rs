@@ -45,14 +45,14 @@ impl Forecast {
     fn needs_blocked_accounts(&self, world: &World) -> Result<bool> {
         for entry in &self.entries {
             let record = &self.model.records[entry.record];
-            for rule in &record.type_in(&self.model.definitions).keyed.moves {
-                let flows = entry.flows.iter().filter(|(route, _)| route.book == rule.book);
+            for book in record.books() {
+                let flows = entry.flows.iter().filter(|(route, _)| route.book == *book);
                 let mut needed = Vec::from_iter(flows.flat_map(|(route, change)| route.owners(*change, self.keeper)));
                 needed.extend(entry.asset.as_ref().map(|_| self.keeper));
                 if self.model.rules < 5 {
                     needed.extend(record.holders().iter().chain(&entry.earlier_holders));
                 }
-                if world.blocked(&rule.book, self.keeper)?.iter().any(|owner| needed.contains(owner)) {
+                if world.blocked(book, self.keeper)?.iter().any(|owner| needed.contains(owner)) {
                     return Ok(true);
                 }
             }

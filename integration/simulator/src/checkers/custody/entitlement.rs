@@ -10,7 +10,7 @@ use crate::{
 
 pub fn check_revision(record: &Record, model: &Model) -> Option<Violation> {
     let revision = record.current();
-    let privacy = record.type_in(&revision.origin.definitions).keyed.private.as_ref()?;
+    let privacy = revision.origin.definitions.types[&record.name.record_type].keyed.private.as_ref()?;
     let flaw = match &revision.private {
         None => record.previous().is_none().then_some("a record of a private type is public"),
         Some(custody) => {
@@ -105,7 +105,9 @@ impl Lists<'_> {
 
     /// The type's entries for holders, each with whom it names.
     fn named(&self, content: &Fields) -> Vec<(&str, Org)> {
-        self.privacy.holders.iter().filter_map(|entry| Some((entry.as_str(), content.party(entry)?))).collect()
+        // A version from before the type was private has none.
+        let privacy = self.record.type_of(self.record.current()).keyed.private.as_ref().unwrap_or(self.privacy);
+        privacy.holders.iter().filter_map(|entry| Some((entry.as_str(), content.party(entry)?))).collect()
     }
 }
 
@@ -135,8 +137,7 @@ pub fn check_share(commit: &Commit, model: &Model) -> Option<Violation> {
 pub fn check_extract(item: &Item, model: &Model) -> Option<Violation> {
     let ItemKind::Extract { book, party, transactions } = &item.kind else { return None };
     let readers = Some(&item.recipients[item.holders.len()..]).filter(|readers| !readers.is_empty())?;
-    let moves_book =
-        |record: &&Record| record.type_in(&model.definitions).keyed.moves.iter().any(|rule| rule.book == *book);
+    let moves_book = |record: &&Record| record.books().contains(book);
     let decided = model.records.iter().filter(|record| transactions.contains(&record.current().origin.id));
     let hidden = decided.filter(moves_book).filter(|record| !model.has_dishonest_keeper(record)).find(|record| {
         let Some(custody) = record.current().private.as_ref().filter(|custody| custody.holders.contains(party)) else {

@@ -110,8 +110,8 @@ impl<'a> RefusedEdit<'a> {
         let model = self.census.model;
         let ItemKind::Extract { book, party, .. } = &self.census.item(position).kind else { return false };
         let Some(keeper) = model.definitions.books[book].keeper else { return false };
-        let moves = &model.definitions.types[&self.row.record.record_type].keyed.moves;
-        let moves = Vec::from_iter(moves.iter().filter(|rule| rule.book == *book));
+        let moves = model.definitions.versions(&self.row.record.record_type).flat_map(|version| &version.keyed.moves);
+        let moves = Vec::from_iter(moves.filter(|rule| rule.book == *book));
         if moves.is_empty() || !self.census.lacks(position, keeper) {
             return false;
         }

@@ -20,7 +20,7 @@ use self::{private_edit::PrivateEdit, twin::Twin};
 use super::conservation::read_book;
 use crate::{
     history::{Action, Request, Timing},
-    model::{Model, Org, Policy, Record, Revision},
+    model::{Model, Policy, Record, Revision},
     violation::{KnownFault, Promise, Violation},
     world::{World, convert},
 };
@@ -123,7 +123,7 @@ fn cause_of_acceptance(
     model: &Model,
 ) -> Option<KnownFault> {
     let signers = &revision.origin.signers;
-    for book in record.type_in(&revision.origin.definitions).keyed.moves.iter().map(|rule| &rule.book) {
+    for book in record.type_of(revision).keyed.moves.iter().map(|rule| &rule.book) {
         let mut issuers = model.issuers_since(book, &revision.origin);
         let has_signed =
             |issuer: &Option<Policy>| issuer.iter().all(|policy| policy.is_met(signers, &revision.content));
@@ -140,7 +140,7 @@ fn cause_of_acceptance(
     let author = signers.first()?.organisation;
     let is_unseen =
         |target: &Record| is_later(target.current()) || (target.tag.is_some() && !target.holders().contains(&author));
-    let transition = record.transition(revision.replaces, record.type_in(&revision.origin.definitions));
+    let transition = record.transition_in(revision.replaces, &revision.origin.definitions);
     let mut blamed = transition.terms.keyed.references.keys().filter(|field| refusal.detail.contains(*field));
     let is_unchecked = blamed.any(|field| {
         !model.has_honest_node(author) || transition.targets(field, model).iter().any(|(target, _)| is_unseen(target))
@@ -167,10 +167,14 @@ fn check_refusal(
     model: &Model,
 ) -> Result<Option<Violation>> {
     let Action::Submit(transaction) = action else { return Ok(None) };
-    let Request::Edit { rows, forgeries } = &transaction.request else { return Ok(None) };
+    let rows = match &transaction.request {
+        Request::Edit { rows, forgeries } if forgeries.is_empty() => rows,
+        Request::Upgrade(rows) => rows,
+        _ => return Ok(None),
+    };
     // What outages and losses may stop is a matter of promises 3 and 6.
     let is_healthy = || world.network.nodes.values().all(|node| node.is_running && node.vault.lacking().is_empty());
-    if !forgeries.is_empty() || transaction.timing != Timing::Now || !is_healthy() {
+    if transaction.timing != Timing::Now || !is_healthy() {
         return Ok(None);
     }
     let edits: Option<Vec<_>> = rows.iter().map(|row| PrivateEdit::of(row, transaction, model)).collect();
@@ -186,15 +190,5 @@ fn check_refusal(
         return Ok(None);
     }
     let violation = Promise::OneMeaning.violation("only public books accept an edit", &refusal.detail);
-    let cause_of = |(edit, position): (&PrivateEdit, usize)| {
-        edit.cause_of(refusal, &stated_consent(world, position).unwrap_or_default(), model)
-    };
-    Ok(Some(violation.caused_by(edits.iter().zip(0..).find_map(cause_of), model.rules)))
-}
-
-/// That of a record in the last submission.
-fn stated_consent(world: &World, position: usize) -> Option<Vec<Org>> {
-    let signed = &world.last_submission.as_ref()?.transaction;
-    let transaction = Transaction::parse(signed.into(), &world.network.chain.network).ok()?;
-    convert(&transaction.private_records().get(position)?.consent.as_ref()?.parties).ok()
+    Ok(Some(violation.caused_by(edits.iter().find_map(|edit| edit.cause_of(refusal, model)), model.rules)))
 }

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use minidlt_protocol::rows::Objection;
 
 use crate::{
-    history::{Row, RowChange, Transaction},
-    model::{Check, Fields, Model, Org, Origin, Record, Revision, Role},
+    history::{Request, Row, RowChange, Transaction},
+    model::{Fields, Model, Org, Origin, Record, Revision},
     violation::KnownFault,
 };
 
@@ -16,7 +16,6 @@ pub(super) struct PrivateEdit {
     author: Org,
     /// With those that join or leave.
     pub holders: BTreeSet<Org>,
-    joining: BTreeSet<Org>,
 }
 
 impl PrivateEdit {
@@ -24,7 +23,7 @@ impl PrivateEdit {
     pub fn of(row: &Row, transaction: &Transaction, model: &Model) -> Option<Self> {
         model.definitions.keeper_of(&row.record.record_type)?;
         let author = transaction.author.organisation;
-        let record = edited(row, author, model)?;
+        let record = edited(row, transaction, model)?;
         let privacy = record.type_in(&model.definitions).keyed.private.as_ref()?;
         let named =
             |content: &Fields| BTreeSet::from_iter(privacy.holders.iter().filter_map(|entry| content.party(entry)));
@@ -47,13 +46,13 @@ impl PrivateEdit {
             && accounts.flatten().all(|account| Org::of(&account).is_some_and(|party| after.contains(&party)))
             && (before == after || holders.is_disjoint(&transaction.refusing))
             && holders.iter().all(|holder| model.hosts.get(holder).is_some_and(|host| model.is_member(*host)));
-        let edit = Self { record, author, holders, joining: &after - &before };
+        let edit = Self { record, author, holders };
         (is_expressible && edit.can_name_targets(model)).then_some(edit)
     }
 
     /// An author names only the private records that it has, and the assets of which the payer has an amount.
     fn can_name_targets(&self, model: &Model) -> bool {
-        let reads_link = self.record.last_transition().checks().contains(&Check::LinkIsDone);
+        let reads_link = self.record.last_transition().reads_link();
         let lacks_link = self.lacks("link", model) && (reads_link || self.sets("link"));
         let lacks_lot = self.lacks("lot", model) && self.sets("lot");
         !lacks_link && (!lacks_lot || self.has_bought_lot(model))
@@ -81,31 +80,23 @@ impl PrivateEdit {
             })
     }
 
-    /// `consent` is what the refused transaction states for it.
-    pub fn cause_of(&self, refusal: &Objection, consent: &[Org], model: &Model) -> Option<KnownFault> {
-        if refusal.kind == "bad-reference" && self.lacks("lot", model) && self.sets("lot") {
-            return Some(KnownFault::BoughtAssetStuck);
-        }
-        let moves = self.record.moves(self.record.current());
-        let pays_only_zero = |party: Org| {
-            let paid = moves.iter().filter(|(route, _)| route.from.as_deref().and_then(Org::of) == Some(party));
-            paid.map(|(_, amount)| *amount).max() == Some(0)
-        };
-        // A holder does not tell others why it refuses a content.
-        let objects = |party: &Org| refusal.detail.contains(&format!("{}: ", model.hosts[party].member(Role::Peer)));
-        let is_blocked = |party: &Org| pays_only_zero(*party) && !consent.contains(party) && objects(party);
-        self.joining.iter().any(is_blocked).then_some(KnownFault::ZeroFeeBlocksNewParty)
+    pub fn cause_of(&self, refusal: &Objection, model: &Model) -> Option<KnownFault> {
+        let is_stuck = refusal.kind == "bad-reference" && self.lacks("lot", model) && self.sets("lot");
+        is_stuck.then_some(KnownFault::BoughtAssetStuck)
     }
 }
 
 /// `None` if its record is purged.
-fn edited(row: &Row, author: Org, model: &Model) -> Option<Record> {
+fn edited(row: &Row, transaction: &Transaction, model: &Model) -> Option<Record> {
+    let author = transaction.author.organisation;
     let new = || Record { name: row.record.clone(), owner: author, tag: None, revisions: vec![], is_purged: false };
     let mut record = model.record(&row.record).map_or_else(new, Record::clone);
     let mut content = record.revisions.last().map(|current| current.content.clone()).unwrap_or_default();
     if let RowChange::Create(fields) | RowChange::Set(fields) = &row.change {
         content = content.merged(&fields.0);
     }
+    let kept = record.revisions.last().filter(|_| !matches!(transaction.request, Request::Upgrade(_)));
+    let version = kept.map_or(model.definitions.types[&row.record.record_type].version, |current| current.version);
     let definitions = model.definitions.clone();
     let origin = Origin { sequence: usize::MAX, definitions, ..Origin::default() };
     let revision = Revision {
@@ -114,6 +105,7 @@ fn edited(row: &Row, author: Org, model: &Model) -> Option<Record> {
         is_cancelled: row.change == RowChange::Cancel,
         replaces: record.revisions.len(),
         consent: vec![],
+        version,
         private: None,
         origin: origin.into(),
     };

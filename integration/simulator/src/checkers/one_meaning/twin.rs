@@ -78,9 +78,9 @@ impl Twin {
             Some(current) => current.edit(id.record_type.clone(), (!revision.is_cancelled).then_some(content)),
             None => Edit::create(id.record_type.clone(), content),
         };
-        if !record.type_in(&revision.origin.definitions).keyed.moves.is_empty() {
-            let terms = chain.registry.record_types[&id.record_type].terms;
-            let after = RecordConsent { terms, parties: convert(&revision.consent)? };
+        let current_type = &revision.origin.definitions.types[&name.record_type];
+        if !current_type.keyed.moves.is_empty() || current_type.version > 0 {
+            let after = RecordConsent { terms: revision.version, parties: convert(&revision.consent)? };
             let before = current.and_then(|current| current.consent).map(|consent| *consent);
             edit.consent = Some(EditConsent { before, after }.into());
         }

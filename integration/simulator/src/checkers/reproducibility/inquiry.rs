@@ -174,7 +174,7 @@ impl<'a> Inquiry<'a> {
     /// A statement of the type has all revisions that concern the record's owner, and none that did not take effect.
     fn period(&mut self) -> Result {
         let Record { name, owner, .. } = self.record;
-        let has_tally = |revision: &Revision| self.record.type_in(&revision.origin.definitions).tally;
+        let has_tally = |revision: &Revision| self.record.type_of(revision).tally;
         if !has_tally(self.record.current()) || !self.model.is_member(*owner) {
             return Ok(());
         }

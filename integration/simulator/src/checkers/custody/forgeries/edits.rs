@@ -54,8 +54,10 @@ impl Trial<'_> {
 
     pub(super) fn forge_edit(&mut self, author: Member, row: &Row) -> Result<()> {
         let edit = self.prepare(author, row.clone().into())?;
-        let record_type = self.model.definitions.types.get(&row.record.record_type);
-        let Some(privacy) = record_type.and_then(|found| found.keyed.private.as_ref()) else { return Ok(()) };
+        let version = edit.record.consent.as_ref().map_or(0, |consent| consent.terms);
+        let Some(privacy) = &self.model.definitions.version(&row.record.record_type, version).keyed.private else {
+            return Ok(());
+        };
         let party = privacy.holders.iter().rev().find_map(|entry| entry.strip_prefix('/'));
         self.forge_claims(&edit)?;
         self.attempt(|trial| trial.exceed_limit(author, row))?;

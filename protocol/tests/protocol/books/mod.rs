@@ -5,6 +5,7 @@ mod consent;
 mod definitions;
 mod matching;
 mod model;
+mod versions;
 
 use std::sync::Arc;
 

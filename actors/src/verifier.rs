@@ -223,8 +223,9 @@ impl Verifier {
         // Another gateway asks for an endorsement that this organisation need not give. Refuse it before the costly
         // checks.
         let asked = matches!(rules, Rules::Endorsing) && gateway.is_some_and(|gateway| *gateway != self.me);
-        if asked && !transaction.lacks_a_peer_of(&self.me.organisation, registry) {
-            return Err(Refusal::NotNeeded(self.me.organisation.clone()));
+        let own = &self.me.organisation;
+        if asked && !transaction.lacks_a_peer_of(own, registry) && !transaction.absent_hosts(registry).contains(own) {
+            return Err(Refusal::NotNeeded(own.clone()));
         }
         Ok(())
     }

@@ -11,6 +11,8 @@
 //!                                                   no peer left                  ──▶ Hopeless, with the reason
 //! ```
 
+mod absentees;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
@@ -191,13 +193,15 @@ pub struct Collection {
     asked: BTreeMap<Identity, PeerState>,
     /// Nodes that were asked a second time, because they seemed to lack the last block.
     asked_again: BTreeSet<Identity>,
+    /// Nodes that were asked only so that they have the content.
+    optional: BTreeSet<Identity>,
 }
 
 impl Collection {
     /// Starts collecting for a transaction that has valid signatures and lacks nothing but endorsements.
     pub fn new(transaction: &SharedTransaction) -> Self {
         let (submitted, transaction) = (transaction.clone(), Transaction::clone(transaction));
-        Self { submitted, transaction, asked: BTreeMap::new(), asked_again: BTreeSet::new() }
+        Self { submitted, transaction, asked: BTreeMap::new(), asked_again: BTreeSet::new(), optional: BTreeSet::new() }
     }
 
     /// Whether an answer of this node is still accepted.
@@ -220,6 +224,7 @@ impl Collection {
                 let may_learn = is_by_ledger(&reason.kind) && !self.asked_again.contains(peer);
                 (if may_learn { PeerState::Behind(reason) } else { PeerState::Refused(reason) }, Ok(()))
             }
+            Verdict::Endorsed(_) if self.optional.contains(peer) => (PeerState::Endorsed, Ok(())),
             Verdict::Endorsed(signature) => match self.check(peer, &signature, registry) {
                 Ok(()) => {
                     self.add(Endorsement { endorser: peer.clone(), signature });
@@ -296,7 +301,7 @@ impl Collection {
 
     /// Returns the next step. `can_be_asked` is true for this node itself and for connected ones. `me` is asked first.
     pub fn next(&mut self, registry: &Registry, me: &Identity, can_be_asked: impl Fn(&Identity) -> bool) -> Next {
-        if self.transaction.check_endorsements(registry).is_ok() {
+        if self.transaction.check_collected(registry).is_ok() {
             let endorsed = Transaction::endorsed(&self.submitted, &self.transaction.endorsements, registry);
             return endorsed.map_or_else(Next::Unsatisfiable, |endorsed| Next::Complete(endorsed.into()));
         }
@@ -315,9 +320,10 @@ impl Collection {
             };
             hoped.endorsements.extend(hope.map(as_if_signed));
         }
-        if let Err(refusal) = hoped.check_endorsements(registry) {
+        if let Err(refusal) = hoped.check_collected(registry) {
             return Next::Unsatisfiable(refusal);
         }
+        ask.extend(self.invite(registry, me, &can_be_asked));
         self.asked.extend(ask.iter().map(|peer| (peer.clone(), PeerState::Waiting)));
         Next::Ask(ask)
     }
@@ -338,7 +344,7 @@ impl Collection {
 
     /// The policy that is not met yet, regardless of answers to come.
     pub fn lacking(&self, registry: &Registry) -> Option<Refusal> {
-        self.transaction.check_endorsements(registry).err()
+        self.transaction.check_collected(registry).err()
     }
 
     /// Lists the nodes that did not endorse, with their reasons. For organisations whose peer is still missing, also
@@ -351,6 +357,7 @@ impl Collection {
     ) -> Vec<PeerRefusal> {
         let asked = self.asked.iter().filter_map(|(peer, asked)| {
             let reason = match asked {
+                _ if self.optional.contains(peer) => return None,
                 PeerState::Endorsed => return None,
                 PeerState::Waiting if !time_is_over => return None,
                 PeerState::Waiting | PeerState::Silent => Reason::new("no-answer", "it did not answer in time"),

@@ -34,7 +34,7 @@ use minidlt_rules::{
     private::{CustodyChange, PrivateRecord},
     registry::{EntryKey, Registry, TYPE_VERSION_KIND},
     restatement::{Release, Restatement},
-    tagged::TagTable,
+    tagged::{TagTable, adoption_row},
     tally::{self, Journal, PurgeEntry, purge_key},
     transaction::{Effect, Transaction},
     withdrawal::Withdrawal,
@@ -130,6 +130,7 @@ pub fn execute<'a, R: RecordReader + Send + Sync + 'static>(
         Arc::make_mut(&mut state.registry).unwritten.clear();
     }
     if header.rules != registry.rules {
+        state.writes.extend(adoption_row(registry.rules, header.rules, block));
         Arc::make_mut(&mut state.registry).rules = header.rules;
         state.writes.insert(EntryKey::Rules.to_bytes(), Some(codec::encode(&header.rules)));
     }

@@ -22,10 +22,14 @@ impl Handler<FetchUndecided> for Custody {
     fn handle(&mut self, FetchUndecided(transactions): FetchUndecided, ctx: &mut Self::Context) {
         self.undecided_rounds += 1;
         let mut asks: BTreeMap<Identity, Vec<Hash>> = BTreeMap::new();
+        let registry = self.worker.members.registry();
         for transaction in transactions.iter().take(MAX_PROPOSED) {
             // Each of these promised to keep the contents.
-            let nodes =
-                Vec::from_iter(transaction.signed_by().filter(|signer| self.connected.borrow().contains(signer)));
+            let connected = self.connected.borrow();
+            let mut nodes = Vec::from_iter(transaction.signed_by().filter(|signer| connected.contains(signer)));
+            // These were sent them, if they were there.
+            let absent = transaction.absent_hosts(&registry);
+            nodes.extend(connected.iter().filter(|peer| absent.contains(&peer.organisation)));
             if let Some(at) = self.undecided_rounds.checked_rem(nodes.len()) {
                 asks.entry(nodes[at].clone()).or_default().push(transaction.id);
             }

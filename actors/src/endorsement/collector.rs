@@ -6,7 +6,7 @@
 //! latest. It continues if a caller disconnects.
 
 use std::{
-    collections::{BTreeMap, BTreeSet, VecDeque, btree_map::Entry},
+    collections::{BTreeMap, btree_map::Entry},
     mem,
     time::Duration,
 };
@@ -31,7 +31,10 @@ use minidlt_services::{
 };
 use tokio::{sync::oneshot, time::Instant};
 
-use super::Endorsement;
+use super::{
+    Endorsement,
+    grace::{GRACE, LatePeers},
+};
 use crate::mailbox::answer_of;
 
 /// Limit: most transactions for which endorsements are collected at a time. One user may have a quarter. Beyond it:
@@ -39,9 +42,6 @@ use crate::mailbox::answer_of;
 const MAX_COLLECTING: usize = 16_384;
 /// Limit: most KiB of these transactions.
 const MAX_COLLECTING_KIB: usize = 64 << 10;
-/// Limit: most questions that are remembered when their answers are no longer needed. The answer to an older one counts
-/// as `unasked-endorsement`.
-const MAX_TAKEN_BACK: usize = 16_384;
 /// Limit: further time to collect endorsements for each row of a request's batches, up to the rows of one full batch.
 const TIME_PER_ROW: Duration = Duration::from_millis(20);
 
@@ -64,6 +64,8 @@ struct OpenCollection {
     waiters: Vec<Waiter>,
     /// It has all endorsements, and the Mempool was asked to take it.
     handed_on: bool,
+    /// Until when it waits for its absentees, once it has all endorsements.
+    grace_until: Option<Instant>,
 }
 
 /// The collections that are under way.
@@ -75,6 +77,9 @@ pub struct Collections {
     complete: Vec<SharedTransaction>,
     /// Transactions that this node itself must endorse.
     own: Vec<SharedTransaction>,
+    /// Transactions whose grace period has no timer yet.
+    in_grace: Vec<Hash>,
+    late: LatePeers,
 }
 
 impl Default for Collections {
@@ -85,6 +90,8 @@ impl Default for Collections {
             kibibytes: Budget::new(MAX_COLLECTING_KIB),
             complete: Vec::new(),
             own: Vec::new(),
+            in_grace: Vec::new(),
+            late: LatePeers::default(),
         }
     }
 }
@@ -105,31 +112,6 @@ impl Collections {
     /// Whether an answer of this peer about this transaction is still needed.
     pub fn expects(&self, id: &Hash, peer: &Identity) -> bool {
         self.by_id.get(id).is_some_and(|one| !one.handed_on && one.collection.expects(peer))
-    }
-}
-
-/// Questions whose answers are no longer needed. A node that still answers one of them has done nothing wrong.
-#[derive(Default)]
-pub struct TakenBack {
-    known: BTreeSet<(Identity, Hash)>,
-    order: VecDeque<(Identity, Hash)>,
-}
-
-impl TakenBack {
-    fn add(&mut self, peer: Identity, id: Hash) {
-        if self.known.insert((peer.clone(), id)) {
-            self.order.push_back((peer, id));
-        }
-        if self.order.len() > MAX_TAKEN_BACK
-            && let Some(oldest) = self.order.pop_front()
-        {
-            self.known.remove(&oldest);
-        }
-    }
-
-    /// Whether the peer was asked this. Afterwards, the question is forgotten.
-    fn take(&mut self, peer: &Identity, id: &Hash) -> bool {
-        self.known.remove(&(peer.clone(), *id))
     }
 }
 
@@ -194,7 +176,14 @@ impl Endorsement {
                 Entry::Vacant(free) => {
                     changed.push(transaction.id);
                     let (caller, collection) = (caller.clone(), Collection::new(&transaction));
-                    free.insert(OpenCollection { transaction, collection, caller, waiters: vec![], handed_on: false })
+                    free.insert(OpenCollection {
+                        transaction,
+                        collection,
+                        caller,
+                        waiters: vec![],
+                        handed_on: false,
+                        grace_until: None,
+                    })
                 }
             };
             under_way.waiters.push(Waiter { until, answer });
@@ -234,8 +223,18 @@ impl Endorsement {
                 }
             }
             Next::Complete(endorsed) => {
-                under_way.handed_on = true;
-                self.collecting.complete.push(endorsed);
+                let now = Instant::now();
+                let late = &mut self.collecting.late;
+                if under_way.grace_until.is_some_and(|until| until <= now) {
+                    under_way.collection.awaited_absentees().for_each(|peer| late.add(peer, now));
+                }
+                if under_way.collection.awaited_absentees().all(|peer| late.contains(peer, now)) {
+                    under_way.handed_on = true;
+                    self.collecting.complete.push(endorsed);
+                } else if under_way.grace_until.is_none() {
+                    under_way.grace_until = Some(now + GRACE);
+                    self.collecting.in_grace.push(*id);
+                }
             }
             Next::Unsatisfiable(refusal) => {
                 let said = under_way.collection.said(registry, can_be_asked, false);
@@ -255,6 +254,10 @@ impl Endorsement {
                 let me = actor.me.clone();
                 actor.answered(&me, answers, ctx);
             }));
+        }
+        let in_grace = mem::take(&mut self.collecting.in_grace);
+        if !in_grace.is_empty() {
+            ctx.run_later(GRACE, move |actor, ctx| actor.time_is_over(&in_grace, ctx));
         }
         let mut complete = mem::take(&mut self.collecting.complete);
         complete.extract_if(.., |one| one.is_share()).for_each(|share| self.countersign(share, ctx));
@@ -363,7 +366,7 @@ impl Endorsement {
         for id in ids {
             let Some(under_way) = self.collecting.by_id.get_mut(id).filter(|one| !one.handed_on) else { continue };
             let Some(refusal) = under_way.collection.lacking(&registry) else {
-                // The registry has changed, and nothing is missing any more.
+                // It has waited for absentees, or the registry has changed.
                 self.proceed(id, &registry);
                 continue;
             };

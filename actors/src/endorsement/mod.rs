@@ -15,9 +15,11 @@
 
 mod collector;
 mod endorser;
+mod grace;
 mod holder;
 mod outbox;
 mod share_signature;
+mod taken_back;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -48,9 +50,10 @@ use minidlt_storage::fatal;
 use tokio::sync::Semaphore;
 
 use crate::{check_queue::CheckQueue, mailbox::answer_of};
-use collector::{Collections, TakenBack};
+use collector::Collections;
 pub use holder::{ContentStore, find_record};
 use outbox::Outbox;
+use taken_back::TakenBack;
 
 /// The other actors that Endorsement uses, and who is enrolled.
 pub struct Links {

@@ -1,9 +1,10 @@
 //! The gateway's signature on a share of a private record.
 //!
-//! Who may share is a setting of the nodes of the author's organisation (`private.readers`), so no rule of blocks can ask
-//! for it: the new holder could sign a barred user's share, and have it committed through its own node. Therefore the
+//! Who may share is a setting of the nodes of the author's organisation (`private.readers`), which validators do not
+//! know: the new holder could sign a barred user's share, and have it committed through its own node. Therefore the
 //! gateway, which is of the author's organisation and has checked the author, adds its signature. Holders give the content
-//! only for a share that has one (`custody`). No other node can ask for it: a peer endorses only what a policy needs of it.
+//! only for a share that has one (`custody`), and from version 5 of the rules on no block has any other.
+//! No other node can ask for it: a peer endorses only what a policy needs of it.
 
 use actix::{ActorFutureExt, AsyncContext, Context, WrapFuture};
 use minidlt_protocol::{
@@ -17,7 +18,7 @@ use super::Endorsement;
 use crate::mailbox::answer_of;
 
 impl Endorsement {
-    /// Signs a share that has all endorsements which the rules ask for, and hands it on.
+    /// Signs a share that has all endorsements which its policies ask for, and hands it on.
     pub(super) fn countersign(&self, share: SharedTransaction, ctx: &mut Context<Self>) {
         let (signing, signer, signed) = (self.signing.clone(), self.links.sign.clone(), vec![share.clone()]);
         let signatures = async move {

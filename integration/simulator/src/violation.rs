@@ -72,6 +72,7 @@ impl KnownFault {
             | Self::TypeChangeVoidsConsent
             | Self::SuspensionStopsAgreedStep => Some(5),
             Self::PurgeWithoutHolder => Some(5),
+            Self::PartyVetoesSettlement | Self::ValidatorStripsShare => Some(5),
             _ => None,
         }
     }

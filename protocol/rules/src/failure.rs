@@ -34,10 +34,11 @@ type Values = BTreeMap<String, String>;
 type Templates = &'static [(&'static str, &'static str)];
 
 /// The messages of all failures by their codes, each group with the text around it and the value that marks that.
-const GROUPS: [(Templates, &str, Option<&str>); 9] = [
+const GROUPS: [(Templates, &str, Option<&str>); 10] = [
     (Stop::TEMPLATES, "contract '{contract}': * (fuel used: {fuel})", Some("fuel")),
     (EditRefusal::TEMPLATES, "record {index} ({record}): *", Some("index")),
     (VersionRefusal::TEMPLATES, "record {index} ({record}): *", Some("index")),
+    (VersionRefusal::TEMPLATES, "the private record: *", None),
     (EditRefusal::TEMPLATES, "the private record: *", None),
     (&[PrivateRefused::SECRET_TAKEN], "*", None),
     (ContractRefused::TEMPLATES, "*", None),

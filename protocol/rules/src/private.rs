@@ -1,9 +1,10 @@
 //! Private records: the ledger holds the root of the content, and who holds the content itself.
 //!
 //! A peer of each holder must endorse the transaction. Its signature says that it has the content on disk, and that the
-//! content has this root and fits the record type. This is a rule of blocks. So no private record is on the ledger whose
-//! holders lack it.
+//! content has this root and fits the record type. This is a rule of blocks. Only an agreed step of a record with
+//! moves can do without [some holders](PrivateRecord::absentees).
 
+mod endorsers;
 mod purge_consent;
 mod purges;
 mod refusal;
@@ -17,7 +18,7 @@ pub use self::refusal::PrivateRefused;
 use crate::{
     keyed::{self, EditRefusal, RecordConsent},
     record_type::TypeRefused,
-    registry::{Check, NodeRole, Policy, Privacy, RecordType, Registry, Role, SignerRole},
+    registry::{Check, NodeRole, Policy, RecordType, Registry, Role, SignerRole},
 };
 use minidlt_core::{
     limits::MAX_HOLDERS,
@@ -238,7 +239,7 @@ impl PrivateRecord {
         self.keyed?.replaces()
     }
 
-    fn changes_holders(&self) -> bool {
+    pub(crate) fn changes_holders(&self) -> bool {
         !self.joining.is_empty() || !self.leaving.is_empty()
     }
 
@@ -258,14 +259,6 @@ impl PrivateRecord {
     /// All who get its content: holders, then readers.
     pub fn recipients(&self) -> impl Iterator<Item = &Name> {
         self.holders.iter().chain(&self.readers)
-    }
-
-    /// The holders whose peers must endorse it. One that was removed from the network does not block later revisions.
-    fn endorsers(&self, registry: &Registry) -> Vec<Name> {
-        let excuses = registry.rules >= Privacy::SINCE && self.replaces().is_some();
-        let is_removed = |holder| registry.organisations.get(holder).is_some_and(|it| !it.standing.is_active());
-        let is_excused = |holder| excuses && is_removed(holder) && !self.joining.contains(holder);
-        self.holders.iter().filter(|holder| !is_excused(*holder)).cloned().collect()
     }
 
     pub fn is_secret(&self) -> bool {
@@ -332,7 +325,10 @@ impl PrivateRecord {
     /// The policies that the holders' signatures must meet, each with a name.
     pub fn policies(&self, registry: &Registry) -> Vec<(String, Policy)> {
         let peers = each(&self.endorsers(registry), NodeRole::Peer.into());
-        let mut all = vec![("holders".into(), Policy::All { all: peers })];
+        let mut all = Vec::new();
+        if !self.names_endorsers(registry) {
+            all.push(("holders".into(), Policy::All { all: peers }));
+        }
         if !self.joining.is_empty() {
             all.push(("joining holders".into(), Policy::All { all: each(&self.joining, Role::Submitter.into()) }));
         }

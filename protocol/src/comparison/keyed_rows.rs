@@ -118,6 +118,8 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
             Ok(verdict) => verdict,
             Err(objection) => return Ok(refused(objection)),
         };
+        let is_upgrade =
+            self.request.version.is_some() && !asked.attach && self.sheet.upgrade_legacy(&mut comparison)?;
         if asked.attach {
             self.attach(&mut comparison);
         }
@@ -125,7 +127,7 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
         let RecordView { reader, moment, .. } = *self.readable;
         let preview = self.sheet.preview((&*row, &mut comparison), caller, (reader, moment, &balances))?;
         let current = self.current_with_holders(&comparison, node)?;
-        let fields = of_row(self.sheet.private_fields(row, &comparison, caller))?;
+        let fields = of_row(self.sheet.private_fields_of(row, &comparison, caller, is_upgrade))?;
         let held = if matches!(fields, Ok(None)) { self.held_privately(&comparison)? } else { None };
         let objection = held.or(self.suspicious(&comparison)?);
         self.read_bytes += comparison.read + self.guarded.iter().map(Vec::len).sum::<usize>() * TAG_BYTES;

@@ -35,6 +35,10 @@ pub fn check(name: &RecordName, state: Option<&str>, world: &World, model: &Mode
     let has_losses = together.network.nodes.values().any(|node| !node.vault.lacking().is_empty());
     let mut needed = signers.clone();
     needed.extend(model.definitions.keeper_of(&name.record_type));
+    // The holders of a legacy record have not given up their veto.
+    if model.rules >= 5 && record.is_legacy(record.revisions.len()) {
+        needed.extend(record.holders());
+    }
     let Some(refusal) = attempt(together.clone(), &needed, &transaction, model)? else { return Ok(None) };
     needed.extend(record.holders());
     let (refusal, cause) = match attempt(together, &needed, &transaction, model)? {

@@ -21,6 +21,10 @@ impl Generator {
                 forgeries.extend(self.public_forgeries(&row, model));
             }
         }
+        if let Some(keeper) = model.definitions.keeper_of(&row.record.record_type).filter(|_| self.chance(40)) {
+            forgeries.truncate(self.random.usize(..2));
+            forgeries.push(Forgery::Endorsers([keeper, author].into()));
+        }
         let author = self.person(author);
         Some(self.submit(author, Request::Edit { rows: vec![row], forgeries }))
     }

@@ -14,7 +14,10 @@ use crate::{
 
 /// Whether it lives under a version that has been replaced.
 pub(super) fn is_outdated(record: &Record, model: &Model) -> bool {
-    record.type_in(&model.definitions).version < model.definitions.types[&record.name.record_type].version
+    let name = &record.name.record_type;
+    let has_vetoes =
+        model.rules >= 5 && model.definitions.keeper_of(name).is_some() && record.is_legacy(record.revisions.len());
+    has_vetoes || record.type_in(&model.definitions).version < model.definitions.types[name].version
 }
 
 impl Generator {

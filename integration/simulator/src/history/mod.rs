@@ -194,6 +194,8 @@ pub enum Forgery {
     Repetition,
     /// Claims that a private record needs no further signatures.
     NoNeeds,
+    /// Claims that a private record needs only the nodes of these.
+    Endorsers(BTreeSet<Org>),
     /// Hides a private record's key from the ledger's test for duplicates.
     Tag,
     Readers(BTreeSet<Org>),

@@ -158,6 +158,7 @@ impl Display for Forgery {
             Self::Replaces(revision) => write!(f, "replaces revision {revision}"),
             Self::Repetition => f.write_str("has that row twice"),
             Self::NoNeeds => f.write_str("claims that nobody else must sign"),
+            Self::Endorsers(nodes) => write!(f, "claims that it needs only the nodes of {}", plain(nodes)),
             Self::Tag => f.write_str("invents its tag"),
             Self::Readers(readers) => write!(f, "names the readers {}", plain(readers)),
             Self::Without(holder) => write!(f, "leaves out the holder {holder}"),

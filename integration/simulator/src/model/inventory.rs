@@ -5,7 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Deserialize as _;
 use serde_json::Value;
 
-use super::{agreements::Agreements, members::Org, record::Record};
+use super::{
+    agreements::Agreements,
+    members::{Member, Org, Role},
+    record::Record,
+};
 
 #[derive(Debug, Clone, Default)]
 pub struct Inventory {
@@ -117,7 +121,13 @@ impl Inventory {
         self.positions.get(change["record"].as_str()?).copied()
     }
 
-    pub(super) fn observe_record(&mut self, private: &Value, revised: &[usize], records: &[Record]) {
+    pub(super) fn observe_record(
+        &mut self,
+        private: &Value,
+        signers: &[Member],
+        revised: &[usize],
+        records: &[Record],
+    ) {
         let id = text(&private["id"]);
         let revision = revised.iter().find_map(|&record| {
             let mut custodies = records[record].revisions.iter().filter_map(|revision| revision.private.as_ref());
@@ -129,7 +139,8 @@ impl Inventory {
             None => ItemKind::Memo { number: private["content"]["memo"].as_u64() },
         };
         let holders = organisations(&private["holders"]);
-        let endorsers = holders.iter().filter_map(|holder| Some((*holder, *self.before.hosts.get(holder)?))).collect();
+        let served = holders.iter().filter_map(|holder| Some((*holder, *self.before.hosts.get(holder)?)));
+        let endorsers = served.filter(|(_, host)| host.member(Role::Peer).is_among(signers)).collect();
         self.add(Item { endorsers, ..Item::new(id, kind, holders, private) });
     }
 

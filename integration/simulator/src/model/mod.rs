@@ -5,6 +5,7 @@ mod agreements;
 mod balances;
 mod decisions;
 mod definitions;
+mod endorsers;
 mod extract;
 mod fields;
 mod inventory;

@@ -65,7 +65,9 @@ impl Model {
     }
 
     fn observe_custody(&mut self, Commit { origin, operation, private, .. }: &Commit, revised: &[usize]) {
-        private.iter().for_each(|record| self.inventory.observe_record(record, revised, &self.records));
+        private
+            .iter()
+            .for_each(|record| self.inventory.observe_record(record, &origin.signers, revised, &self.records));
         if let Some(author) = origin.signers.first() {
             self.inventory.observe_decision(&operation["decide"], &origin.id, author.organisation);
         }

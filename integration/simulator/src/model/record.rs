@@ -58,6 +58,7 @@ pub struct Custody {
     pub readers: Vec<Org>,
     pub joining: Vec<Org>,
     pub leaving: Vec<Org>,
+    pub needs: serde_json::Value,
 }
 
 /// The transaction that made a revision.

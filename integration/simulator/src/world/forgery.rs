@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use minidlt_protocol::{
     keyed::{Edit, EditConsent, RecordConsent},
     private::{PrivateContent, PrivateEdit, PrivateRecord},
+    registry::{NodeRole, Policy},
     transaction::{Content, Operation},
     types::Name,
 };
@@ -65,6 +66,11 @@ fn forge_private(record: &mut PrivateRecord, content: &mut PrivateContent, forge
         (Forgery::Version(version), _) => record.consent.get_or_insert_with(|| no_consent().into()).terms = *version,
         (Forgery::NoVersion, _) => record.consent = None,
         (Forgery::NoNeeds, _) => record.needs = None,
+        (Forgery::Endorsers(nodes), _) => {
+            let peer = |organisation| Policy::Leaf { organisation, role: NodeRole::Peer.into() };
+            let mut all = Vec::from_iter(names(nodes).into_iter().map(peer));
+            record.needs = if all.len() > 1 { Some(Policy::All { all }) } else { all.pop() };
+        }
         (Forgery::Tag, PrivateEdit::Create { tag }) => *tag = record.root,
         (Forgery::Readers(readers), _) => record.readers = names(readers),
         (Forgery::Without(holder), keyed) => {

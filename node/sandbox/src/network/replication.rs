@@ -63,14 +63,15 @@ impl Network {
         Ok(())
     }
 
-    /// A keeper gets the contents of waiting transactions from their endorsers.
+    /// A keeper gets the contents of waiting transactions from their endorsers and absentees.
     fn fetch_undecided(&self, node: &mut Node) {
         let own = &node.identity.organisation;
         for transaction in self.mempool.undecided().filter(|waiting| waiting.keeper(&self.chain.registry) == Some(own))
         {
+            let absent = transaction.absent_hosts(&self.chain.registry);
             for id in transaction.contents_for(own) {
-                let endorsers = transaction.signed_by().filter_map(|signer| self.source(&signer.organisation));
-                let mut sources = endorsers.filter(|source| source.sends_contents);
+                let asked = transaction.signed_by().map(|signer| &signer.organisation).chain(&absent);
+                let mut sources = asked.filter_map(|name| self.source(name)).filter(|source| source.sends_contents);
                 if let Some(content) = sources.find_map(|source| source.vault.get(&id)) {
                     node.vault.keep_waiting(id, content.clone(), transaction.expires);
                 }

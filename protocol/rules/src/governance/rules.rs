@@ -48,8 +48,8 @@ const OR_OWN_KEY: &str = "nobody; where the user has or gets another role than `
                           From version 2 of the rules on, all users may replace their own key";
 const RECORDS: &str = "nobody; a record of a type: the type's policy, if it has one";
 const REVISIONS: &str = "for each record, what [its type](../govern/record-types.md) asks for a new one, an amendment, a step or a cancellation";
-const HOLDERS: &str =
-    "a peer of each holder; a record of a type: also the type's policy, and a submitter of each joining holder";
+const HOLDERS: &str = "a peer of each holder, except in an [agreed step](../use/absent-parties.md); a record of a type: also the \
+                       type's policy, and a submitter of each joining holder";
 const BATCH: &str = "as for `private` and `revise`, for each of its records";
 const BOOKS: &str = "policy `policies`; for an existing book, also its `issue`";
 const JOINS: &str = "policy `organisations`, or `hosted-members` if it is set and the member is hosted without a vote; nobody for a \
@@ -59,7 +59,7 @@ const MEMBERS: &[Role] = &[Role::UserInvoker, Role::NodeInvoker, Role::Admin];
 const AS_FOR_MEMBER: &str = "nobody; its author needs the role for changing that user or node";
 const NEW_ADMIN: &str = "the organisation's CA, which counts as all its users, and policy `organisations`. Its author is of another \
                          organisation with a vote; if there is none, any user";
-const NEW_HOLDER: &str = "a peer of the new holder";
+const NEW_HOLDER: &str = "a peer of the new holder; from version 5 of the rules on, also a node that serves its author";
 const PURGE: &str = "a peer of each holder; policy `private.purge`, if it is set; and an admin of each holder that has not \
                      accepted it. Up to version 4 of the rules, that policy replaces all admins";
 const OR_MANY_KEYS: &str = "policy `orderers`, where the node becomes or ceases to be an active orderer. From version 2 of the rules on, also where an \

@@ -270,6 +270,17 @@ impl<T: Revisions> Sheet<'_, T> {
         Ok([awaits, follows])
     }
 
+    /// Gives a row the verdict on an amendment that repeats its record's content.
+    pub(crate) fn amend_unchanged(&self, compared: &mut Comparison) -> Result<(), T::Error> {
+        let (Some(id), Some(current)) = (&compared.id, &compared.current) else { return Ok(()) };
+        let edit =
+            self.with_versions(current.edit(id.record_type.clone(), Some(current.content.clone())), Some(current));
+        let notes = (Cell::from_mut(&mut compared.read), Cell::from_mut(&mut compared.deadline));
+        compared.verdict =
+            self.check(&edit, id, &current.links, notes)?.map_or_else(Verdict::Refused, Verdict::Changed);
+        Ok(())
+    }
+
     fn cancellation(
         &self,
         row: &RowToCompare,

@@ -61,7 +61,7 @@ pub(crate) use self::{
     id::TAGS,
     links::resolve,
     refusal::VersionRefusal,
-    signers::check_joining,
+    signers::{check_joining, requires},
     targets::{REVISION_BYTES, Target, pay_for_reading},
 };
 pub use self::{

@@ -202,6 +202,7 @@ coded! { EditRefusal:
 /// failed check with its own code.
 pub(crate) enum VersionRefusal {
     OtherVersion(u64),
+    HolderAbsent,
     NeedsUpgrade { version: u64, current: u64 },
     Inactive(MemberStatus),
     UnknownState { field: String, found: String },
@@ -212,6 +213,9 @@ pub(crate) enum VersionRefusal {
 coded! { VersionRefusal:
     OtherVersion(version) => "other-version",
         "it has version {version} of its type, and this edit is for another; compare it with a current client, and sign again";
+    HolderAbsent => "holder-absent",
+        "it needs a peer of each holder, because it changes its version or an absent holder's consent, or its record is \
+         from before rules version 5; compare it, and sign again";
     NeedsUpgrade { version, current } => "needs-upgrade",
         "it has version {version} of its type, and a higher or redirected amount needs version {current}; upgrade it \
          (minidlt record upgrade), or make a new record";

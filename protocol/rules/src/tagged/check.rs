@@ -4,6 +4,7 @@
 use std::{collections::BTreeMap, ops::RangeInclusive};
 
 use super::{
+    endorsers::names_due_endorsers,
     holdings::{HeldRecord, Holdings, HoldingsError, Occasion},
     kept_targets::KeptTargets,
     needs::needs,
@@ -122,7 +123,11 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
             return Ok(());
         }
         let demands = required_signatures(edit, id, author, self.registry)?;
-        let checked = check_needs(row, &id.record_type, demands.iter().map(|demand| demand.policy.clone()), author);
+        let checked = if names_due_endorsers(row.0, edit, &demands, author, self.registry) {
+            Ok(())
+        } else {
+            check_needs(row, &id.record_type, demands.iter().map(|demand| demand.policy.clone()), author)
+        };
         if self.occasion != Occasion::Audit {
             return Ok(checked?);
         }

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::{
+    endorsers::LaterRevision,
     holdings::{HeldRecord, Holdings, HoldingsError},
     needs::needs,
     parties::{holders_after, privacy_of},
@@ -15,7 +16,8 @@ use super::{
 };
 use crate::{
     keyed::{
-        Comparison, EditRefusal, RecordConsent, RecordId, RowToCompare, Sheet, Verdict, books::Moves, json, merged,
+        Comparison, Demand, EditRefusal, RecordConsent, RecordId, RowToCompare, Sheet, Verdict, books::Moves, json,
+        merged,
     },
     private::{PrivateEdit, PrivateRecord, PrivateRefused, without},
     registry::Policy,
@@ -101,6 +103,17 @@ impl<R: StateReader + ?Sized> Sheet<'_, RecordView<'_, R>> {
         compared: &Comparison,
         author: &Identity,
     ) -> Result<Option<PrivateFields>, HoldingsError> {
+        self.private_fields_of(row, compared, author, false)
+    }
+
+    /// The same. `is_upgrade` is the result of [`Self::upgrade_legacy`].
+    pub fn private_fields_of(
+        &self,
+        row: &RowToCompare,
+        compared: &Comparison,
+        author: &Identity,
+        is_upgrade: bool,
+    ) -> Result<Option<PrivateFields>, HoldingsError> {
         let (Some(holdings), Some(id), Verdict::New(demands) | Verdict::Changed(demands)) =
             (self.table.private, &compared.id, &compared.verdict)
         else {
@@ -128,7 +141,11 @@ impl<R: StateReader + ?Sized> Sheet<'_, RecordView<'_, R>> {
         fields.readers = privacy.iter().flat_map(|it| it.readers_for(&fields.holders, self.registry)).collect();
         fields.needs = needs(name, demands.iter().map(|demand| demand.policy.clone()), &fields.holders, self.author)?;
         fields.consent.clone_from(&compared.consent);
-        let record = fields.record(name, Hash::ZERO);
+        let mut record = fields.record(name, Hash::ZERO);
+        if let Some(needs) = self.needs_with_endorsers(holdings, &record, compared, demands, is_upgrade)? {
+            record.needs = Some(needs.clone());
+            fields.needs = Some(needs);
+        }
         record.permit(author, self.registry)?;
         if !rules.moves.is_empty() && !self.cancel {
             let old = compared.current.as_ref().map(|current| json(&current.content));
@@ -137,6 +154,39 @@ impl<R: StateReader + ?Sized> Sheet<'_, RecordView<'_, R>> {
             moves.check_private(id, &record.holders_after(), self.registry)?;
         }
         Ok(Some(fields.holding_until(compared.deadline, self.now)))
+    }
+
+    /// A legacy record names its endorsers only in its upgrade, and any other record only in its steps.
+    fn needs_with_endorsers(
+        &self,
+        holdings: &Holdings<'_, R>,
+        private: &PrivateRecord,
+        Comparison { current, changes, .. }: &Comparison,
+        demands: &[Demand],
+        is_upgrade: bool,
+    ) -> Result<Option<Policy>, HoldingsError> {
+        let tag = private.keyed.as_ref().and_then(PrivateEdit::tag);
+        let (Some(current), Some(scope), Some(tag)) = (current, Scope::of(private), tag) else { return Ok(None) };
+        let only_attaches = changes.is_empty() && !self.cancel;
+        if !is_upgrade && (only_attaches || holdings.table().is_legacy(&scope, tag, current.revision, self.registry)?) {
+            return Ok(None);
+        }
+        let consent = current.consent.as_deref();
+        Ok(LaterRevision { private, author: self.author, consent, changes, demands }.needs(self.registry))
+    }
+
+    /// Turns an unchanged row into the upgrade of its record, if that is a legacy record. Returns whether it did.
+    pub fn upgrade_legacy(&self, compared: &mut Comparison) -> Result<bool, HoldingsError> {
+        let (Some(holdings), Some(id), Verdict::Unchanged) = (self.table.private, &compared.id, &compared.verdict)
+        else {
+            return Ok(false);
+        };
+        let Some(held) = self.table.held(id)? else { return Ok(false) };
+        let is_legacy = holdings.table().is_legacy(&held.scope, &held.tag, held.last.revision, self.registry)?;
+        if is_legacy {
+            self.amend_unchanged(compared)?;
+        }
+        Ok(is_legacy)
     }
 
     fn of_creation(

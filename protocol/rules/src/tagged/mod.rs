@@ -12,6 +12,8 @@
 //! | module | holds |
 //! |---|---|
 //! | `table` | what the state has of them, and their execution |
+//! | `endorsers` | the `needs` of a step that no holder can veto |
+//! | `absence` | when execution lets a revision do without some of its holders |
 //! | `needs` | the signatures that a content asks for, as others may see them |
 //! | `holdings` | the records that one organisation has |
 //! | `parties` | who holds a revision, and what a new holder gets |
@@ -22,8 +24,10 @@
 //! | `view` | public and private records together |
 //! | `fields` | what a compared row needs to become a private record |
 
+mod absence;
 mod bought;
 mod check;
+mod endorsers;
 mod fields;
 mod holdings;
 mod kept_targets;
@@ -35,6 +39,7 @@ mod targets;
 mod view;
 
 pub use self::{
+    absence::adoption_row,
     check::CheckReport,
     fields::PrivateFields,
     holdings::{Contents, HeldRecord, Holdings, HoldingsError, Location, MAX_LOOKBACK, Occasion},

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use crate::{
     private::PrivateRefused,
-    registry::{NodeRole, Policy, Role},
+    registry::{NodeRole, Policy, Registry, Role},
 };
 use minidlt_core::types::Name;
 
@@ -25,7 +25,7 @@ pub fn needs(
     holders: &[Name],
     author: &Name,
 ) -> Result<Option<Policy>, PrivateRefused> {
-    match rest(&Policy::All { all: policies.into_iter().collect() }, holders, author) {
+    match rest(&Policy::All { all: policies.into_iter().collect() }, holders, author, &|_| true) {
         Rest::Nothing => Ok(None),
         Rest::Policy(policy) => Ok(Some(policy)),
         // Which one it is would tell of the content.
@@ -36,13 +36,36 @@ pub fn needs(
     }
 }
 
-fn rest(policy: &Policy, holders: &[Name], author: &Name) -> Rest {
+/// The same for a record that only these `peers` endorse in any case. It has them, and the other peers that the policies name.
+/// `None` if it cannot be met, or would be too large.
+pub(super) fn needs_with_peers(
+    policies: &[Policy],
+    holders: &[Name],
+    peers: &BTreeSet<&Name>,
+    author: &Name,
+    registry: &Registry,
+) -> Option<Policy> {
+    let peer_of = |holder: &&Name| Policy::Leaf { organisation: (*holder).clone(), role: NodeRole::Peer.into() };
+    let mut all = Vec::from_iter(peers.iter().map(peer_of));
+    let is_implied = |holder: &Name| peers.contains(holder) || !registry.is_active(holder);
+    match rest(&Policy::All { all: policies.to_vec() }, holders, author, &is_implied) {
+        Rest::Nothing => {}
+        Rest::Policy(policy) => all.push(policy),
+        Rest::Impossible => return None,
+    }
+    Some(at_least(all.len(), all)).filter(|needs| needs.check(false).is_ok())
+}
+
+/// `is_implied` tells the holders whose peers need no mention.
+fn rest(policy: &Policy, holders: &[Name], author: &Name, is_implied: &dyn Fn(&Name) -> bool) -> Rest {
     match policy {
         Policy::Named { .. } | Policy::SeveralNamed { .. } => Rest::Impossible,
         Policy::Leaf { organisation, .. } | Policy::Several { organisation, .. } if !holders.contains(organisation) => {
             Rest::Impossible
         }
-        Policy::Leaf { role, .. } if *role == NodeRole::Peer.into() => Rest::Nothing,
+        Policy::Leaf { organisation, role } if *role == NodeRole::Peer.into() && is_implied(organisation) => {
+            Rest::Nothing
+        }
         Policy::Leaf { organisation, role } if organisation == author && *role == Role::Submitter.into() => {
             Rest::Nothing
         }
@@ -50,7 +73,7 @@ fn rest(policy: &Policy, holders: &[Name], author: &Name) -> Rest {
         Policy::Any { .. } | Policy::All { .. } | Policy::AtLeast { .. } => {
             let (mut least, mut parts) = (policy.least(), Vec::new());
             for part in policy.parts() {
-                match rest(part, holders, author) {
+                match rest(part, holders, author, is_implied) {
                     Rest::Nothing => least = least.saturating_sub(1),
                     Rest::Policy(part) => parts.push(part),
                     Rest::Impossible => {}

@@ -3,11 +3,11 @@
 
 use std::collections::BTreeSet;
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use sha2::{Digest as _, Sha256};
 
 use crate::{
-    keyed::{EditRefusal, Moment, Origin, RecordConsent, TAGS, terms_of},
+    keyed::{EditRefusal, Moment, Origin, RecordConsent, TAGS, VersionRefusal, terms_of},
     private::{ContentId, CustodyChange, PrivateEdit, PrivateRecord, PrivateRefused, Purge, Purges, private_id},
     registry::Registry,
 };
@@ -202,6 +202,16 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
         Ok(stored.filter(|entry| entry.moment() <= self.moment))
     }
 
+    /// The value of a key that is written only once, at any moment.
+    pub(super) fn permanent<T: DeserializeOwned>(&self, key: &[u8]) -> Result<Option<T>, StateError> {
+        let value = match self.pending.and_then(|pending| pending.get(key)) {
+            Some(written) => written.clone(),
+            None => state::value(self.reader, u64::MAX, key)?,
+        };
+        let decoded = value.map(|bytes| codec::decode(&bytes, bytes.len())).transpose();
+        decoded.map_err(|error| StateError(format!("{}: {error}", key.escape_ascii())))
+    }
+
     /// The last entry of the record with this tag. The steps double until they overshoot, and then halve.
     pub fn last(&self, scope: &Scope, tag: Option<&Hash>) -> Result<Option<TagEntry>, StateError> {
         let (mut last, mut step, mut grows) = (None::<TagEntry>, 1_u64, true);
@@ -322,6 +332,11 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
         };
         if let Some(conflict) = conflict {
             return Ok(Err(conflict.into()));
+        }
+        if let Some((last, tag)) = last.as_ref().zip(keyed.tag())
+            && !self.allows_absence(private, (&scope, tag), last, origin.registry)?
+        {
+            return Ok(Err(EditRefusal::from(VersionRefusal::HolderAbsent).into()));
         }
         let standing = if matches!(keyed, PrivateEdit::Cancel { .. }) { Standing::Cancelled } else { Standing::Active };
         let holders = Some(private.holders_after()).filter(|after| *after != scope.holders).unwrap_or_default();

@@ -98,7 +98,7 @@ impl Transaction {
     }
 
     /// Checks a decision against the transactions that it names. So a keeper changes the root of an organisation's
-    /// balances only with a transaction that a peer of that organisation has signed.
+    /// balances only with a transaction that names it as a holder.
     pub fn check_decided(&self, decided: &[&Self], registry: &Registry) -> Result<(), Refusal> {
         let Some(Decision { transactions, refused, extracts, .. }) = self.decision() else { return Ok(()) };
         let refused = BTreeSet::from_iter(refused);

@@ -9,13 +9,31 @@ use crate::{
     record_type::{self, TypeRefused},
     registry::{Explanation, NodeRole, Policy, PolicyContext, Registry, SignerRole, wording},
 };
-use minidlt_core::types::{Identity, Name};
+use minidlt_core::types::{Identity, Name, RulesVersion};
 
 impl Transaction {
     /// Checks that it has all endorsements that it needs. This is a rule of blocks: otherwise, anybody could remove the
     /// endorsements of a transaction and have it committed as failed. Its author could not submit it again, because
     /// each id is committed only once.
     pub fn check_endorsements(&self, registry: &Registry) -> Result<(), Refusal> {
+        self.check_collected(registry)?;
+        self.check_countersigned(registry)
+    }
+
+    /// Holders honour a share only if its gateway has signed it. This is no policy, so no other node can ask for it.
+    fn check_countersigned(&self, registry: &Registry) -> Result<(), Refusal> {
+        if !self.is_share() || registry.rules < RulesVersion::FIFTH {
+            return Ok(());
+        }
+        let host = registry.host_of(&self.author.organisation);
+        if self.signed_by().any(|signer| signer.organisation == *host && registry.active_node(signer).is_some()) {
+            return Ok(());
+        }
+        Err(PrivateRefused::NotHeld { missing: format!("a node of {host}") }.into())
+    }
+
+    /// Checks the endorsements that a gateway collects: all but its own on a share.
+    pub fn check_collected(&self, registry: &Registry) -> Result<(), Refusal> {
         self.check_policies(registry)?;
         let lacking = self.explain_documents(registry).filter(|explained| !explained.met);
         lacking.map_or(Ok(()), |lacking| Err(Refusal::DocumentsNotHeld(lacking.missing())))

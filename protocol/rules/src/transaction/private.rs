@@ -118,6 +118,12 @@ impl Transaction {
         })
     }
 
+    /// The organisations whose nodes serve the [absentees](PrivateRecord::absentees) of any of its records.
+    pub fn absent_hosts(&self, registry: &Registry) -> BTreeSet<Name> {
+        let absentees = self.distinct_private().flat_map(|(_, private)| private.absentees(registry));
+        absentees.map(|holder| registry.host_of(holder).clone()).collect()
+    }
+
     /// Whether it gives a private record to a further organisation.
     pub fn is_share(&self) -> bool {
         matches!(&self.effect, Effect::Custody(change) if matches!(**change, CustodyChange::Share(_)))

@@ -151,7 +151,7 @@ impl Transaction {
         // The records are distinct, so none reads what another writes.
         for (at, private) in self.private_records().iter().enumerate() {
             match table.execute((private, self.index(at)), origin)? {
-                Ok(row) => rows.extend(row),
+                Ok(row) => rows.extend(row.into_iter().chain(table.upgrade_row(private, origin.registry)?)),
                 Err(refused) => return Ok(Err(refused.in_row(self.row(at)).into())),
             }
         }

@@ -42,7 +42,8 @@ impl Lists<'_> {
         });
         let present = without(holders, joining);
         let previous = self.record.previous().and_then(|previous| previous.private.as_ref());
-        let mut hosts = holders.iter().filter_map(|holder| agreed.hosts.get(holder));
+        let endorsers = holders.iter().filter(|holder| !self.model.may_be_absent(**holder, self.record));
+        let mut hosts = endorsers.filter_map(|holder| agreed.hosts.get(holder));
         if BTreeSet::from_iter(entitled) != BTreeSet::from_iter(readers) {
             Some("a record has other readers than its type")
         } else if previous.is_some_and(|previous| without(&previous.holders, &previous.leaving) != present) {
@@ -58,15 +59,17 @@ impl Lists<'_> {
         }
     }
 
-    /// What only holders can see. One of them must be honest.
+    /// What only holders can see. An honest one must have endorsed it.
     fn private_flaw(&self) -> Option<&'static str> {
         let Custody { holders, joining, leaving, .. } = self.custody;
         let agreed = &self.model.inventory.before;
         let record_type = &self.record.name.record_type;
         let present = without(holders, joining);
-        let is_honest =
-            |holder: &Org| agreed.hosts.get(holder).is_some_and(|host| !self.model.dishonest.contains(host));
         let revision = self.record.current();
+        let vouches = |host: &Org| {
+            !self.model.dishonest.contains(host) && host.member(Role::Peer).is_among(&revision.origin.signers)
+        };
+        let is_honest = |holder: &Org| agreed.hosts.get(holder).is_some_and(vouches);
         let new = self.named(&revision.content);
         let is_named = |names: &[(&str, Org)], holder: Org| names.iter().any(|(_, named)| *named == holder);
         if joining.iter().any(|holder| is_honest(holder) && !is_named(&new, *holder)) {

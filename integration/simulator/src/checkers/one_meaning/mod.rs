@@ -2,7 +2,7 @@
 //!
 //! A history with private books and honest keepers gets a public twin. That must accept all that the history commits,
 //! and refuse all that it refuses, unless private books cannot express the edit. The twin ends when it cannot follow:
-//! at a restatement, at two records with one name, or at a known fault.
+//! at a restatement, at two records with one name, at the upgrade of a legacy record, or at a known fault.
 
 mod private_edit;
 mod twin;
@@ -92,6 +92,11 @@ fn follow(twin: &mut Twin, blocks: &[Arc<CommittedBlock>], world: &World, model:
             }
             match twin.repeat(transaction, &revised, block.header.created) {
                 Err(Error::Refusal(_)) if !transaction.needs_decision() => return Ok(Some(Ending::CannotFollow)),
+                Err(Error::Refusal(refusal))
+                    if refusal.detail.ends_with("it changes nothing") && revised.iter().any(upgrades_legacy) =>
+                {
+                    return Ok(Some(Ending::CannotFollow));
+                }
                 Err(Error::Refusal(refusal)) => {
                     let detail = format!("{}: {}", first.name, refusal.detail);
                     let violation = Promise::OneMeaning.violation("only private books accept an edit", detail);
@@ -105,6 +110,11 @@ fn follow(twin: &mut Twin, blocks: &[Arc<CommittedBlock>], world: &World, model:
         }
     }
     Ok(None)
+}
+
+/// A public record has no veto to give up.
+fn upgrades_legacy((record, revision): &(&Record, &Revision)) -> bool {
+    record.is_legacy(revision.replaces) && !record.is_legacy(revision.replaces + 1)
 }
 
 fn revised_by<'a>(id: &str, model: &'a Model) -> Vec<(&'a Record, &'a Revision)> {

@@ -16,7 +16,10 @@ mod policies;
 mod rules_4;
 
 use self::approval::Approval;
-pub(crate) use self::{admission::counts_as_new, approval::check_joining};
+pub(crate) use self::{
+    admission::counts_as_new,
+    approval::{check_joining, requires},
+};
 use super::{
     demand::Demand,
     edit::{Edit, EditConsent, RecordConsent},

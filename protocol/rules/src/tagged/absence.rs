@@ -1,0 +1,87 @@
+//! What execution checks of a revision that some holders [need not endorse](PrivateRecord::absentees).
+//!
+//! The holders of a record from before version 5 of the rules could rely on their nodes to stop a false revision. They give
+//! that up only by upgrading the record. Until then it is a *legacy* record.
+
+use super::table::{Scope, TagEntry, TagTable};
+use crate::{
+    keyed::{Moment, RecordConsent, terms_of},
+    private::{PrivateEdit, PrivateRecord},
+    registry::Registry,
+};
+use minidlt_core::{
+    codec,
+    types::{Hash, RulesVersion},
+};
+use minidlt_state::{StateError, StateReader, StateRow};
+
+/// Has the time and the height of the first block by version 5 or later, unless the network began with that.
+const LEGACY_UNTIL: &[u8] = b"legacy-until";
+
+/// What a block that changes the rules writes, so that earlier records can be told from later ones.
+pub fn adoption_row(before: RulesVersion, after: RulesVersion, block: Moment) -> Option<StateRow> {
+    let adopts = before < RulesVersion::FIFTH && after >= RulesVersion::FIFTH;
+    adopts.then(|| (LEGACY_UNTIL.to_vec(), Some(codec::encode(&(block.created, block.height)))))
+}
+
+/// Has the number of the revision that upgraded a legacy record.
+fn upgrade_key(scope: &Scope, tag: &Hash) -> Vec<u8> {
+    format!("upgraded/{}", scope.record(tag)).into_bytes()
+}
+
+impl<R: StateReader + ?Sized> TagTable<'_, R> {
+    /// Whether a record was a legacy record at this revision.
+    pub(super) fn is_legacy(
+        &self,
+        scope: &Scope,
+        tag: &Hash,
+        revision: u64,
+        registry: &Registry,
+    ) -> Result<bool, StateError> {
+        if registry.rules < RulesVersion::FIFTH || registry.keeper_of(&scope.record_type).is_none() {
+            return Ok(false);
+        }
+        let Some((created, height)) = self.permanent(LEGACY_UNTIL)? else { return Ok(false) };
+        if self.get(scope, Some(tag), 1)?.is_some_and(|first| first.moment() > Moment { created, height }) {
+            return Ok(false);
+        }
+        // When a ledger is checked, the state also has later upgrades.
+        Ok(self.permanent::<u64>(&upgrade_key(scope, tag))?.is_none_or(|upgrade| upgrade > revision))
+    }
+
+    /// Whether a revision can do without its absentees. `last` is the one that it replaces.
+    pub(super) fn allows_absence(
+        &self,
+        private: &PrivateRecord,
+        (scope, tag): (&Scope, &Hash),
+        last: &TagEntry,
+        registry: &Registry,
+    ) -> Result<bool, StateError> {
+        let absentees = private.absentees(registry);
+        let cancels = matches!(private.keyed, Some(PrivateEdit::Cancel { .. }));
+        let lists = |consent: &Option<RecordConsent>, holder| consent.iter().any(|all| all.parties.contains(holder));
+        let changes_consent = |holder| lists(&last.consent, holder) != (lists(&private.consent, holder) && !cancels);
+        Ok(absentees.is_empty()
+            || (private.terms() == terms_of(last.consent.as_ref())
+                && !absentees.into_iter().any(changes_consent)
+                && !self.is_legacy(scope, tag, last.revision, registry)?))
+    }
+
+    /// What a successful revision also writes if it upgrades a legacy record. It does so by changing the version, or by
+    /// naming all holders as its endorsers.
+    pub(crate) fn upgrade_row(
+        &self,
+        private: &PrivateRecord,
+        registry: &Registry,
+    ) -> Result<Option<StateRow>, StateError> {
+        let Some(PrivateEdit::Amend { tag, replaces }) = private.keyed else { return Ok(None) };
+        let Some(scope) = Scope::of(private) else { return Ok(None) };
+        if !self.is_legacy(&scope, &tag, replaces, registry)? {
+            return Ok(None);
+        }
+        let before = self.get(&scope, Some(&tag), replaces)?.and_then(|replaced| replaced.consent);
+        let version = registry.type_of(&scope.record_type, before.as_ref()).map(|version| version.terms);
+        let upgrades = private.names_endorsers(registry) || version != Some(private.terms());
+        Ok(upgrades.then(|| (upgrade_key(&scope, &tag), Some(codec::encode(&(replaces + 1))))))
+    }
+}

@@ -196,9 +196,19 @@ impl<'a> Transition<'a> {
             Check::NoReduction => self.before.is_none_or(|before| amount >= before.content.amount("/amount")),
             Check::AfterDeadline => deadline.is_some_and(|deadline| today > deadline),
             Check::BeforeDeadline | Check::Unexpired { .. } => deadline.is_some_and(|deadline| today <= deadline),
+            _ if self.is_freed_of_link(model) => true,
             Check::LinkIsDone => self.linked_states(model).contains(&"done"),
             Check::LinkIsNotVoid { .. } => self.linked_states(model).iter().any(|state| *state != "void"),
         }
+    }
+
+    /// Whether it cancels an unposted record whose target no check may read any more.
+    fn is_freed_of_link(&self, model: &Model) -> bool {
+        let is_posted = |states: &States| states.posted.iter().any(|posted| posted == self.after.content.state());
+        self.after.is_cancelled
+            && !self.terms.keyed.moves.is_empty()
+            && !self.terms.keyed.states.as_ref().is_none_or(is_posted)
+            && self.linked_states(model).len() < self.targets("link", model).len()
     }
 
     /// Those of the targets that a check may read.
@@ -280,6 +290,16 @@ impl<'a> Transition<'a> {
         // An organisation can have signed before it was removed.
         if !(is_met(self.policy(model)) || (self.is_stranded(model) && is_met(self.stated_policy()))) {
             return Err(Breach::Signature);
+        }
+        // An upgrade ends the old terms, so they must allow a cancellation.
+        if let Some(before) = self.before.filter(|_| self.is_upgrade()) {
+            let ending = Revision {
+                is_cancelled: true,
+                has_documents: false,
+                origin: self.after.origin.clone(),
+                ..before.clone()
+            };
+            Transition { after: &ending, terms: self.former_terms, ..*self }.check_terms(model)?;
         }
         self.checks()
             .into_iter()

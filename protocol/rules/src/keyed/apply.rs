@@ -117,7 +117,10 @@ impl<R: StateReader + ?Sized> Journal<'_, R> {
             let current = entry.map(|entry| self.retire(&id, entry)).transpose()?;
             let next = self.next(edit, &versions, current).map_err(|error| error.of(at, &id))?;
             if record_type.has_check(needs_ledger) {
-                unchecked.push((at, id.clone(), rules, next.links.clone()));
+                unchecked.push((at, Cow::Borrowed(edit), id.clone(), next.links.clone()));
+            }
+            if let Some(cancellation) = edit.implied_cancellation(registry) {
+                unchecked.push((at, Cow::Owned(cancellation), id.clone(), next.links.clone()));
             }
             if !rules.moves.is_empty() {
                 moving.insert(at, (id.clone(), rules, [next.links.clone(), Vec::new()]));
@@ -146,16 +149,8 @@ impl<R: StateReader + ?Sized> Journal<'_, R> {
             self.put_current(&id, &Revision { links, ..revision });
         }
         // Checks see the records as the whole transaction leaves them.
-        for (at, id, rules, links) in unchecked {
-            let edit = &edits[at];
-            let author = &self.origin.author.organisation;
-            let candidate = Candidate::of_edit(edit, author, registry).map_err(|error| error.of(at, &id))?;
-            let Some(candidate) = candidate else { continue };
-            let named = candidate.named(rules);
-            let targets =
-                Targets::public(&self.table(), &named, edit, (edit.owner(author), &links), registry, &mut fuel)?;
-            let held = candidate.run(needs_ledger, &targets, self.origin.block.created, &mut fuel);
-            held.map_err(|error| EditRefusal::Schema(error).of(at, &id))?;
+        for (at, edit, id, links) in unchecked {
+            self.run_checks(&edit, &links, &mut fuel)?.map_err(|error| error.of(at, &id))?;
         }
         for (at, (id, rules, links)) in moving {
             if let Some(key) = self.shadowing_asset(&edits[at], (&id, rules), &links)? {
@@ -167,6 +162,24 @@ impl<R: StateReader + ?Sized> Journal<'_, R> {
         // This comes last, because it is not undone.
         let table = BookTable::at(self.reader, self.origin.head);
         Ok(books.post((self.origin.transaction, moved.as_slice()), &table, registry)??)
+    }
+
+    /// Runs the checks that need the ledger. `links` are those of the replaced revision.
+    fn run_checks(
+        &self,
+        edit: &Edit,
+        links: &[RecordId],
+        fuel: &mut u64,
+    ) -> Result<Result<(), EditRefusal>, StateError> {
+        let Origin { author, block, registry, .. } = *self.origin;
+        let candidate = match Candidate::of_edit(edit, &author.organisation, registry) {
+            Ok(Some(candidate)) => candidate,
+            other => return Ok(other.map(drop)),
+        };
+        let named = Vec::from_iter(candidate.record_type().keyed.iter().flat_map(|rules| candidate.named(rules)));
+        let targets =
+            Targets::public(&self.table(), &named, edit, (edit.owner(&author.organisation), links), registry, fuel)?;
+        Ok(candidate.run(needs_ledger, &targets, block.created, fuel).map(drop).map_err(EditRefusal::Schema))
     }
 
     /// A new asset that is written without its owner, and means the record of the edit's owner although others have that

@@ -380,6 +380,11 @@ impl<T: Revisions> Sheet<'_, T> {
         (read, deadline): Notes<'_>,
     ) -> Result<Result<Vec<Demand>, EditRefusal>, T::Error> {
         let (name, _, rules) = self.record_type;
+        if let Some(cancellation) = edit.implied_cancellation(self.registry)
+            && let Err(refusal) = self.check(&cancellation, id, kept, (read, deadline))?
+        {
+            return Ok(Err(refusal));
+        }
         let of = (edit.owner(self.author), kept);
         let checked = Candidate::of_edit(edit, self.author, self.registry).and_then(|candidate| {
             if let Some((content, candidate)) = edit.content.as_ref().zip(candidate.as_ref()) {
@@ -400,13 +405,16 @@ impl<T: Revisions> Sheet<'_, T> {
         if let Err(error) = self.table.check_references(named, edit, of, self.registry)? {
             return Ok(Err(error));
         }
+        // A cancellation may be under another version than the sheet.
+        let rules = candidate.record_type().keyed.as_ref().filter(|_| edit.content.is_none()).unwrap_or(rules);
         let (mut named, full) = (candidate.named(rules), candidate.fuel());
         let mut fuel = full;
         let targets = match named.is_empty() {
             true => Targets::default(),
             false => self.table.targets(&named, edit, of, self.registry, &mut fuel)?,
         };
-        let held = candidate.run(|_| true, &targets, self.now, &mut fuel).map(|until| deadline.set(until));
+        let held =
+            candidate.run(|_| true, &targets, self.now, &mut fuel).map(|until| deadline.set(until.min(deadline.get())));
         read.set(read.get() + (full - fuel) as usize);
         named.retain(|(_, target, _)| *target != name);
         Ok(held.map_err(EditRefusal::Schema).and_then(|()| targets.require(&named)).map(|()| demands))

@@ -55,7 +55,12 @@ impl Preview {
     ) -> Result<Self, Failure<EditRefusal>> {
         let rules = EditVersions::of(edit, registry)?.after.rules;
         if rules.moves.is_empty() {
-            return Ok(Self { consent: edit.consent.clone(), ..Self::default() });
+            // Libraries of 0.4.0 take a consent for a sign of moves, and the current version needs none.
+            let current = registry.record_types.get(&edit.record_type).map(|current| [current.terms; 2]);
+            return Ok(Self {
+                consent: edit.consent.clone().filter(|_| edit.stated_terms() != current),
+                ..Self::default()
+            });
         }
         let before = current.and_then(|current| current.consent.as_deref().cloned());
         let after = Case::new(edit, id, &author.organisation, registry)?.propose_consent(author, demands)?;
@@ -113,7 +118,7 @@ impl<T> Sheet<'_, T> {
         match Preview::of((&edit, id), compared.current.as_ref(), (author, demands), state, self.registry) {
             Ok(preview) => {
                 compared.read += preview.transfers.len() * TRANSFER_BYTES;
-                let after = preview.consent.as_ref().map(|consent| consent.after.clone());
+                let after = preview.consent.as_ref().or(edit.consent.as_ref()).map(|consent| consent.after.clone());
                 compared.consent = after.filter(|after| has_moves || after.terms > 0);
                 Ok(preview)
             }

@@ -8,6 +8,7 @@ use std::{
 use minidlt_cel::{Record, Referenced};
 
 use super::{
+    books::Moves,
     edit::Edit,
     id::{RecordId, text_of},
     links::{EarlierLinks, Reference, resolve},
@@ -18,7 +19,7 @@ use super::{
 };
 use crate::{
     detail::ErrorDetail,
-    registry::{Registry, VERSIONS_SINCE},
+    registry::{KeyRules, Phase, Registry, VERSIONS_SINCE},
     schema::{Schema, SchemaMismatch},
 };
 use minidlt_core::{codec::Json, content::Content, types::Name};
@@ -97,7 +98,8 @@ pub struct Targets {
     /// By field and name.
     found: BTreeMap<(String, String), (RecordId, Content, Schema)>,
     objection: Option<ErrorDetail>,
-    left_to_keeper: BTreeSet<(String, String)>,
+    /// Those that are left to a keeper, or that no longer count.
+    skipped: BTreeSet<(String, String)>,
 }
 
 impl Targets {
@@ -117,8 +119,16 @@ impl Targets {
                 && let Some(of) = registry.type_version(record_type, target.terms)
             {
                 pay_for_reading(target.bytes, fuel);
-                all.objection = all.objection.or_else(|| target.objection(field, versions?.after, registry));
-                all.found.insert(((*field).clone(), name.clone()), (target.id, target.content, of.schema.clone()));
+                let key = ((*field).clone(), name.clone());
+                let objection = versions.and_then(|versions| target.objection(field, versions.after, registry));
+                // Otherwise whoever cancels or upgrades the target would keep the amount reserved.
+                if objection.is_some() && versions.is_some_and(|versions| cancels_unposted(edit, versions.after.rules))
+                {
+                    all.skipped.insert(key);
+                    continue;
+                }
+                all.objection = all.objection.or(objection);
+                all.found.insert(key, (target.id, target.content, of.schema.clone()));
             }
         }
         Ok(all)
@@ -147,14 +157,14 @@ impl Targets {
 
     pub(crate) fn has(&self, (field, _, name): &Reference<'_>) -> bool {
         let key = ((*field).clone(), name.clone());
-        self.found.contains_key(&key) || self.left_to_keeper.contains(&key)
+        self.found.contains_key(&key) || self.skipped.contains(&key)
     }
 
     pub(crate) fn leave_to_keeper(&mut self, (field, _, name): &Reference<'_>) {
-        self.left_to_keeper.insert(((*field).clone(), name.clone()));
+        self.skipped.insert(((*field).clone(), name.clone()));
     }
 
-    /// Checks that each of these was found, or is left to a keeper.
+    /// Checks that each of these was found, or is skipped.
     pub(crate) fn require(&self, named: &[Reference<'_>]) -> Result<(), EditRefusal> {
         let missing = named.iter().find(|reference| !self.has(reference));
         let Some((field, record_type, name)) = missing else { return Ok(()) };
@@ -172,6 +182,11 @@ impl Targets {
         }
         Some(records)
     }
+}
+
+fn cancels_unposted(edit: &Edit, rules: &KeyRules) -> bool {
+    let last = edit.before.as_ref().filter(|_| edit.content.is_none() && !rules.moves.is_empty());
+    last.is_some_and(|last| Moves::phase_of(rules, last).is_ok_and(|phase| phase != Phase::Posted))
 }
 
 /// The value of `refs.FIELD`: a list if the field is one, or lies in one. `None` if it is empty otherwise.

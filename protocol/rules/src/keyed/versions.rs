@@ -81,6 +81,14 @@ impl Edit {
         Some([if self.before.is_some() { terms_of(before.as_ref()) } else { after.terms }, after.terms])
     }
 
+    /// If it is an upgrade: the cancellation that its old version must allow, because both end the old terms.
+    pub(crate) fn implied_cancellation(&self, registry: &Registry) -> Option<Self> {
+        let versions = EditVersions::of(self, registry).ok().filter(EditVersions::is_upgrade)?;
+        let mut cancellation = Self { content: None, ..self.clone() };
+        cancellation.consent.as_mut()?.after.terms = versions.before.number();
+        Some(cancellation)
+    }
+
     /// Sets its `consent` from those of two revisions. They omit version 0, which an edit must name once there are others.
     pub fn state_consent(&mut self, before: Option<&RecordConsent>, after: Option<RecordConsent>, registry: &Registry) {
         let has_others = || registry.record_types.get(&self.record_type).is_some_and(|current| current.terms > 0);

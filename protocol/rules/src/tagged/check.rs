@@ -96,16 +96,20 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         // References come last, so the order of the rows does not matter.
         revised.iter().try_for_each(|(at, _, edit, held)| {
             let (held, holders) = (held.as_ref(), &rows[*at].0.holders);
-            let from = Referrer {
-                edit,
-                held,
-                author,
-                holders,
-                batch: &batch,
-                moment: self.moment,
-                sources: Default::default(),
-            };
-            self.check_content(rows[*at], &from, lifetime, &mut fuel, &mut report).map_err(|error| in_row(*at, error))
+            let implied = edit.implied_cancellation(self.registry);
+            [edit].into_iter().chain(&implied).try_for_each(|edit| {
+                let from = Referrer {
+                    edit,
+                    held,
+                    author,
+                    holders,
+                    batch: &batch,
+                    moment: self.moment,
+                    sources: Default::default(),
+                };
+                self.check_content(rows[*at].0, &from, lifetime, &mut fuel, &mut report)
+                    .map_err(|error| in_row(*at, error))
+            })
         })?;
         Ok(report)
     }
@@ -157,20 +161,21 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
     /// Checks the references of a revision, and runs its type's checks on fuel from the `pool`.
     fn check_content(
         &self,
-        (private, PrivateContent { record, .. }): Row<'_>,
+        private: &PrivateRecord,
         from: &Referrer<'_>,
         lifetime: &RangeInclusive<Timestamp>,
         pool: &mut u64,
         report: &mut CheckReport,
     ) -> Result<(), HoldingsError> {
         let TypeVersion { record_type: of, rules, .. } = EditVersions::of(from.edit, self.registry)?.after;
+        let record = from.edit.content.as_ref().or(from.edit.before.as_ref()).ok_or(EditRefusal::Nothing)?;
         let (is_joining, now) = (private.joining.contains(self.own), *lifetime.start());
         let candidate = match is_joining {
             true => Some(Candidate::joining(of, record)),
             false => Candidate::of_edit(from.edit, from.author, self.registry)?,
         };
         let Some(candidate) = candidate else { return Ok(()) };
-        if private.may_be_step(of, self.registry.rules) {
+        if from.edit.content.is_some() && private.may_be_step(of, self.registry.rules) {
             candidate.check_schema().map_err(EditRefusal::Schema)?;
         }
         let mut fuel = candidate.fuel().min(*pool);

@@ -76,9 +76,12 @@ impl Transaction {
             let id = keyed::keyed_type(name, registry).ok().and_then(|(_, rules)| edits[at].id(rules, author).ok());
             EditRefusal::Schema(mismatch).of(at, &id.map_or_else(|| name.to_string(), |id| id.to_string()))
         };
+        let implied =
+            edits.iter().enumerate().filter_map(|(at, edit)| Some((at, edit.implied_cancellation(registry)?)));
+        let implied = Vec::from_iter(implied);
         let mut by_version: BTreeMap<(&Name, u64), (&RecordType, Vec<usize>)> = BTreeMap::new();
         let (mut candidates, mut fuel) = (Vec::new(), self.check_fuel(registry));
-        for (at, edit) in edits.iter().enumerate() {
+        for (at, edit) in edits.iter().enumerate().chain(implied.iter().map(|(at, edit)| (*at, edit))) {
             if edit.before.is_none() {
                 record_type::active(&edit.record_type, registry)?;
             }

@@ -1,6 +1,6 @@
 //! The versions of types that the edits of a transaction name. Its cost is theirs, so no later version can raise it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
     keyed::{Edit, EditRefused},
@@ -35,12 +35,19 @@ impl NamedVersions {
         }
     }
 
-    /// The highest cost among the named versions of a type, or else that of its current one.
+    /// The cost under the two dearest named versions of a type, since an upgrade has two. If it names none, that under
+    /// the current one.
     pub fn cost(&self, name: &Name, registry: &Registry, looks: impl Fn(&RecordType) -> u64) -> u64 {
         let Some(current) = registry.record_types.get(name) else { return 0 };
+        if current.terms == 0 {
+            return looks(current);
+        }
         let named = self.0.iter().filter(|(named, _)| named == name).take(MAX_NAMED_VERSIONS + 2);
         let versions =
             named.map(|(_, terms)| terms.and_then(|terms| registry.type_version(name, terms)).unwrap_or(current));
-        versions.map(&looks).max().unwrap_or_else(|| looks(current))
+        let costs = BTreeMap::from_iter(versions.map(|version| (version.terms, looks(version))));
+        let mut costs = Vec::from_iter(costs.into_values());
+        costs.sort_unstable();
+        costs.into_iter().rev().take(2).reduce(u64::saturating_add).unwrap_or_else(|| looks(current))
     }
 }

@@ -279,3 +279,37 @@ fn versions_are_in_the_state_and_bounded() {
     assert_eq!(market.versions("issue").len(), MAX_TYPE_VERSIONS + 1);
     market.redefine("issue", "", json!({"standing": "suspended"}));
 }
+
+#[test]
+fn payer_cannot_leave_by_an_upgrade_where_it_cannot_cancel() {
+    let lock = |rule: &str| {
+        ("", json!({"checks": [{"rule": rule, "message": "It is locked", "always": true}]}), "It is locked")
+    };
+    for (pointer, fields, refusal) in [
+        ("/keyed", json!({"cancel": admin_of(OTHER)}), "policy"),
+        lock("oldSelf.status != 'held'"),
+        lock("oldSelf.status != 'held' || now > timestamp('2999-01-01T00:00:00Z')"),
+    ] {
+        let mut market = Market::adopted();
+        market.redefine("transfer", pointer, fields);
+        market.must(&[SELLER], transfer("A", ("Org01", "Org02"), 5, "held"), &[SELLER]);
+        market.redefine("transfer", "/keyed/states", json!({"pending": []}));
+        market.redefine("transfer", "", json!({"checks": [{"rule": "true"}]}));
+        let upgrade = vec![market.consented(market.0.set("transfer", "A", json!({})), &[SELLER])];
+        match market.0.check(&[SELLER], Operation::Revise(upgrade.clone())) {
+            Ok(_) => says(market.submit(&[SELLER], upgrade), refusal),
+            Err(error) => says(error.to_string(), refusal),
+        }
+        assert_eq!(market.bonds(), ["600/5", "0/0", "600/0"]);
+    }
+}
+
+#[test]
+fn cancelled_target_keeps_nothing_reserved() {
+    let mut market = Market::with_escrow(&[]);
+    market.redefine("escrow", "", json!({"checks": [{"rule": "refs.delivery.status != ''", "always": true}]}));
+    market.must(&[SELLER], market.0.set("escrow", "E", json!({})), &[SELLER]);
+    assert_eq!(market.submit(&[BUYER], vec![market.0.cancel("delivery", "L")]), "ok");
+    market.must(&[SELLER], market.0.cancel("escrow", "E"), &[]);
+    assert_eq!(market.bonds(), ["600/0", "0/0", "600/0"]);
+}

@@ -7,7 +7,7 @@
 //! | step | the step's `policy`; without it, or if more than the step's fields change, as an amendment |
 //! | step with `match` | the same, but without a `policy` only by the parties of its moves |
 //! | cancellation | `cancel`; without it, as an amendment |
-//! | upgrade | as an amendment, under both versions |
+//! | upgrade | as an amendment under both versions, and as a cancellation under the old one |
 //!
 //! Documents are a change like any other. A policy that looks into records must be met for the old content and for the
 //! new one.
@@ -48,6 +48,9 @@ pub(super) fn demands(edit: &Edit, versions: &EditVersions<'_>, author: &Name) -
     if versions.is_upgrade() {
         versions.after.rules.states.iter().try_for_each(|states| check_known_state(states, content))?;
         demands.extend(Change { version: versions.after, ..change }.of_amendment(content)?);
+        if versions.before.rules.cancel.is_some() {
+            demands.extend(Change { content: None, ..change }.of_cancellation());
+        }
     }
     Ok(demands)
 }

@@ -78,6 +78,7 @@ mod sheets;
 mod start_up;
 mod statements;
 mod terminal;
+mod unseen_payments;
 mod waiting;
 mod webhooks;
 mod websocket;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use minidlt_protocol::books::{Balance, BalanceId, OUTSTANDING, Transfer};
+use minidlt_protocol::books::{Balance, BalanceId, OUTSTANDING, Side};
 use serde_json::json;
 
 use crate::{
@@ -16,15 +16,18 @@ use crate::{
 
 /// The rows of `ledger_public_postings`. The database must have the earlier ones.
 pub async fn rows(database: &Database, referrers: &[Referrer]) -> Result<Vec<SqlRow>, MirrorError> {
-    let sides = referrers.iter().flat_map(|of| of.transfers.iter().flat_map(Transfer::sides).map(move |it| (of, it)));
-    let mut sides: Vec<_> = sides.filter(|(_, (id, ..))| id.account != OUTSTANDING).collect();
-    // As in execution, a transaction's credits come first.
-    sides.sort_by_key(|(of, (_, change, _))| (of.place, change.balance < change.reserved));
+    let mut sides = Vec::new();
+    for of in referrers {
+        let posted = of.transfers.iter().flat_map(|transfer| transfer.posted_sides(of.registry.rules));
+        sides.extend(posted.filter(|side| side.id.account != OUTSTANDING).map(|side| (of, side)));
+    }
+    sides.sort_by_key(|(of, side)| (of.place, side.turn));
     let Some((first, _)) = sides.first() else { return Ok(Vec::new()) };
-    let ids = sides.iter().map(|(_, (id, ..))| id).collect();
+    let ids = sides.iter().map(|(_, side)| &side.id).collect();
     let mut balances = balances_before(database, POSTINGS, first.place, ids).await?;
     let (transactions, mut rows) = (sides.chunk_by(|one, next| one.0.place == next.0.place), Vec::new());
-    for (ordinal, (of, (id, change, counterparty))) in transactions.flat_map(|sides| sides.iter().enumerate()) {
+    for (ordinal, (of, side)) in transactions.flat_map(|sides| sides.iter().enumerate()) {
+        let Side { id, change, counterparty, .. } = side;
         let after = balances.entry(id.clone()).or_default();
         let edited = || database.fault(Fault::Edited(format!("a balance does not match block {}", of.place.0)));
         *after = after.plus(*change).filter(|sum| sum.balance >= sum.reserved).ok_or_else(edited)?;

@@ -10,7 +10,7 @@ use serde_json::json;
 
 use super::{entry::Entry, view::Bookkeeping};
 use crate::{
-    books::{BalanceId, BalanceTree, BookTable, Journal, Movement, movements},
+    books::{BalanceId, BalanceTree, BookTable, Journal, Movement, movements_under},
     codec,
     decimal::Decimal,
     keyed::Moment,
@@ -18,7 +18,7 @@ use crate::{
     private::PrivateContent,
     state::{self, StateError, Writes},
     transaction::Content,
-    types::{Hash, Identity, Name},
+    types::{Hash, Identity, Name, RulesVersion},
 };
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -80,8 +80,14 @@ pub(super) struct Outcome {
 }
 
 impl Bookkeeping<'_> {
-    /// Adds the entries of an accepted transaction.
-    pub(super) fn add(&self, drafts: &mut Drafts, (transaction, keeper): (Hash, &Name), entries: Vec<Entry<'_>>) {
+    /// Adds the entries of an accepted transaction. `rules` are those of its block.
+    pub(super) fn add(
+        &self,
+        drafts: &mut Drafts,
+        (transaction, keeper): (Hash, &Name),
+        rules: RulesVersion,
+        entries: Vec<Entry<'_>>,
+    ) {
         for entry @ Entry { private, books, secret, .. } in &entries {
             for (book, holder) in books.iter().flat_map(|book| private.holders.iter().map(move |it| (*book, it))) {
                 let key = (book.clone(), holder.clone());
@@ -91,7 +97,7 @@ impl Bookkeeping<'_> {
             }
         }
         let records = Vec::from_iter(entries.into_iter().map(|entry| entry.moved));
-        for (id, movement, _) in movements(transaction, &records) {
+        for (id, movement, _) in movements_under(rules, transaction, &records) {
             let (organisation, BalanceId { book, account, asset }) = (id.organisation(keeper), id);
             if let Some(draft) = drafts.0.get_mut(&(book, organisation)) {
                 draft.extract.lines.push(ExtractLine { account, asset, movement });

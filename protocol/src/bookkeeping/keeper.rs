@@ -220,7 +220,7 @@ impl<'a> Bookkeeping<'a> {
         so_far.assets.extend(assets);
         transaction.add_extracts(&mut so_far.extracts, registry);
         so_far.sizes = sizes;
-        self.add(&mut so_far.drafts, (*id, self.own), entries);
+        self.add(&mut so_far.drafts, (*id, self.own), self.registry.rules, entries);
         Ok(Verdict::Accept)
     }
 

@@ -22,9 +22,11 @@ use super::{
 use crate::{
     books::BalanceTree,
     decision::{DecisionEntry, ExtractRoots},
+    keyed::Moment,
     private::{ContentId, PrivateContent},
     restatement::{Replacement, Restatement},
     state::StateError,
+    tagged::TagTable,
     types::{Hash, Name},
 };
 
@@ -61,7 +63,10 @@ struct BookSummary {
 impl<'a> Pass<'_, 'a> {
     pub fn run(mut self) -> Result<DecisionProgress, StateError> {
         let CommittedDecision { entry, decision, .. } = *self.committed;
-        let mut recount = self.books.recount(&self.committed.accepted, self.keeper(), |book| self.is_whole(book))?;
+        let rules =
+            TagTable::at(self.books.ledger, Moment::LATEST).rules_of_books(entry.moment(), self.books.registry)?;
+        let mut recount =
+            self.books.recount(&self.committed.accepted, self.keeper(), rules, |book| self.is_whole(book))?;
         let authors = Authors::of(self.committed, self.books.registry);
         let mut summaries = BTreeMap::<&Name, BookSummary>::new();
         self.after.entry = Some(entry);

@@ -12,7 +12,7 @@ use crate::{
     decimal::Decimal,
     state::StateError,
     transaction::{ExtractReaders, Transaction},
-    types::Name,
+    types::{Name, RulesVersion},
 };
 
 #[derive(Default)]
@@ -28,12 +28,13 @@ impl<'a> Bookkeeping<'a> {
         &self,
         accepted: &[&'a Transaction],
         keeper: &Name,
+        rules: RulesVersion,
         is_whole: impl Fn(&Name) -> bool,
     ) -> Result<Recount<'a>, StateError> {
         let mut recount = Recount::default();
         for transaction in accepted {
             match self.entries(transaction, &is_whole, &mut recount.absent) {
-                Ok(entries) => self.add(&mut recount.drafts, (transaction.id, keeper), entries),
+                Ok(entries) => self.add(&mut recount.drafts, (transaction.id, keeper), rules, entries),
                 Err(Obstacle::State(error)) => return Err(error),
                 Err(Obstacle::Invalid) => transaction.add_extracts(&mut recount.invalid, self.registry),
             }

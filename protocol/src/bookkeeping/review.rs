@@ -135,7 +135,9 @@ impl Bookkeeping<'_> {
         ledger: &dyn RecordReader,
     ) -> Result<Option<Extract>, RestatementError> {
         let accepted = accepted_by(replaced, ledger)?;
-        let Recount { mut drafts, absent, .. } = self.recount(&Vec::from_iter(&accepted), self.own, |_| true)?;
+        // Only effects are compared, and those are the same under any rules.
+        let Recount { mut drafts, absent, .. } =
+            self.recount(&Vec::from_iter(&accepted), self.own, self.registry.rules, |_| true)?;
         let mut sides = BTreeMap::new();
         let extracts = replaced.decision.extracts.iter().zip(replaced.decision.records(replaced.id, self.own));
         for (roots, (record, _)) in extracts.filter(|(roots, _)| roots.book == *book) {

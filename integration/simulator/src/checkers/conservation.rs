@@ -53,6 +53,16 @@ pub fn check_inputs(revised: &[usize], model: &Model) -> Option<Violation> {
         .then(|| Conservation.violation("assets are made of each other", &second.name))
 }
 
+/// For the same records.
+pub fn check_self_transfers(revised: &[usize], model: &Model) -> Option<Violation> {
+    if model.rules < 5 || model.has_dishonest_keeper(&model.records[*revised.first()?]) {
+        return None;
+    }
+    let changes = Vec::from_iter(revised.iter().map(|position| model.records[*position].last_change()));
+    let account = model.balances.uncovered_self_transfer(&changes)?;
+    Some(Conservation.violation("an account pays itself more than it has", format!("{account:?}")))
+}
+
 /// Compares the public books, and each member's view of the private ones.
 pub fn check_books(world: &World, model: &Model) -> Result<Vec<Violation>> {
     let chain = &world.network.chain;

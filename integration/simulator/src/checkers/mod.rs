@@ -73,6 +73,7 @@ impl Checkers {
         self.violations.extend(self.accountability.after_commit(commit, model));
         self.violations.extend(self.custody.after_commit(commit, revised, model));
         self.violations.extend(conservation::check_inputs(revised, model));
+        self.violations.extend(conservation::check_self_transfers(revised, model));
         for record in revised.iter().map(|position| &model.records[*position]) {
             let violations =
                 conservation::check_revision(record, model).into_iter().chain(consent::check(record, model));

@@ -123,6 +123,9 @@ fn signers(record: &Record, model: &Model) -> Option<BTreeSet<Org>> {
 
     let mut balances = model.balances.clone();
     balances.apply(&flows);
+    if model.rules >= 5 && balances.uncovered_self_transfer([&flows]).is_some() {
+        return None;
+    }
     let mut involved = record.parties(transition.after);
     involved.extend(record.holders());
     involved.retain(|party| model.is_member(*party) || !transition.is_stranded(model));

@@ -112,6 +112,10 @@ impl Generator {
         if fields.party("/to") == fields.party("/from") {
             fields = fields.with("to", self.value("to", model));
         }
+        // Many accounts have less than this.
+        if self.chance(4) {
+            fields = fields.with("to", account.name.as_str()).with("amount", self.random.u32(40..=90));
+        }
         if let Some(field) = main.asset.as_ref().and_then(|asset| asset.strip_prefix('/')) {
             fields = fields.with(field, account.asset.as_str());
         }

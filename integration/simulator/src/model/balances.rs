@@ -87,6 +87,32 @@ impl Balances {
             .iter()
             .find(|(account, after)| flows.iter().any(|(route, change)| route.overdraws(*change, account, **after)))
     }
+
+    /// An account that has paid itself more than it had, in a transaction with these changes. Its other credits count,
+    /// and its other debits come later. Rules 4 allow this.
+    pub fn uncovered_self_transfer<'a>(&self, changes: impl IntoIterator<Item = &'a Flows>) -> Option<Account> {
+        let changes = Vec::from_iter(changes.into_iter().flatten());
+        let needs_cover =
+            |route: &Route, change: &Balance| route.from == route.to && change.posted > 0.max(-change.reserved);
+        changes.iter().enumerate().filter(|(_, (route, change))| needs_cover(route, change)).find_map(
+            |(position, (own, paid))| {
+                let account = Account { book: own.book.clone(), name: own.from.clone()?, asset: own.asset.clone() };
+                let mut available = self.0.get(&account).copied().unwrap_or_default().available();
+                // Undoes all that came after it.
+                for (other, (route, change)) in changes.iter().enumerate() {
+                    available += match (route.from == own.from, route.to == own.from) {
+                        _ if route.book != own.book || route.asset != own.asset => 0,
+                        (true, true) if !needs_cover(route, change) => change.reserved.max(0),
+                        (true, true) if other > position => change.reserved,
+                        (true, false) => (change.posted + change.reserved).max(0),
+                        (false, true) => (-change.posted).max(0),
+                        _ => 0,
+                    };
+                }
+                (available < paid.posted).then_some(account)
+            },
+        )
+    }
 }
 
 /// Whether some records of one transaction, with these changes, each spend what another of them issues.

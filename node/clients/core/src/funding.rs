@@ -25,6 +25,8 @@ pub(crate) struct Funding {
     open: BTreeMap<usize, Option<String>>,
     /// What each row adds to accounts.
     changes: BTreeMap<usize, Vec<(usize, Decimal)>>,
+    /// The rows that pay an account from itself, each with that account. Such a credit funds only later transactions.
+    self_transfers: BTreeSet<(usize, usize)>,
     /// The rows of each set of holders. Only these can share a transaction.
     sets: BTreeMap<Vec<Name>, Vec<usize>>,
     covered: Coverage,
@@ -95,7 +97,11 @@ impl Funding {
                 });
             }
             add(&mut self.accounts[at].lowest, change.min(Decimal::ZERO));
-            self.changes.entry(row).or_default().push((at, change));
+            let changes = self.changes.entry(row).or_default();
+            if changes.last().is_some_and(|(previous, _)| *previous == at) {
+                self.self_transfers.insert((row, at));
+            }
+            changes.push((at, change));
             self.open.insert(row, name.clone());
         }
     }
@@ -145,6 +151,7 @@ impl Funding {
     /// Applies the rows of one transaction, and returns those that they may fund.
     fn take(&mut self, group: &[usize]) -> Vec<usize> {
         let (mut funded, mut sums) = (Vec::new(), BTreeMap::new());
+        let mut returned = Vec::new();
         for (&row, &next) in group.iter().zip(group.iter().cycle().skip(1)) {
             self.open.remove(&row);
             if row != next {
@@ -153,8 +160,14 @@ impl Funding {
             for &(at, change) in &self.changes[&row] {
                 let account = &mut self.accounts[at];
                 add(&mut account.available, change);
-                add(sums.entry(at).or_default(), change);
-                if let Some(last) = account.last_row.replace(row).filter(|_| account.lowest < Decimal::ZERO) {
+                if change > Decimal::ZERO && self.self_transfers.contains(&(row, at)) {
+                    returned.push((at, change));
+                } else {
+                    add(sums.entry(at).or_default(), change);
+                }
+                if let Some(last) =
+                    account.last_row.replace(row).filter(|last| *last != row && account.lowest < Decimal::ZERO)
+                {
                     self.covered.links.push((row, last));
                 }
                 if change > Decimal::ZERO {
@@ -164,7 +177,9 @@ impl Funding {
         }
         let (debits, credits): (Vec<_>, _) = sums.into_iter().partition(|(_, sum)| *sum < Decimal::ZERO);
         let wave = debits.into_iter().map(|(at, sum)| self.accounts[at].spend(sum)).max().unwrap_or(0);
-        credits.into_iter().for_each(|(at, sum)| add(self.accounts[at].later.entry(wave + 1).or_default(), sum));
+        for (at, sum) in credits.into_iter().chain(returned) {
+            add(self.accounts[at].later.entry(wave + 1).or_default(), sum);
+        }
         self.covered.groups.push((group.to_vec(), wave));
         funded
     }
@@ -196,8 +211,13 @@ impl Funding {
         let mut count = 0;
         while mem::replace(&mut count, rows.len()) != rows.len() {
             let mut budgets = BTreeMap::new();
-            for &(at, change) in rows.iter().flat_map(|row| &self.changes[row]) {
-                add(budgets.entry(at).or_insert(self.accounts[at].available), change.max(Decimal::ZERO));
+            for &row in &rows {
+                for &(at, change) in &self.changes[&row] {
+                    let budget = budgets.entry(at).or_insert(self.accounts[at].available);
+                    if !self.self_transfers.contains(&(row, at)) {
+                        add(budget, change.max(Decimal::ZERO));
+                    }
+                }
             }
             rows.retain(|row| {
                 let is_covered = self.changes[row].iter().all(|&(at, change)| budgets[&at] >= -change);

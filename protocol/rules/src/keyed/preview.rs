@@ -20,6 +20,7 @@ use super::{
 use crate::registry::{KeyRules, Registry};
 use minidlt_core::{
     content::Content,
+    decimal::Decimal,
     types::{Identity, Name},
 };
 use minidlt_state::{StateError, StateReader};
@@ -73,17 +74,13 @@ impl Preview {
             registry,
         )?;
         let transfers = RecordTransfers::of((0, edit), (id, rules), &[old, new], registry)?.transfers;
-        let (mut changes, mut funds) = (BTreeMap::<BalanceId, Balance>::new(), Vec::new());
-        for (id, change, _) in transfers.iter().flat_map(Transfer::sides).filter(|(id, ..)| id.account != OUTSTANDING) {
-            let sum = changes.entry(id.clone()).or_default();
-            *sum = sum.plus(change).ok_or(EditRefusal::Overflow(id.book))?;
-        }
-        for (id, change) in changes {
+        let mut funds = Vec::new();
+        for (id, change) in available_changes(&transfers, registry)? {
             let balance = match rules.private {
                 Some(_) => private(&id)?,
                 None => Some(BookTable::at(reader, moment).balance(&id)?),
             };
-            let Some((available, change)) = balance.map(|it| (it.available(), change.available())) else { continue };
+            let Some(available) = balance.map(|balance| balance.available()) else { continue };
             funds.push(Funds { book: id.book, account: id.account, asset: id.asset, available, change });
         }
         Ok(Self { consent: Some(EditConsent { before, after }.into()), transfers, funds })
@@ -135,6 +132,34 @@ impl From<EditRefusal> for Failure<EditRefusal> {
     fn from(refusal: EditRefusal) -> Self {
         Self::Edit(refusal)
     }
+}
+
+/// The `change` of each entry of [`Funds`].
+fn available_changes(transfers: &[Transfer], registry: &Registry) -> Result<Vec<(BalanceId, Decimal)>, EditRefusal> {
+    #[derive(Default)]
+    struct RunningSum {
+        lowest: Decimal,
+        total: Decimal,
+    }
+    let overflow = |id: &BalanceId| EditRefusal::Overflow(id.book.clone());
+    let mut sides = Vec::from_iter(transfers.iter().flat_map(|transfer| transfer.posted_sides(registry.rules)));
+    sides.sort_by_key(|side| side.turn);
+    let mut sums = BTreeMap::<BalanceId, RunningSum>::new();
+    for side in sides.iter().filter(|side| side.id.account != OUTSTANDING) {
+        let sum = sums.entry(side.id.clone()).or_default();
+        sum.total = sum.total.checked_add(side.change.available()).map_err(|_| overflow(&side.id))?;
+        sum.lowest = sum.lowest.min(sum.total);
+    }
+    let mut changes = Vec::new();
+    for (id, RunningSum { lowest, total }) in sums {
+        if lowest < total.min(Decimal::ZERO) {
+            let returned = total.checked_add(-lowest).map_err(|_| overflow(&id))?;
+            changes.extend([(id.clone(), lowest), (id, returned)]);
+        } else {
+            changes.push((id, total));
+        }
+    }
+    Ok(changes)
 }
 
 /// The links after an edit. A record that is not there yet is taken to be the owner's: another row may bring it.

@@ -30,6 +30,15 @@ fn upgrade_key(scope: &Scope, tag: &Hash) -> Vec<u8> {
 }
 
 impl<R: StateReader + ?Sized> TagTable<'_, R> {
+    /// The rules under which books were posted at this moment. The registry may be older or newer than that.
+    pub fn rules_of_books(&self, moment: Moment, registry: &Registry) -> Result<RulesVersion, StateError> {
+        Ok(match self.permanent(LEGACY_UNTIL)? {
+            Some((created, height)) if moment < (Moment { created, height }) => RulesVersion::FOURTH,
+            Some(_) => RulesVersion::FIFTH,
+            None => registry.rules,
+        })
+    }
+
     /// Whether a record was a legacy record at this revision.
     pub(super) fn is_legacy(
         &self,

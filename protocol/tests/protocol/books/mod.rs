@@ -5,6 +5,8 @@ mod consent;
 mod definitions;
 mod matching;
 mod model;
+mod offers;
+mod self_transfers;
 mod versions;
 
 use std::sync::Arc;

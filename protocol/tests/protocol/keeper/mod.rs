@@ -4,6 +4,7 @@ mod corrections;
 mod depot;
 mod losses;
 mod lossy;
+mod self_transfers;
 
 use minidlt_protocol::{
     block::{CertifiedBlock, SharedTransaction},

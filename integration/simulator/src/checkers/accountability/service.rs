@@ -33,7 +33,9 @@ impl Forecast {
     }
 
     fn breaks_rules(&self) -> bool {
-        is_circular(self.entries.iter().map(|entry| &entry.flows))
+        let changes = || self.entries.iter().map(|entry| &entry.flows);
+        is_circular(changes())
+            || (self.model.rules >= 5 && self.model.balances.uncovered_self_transfer(changes()).is_some())
             || self.entries.iter().any(|entry| {
                 let is_repeated =
                     entry.asset.is_some() && self.model.record(&self.model.records[entry.record].name).is_none();

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     moves::{Moves, Transfer},
+    order::Side,
     table::{BalanceEntry, BalanceId, BookTable, Movement, OUTSTANDING},
 };
 use crate::{
@@ -21,7 +22,12 @@ use crate::{
     postings::{Balance, Posting, PostingLog},
     registry::{KeyRules, Registry},
 };
-use minidlt_core::{codec, decimal::Decimal, frontier::Frontier, types::Hash};
+use minidlt_core::{
+    codec,
+    decimal::Decimal,
+    frontier::Frontier,
+    types::{Hash, RulesVersion},
+};
 use minidlt_state::{StateError, StateReader, Writes};
 
 /// A block makes several postings for a busier account, so that each is quick to read and to prove.
@@ -119,7 +125,7 @@ impl Journal {
             return Ok(Err(EditRefusal::CircularAsset(of.record.name()).of(of.index, &of.record)));
         }
         let mut done = Vec::new();
-        for (id, movement, of) in movements(transaction, records) {
+        for (id, movement, of) in movements_under(registry.rules, transaction, records) {
             let added = self.add(&id, movement, table, registry)?;
             done.push(id);
             if let Err(refusal) = added {
@@ -174,16 +180,26 @@ impl Journal {
     }
 }
 
-/// What a transaction does to each balance, in order. With credits first, a balance falls below zero only if it would end
-/// there.
+/// The [movements](movements_under) of version 4 of the rules.
 pub fn movements(
     transaction: Hash,
     records: &[RecordTransfers],
 ) -> impl Iterator<Item = (BalanceId, Movement, &RecordTransfers)> {
-    let sides = records.iter().flat_map(|of| of.transfers.iter().flat_map(Transfer::sides).map(move |side| (side, of)));
-    let mut sides: Vec<_> = sides.collect();
-    sides.sort_by_key(|((_, change, _), _)| change.balance < change.reserved);
-    sides.into_iter().map(move |((id, Balance { balance: amount, reserved }, counterparty), of)| {
+    movements_under(RulesVersion::FOURTH, transaction, records)
+}
+
+/// What a transaction does to each balance, in order. `rules` are those of its block.
+pub fn movements_under(
+    rules: RulesVersion,
+    transaction: Hash,
+    records: &[RecordTransfers],
+) -> impl Iterator<Item = (BalanceId, Movement, &RecordTransfers)> {
+    let mut sides = Vec::new();
+    for of in records {
+        sides.extend(of.transfers.iter().flat_map(|transfer| transfer.posted_sides(rules)).map(|side| (side, of)));
+    }
+    sides.sort_by_key(|(side, _)| side.turn);
+    sides.into_iter().map(move |(Side { id, change: Balance { balance: amount, reserved }, counterparty, .. }, of)| {
         let (RecordId { record_type, key, owner }, revision) = (of.record.clone(), of.revision);
         let counterparty = counterparty.cloned();
         (id, Movement { record_type, key, owner, revision, transaction, counterparty, amount, reserved }, of)
@@ -223,7 +239,7 @@ fn check_change(id: &BalanceId, before: Balance, change: Balance, registry: &Reg
     // A restatement can leave an account of a private book overdrawn.
     let repays = || {
         let is_private = registry.books.get(&id.book).is_some_and(|book| book.keeper.is_some());
-        let can_be_restated = is_private && registry.rules >= minidlt_core::types::RulesVersion::FIFTH;
+        let can_be_restated = is_private && registry.rules >= RulesVersion::FIFTH;
         can_be_restated && change.balance >= Decimal::ZERO && change.reserved <= Decimal::ZERO
     };
     match before.plus(change) {

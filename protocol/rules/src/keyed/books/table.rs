@@ -60,7 +60,8 @@ pub struct Movement {
     pub reserved: Decimal,
 }
 
-/// What an account has available, and what a row would change of that.
+/// What an account has available, and what a row would change of that. If the account needs more than it loses, because
+/// it pays itself, two entries follow each other: what it needs, and what comes back.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Funds {
     pub book: Name,

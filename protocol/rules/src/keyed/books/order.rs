@@ -1,0 +1,50 @@
+//! The order in which a transaction changes balances. With credits first, a balance falls below zero only if it would end
+//! there.
+//!
+//! Up to version 4 of the rules, a move from an account to itself therefore funds itself. From version 5 on, it is debited
+//! before it is credited, so it needs cover. Taking it back posts nothing, because an old one may never have had cover.
+
+use super::{moves::Transfer, table::BalanceId};
+use crate::postings::Balance;
+use minidlt_core::{decimal::Decimal, types::RulesVersion};
+
+/// What a transfer does to one balance.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Side<'a> {
+    pub id: BalanceId,
+    pub change: Balance,
+    pub counterparty: Option<&'a String>,
+    /// The sides of a transaction are sorted by this, and otherwise keep their order.
+    pub turn: Turn,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum Turn {
+    Credit,
+    /// Both sides of a move from an account to itself, unless its reservation covers it.
+    SelfTransfer,
+    Debit,
+}
+
+impl Transfer {
+    /// Its [sides](Self::sides) as these rules post them.
+    pub fn posted_sides(&self, rules: RulesVersion) -> impl Iterator<Item = Side<'_>> {
+        let is_self_transfer = rules >= RulesVersion::FIFTH && self.from == self.to;
+        let needs_cover = is_self_transfer && self.amount > Decimal::ZERO.max(-self.reserved);
+        self.sides().filter_map(move |(id, mut change, counterparty)| {
+            if is_self_transfer && self.amount < Decimal::ZERO {
+                change.balance = Decimal::ZERO;
+            }
+            let turn = if needs_cover {
+                Turn::SelfTransfer
+            } else if change.balance < change.reserved {
+                Turn::Debit
+            } else {
+                Turn::Credit
+            };
+            (change != Balance::default()).then_some(Side { id, change, counterparty, turn })
+        })
+    }
+}

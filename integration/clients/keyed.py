@@ -298,6 +298,21 @@ class Keyed(unittest.TestCase):
         self.assertEqual(statement["closing"]["balance"], Decimal("3.1"))
         self.assertCountEqual([one["amount"] for one in statement["movements"]], [Decimal("0.1"), 3])
 
+    def test_run_agrees_to_an_issue_only_if_told_to(self) -> None:
+        policy = {"organisation": "Org01", "role": "submitter"}
+        name = f"request-{time.time_ns()}"
+        self.admin.book(name).define({"decimals": 0, "issue": policy}, endorsers=self.admins)
+        steps = [{"from": "new", "to": "done", "policy": policy}]
+        states = {"field": "status", "first": ["new"], "posted": ["done"], "steps": steps}
+        keyed = {"key": ["id"], "states": states, "moves": [{"book": name, "asset": "EUR", "to": "Org03", "amount": 9}]}
+        self.admin.records(name).define({"schema": {}, "keyed": keyed}, endorsers=self.admins)
+        next(self.third.blocks(self.admin.status()["height"]))
+        self.third.records(name).load([{"id": "1"}])
+        next(self.ledger.blocks(self.third.status()["height"]))
+        requests = self.ledger.records(name)
+        self.assertEqual([error["kind"] for error in requests.step("done")["errors"]], ["consent-required"])
+        self.assertEqual(requests.step("done", consent=True)["stepped"], 1)
+
     def test_private_payments_are_matched_and_decided_by_the_keeper(self) -> None:
         ledger, third, policy = self.ledger, self.third, {"organisation": "Org01", "role": "submitter"}
         book, issue, pay = (f"{name}-{time.time_ns()}" for name in ("gold", "mint", "sale"))

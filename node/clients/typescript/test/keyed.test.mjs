@@ -144,6 +144,21 @@ describe("records with a key", () => {
     );
   });
 
+  test("are issued by a run only if it is told to agree", async () => {
+    const name = `request-${Date.now()}`;
+    const how = { endorsers: [second.user, third.user] };
+    const policy = { organisation: "Org01", role: "submitter" };
+    await admin.book(name).define({ decimals: 0, issue: policy }, how);
+    const states = { field: "status", first: ["new"], posted: ["done"], steps: [{ from: "new", to: "done", policy }] };
+    const moves = [{ book: name, asset: "EUR", to: "Org03", amount: 9 }];
+    await admin.records(name).define({ schema: {}, keyed: { key: ["id"], states, moves } }, how);
+    await catchUp(third);
+    await third.records(name).load([{ id: "1" }]);
+    await all(ledger.blocks({ start: (await third.status()).height }), 1);
+    assert.equal((await ledger.records(name).step("done")).errors[0].kind, "consent-required");
+    assert.equal((await ledger.records(name).step("done", { consent: true })).stepped, 1);
+  });
+
   test("move private balances: they are matched, and the keeper decides them", async (t) => {
     const [book, ISSUE, PAY] = ["gold", "mint", "sale"].map((name) => `${name}-${Date.now()}`);
     const [gold, ours, theirs] = [ledger.book(book), ledger.records(PAY), third.records(PAY)];

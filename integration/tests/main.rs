@@ -5,6 +5,7 @@ mod addresses;
 mod archive;
 mod balances;
 mod bench;
+mod book_findings;
 mod book_losses;
 mod byzantine;
 mod checks;

@@ -359,7 +359,7 @@ fn manual_securities_settle_after_a_break_and_a_shortfall() {
         "Harbour sees 1",
         "ok: Harbour had ",
     ];
-    let private = marked(PRIVATE_BOOKS, SECURITIES, &[]);
+    let private = marked(PRIVATE_BOOKS, SECURITIES, &[]) + &marked("node/docs/audit/keepers.md", SECURITIES, &[]);
     run_balances(SECURITIES, ("market", 9), &[afterwards, &private].concat(), &expected);
 }
 

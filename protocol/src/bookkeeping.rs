@@ -13,6 +13,9 @@
 //! | `keeper` | makes a decision |
 //! | `recheck`, `passed` | repeat the holders' check for it, and remember what needs no repeating |
 //! | `audit` | follows a committed one, and compares it with the records |
+//! | `inspection`, `breach` | its check of each record and its signatures |
+//! | `registries`, `definitions`, `audited_contents` | what that check reads |
+//! | `findings`, `finding_proof`, `finding_prover` | what it finds, and the proof for a third party |
 //! | `following` | whose decisions a node follows, and when it begins again |
 //! | `pass`, `recount` | its work on each extract, and on the records |
 //! | `gaps`, `rows` | what is missing, and where to continue when it arrives |
@@ -24,16 +27,24 @@
 //! The copy has the keys of public books, so the same tables read it.
 
 mod audit;
+mod audited_contents;
+mod breach;
 mod charges;
+mod definitions;
 mod entry;
 mod extract;
+mod finding_proof;
+mod finding_prover;
+mod findings;
 mod following;
 mod gaps;
+mod inspection;
 mod keeper;
 mod pass;
 mod passed;
 mod recheck;
 mod recount;
+mod registries;
 mod reset;
 mod restating;
 mod review;
@@ -42,11 +53,12 @@ mod view;
 mod visit;
 mod worksheet;
 
-#[doc(hidden)]
-pub use self::following::{Advance, Course};
 pub use self::{
+    breach::Breach,
     charges::CONTENT_OVERHEAD_BYTES,
     extract::{Extract, ExtractLine},
+    finding_proof::{FindingError, FindingProof, ProvenFinding},
+    findings::{Finding, SkipReason, SkippedChecks},
     gaps::{BlockedAccounts, MAX_LISTED_GAPS, UncheckedDecision},
     keeper::{DecisionDraft, KeeperChecks, Round},
     passed::PassedChecks,
@@ -56,4 +68,11 @@ pub use self::{
     view::{BookAudit, BookView, Bookkeeping, Difference, DifferenceKind, Position},
     visit::{BookUpdate, CommittedDecision, Erased, Visit},
     worksheet::{StatedExtract, StatedRecord, Worksheet},
+};
+#[doc(hidden)]
+pub use self::{
+    finding_prover::{FindingSource, Unprovable},
+    following::{Advance, Course},
+    registries::RegistryHistory,
+    visit::AuditStore,
 };

@@ -73,6 +73,10 @@ pub trait Ledger: Send + Sync + 'static {
     fn range_at(&self, from: &[u8], to: &[u8], limit: usize, height: Height) -> Result<Vec<StateRow>, ReadError>;
     /// The tables of the state, from which keyed records are read.
     fn state(&self) -> SharedReader;
+    /// The version of the state after a block.
+    fn state_version(&self, height: Height) -> Result<u64, ReadError> {
+        Err(ReadError(format!("this ledger does not keep the state of block {height}")))
+    }
     /// The end of a block that exists.
     fn moment(&self, height: Height) -> Result<Moment, ReadError>;
     /// The proof of a record, or of the absence of several, as this head certifies it. `None` before the first block.
@@ -180,6 +184,10 @@ impl Ledger for Reader {
 
     fn range_at(&self, from: &[u8], to: &[u8], limit: usize, height: Height) -> Result<Vec<StateRow>, ReadError> {
         self.range_at(from, to, limit, height)
+    }
+
+    fn state_version(&self, height: Height) -> Result<u64, ReadError> {
+        self.state_version(height)
     }
 
     fn state(&self) -> SharedReader {

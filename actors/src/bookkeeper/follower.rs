@@ -8,8 +8,7 @@ use std::{
 };
 
 use minidlt_protocol::{
-    bookkeeping::{Advance, BookUpdate, BookView, Bookkeeping, Course},
-    custody::VaultNotes as _,
+    bookkeeping::{Advance, AuditStore as _, BookUpdate, BookView, Bookkeeping, Course, RegistryHistory},
     decision::{DecisionEntry, KeeperEntry},
     state::StateError,
     types::{Hash, Height, Name},
@@ -24,6 +23,8 @@ use minidlt_storage::{
     vault::{FetchedContent, Vault, VaultError},
 };
 use thiserror::Error;
+
+use super::store::NodeStore;
 
 /// The time after which a step ends, so that the node can stop.
 const STEP: Duration = Duration::from_millis(200);
@@ -50,6 +51,7 @@ pub struct Follower {
     reader: Reader,
     vault: Arc<Vault>,
     members: Members,
+    registries: RegistryHistory,
     /// Those whose books it follows.
     pub keepers: BTreeSet<Name>,
     /// The number of books in which it has found a difference.
@@ -84,6 +86,7 @@ impl Follower {
             reader,
             vault,
             members,
+            registries: RegistryHistory::default(),
             keepers: BTreeSet::new(),
             differences: 0,
             over_quota: BTreeSet::new(),
@@ -174,7 +177,8 @@ impl Follower {
             let entry = DecisionEntry::read(books.ledger, keeper, number)?.filter(|entry| entry.height <= searched);
             let Some(entry) = entry else { return Ok(false) };
             let stored = self.decisions().read(entry, books)?;
-            match books.visit_next(&stored.committed(), number, &|id| self.is_erased(id))? {
+            let store = NodeStore::new(&self.reader, &self.vault);
+            match books.visit_next(&stored.committed(), number, &store, &mut self.registries)? {
                 Advance::Visit(visit) if visit.lacks_contents && self.waits_for(keeper, number, last) => break,
                 Advance::Visit(visit) => self.store(books, &stored, visit.update)?,
                 Advance::Reset(update) => {
@@ -208,11 +212,12 @@ impl Follower {
             sweep.begins = now;
         }
         while let Some(number) = books.next_open(keeper, sweep.after)? {
-            if books.is_due(keeper, number, &|id| self.is_erased(id))?
+            let store = NodeStore::new(&self.reader, &self.vault);
+            if books.is_due(keeper, number, &|id| store.is_erased(id))?
                 && let Some(entry) = DecisionEntry::read(books.ledger, keeper, number)?
             {
                 let stored = self.decisions().read(entry, books)?;
-                let visit = books.visit(&stored.committed(), number, &|id| self.is_erased(id))?;
+                let visit = books.inspect(&stored.committed(), number, &store, &mut self.registries)?;
                 self.store(books, &stored, visit.update)?;
             }
             sweep.after = number;
@@ -228,10 +233,6 @@ impl Follower {
 
     fn decisions(&self) -> DecisionReader<'_> {
         DecisionReader { ledger: &self.reader, lineage: self.reader.lineage() }
-    }
-
-    fn is_erased(&self, record: &Hash) -> Result<bool, StateError> {
-        self.vault.is_purged_for_any(record).map_err(|error| StateError(error.to_string()))
     }
 
     fn store(&self, books: &Bookkeeping<'_>, stored: &StoredDecision, update: BookUpdate) -> Result<(), Failure> {

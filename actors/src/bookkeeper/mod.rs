@@ -11,6 +11,7 @@
 //! A node has one decision under way. If two nodes of a keeper decide at once, the ledger takes one of them.
 
 mod follower;
+mod store;
 mod turns;
 
 use std::{
@@ -228,6 +229,7 @@ impl Bookkeeper {
         // The Signer has reported it, and a later round decides again.
         let Ok(signed) = signed else { return Ok(()) };
         let id = id_of(&self.links.reader.network(), &signed.body);
+        self.links.vault.passed_checks().add(id, &self.links.reader.registry());
         let records = decision.records(id, own).zip(extracts);
         let new = Vec::from_iter(records.map(|((record, private), content)| New {
             id: ContentId { record, root: private.root },

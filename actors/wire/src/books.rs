@@ -2,7 +2,10 @@
 
 pub use minidlt_protocol::statement::AccountMovement;
 use minidlt_protocol::{
-    bookkeeping::{BlockedAccounts, RestatedAccounts, SkippedRoots, UncheckedDecision, Worksheet},
+    bookkeeping::{
+        BlockedAccounts, Finding, FindingProof, RestatedAccounts, SkippedChecks, SkippedRoots, UncheckedDecision,
+        Worksheet,
+    },
     books::{Balance, BalanceId},
     decimal::Decimal,
     private::is_false,
@@ -33,6 +36,11 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .answers::<Movements>(200, "The oldest first. Within a transaction, credits come first."),
         of_book("getBookGaps", "gaps", "What this node lacks of a private book")
             .answers::<BookGaps>(200, "For the accounts that the caller's organisation sees."),
+        of_book("listFindings", "findings", "The transactions that the keeper of a private book should have refused")
+            .answers::<BookFindings>(200, "For the records that the caller's organisation sees."),
+        of_book("getFindingProof", "findings/{id}", "The proof of a finding, for a third party")
+            .variable::<Hash>("The finding's transaction.")
+            .answers::<FindingProof>(200, "It discloses the whole record, and its previous revision."),
         of_book("getWorksheet", "worksheet", "What the keeper still knows of lost extracts, for a restatement")
             .query::<WorksheetQuery>()
             .answers::<Worksheet>(200, "The oldest extracts, as many as one restatement holds."),
@@ -133,6 +141,15 @@ pub struct Movements {
     pub movements: Vec<AccountMovement>,
     /// Null on the last page.
     pub next: Option<String>,
+}
+
+/// What a node has found in repeating the holders' checks of a private book.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct BookFindings {
+    /// The first 100.
+    pub findings: Vec<Finding>,
+    pub skipped: Vec<SkippedChecks>,
 }
 
 /// What a node lacks of a private book, and what was restated.

@@ -48,10 +48,6 @@ pub enum KnownFault {
     BoughtAssetStuck,
     /// A purged key is remembered only for the record's first holders, so a row for its later ones counts as new.
     PurgedPaymentPaidAgain,
-    /// The audit does not ask whether the issuer has signed.
-    KeeperIssuesUnnoticed,
-    /// The audit does not repeat the holders' other checks of a record.
-    AuditSkipsTerms,
     /// A validator removes the signature of the sharing node, so nobody sends the content to its recipient.
     ValidatorStripsShare,
     /// A purge destroys the copy of a holder that has not signed it.

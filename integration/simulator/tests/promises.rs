@@ -1,5 +1,7 @@
 //! The simulator with fixed seeds, and tests of the simulator itself.
 
+mod findings;
+
 use std::{
     fs,
     path::{Path, PathBuf},
@@ -59,7 +61,6 @@ fn random_search_finds_the_faults_of_rules_4() {
         KnownFault::TypeChangeLocksReservation,
         KnownFault::PartyVetoesSettlement,
         KnownFault::PurgeWithoutHolder,
-        KnownFault::KeeperIssuesUnnoticed,
     ];
     let mut search = Search { rules: Some(4), ..Search::default() };
     for seed in 1..=1_000 {

@@ -86,6 +86,11 @@ impl Chain {
         self.blocks.get(height.get() as usize..).unwrap_or_default()
     }
 
+    /// The version of the state after a block.
+    pub fn state_version(&self, height: Height) -> u64 {
+        self.blocks.iter().take(height.get() as usize).next_back().map_or(0, |block| block.state_version)
+    }
+
     pub fn transaction(&self, id: &Hash) -> Option<(&SharedTransaction, &ExecutionResult)> {
         let place = self.state.transactions.get(id)?;
         let block = &self.blocks[place.height.get() as usize - 1];

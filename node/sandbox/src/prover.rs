@@ -2,12 +2,15 @@
 
 use minidlt_protocol::{
     block::{Block, CertifiedBlock},
+    bookkeeping::{Finding, FindingProof, FindingSource, Unprovable},
     genesis::Lineage,
     keyed::{Moment, RecordId},
+    private::{ContentId, PrivateContent},
     proving::{CertifiedChain, ReceiptParts, leads_to},
     receipt::{CertifiedHeader, Receipt},
     record_proof::RecordProof,
     registry::EntryKey,
+    state::StateError,
     state_proof::{CertifiedHead, ProvenEntry},
     transaction::Transaction,
     types::{Hash, Height},
@@ -19,6 +22,7 @@ use crate::{
     chain::{Chain, CommittedBlock},
     error::{Error, Result},
     keyring::Keyring,
+    node::Node,
 };
 
 #[derive(Clone, Copy)]
@@ -66,6 +70,11 @@ impl Prover<'_> {
         proof.ok_or_else(|| Error::fault(format!("there is no proof of {}", id.key)))
     }
 
+    /// With the contents of this node. A block must follow that of the finding.
+    pub fn finding_proof(&self, finding: &Finding, node: &Node) -> std::result::Result<FindingProof, Unprovable> {
+        FindingProof::make(finding, &*self.chain.state, &self.chain.genesis, &NodeSource { prover: *self, node })
+    }
+
     pub fn block(&self, height: Height) -> Result<&CommittedBlock> {
         let block = height.previous().and_then(|previous| self.chain.blocks_after(previous).first());
         Ok(block.ok_or_else(|| Error::refusal("nothing-certified", format!("block {height} has no certificate")))?)
@@ -93,7 +102,7 @@ impl CertifiedChain for Prover<'_> {
     }
 
     fn version(&self, height: Height) -> Result<u64> {
-        if height == Height::GENESIS { Ok(0) } else { Ok(self.block(height)?.state_version) }
+        Ok(self.chain.state_version(height))
     }
 
     fn entry(&self, key: &EntryKey, version: u64) -> Result<ProvenEntry> {
@@ -103,5 +112,24 @@ impl CertifiedChain for Prover<'_> {
     fn validator_changes(&self, height: Height) -> Result<Vec<ValidatorSetChange>> {
         let needed = self.chain.validator_changes.iter().filter(|from| leads_to(**from, height, &self.chain.lineage));
         needed.map(|from| self.validator_change(*from)).collect()
+    }
+}
+
+struct NodeSource<'a> {
+    prover: Prover<'a>,
+    node: &'a Node,
+}
+
+impl FindingSource for NodeSource<'_> {
+    fn receipt(&self, transaction: &Hash) -> std::result::Result<Option<Receipt>, StateError> {
+        Ok(self.prover.receipt(transaction).ok())
+    }
+
+    fn state_version(&self, height: Height) -> std::result::Result<u64, StateError> {
+        Ok(self.prover.chain.state_version(height))
+    }
+
+    fn content(&self, id: &ContentId) -> std::result::Result<Option<PrivateContent>, StateError> {
+        Ok(self.node.vault.get(id).cloned())
     }
 }

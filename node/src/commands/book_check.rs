@@ -1,28 +1,32 @@
 //! `minidlt book check`: reports what a node has found in checking the keepers of private books.
 
 use std::{
+    fs,
     io::Write as _,
+    path::{Path, PathBuf},
     time::{Duration, Instant},
 };
 
-use minidlt_client::{ClientError, NodeClient, Progress as _, counted, time::parse_duration};
+use minidlt_client::{ClientError, NodeClient, Progress as _, counted, files::write_private, time::parse_duration};
 use minidlt_protocol::{
-    bookkeeping::{RestatedAccounts, SkippedRoots, UncheckedDecision},
+    bookkeeping::{Finding, RestatedAccounts, SkippedChecks, SkippedRoots, UncheckedDecision},
     types::{Name, RulesVersion},
 };
-use minidlt_wire::{BookGaps, PrivateBook, ProblemKind};
+use minidlt_wire::{BookFindings, BookGaps, PrivateBook, ProblemKind};
 use serde_json::json;
 use tokio::time::sleep;
 
-use crate::{failure::Failure, flags::connect::ConnectNode, progress::Meter, say};
+use crate::{failure::Failure, flags::connect::ConnectNode, output::to_device, progress::Meter, say};
 
 const POLL_EVERY: Duration = Duration::from_millis(200);
+/// So many transactions with skipped checks are named in a line of text.
+const NAMED_TRANSACTIONS: usize = 3;
 
 /// Check the keeper of a private book against your organisation's records
 ///
-/// Your node recomputes the balances after each of the keeper's decisions. This waits until it is up to date, and exits
-/// with 1 if it found a difference, or lacks a record or an extract to check. The keeper and a reader of all records
-/// check the whole book; a party checks its own accounts.
+/// After each of the keeper's decisions, your node checks the signatures and rules of its records, and recomputes the
+/// balances. This waits until it is up to date, and exits with 1 if it found a difference, or lacks a record or an
+/// extract to check. The keeper and a reader of all records check the whole book; a party checks its own accounts.
 #[derive(Debug, clap::Args)]
 pub struct BookCheck {
     #[command(flatten)]
@@ -32,6 +36,10 @@ pub struct BookCheck {
     /// Give up if the node makes no progress for this long
     #[arg(long, default_value = "60s", value_parser = parse_duration)]
     timeout: Duration,
+    /// Write a proof of each finding into this directory, for `minidlt verify-receipt`. A proof discloses the whole
+    /// record, and its previous revision
+    #[arg(long, value_name = "DIR")]
+    proofs: Option<PathBuf>,
     /// Print each book as one line of JSON
     #[arg(long)]
     json: bool,
@@ -60,14 +68,22 @@ impl BookCheck {
                 Err(error) if error.is(ProblemKind::NotFound) => BookGaps::default(),
                 gaps => gaps?,
             };
+            let found = self.findings(&node, &book.name).await?;
             if self.json {
                 let mut line = json!(book);
                 if gaps != BookGaps::default() {
                     line["gaps"] = json!(gaps);
                 }
+                if !found.findings.is_empty() {
+                    line["findings"] = json!(found.findings);
+                }
+                if !found.skipped.is_empty() {
+                    line["skipped"] = json!(found.skipped);
+                }
                 lines.push(line.to_string());
             } else {
                 lines.push(told(book, &gaps, &session.user.identity.organisation));
+                lines.extend(finding_lines(&book.name, &found));
                 lines.extend(gap_lines(book, &gaps, rules));
             }
         }
@@ -82,6 +98,28 @@ impl BookCheck {
             )),
             None => Ok(printed?),
         }
+    }
+
+    /// Also writes their proofs, if that is asked for.
+    async fn findings(&self, node: &NodeClient, book: &Name) -> Result<BookFindings, ClientError> {
+        let found = match node.book_findings(book).await {
+            Err(error) if self.proofs.is_some() => return Err(error),
+            Err(error) if error.is(ProblemKind::NotFound) => {
+                say::warn(format!("this node checks no signatures in book {book}; upgrade it"));
+                BookFindings::default()
+            }
+            Err(error) if error.is(ProblemKind::Forbidden) => {
+                say::note(format!("only a user who may read private records sees the findings in book {book}"));
+                BookFindings::default()
+            }
+            found => found?,
+        };
+        if let Some(directory) = &self.proofs {
+            for finding in &found.findings {
+                write_proof(node, book, finding, directory).await?;
+            }
+        }
+        Ok(found)
     }
 
     /// Returns the books when the node has checked all decisions, or makes no progress.
@@ -104,6 +142,33 @@ impl BookCheck {
     }
 }
 
+async fn write_proof(node: &NodeClient, book: &Name, finding: &Finding, directory: &Path) -> Result<(), ClientError> {
+    let proof = match node.finding_proof(book, &finding.transaction).await {
+        // The other findings may have one.
+        Err(error) if error.is(ProblemKind::NotFound) => {
+            say::warn(error.to_string());
+            return Ok(());
+        }
+        proof => proof?,
+    };
+    let failed = |reason| ClientError::File { path: directory.into(), action: "be created", reason };
+    fs::create_dir_all(directory).map_err(failed)?;
+    let path = directory.join(format!("{}.finding", finding.transaction));
+    write_private(&path, proof.to_text(), to_device)?;
+    say::note(format!("wrote {}", path.display()));
+    Ok(())
+}
+
+fn finding_lines(book: &Name, BookFindings { findings, skipped, .. }: &BookFindings) -> impl Iterator<Item = String> {
+    let skipped = skipped.iter().map(|SkippedChecks { reason, decisions, transactions, .. }| {
+        let ids = Vec::from_iter(transactions.iter().take(NAMED_TRANSACTIONS).map(ToString::to_string)).join(", ");
+        let more = if transactions.len() > NAMED_TRANSACTIONS { " and more, with --json" } else { "" };
+        format!("{} checked only in part: {reason}; see transaction {ids}{more}", counted(*decisions, "decision"))
+    });
+    let findings = findings.iter().map(|finding| format!("FINDING: {finding}"));
+    findings.chain(skipped).map(move |line| format!("{book}: {line}"))
+}
+
 /// What the node lacks of a book, the most serious first, and what was restated.
 pub fn gap_lines(
     PrivateBook { name, keeper, .. }: &PrivateBook,
@@ -113,8 +178,11 @@ pub fn gap_lines(
     let blocked = blocked.iter().map(move |gap| format!("{gap}; {}", gap.remedy(name, keeper, rules)));
     let unchecked = unchecked.iter().map(|UncheckedDecision { decision, height, records, .. }| {
         let ids = Vec::from_iter(records.iter().map(ToString::to_string)).join(", ");
-        let lack =
-            if ids.is_empty() { "an extract".into() } else { format!("{}: {ids}", counted(records.len(), "record")) };
+        let lack = if ids.is_empty() {
+            "an extract, or is rebuilding its index".into()
+        } else {
+            format!("{}: {ids}", counted(records.len(), "record"))
+        };
         format!("decision {decision} in block {height} is not checked: this node lacks {lack}")
     });
     let restated = restatements.iter().map(|RestatedAccounts { organisation, transaction, height, .. }| {

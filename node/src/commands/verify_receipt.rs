@@ -1,6 +1,7 @@
 //! `minidlt verify-receipt`: checks receipts, statements and other proofs offline, with only the genesis file.
 
 mod documents;
+mod finding;
 mod statements;
 
 use std::{
@@ -47,8 +48,8 @@ use crate::{
 
 /// Verify receipts, statements and other proofs offline
 ///
-/// Also accepts record, state and proposal proofs. Only the genesis file is needed. Exits with 1 if any proof is
-/// invalid, otherwise with 2 if any cannot be read.
+/// Also accepts proofs of records, states, proposals and findings. Only the genesis file is needed. Exits with 1 if
+/// any proof is invalid, otherwise with 2 if any cannot be read.
 #[derive(Debug, clap::Args)]
 pub struct VerifyReceipt {
     /// The receipts and proofs to verify
@@ -183,6 +184,8 @@ fn verify_with(file: &Path, genesis: &Genesis, show: bool, documents: &mut Docum
     // These quotation marks would be escaped in the strings of another proof.
     let proven = if ProposalProof::is_one(&text) {
         proposal(&text, genesis, show)
+    } else if text.starts_with("{\n  \"minidlt_finding\":") {
+        finding::verify(&text, genesis, show)
     } else if text.contains("\"minidlt_disclosure\":") {
         disclosure(&text, genesis, show, documents)
     } else if text.contains("\"minidlt_record_proof\":") {

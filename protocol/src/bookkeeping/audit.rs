@@ -1,17 +1,22 @@
-//! Follows a committed decision: recomputes its extracts from the records, and compares them and the balances with the
-//! keeper's roots. A party does so for its own accounts, a reader of all records and the keeper's nodes for all.
+//! Follows a committed decision: repeats the holders' checks of its records, recomputes its extracts from them, and
+//! compares these and the balances with the keeper's roots.
+//! A party does so for its own accounts, a reader of all records and the keeper's nodes for all.
 //!
 //! A missing content never stops this. The decision stays open, and is visited again when the content arrives.
 
 use std::collections::BTreeMap;
 
 use super::{
+    audited_contents::AuditedContents,
+    findings::note_skipped,
     gaps::note_progress,
+    inspection::{Inspection, Inspector},
     pass::Pass,
+    registries::RegistryHistory,
     restating::{begun_key, correctable_key, misstated_key, note_restatement},
     rows::{DecisionProgress, Evidence, Rows, Stage},
     view::{BookAudit, BookView, Bookkeeping, Difference, DifferenceKind, Position, audit_key, position_key},
-    visit::{Audits, BookUpdate, CommittedDecision, Erased, Visit},
+    visit::{AuditStore, Audits, BookUpdate, CommittedDecision, Erased, Visit},
 };
 use crate::{
     decision::{Decision, ExtractRoots, KeeperEntry},
@@ -48,11 +53,55 @@ impl<'a> Bookkeeping<'a> {
     }
 
     /// Posts and checks as much as possible of a decision: the next of its keeper, or an [open](Self::next_open) one.
+    #[doc(hidden)]
+    pub fn inspect(
+        &self,
+        committed: &CommittedDecision<'a>,
+        number: u64,
+        store: &dyn AuditStore,
+        registries: &mut RegistryHistory,
+    ) -> Result<Visit, StateError> {
+        let height = committed.entry.height;
+        let version = store.state_version(height.previous().unwrap_or_default())?;
+        let contents = AuditedContents::new(self.contents, store);
+        let mut inspection = Inspection::default();
+        if !committed.accepted.is_empty() {
+            let registry = &registries.at(self.ledger, &store.registry(), version)?;
+            let keeper = &committed.author.organisation;
+            let inspector = Inspector {
+                books: self,
+                store,
+                contents: &contents,
+                registries,
+                keeper,
+                height,
+                has_whole_book: self.audits(committed.decision)?.values().any(|audit| !audit.is_partial),
+                registry,
+                version,
+                found: inspection,
+            };
+            inspection = inspector.run(committed, number)?;
+        }
+        let books = Bookkeeping { contents: &|id| contents.take(id), ..*self };
+        books.post_inspected(committed, number, &|id| store.is_erased(id), &inspection)
+    }
+
+    /// The same for its movements and balances alone, without the holders' checks.
     pub fn visit(
         &self,
         committed: &CommittedDecision<'a>,
         number: u64,
         is_erased: Erased<'_>,
+    ) -> Result<Visit, StateError> {
+        self.post_inspected(committed, number, is_erased, &Inspection::default())
+    }
+
+    fn post_inspected(
+        &self,
+        committed: &CommittedDecision<'a>,
+        number: u64,
+        is_erased: Erased<'_>,
+        inspection: &Inspection,
     ) -> Result<Visit, StateError> {
         let keeper = &committed.author.organisation;
         let audits = self.audits(committed.decision)?;
@@ -73,6 +122,7 @@ impl<'a> Bookkeeping<'a> {
                 number,
                 is_erased,
                 audits: &audits,
+                inspection,
                 before: &before,
                 after,
                 rows: &mut rows,
@@ -80,6 +130,7 @@ impl<'a> Bookkeeping<'a> {
             };
             after = pass.run()?;
             note_progress(&mut rows, keeper, number, &before, &after)?;
+            note_skipped(&mut rows, keeper, number, &inspection.skipped)?;
         }
         let found = std::mem::take(&mut update.differences);
         for (book, mut audit) in audits {
@@ -96,8 +147,8 @@ impl<'a> Bookkeeping<'a> {
             }
             rows.put(audit_key(book), &audit);
         }
-        let lacks_contents =
-            after.extracts.values().any(|extract| extract.stage == Stage::Missing || !extract.missing.is_empty());
+        let lacks_contents = after.is_postponed
+            || after.extracts.values().any(|extract| extract.stage == Stage::Missing || !extract.missing.is_empty());
         Ok(Visit { update: BookUpdate { writes: rows.writes, ..update }, lacks_contents })
     }
 

@@ -1,8 +1,9 @@
 //! Whether a node follows a keeper's decisions, and when it must begin again.
 
 use super::{
+    registries::RegistryHistory,
     view::Bookkeeping,
-    visit::{BookUpdate, CommittedDecision, Erased, Visit},
+    visit::{AuditStore, BookUpdate, CommittedDecision, Visit},
 };
 use crate::{decision::DecisionEntry, state::StateError, types::Name};
 
@@ -44,13 +45,14 @@ impl<'a> Bookkeeping<'a> {
         &self,
         committed: &CommittedDecision<'a>,
         number: u64,
-        is_erased: Erased<'_>,
+        store: &dyn AuditStore,
+        registries: &mut RegistryHistory,
     ) -> Result<Advance, StateError> {
         if let Some(restatement) = committed.decision.restatement()
             && self.is_superseded(&restatement, number)?
         {
             return self.reset(&committed.author.organisation).map(Advance::Reset);
         }
-        self.visit(committed, number, is_erased).map(Advance::Visit)
+        self.inspect(committed, number, store, registries).map(Advance::Visit)
     }
 }

@@ -18,7 +18,7 @@ use crate::{
     types::{Hash, Height, Name, RulesVersion},
 };
 
-/// Limit: most unchecked decisions, missing records of each, and restatements that a node lists for a private book.
+/// Limit: most unchecked decisions, missing records of each, findings and restatements that a node lists for a private book.
 pub const MAX_LISTED_GAPS: usize = 100;
 
 /// An organisation's accounts in a book, which a node knows only up to an extract that it lacks.
@@ -59,12 +59,12 @@ impl fmt::Display for BlockedAccounts {
 pub struct UncheckedDecision {
     pub decision: Hash,
     pub height: Height,
-    /// The private ids of the records that it lacks. Empty if it waits only for an extract.
+    /// The private ids of the records that it lacks. Empty if it waits only for an extract, or for its index.
     pub records: Vec<Hash>,
 }
 
 impl BookView {
-    fn organisation(&self) -> Option<&Name> {
+    pub(super) fn organisation(&self) -> Option<&Name> {
         if let Self::Accounts(own) = self { Some(own) } else { None }
     }
 
@@ -141,7 +141,8 @@ impl Bookkeeping<'_> {
     /// Whether another [visit](Self::visit) of an open decision would come further.
     pub fn is_due(&self, keeper: &Name, number: u64, is_erased: Erased<'_>) -> Result<bool, StateError> {
         let rows = Rows::new(self.books);
-        let DecisionProgress { extracts, awaited, .. } = rows.get(&DecisionProgress::key(keeper, number))?;
+        let DecisionProgress { extracts, awaited, is_postponed, .. } =
+            rows.get(&DecisionProgress::key(keeper, number))?;
         for (id, extract) in extracts.iter().filter(|(_, extract)| extract.is_unposted()) {
             let ExtractProgress { book, organisation, stage, replacement, .. } = extract;
             let is_next =
@@ -155,7 +156,7 @@ impl Bookkeeping<'_> {
                 return Ok(true);
             }
         }
-        Ok(false)
+        Ok(is_postponed)
     }
 }
 
@@ -181,7 +182,8 @@ pub(super) fn note_progress(
         };
         rows.change(Source::key(id), |known| *known = source)?;
     }
-    let is_open = !after.awaited.is_empty() || after.extracts.values().any(ExtractProgress::is_unposted);
+    let is_open =
+        after.is_postponed || !after.awaited.is_empty() || after.extracts.values().any(ExtractProgress::is_unposted);
     if is_open || before.entry.is_some() {
         NumberSet::open(keeper).set(rows, number, is_open)?;
         let row = if is_open { after.clone() } else { DecisionProgress::default() };
@@ -192,7 +194,7 @@ pub(super) fn note_progress(
 
 /// Adds a decision to the lists of its unchecked extracts, or removes it from them.
 fn list(rows: &mut Rows<'_>, number: u64, progress: &DecisionProgress, is_listed: bool) -> Result<(), StateError> {
-    for extract in progress.extracts.values().filter(|extract| extract.is_unchecked()) {
+    for extract in progress.extracts.values().filter(|extract| progress.is_postponed || extract.is_unchecked()) {
         let ExtractProgress { book, organisation, .. } = extract;
         NumberSet::unchecked(book, None).set(rows, number, is_listed)?;
         NumberSet::unchecked(book, Some(organisation)).set(rows, number, is_listed)?;

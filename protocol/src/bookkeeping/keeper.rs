@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
+    definitions::has_references,
     entry::{Entry, Obstacle},
     extract::Drafts,
     recheck::{Recheck, Rechecked},
@@ -231,12 +232,7 @@ impl<'a> Bookkeeping<'a> {
         created: &[(&PrivateRecord, RecordId)],
         Scrutiny { recheck, has_passed }: &Scrutiny<'_>,
     ) -> Result<Rechecked, StateError> {
-        let has_no_references = |private: &PrivateRecord| {
-            let version =
-                private.record_type.as_ref().and_then(|name| self.registry.type_of(name, private.consent.as_ref()));
-            version.and_then(|version| version.keyed.as_ref()).is_some_and(|rules| rules.references.is_empty())
-        };
-        if has_passed(&transaction.id) && transaction.private_records().iter().all(has_no_references) {
+        if has_passed(&transaction.id) && !has_references(transaction, self.registry) {
             recheck.check_keys(created, &transaction.author.organisation)
         } else {
             recheck.check(transaction)

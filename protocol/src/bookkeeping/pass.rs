@@ -13,6 +13,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{
     charges::Authors,
     extract::Extract,
+    findings::note_finding,
+    inspection::Inspection,
     recount::{Expectation, Recount, Sums, have_same_effect},
     restating::note_skipped_root,
     rows::{AccountsRow, DecisionProgress, Evidence, ExtractProgress, NumberSet, Rows, Stage},
@@ -36,6 +38,7 @@ pub(super) struct Pass<'p, 'a> {
     pub number: u64,
     pub is_erased: Erased<'p>,
     pub audits: &'p Audits<'a>,
+    pub inspection: &'p Inspection,
     /// From the last pass.
     pub before: &'p DecisionProgress,
     pub after: DecisionProgress,
@@ -70,6 +73,8 @@ impl<'a> Pass<'_, 'a> {
         let authors = Authors::of(self.committed, self.books.registry);
         let mut summaries = BTreeMap::<&Name, BookSummary>::new();
         self.after.entry = Some(entry);
+        self.after.is_postponed = self.inspection.is_postponed;
+        self.await_records(self.inspection.awaited.iter().copied())?;
         self.after.charged.clone_from(&self.before.charged);
         for (roots, (record, private)) in
             decision.extracts.iter().zip(decision.records(entry.transaction, self.keeper()))
@@ -86,7 +91,7 @@ impl<'a> Pass<'_, 'a> {
                 let latest = summary.replacements.iter().max_by_key(|replacement| replacement.number);
                 self.report(latest.map_or(entry, |latest| latest.entry), book, self.keeper(), DifferenceKind::Rules);
             }
-            if !summary.is_unchecked {
+            if !summary.is_unchecked && !self.after.is_postponed {
                 let evidence = if summary.lacks_records { Evidence::Extracts } else { Evidence::Records };
                 let earlier = self.before.counted.get(book).copied().unwrap_or(evidence);
                 self.after.counted.insert(book.clone(), evidence.min(earlier));
@@ -105,6 +110,16 @@ impl<'a> Pass<'_, 'a> {
 
     fn report(&mut self, entry: DecisionEntry, book: &Name, organisation: &Name, kind: DifferenceKind) {
         self.update.differences.push((book.clone(), Difference::new(entry, organisation, kind)));
+    }
+
+    fn report_findings(&mut self, book: &Name, organisation: &Name) -> Result<(), StateError> {
+        for (books, finding) in &self.inspection.findings {
+            if books.contains(book) && finding.holders.contains(organisation) {
+                note_finding(self.rows, book, finding)?;
+                self.report(self.committed.entry, book, organisation, DifferenceKind::Rules);
+            }
+        }
+        Ok(())
     }
 
     /// Reads a content, or notes that it is awaited.
@@ -147,6 +162,7 @@ impl<'a> Pass<'_, 'a> {
         if recount.invalid.contains_key(&(book, organisation)) {
             self.report(self.committed.entry, book, organisation, DifferenceKind::Rules);
         }
+        self.report_findings(book, organisation)?;
         let mut found = if expected.absent.is_empty() && !self.is_release() {
             let content = draft.content(self.committed.author, (book, organisation));
             Some(self.recomputed(roots, id, content, &draft.extract, authors)?)

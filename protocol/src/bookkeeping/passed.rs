@@ -1,4 +1,5 @@
-//! What a keeper's node has checked when it endorsed, so that it need not repeat all of that when it decides.
+//! What a node has checked itself, so that it need not repeat all of that when it decides or audits. Its signature would
+//! prove less: that names no registry, and its key may have been stolen.
 
 use std::{
     collections::BTreeSet,
@@ -10,7 +11,7 @@ use crate::{decision::MAX_DECIDED, registry::Registry, types::Hash};
 /// With more, all are forgotten, and those that still wait are checked in full.
 const REMEMBERED: usize = 16 * MAX_DECIDED;
 
-/// The transactions that have passed the keeper's check under one registry.
+/// The transactions that have passed a holder's check under one registry, and the node's own decisions.
 #[derive(Clone, Default)]
 pub struct PassedChecks {
     registry: Weak<Registry>,

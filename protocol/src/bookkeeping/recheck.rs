@@ -12,7 +12,7 @@ use crate::{
     state::{Entry, StateError, StateReader, StateRow, Table, Writes, encode_row},
     tagged::{CheckReport, Contents, Holdings, HoldingsError, Location, Occasion, Scope, Standing, TagTable},
     transaction::{Refusal, Transaction},
-    types::{Height, Name},
+    types::{Hash, Height, Name},
 };
 
 #[derive(Debug)]
@@ -71,22 +71,22 @@ impl<'a> Recheck<'a> {
             let previous = DecisionEntry::read(ledger, &committed.author.organisation, number - 1)?;
             previous.iter().map(DecisionEntry::moment).fold(committed.decision.read_at(), Moment::max)
         };
-        Ok(Self {
-            ledger,
-            registry,
-            contents,
-            own,
-            moment,
-            books: None,
-            records: Writes::new(),
-            created: BTreeMap::new(),
-        })
+        Ok(Self::new(ledger, registry, contents, own, moment))
     }
 
     pub(super) fn of_keeper(keeper: &Bookkeeping<'a>, contents: &'a dyn Contents, moment: Moment) -> Self {
         let Bookkeeping { own, ledger, registry, books, .. } = *keeper;
-        let books = Some(books);
-        Self { ledger, registry, contents, own, moment, books, records: Writes::new(), created: BTreeMap::new() }
+        Self { books: Some(books), ..Self::new(ledger, registry, contents, own, moment) }
+    }
+
+    fn new(
+        ledger: &'a dyn StateReader,
+        registry: &'a Registry,
+        contents: &'a dyn Contents,
+        own: &'a Name,
+        moment: Moment,
+    ) -> Self {
+        Self { ledger, registry, contents, own, moment, books: None, records: Writes::new(), created: BTreeMap::new() }
     }
 
     fn holdings(&self) -> Holdings<'_, Self> {
@@ -99,22 +99,45 @@ impl<'a> Recheck<'a> {
 
     /// Checks the next transaction of the decision.
     pub fn check(&self, transaction: &Transaction) -> Result<Rechecked, StateError> {
-        let mut ids = Vec::new();
-        let mut contents = Vec::new();
-        for (record, private) in transaction.private_ids() {
-            let id = ContentId { record, root: private.root };
-            let Some(content) = self.contents.content(&id)? else {
+        self.check_records(transaction, transaction.private_ids(), &self.holdings())
+    }
+
+    /// Checks one record of a transaction [by itself](Holdings::isolated), as this holder.
+    pub(super) fn check_isolated(
+        transaction: &Transaction,
+        position: usize,
+        own: &'a Name,
+        ledger: &'a dyn StateReader,
+        registry: &'a Registry,
+        contents: &'a dyn Contents,
+    ) -> Result<Rechecked, StateError> {
+        let recheck = Self::new(ledger, registry, contents, own, Moment::LATEST);
+        recheck.check_records(transaction, transaction.private_ids().nth(position), &recheck.holdings().isolated())
+    }
+
+    fn check_records<'t>(
+        &self,
+        transaction: &Transaction,
+        records: impl IntoIterator<Item = (Hash, &'t PrivateRecord)>,
+        holdings: &Holdings<'_, Self>,
+    ) -> Result<Rechecked, StateError> {
+        let mut rows = Vec::new();
+        for (record, private) in records {
+            // A content is found by its root, so that needs no check.
+            let Some(content) = self.contents.content(&ContentId { record, root: private.root })? else {
                 return Ok(if self.is_purged(private)? { Rechecked::Purged } else { Rechecked::Missing });
             };
-            ids.push(id);
-            contents.push(content);
+            if content.author != transaction.author {
+                return Ok(Rechecked::Refused(PrivateRefused::ContentAuthor(content.author).into()));
+            }
+            if let Err(refused) = private.check_type(&content, self.registry) {
+                return Ok(Rechecked::Refused(refused.into()));
+            }
+            rows.push((private, content));
         }
-        if let Err(refusal) = transaction.check_contents(&ids, &contents, self.registry) {
-            return Ok(Rechecked::Refused(refusal));
-        }
-        let rows = Vec::from_iter(transaction.private_records().iter().zip(&contents));
+        let rows = Vec::from_iter(rows.iter().map(|(private, content)| (*private, content)));
         let lifetime = transaction.created..=transaction.expires;
-        Rechecked::of(self.holdings().report(&[], &rows, &transaction.author.organisation, &lifetime))
+        Rechecked::of(holdings.report(&[], &rows, &transaction.author.organisation, &lifetime))
     }
 
     /// Checks only that the keys of these new records are still free.

@@ -6,6 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{
+    findings::findings_key,
     gaps::MAX_LISTED_GAPS,
     rows::{AccountsRow, Rows, Source, key},
     view::{BookAudit, BookView, Bookkeeping, Difference, audit_key},
@@ -155,6 +156,7 @@ impl Bookkeeping<'_> {
             let Some(difference) = self.audit(book)?.difference else { continue };
             if rows.get::<Option<Difference>>(&correctable_key(book))?.as_ref() != Some(&difference) {
                 rows.put(audit_key(book), &BookAudit { difference: Some(difference), ..BookAudit::default() });
+                rows.put(findings_key(book), &self.findings_in(book, &BookView::Whole)?);
             }
         }
         Ok(BookUpdate { writes: rows.writes, ..BookUpdate::default() })

@@ -61,6 +61,7 @@ impl<'a> Rows<'a> {
 }
 
 /// Numbers of decisions, in order. The store cannot list its rows, so one row has the size of each page.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct NumberSet(String);
 
 type PageSizes = BTreeMap<u64, u64>;
@@ -79,6 +80,11 @@ impl NumberSet {
     /// Those that are not fully checked, for one organisation's accounts or for any.
     pub fn unchecked(book: &Name, organisation: Option<&Name>) -> Self {
         Self(format!("unchecked/{book}/{}", organisation.map_or("", Name::as_str)))
+    }
+
+    /// Those with a transaction whose checks were skipped for this reason.
+    pub fn skipped(reason: u8, book: &Name, organisation: Option<&Name>) -> Self {
+        Self(format!("skipped-{reason}/{book}/{}", organisation.map_or("", Name::as_str)))
     }
 
     pub fn set(&self, rows: &mut Rows<'_>, number: u64, is_member: bool) -> Result<(), StateError> {
@@ -165,6 +171,9 @@ pub(super) struct DecisionProgress {
     pub charged: BTreeSet<Hash>,
     /// The books whose audits count it, and how.
     pub counted: BTreeMap<Name, Evidence>,
+    /// Whether its checks wait for the node's index.
+    #[serde(default)]
+    pub is_postponed: bool,
 }
 
 impl DecisionProgress {

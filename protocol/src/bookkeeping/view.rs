@@ -74,8 +74,8 @@ pub struct Difference {
     pub kind: DifferenceKind,
 }
 
-/// `rules`: the keeper accepted an overdraft, a repeated asset or an invalid move. `movements`: its movements are not
-/// those of the records. `balances`: its balances are not the sum of the movements.
+/// `rules`: the keeper accepted an overdraft, a repeated asset or an invalid move, such as one that lacks a signature.
+/// `movements`: its movements are not those of the records. `balances`: its balances are not the sum of the movements.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 #[schemars(inline)]

@@ -1,15 +1,17 @@
 //! What a node needs to follow one decision, and what comes of it.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
 use super::view::{BookAudit, Difference};
 use crate::{
     books::BalanceId,
     decision::{Decision, DecisionEntry},
     private::{ContentId, PrivateContent},
+    registry::Registry,
     state::{StateError, Writes},
+    tagged::Contents,
     transaction::Transaction,
-    types::{Hash, Identity, Name},
+    types::{Hash, Height, Identity, Name},
 };
 
 pub struct CommittedDecision<'a> {
@@ -41,5 +43,24 @@ pub struct Visit {
 
 /// Whether the node has destroyed a record for good. After a restore, its ledger may not show the purge.
 pub type Erased<'a> = &'a dyn Fn(&Hash) -> Result<bool, StateError>;
+
+/// What a node needs besides its books to repeat the holders' checks.
+pub trait AuditStore {
+    /// The current one.
+    fn registry(&self) -> Arc<Registry>;
+
+    /// The version of the state after a block.
+    fn state_version(&self, height: Height) -> Result<u64, StateError>;
+
+    fn contents_of<'a>(&'a self, holder: &'a Name) -> Box<dyn Contents + 'a>;
+
+    /// See [`Erased`].
+    fn is_erased(&self, record: &Hash) -> Result<bool, StateError>;
+
+    /// Whether the node has checked a transaction as a holder, or made a decision, under this very registry.
+    fn has_passed(&self, _transaction: &Hash, _: &Arc<Registry>) -> bool {
+        false
+    }
+}
 
 pub(super) type Audits<'a> = BTreeMap<&'a Name, BookAudit>;

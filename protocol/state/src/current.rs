@@ -6,7 +6,7 @@ use std::ops::ControlFlow;
 use super::{StateError, StateReader, Table, row, tree};
 
 /// Number of rows that are read at once.
-const ROWS: usize = 1_000;
+pub(crate) const ROWS: usize = 1_000;
 
 /// A key and its value, or `None` if it has none.
 pub type StateRow = (Vec<u8>, Option<Vec<u8>>);

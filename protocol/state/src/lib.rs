@@ -10,6 +10,7 @@
 mod checksum;
 mod current;
 mod memory;
+mod past;
 mod prefetch;
 mod row;
 mod tree;
@@ -23,6 +24,7 @@ pub use self::{
     checksum::{verify_checksum, with_checksum},
     current::{StateRow, for_each_with_prefix, range, value},
     memory::Memory,
+    past::{rebuild, versions_of},
     prefetch::Prefetch,
     row::{encode as encode_row, version_of},
     tree::{

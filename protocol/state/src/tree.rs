@@ -20,7 +20,7 @@ pub use self::{
     records::{RECORDS, RECORDS_ROOT, REVISIONS, RecordPath, is_of_records},
     stale::{Stale, stale},
 };
-use super::{StateError, StateReader, Table, Writes, row};
+use super::{Empty, Entry, StateError, StateReader, Table, Writes, row};
 use minidlt_core::types::Hash;
 
 /// What a store must write to get to a new version of the state.
@@ -60,6 +60,13 @@ pub fn update(reader: &impl StateReader, version: u64, writes: &Writes) -> Resul
     let top =
         before.map_or(Ok(Page::new(Tree::Main)), |before| read_page(reader, Tree::Main, before, 0, &Hash::ZERO))?;
     Ok(StateUpdate { root: growing.root(top, changes)?, entries: growing.entries })
+}
+
+/// Version 0 of a main tree with these entries. Unlike [`update`], it takes the root of the records as given.
+pub(crate) fn main_tree(entries: Vec<Entry>) -> Result<StateUpdate, StateError> {
+    let mut growing = VersionBuilder { reader: &Empty, version: 0, entries: Vec::new() };
+    let changes = entries.into_iter().map(|(key, value)| growing.put(&key, Some(&value))).collect();
+    Ok(StateUpdate { root: growing.root(Page::new(Tree::Main), changes)?, entries: growing.entries })
 }
 
 /// Reads a value from any version of the main tree.

@@ -30,12 +30,18 @@ fn no_such_book(book: &Name) -> Problem {
     Problem::not_found(format!("there is no private book '{book}'"))
 }
 
-/// It names only what the ledger shows, so it needs no more rights than the status.
-pub async fn gaps(state: web::Data<State>, By(caller): By, book: web::Path<String>) -> Result<HttpResponse, Problem> {
-    let book: Name = part("book", &book)?;
+/// Reads the name of a private book from a path.
+pub fn private_book(state: &State, book: &str) -> Result<Name, Problem> {
+    let book: Name = part("book", book)?;
     if state.api.members.registry().books.get(&book).is_none_or(|found| found.keeper.is_none()) {
         return Err(no_such_book(&book));
     }
+    Ok(book)
+}
+
+/// It names only what the ledger shows, so it needs no more rights than the status.
+pub async fn gaps(state: web::Data<State>, By(caller): By, book: web::Path<String>) -> Result<HttpResponse, Problem> {
+    let book = private_book(&state, &book)?;
     let node = state.clone();
     let own = viewer(&state, &caller.identity.organisation).clone();
     in_turn(&state.pages, &caller.identity, move || {

@@ -6,6 +6,7 @@ mod archive;
 mod attachments;
 mod backup;
 mod blocks;
+mod book_findings;
 mod book_gaps;
 mod books;
 mod catch_up;
@@ -99,6 +100,8 @@ fn handler(id: &str) -> Route {
         "listBooks" => web::to(registry::books),
         "listBalances" => web::to(books::balances),
         "getBookGaps" => web::to(book_gaps::gaps),
+        "listFindings" => web::to(book_findings::list),
+        "getFindingProof" => web::to(book_findings::proof),
         "getWorksheet" => web::to(book_gaps::worksheet),
         "listMovements" => web::to(books::movements),
         "listContracts" => web::to(registry::contracts),

@@ -85,10 +85,9 @@ impl Vault {
             let check = ContentCheck { transaction, ids, contents, ledger: &**state, books };
             check.run(tenants, &DiskStore { vault: self, state })
         });
-        if matches!(checked, Ok(Ok(())))
-            && transaction.keeper(registry) == Some(&self.own)
-            && tenants.contains(&self.own)
-        {
+        // A keeper relies only on its own check, and not on that for a member which it hosts.
+        let counts = transaction.keeper(registry).is_some_and(|keeper| *keeper != self.own || tenants.contains(keeper));
+        if matches!(checked, Ok(Ok(()))) && counts && tenants.contains_any(transaction.holders().unwrap_or_default()) {
             self.passed_checks().add(transaction.id, registry);
         }
         checked.map_err(|error| self.failed(error))

@@ -24,6 +24,7 @@ const MAX_COUNTED: usize = 10_000;
 
 /// A revision that the index waits for.
 struct AwaitedRevision {
+    id: ContentId,
     gap: Gap,
     entry: Vec<u8>,
 }
@@ -98,6 +99,13 @@ impl IndexedContents<'_> {
         Ok(())
     }
 
+    pub(super) fn first_awaited(&self, record_type: &Name, limit: usize) -> Result<Vec<ContentId>, HoldingsError> {
+        if !self.has(record_type)? {
+            return Ok(vec![]);
+        }
+        self.awaited(record_type, AWAITED).take(limit).map(|awaited| Ok(awaited?.id)).collect()
+    }
+
     /// A missing revision of a record whose key this organisation cannot tell.
     pub(super) fn find_unknown_key(
         &self,
@@ -110,7 +118,7 @@ impl IndexedContents<'_> {
         let deadline = Instant::now() + PRIVATE_INDEX_WAIT;
         let is_awaited = |id: &ContentId| self.is_awaited(record_type, id);
         for awaited in self.awaited_as_holder(record_type) {
-            let AwaitedRevision { gap, entry } = awaited?;
+            let AwaitedRevision { gap, entry, .. } = awaited?;
             if let Some(location) = location(&entry)
                 && owner.is_none_or(|owner| *owner == location.owner)
                 && let Some(last) = wholly_missing(self.state, self.organisation, record_type, location, is_awaited)?
@@ -157,7 +165,7 @@ impl IndexedContents<'_> {
             let entry = entry?;
             let id = entry.get(start..start + size_of::<ContentId>()).and_then(ContentId::from_bytes);
             let id = id.ok_or_else(|| StateError("the index of private records has a malformed entry".into()))?;
-            Ok(AwaitedRevision { gap: self.gap(id.record, record_type)?, entry })
+            Ok(AwaitedRevision { id, gap: self.gap(id.record, record_type)?, entry })
         })
     }
 }

@@ -323,6 +323,10 @@ impl Contents for IndexedContents<'_> {
         Ok(found.is_some())
     }
 
+    fn late_revisions(&self, record_type: &Name, limit: usize) -> Result<Vec<ContentId>, HoldingsError> {
+        self.first_awaited(record_type, limit)
+    }
+
     fn is_written_off(&self, id: &ContentId) -> Result<bool, StateError> {
         self.vault.is_written_off(&id.record, self.organisation).map_err(|error| StateError(error.to_string()))
     }

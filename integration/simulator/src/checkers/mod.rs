@@ -78,7 +78,7 @@ impl Checkers {
             let violations =
                 conservation::check_revision(record, model).into_iter().chain(consent::check(record, model));
             if model.has_dishonest_keeper(record) {
-                self.accountability.note(record, violations);
+                self.accountability.note(record, violations, model);
             } else {
                 self.violations.extend(violations);
             }

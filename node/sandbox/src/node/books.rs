@@ -1,14 +1,20 @@
 //! A node's copy of private books.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    mem,
+    sync::Arc,
+};
 
 use minidlt_protocol::{
-    bookkeeping::{Advance, BookUpdate, Bookkeeping, CommittedDecision, Course},
+    bookkeeping::{Advance, AuditStore, BookUpdate, Bookkeeping, CommittedDecision, Course, RegistryHistory},
     decision::{DecisionEntry, KeeperEntry},
     private::ContentId,
+    registry::Registry,
     state::{Entry, StateError, StateReader, Table, encode_row},
+    tagged::Contents,
     transaction::Effect,
-    types::Name,
+    types::{Hash, Height, Name},
 };
 
 use super::Node;
@@ -19,6 +25,34 @@ pub(super) struct Books {
     rows: BTreeMap<Vec<u8>, Vec<u8>>,
     /// The keepers whose decisions the node follows.
     followed: BTreeSet<Name>,
+    registries: RegistryHistory,
+}
+
+struct NodeStore<'a> {
+    node: &'a Node,
+    chain: &'a Chain,
+}
+
+impl AuditStore for NodeStore<'_> {
+    fn registry(&self) -> Arc<Registry> {
+        self.chain.registry.clone()
+    }
+
+    fn state_version(&self, height: Height) -> Result<u64, StateError> {
+        Ok(self.chain.state_version(height))
+    }
+
+    fn contents_of<'a>(&'a self, holder: &'a Name) -> Box<dyn Contents + 'a> {
+        Box::new(self.node.vault.view(holder))
+    }
+
+    fn is_erased(&self, record: &Hash) -> Result<bool, StateError> {
+        Ok(self.node.vault.is_erased(record))
+    }
+
+    fn has_passed(&self, transaction: &Hash, registry: &Arc<Registry>) -> bool {
+        self.node.passed.has(transaction, registry)
+    }
 }
 
 impl StateReader for Books {
@@ -54,8 +88,10 @@ impl Node {
                 Course::Ignore => {}
                 Course::Follow => {
                     self.books.followed.insert(keeper.clone());
-                    self.follow(keeper, chain)?;
-                    self.sweep(keeper, chain)?;
+                    let mut registries = mem::take(&mut self.books.registries);
+                    self.follow(keeper, chain, &mut registries)?;
+                    self.sweep(keeper, chain, &mut registries)?;
+                    self.books.registries = registries;
                 }
                 Course::Rebuild { kept, .. } => {
                     self.books.rows.clear();
@@ -72,7 +108,7 @@ impl Node {
         self.books = Books::default();
     }
 
-    fn follow(&mut self, keeper: &Name, chain: &Chain) -> Result<(), StateError> {
+    fn follow(&mut self, keeper: &Name, chain: &Chain, registries: &mut RegistryHistory) -> Result<(), StateError> {
         let last = KeeperEntry::read(&*chain.state, keeper)?.decisions;
         let mut was_reset = false;
         loop {
@@ -81,8 +117,8 @@ impl Node {
                 return Ok(());
             }
             let committed = self.decision(keeper, number, chain)?;
-            let is_erased = |id: &_| Ok(self.vault.is_erased(id));
-            match self.bookkeeping(chain, |books| books.visit_next(&committed, number, &is_erased))? {
+            let store = NodeStore { node: self, chain };
+            match self.bookkeeping(chain, |books| books.visit_next(&committed, number, &store, registries))? {
                 Advance::Visit(visit) => self.store(visit.update),
                 Advance::Reset(_) if was_reset => {
                     return Err(StateError(format!("the books of {keeper} are rebuilt without end")));
@@ -96,13 +132,13 @@ impl Node {
     }
 
     /// Visits the open decisions whose contents have arrived.
-    fn sweep(&mut self, keeper: &Name, chain: &Chain) -> Result<(), StateError> {
+    fn sweep(&mut self, keeper: &Name, chain: &Chain, registries: &mut RegistryHistory) -> Result<(), StateError> {
         let mut last = 0;
         while let Some(number) = self.bookkeeping(chain, |books| books.next_open(keeper, last))? {
-            let is_erased = |id: &_| Ok(self.vault.is_erased(id));
-            if self.bookkeeping(chain, |books| books.is_due(keeper, number, &is_erased))? {
+            let store = NodeStore { node: self, chain };
+            if self.bookkeeping(chain, |books| books.is_due(keeper, number, &|id| store.is_erased(id)))? {
                 let committed = self.decision(keeper, number, chain)?;
-                let visit = self.bookkeeping(chain, |books| books.visit(&committed, number, &is_erased))?;
+                let visit = self.bookkeeping(chain, |books| books.inspect(&committed, number, &store, registries))?;
                 self.store(visit.update);
             }
             last = number;

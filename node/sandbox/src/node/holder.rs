@@ -70,7 +70,9 @@ impl Node {
             let Reason { kind, reason } = Reason::from(&refusal);
             return Err(Error::refusal(&kind, reason));
         }
-        if transaction.keeper(&chain.registry) == Some(&self.identity.organisation) {
+        if transaction.keeper(&chain.registry).is_some()
+            && served.contains_any(transaction.holders().unwrap_or_default())
+        {
             self.passed.add(transaction.id, &chain.registry);
         }
         for (id, content) in transaction.contents_for(served).into_iter().zip(contents) {

@@ -74,6 +74,10 @@ impl Contents for VaultView<'_> {
         }))
     }
 
+    fn late_revisions(&self, record_type: &Name, limit: usize) -> Result<Vec<ContentId>, HoldingsError> {
+        Ok(self.select(&self.vault.index.awaited, record_type).map(|revision| revision.id).take(limit).collect())
+    }
+
     fn is_written_off(&self, id: &ContentId) -> Result<bool, StateError> {
         Ok(self.vault.is_written_off(&id.record, self.organisation))
     }

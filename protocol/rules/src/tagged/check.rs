@@ -30,6 +30,10 @@ use minidlt_state::StateReader;
 
 const OTHER_KEY: PrivateRefused = PrivateRefused::Claim("its tag is not that of its key");
 
+/// A root does not fix the width of floats, so the keeper's copy of a content may be so many times larger or smaller than
+/// an auditor's. An audit therefore has more fuel, and ignores the limit of size.
+const FLOAT_GROWTH: u64 = 3;
+
 type Row<'a> = (&'a PrivateRecord, &'a PrivateContent);
 /// The record of a row, its edit, and what that amends.
 type Revised = (RecordId, Edit, Option<HeldRecord>);
@@ -178,14 +182,15 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         if from.edit.content.is_some() && private.may_be_step(of, self.registry.rules) {
             candidate.check_schema().map_err(EditRefusal::Schema)?;
         }
-        let mut fuel = candidate.fuel().min(*pool);
+        let allowance = if self.occasion == Occasion::Audit { FLOAT_GROWTH } else { 1 };
+        let mut fuel = (candidate.fuel() * allowance).min(*pool);
         *pool -= fuel;
         if is_joining {
             // It cannot tell which references are new, or which fields have changed.
             candidate
                 .run(|uses| !needs_ledger(uses), &Targets::default(), now, &mut fuel)
                 .map_err(EditRefusal::Schema)?;
-        } else if self.reads_as_keeper(&from.edit.record_type) {
+        } else if !self.is_isolated && self.reads_as_keeper(&from.edit.record_type) {
             self.check_targets(&Vec::from_iter(references(rules, record)?), from)??;
             let named = candidate.named(rules);
             let KeptTargets { targets, has_hidden } = self.kept_targets(&named, from, &mut fuel)?;
@@ -258,7 +263,9 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         );
         let id = edit.id(rules, author)?;
         let privacy = privacy_of(&id.record_type, rules, registry);
-        check_size(&content.record)?;
+        if self.occasion != Occasion::Audit {
+            check_size(&content.record)?;
+        }
         if private.joining.contains(self.own) {
             // It has neither the secret nor the old content, and relies on the other holders for the rest.
             let named = privacy.map(|privacy| privacy.named(&json(&content.record), &before, registry));
@@ -273,7 +280,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         let held = replaced.map(|last| HeldRecord { id: id.clone(), scope: scope.clone(), tag, last });
         match &held {
             Some(held) => self.add_replaced(&mut edit, row, held)?,
-            None if self.has_other_tag(&scope, &id, &tag)? => return Err(OTHER_KEY.into()),
+            None if !self.is_isolated && self.has_other_tag(&scope, &id, &tag)? => return Err(OTHER_KEY.into()),
             None if privacy.is_some() => self.check_new_key(&id, private, author)?,
             None => {}
         }
@@ -324,7 +331,10 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
             }
             edit.content = None;
         }
-        if !private.joining.is_empty() {
+        if !private.joining.is_empty() && self.is_isolated {
+            // Each file may be a repeated one.
+            edit.documents.clear();
+        } else if !private.joining.is_empty() {
             let repeated = self.attachments(held, &json(&content.record))?;
             if !repeated.iter().all(|file| content.attachments.iter().any(|given| given.name == file.name)) {
                 return Err(PrivateRefused::Claim("a revision with a joining holder repeats the attachments").into());

@@ -50,6 +50,11 @@ pub trait Contents {
         Ok(vec![])
     }
 
+    /// The first revisions of a type that the organisation should have, and that have not arrived.
+    fn late_revisions(&self, _record_type: &Name, _limit: usize) -> Result<Vec<ContentId>, HoldingsError> {
+        Ok(vec![])
+    }
+
     /// Whether the organisation has accepted the loss of a content.
     fn is_written_off(&self, _: &ContentId) -> Result<bool, StateError> {
         Ok(false)
@@ -127,6 +132,8 @@ pub struct Holdings<'a, R: ?Sized> {
     pub(super) moment: Moment,
     pub(super) books: Option<&'a dyn StateReader>,
     pub(super) are_books_behind: bool,
+    /// See [`Self::isolated`].
+    pub(super) is_isolated: bool,
     pub(super) purged_scopes: RefCell<BTreeMap<Name, Rc<[Scope]>>>,
     secrets: RefCell<BTreeMap<Scope, Option<Hmac<Sha256>>>>,
 }
@@ -142,6 +149,7 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
             moment: Moment::LATEST,
             books: None,
             are_books_behind: false,
+            is_isolated: false,
             purged_scopes: RefCell::default(),
             secrets: RefCell::default(),
         }
@@ -160,6 +168,11 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
     /// For a check after the endorsement.
     pub fn on(self, occasion: Occasion, moment: Moment) -> Self {
         Self { occasion, moment, ..self }
+    }
+
+    /// For an audit that reads only a revision and the one that it replaces: no references, secret or earlier files.
+    pub fn isolated(self) -> Self {
+        Self { occasion: Occasion::Audit, is_isolated: true, ..self }
     }
 
     pub(super) fn table(&self) -> TagTable<'a, R> {
@@ -324,8 +337,10 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
         let entry =
             if revision == held.last.revision { Some(held.last.clone()) } else { table.get(scope, tag, revision)? };
         let Some(entry) = entry.filter(|_| revision <= held.last.revision) else { return Ok(None) };
-        // A host may have the content for another of its members.
-        if let Some(purges) = self.partial_purges(held)? {
+        // A host may have the content for another of its members. An audit uses whatever is left.
+        if self.occasion != Occasion::Audit
+            && let Some(purges) = self.partial_purges(held)?
+        {
             if purges.binds(self.own) {
                 return Err(EditRefusal::Purged.into());
             }

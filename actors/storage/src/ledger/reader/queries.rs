@@ -45,6 +45,11 @@ impl Reader {
         Ok(At { height, created: self.moment(height)?.created, version: self.database.version_at(height)? })
     }
 
+    /// The version of the state after a block.
+    pub fn state_version(&self, height: Height) -> Result<u64, ReadError> {
+        self.database.version_at(height)
+    }
+
     /// The value of a key after a block.
     pub fn value_at(&self, key: &[u8], height: Height) -> Result<Option<Vec<u8>>, ReadError> {
         Ok(state::value(&*self.database, self.database.version_at(height)?, key)?)

@@ -2,6 +2,7 @@
 //! is never accused, and stops no transaction without a cause.
 
 mod auditor;
+mod findings;
 mod offences;
 mod report;
 mod restatements;
@@ -15,14 +16,14 @@ use minidlt_sandbox::Result;
 
 use self::{
     auditor::Auditor,
+    findings::Findings,
     offences::{Offence, Replay},
     report::Report,
 };
-use super::{consent::UNSIGNED_ISSUE, conservation::MISFIT};
 use crate::{
     history::{Action, BlockFlaw, Lie, Mistake, Request, Restatement, Transaction},
     model::{Commit, Extract, Model, Org, Record},
-    violation::{KnownFault, Promise, Violation},
+    violation::{Promise, Violation},
     world::World,
 };
 
@@ -34,20 +35,15 @@ pub struct Accountability {
     tampered: BTreeSet<String>,
     /// What a node has had to report in a book. It must go on doing so when the evidence is gone.
     findings: BTreeMap<(Org, String), Violation>,
-    /// What dishonest holders have endorsed since the last check, by the private id of the revision.
-    breaches_of_terms: Vec<(String, Violation)>,
+    terms: Findings,
     /// The number of restatements since the last check.
     new_restatements: usize,
 }
 
 impl Accountability {
     /// Notes what the current revision of a record would have violated with an honest keeper.
-    pub fn note(&mut self, record: &Record, violations: impl Iterator<Item = Violation>) {
-        let Some(custody) = &record.current().private else { return };
-        let of_terms =
-            violations.filter(|violation| violation.promise == Promise::Consent || violation.summary == MISFIT);
-        let unexplained = of_terms.filter(|violation| violation.fault.is_none());
-        self.breaches_of_terms.extend(unexplained.map(|violation| (custody.id.clone(), violation)));
+    pub fn note(&mut self, record: &Record, violations: impl Iterator<Item = Violation>, model: &Model) {
+        self.terms.note(record, violations, model);
     }
 
     pub fn after_commit(&mut self, commit: &Commit, model: &Model) -> Option<Violation> {
@@ -97,6 +93,7 @@ impl Accountability {
 
     pub fn check(&mut self, action: &Action, world: &World, model: &Model) -> Result<Vec<Violation>> {
         let mut violations = Vec::from_iter(self.note_action(action, world));
+        self.terms.note_action(action);
         let is_auditing = |node: &Org| model.has_honest_node(*node) && world.network.node_of(&node.name()).is_ok();
         for (book, definition) in &model.definitions.books {
             let Some(keeper) = definition.keeper else { continue };
@@ -114,11 +111,14 @@ impl Accountability {
                     violations.extend(auditor.check_skipped(&report));
                 }
                 let due = replay.as_ref().and_then(|replay| self.due_finding(&auditor, &report, replay));
+                violations.extend(self.terms.check(&auditor, &report)?);
                 match &report.difference {
-                    None => violations.extend(due.into_iter().chain(self.unnoticed_breaches(&auditor))),
+                    None => violations.extend(due),
                     Some(difference) if self.liars.contains(&keeper) => {
                         violations.extend(auditor.check_circle(difference));
                     }
+                    // The cause of each finding was checked above.
+                    Some(difference) if report.findings.iter().any(|finding| finding.height == difference.height) => {}
                     Some(difference) => violations.extend(self.check_accusation(&auditor, difference)),
                 }
                 if node == keeper {
@@ -129,7 +129,7 @@ impl Accountability {
                 }
             }
         }
-        self.breaches_of_terms.clear();
+        self.terms.new_breaches.clear();
         self.new_restatements = 0;
         Ok(violations)
     }
@@ -176,24 +176,6 @@ impl Accountability {
             self.findings.insert(key, finding.clone());
         }
         Some(finding)
-    }
-
-    /// For an auditor without a difference: the breaches in records that it has, and whose movements it has checked.
-    fn unnoticed_breaches(&self, auditor: &Auditor<'_>) -> Vec<Violation> {
-        let is_shown = |id: &str| {
-            auditor
-                .extracts()
-                .flat_map(|extract| &extract.entries)
-                .any(|entry| entry.content.id == id && auditor.knows(entry))
-        };
-        let violations = self.breaches_of_terms.iter().filter(|(id, _)| is_shown(id)).map(|(_, breach)| {
-            let cause = match breach.summary {
-                UNSIGNED_ISSUE => KnownFault::KeeperIssuesUnnoticed,
-                _ => KnownFault::AuditSkipsTerms,
-            };
-            auditor.violation("an audit misses a breach of terms", breach).caused_by(Some(cause), auditor.model.rules)
-        });
-        violations.collect()
     }
 
     /// Without a lie, only a restatement can be at fault: it is false, or it shows that a wrong balance was spent.

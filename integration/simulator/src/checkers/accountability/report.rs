@@ -1,7 +1,7 @@
 //! What `book check` would say at a node, and whether its gaps are the true ones.
 
 use minidlt_protocol::bookkeeping::{
-    BlockedAccounts, BookView, Difference, DifferenceKind, SkippedRoots, UncheckedDecision,
+    BlockedAccounts, BookView, Difference, DifferenceKind, Finding, SkippedChecks, SkippedRoots, UncheckedDecision,
 };
 use minidlt_sandbox::Result;
 
@@ -15,6 +15,8 @@ use crate::{
 pub(super) struct Report {
     pub difference: Option<Difference>,
     pub skipped: Vec<SkippedRoots>,
+    pub findings: Vec<Finding>,
+    pub skipped_checks: Vec<SkippedChecks>,
     is_whole: bool,
     /// Those whose balances it withholds, because of a false restatement.
     misstated: Vec<Org>,
@@ -32,6 +34,8 @@ impl Auditor<'_> {
                 difference: books.audit(&book)?.difference,
                 is_whole: books.view(&book)? == BookView::Whole,
                 misstated: books.false_restatements(&book)?.keys().map(convert).collect::<Result<_>>()?,
+                findings: books.findings_in(&book, &BookView::Whole)?,
+                skipped_checks: books.skipped_checks(&book, &BookView::Whole)?,
                 skipped: vec![],
                 blocked: vec![],
                 unchecked: vec![],

@@ -1,8 +1,14 @@
 //! Books and their balances.
 
 use minidlt_client_core::book_names::misspelling;
-use minidlt_protocol::{bookkeeping::Worksheet, registry::Book, types::Name};
-use minidlt_wire::{AtHeight, Balances, BalancesQuery, BookGaps, Books, Movements, MovementsQuery, WorksheetQuery};
+use minidlt_protocol::{
+    bookkeeping::{FindingProof, Worksheet},
+    registry::Book,
+    types::{Hash, Name},
+};
+use minidlt_wire::{
+    AtHeight, Balances, BalancesQuery, BookFindings, BookGaps, Books, Movements, MovementsQuery, WorksheetQuery,
+};
 
 use super::retry::patiently;
 use crate::{
@@ -38,6 +44,16 @@ impl NodeClient {
     /// What the node lacks of a private book.
     pub async fn book_gaps(&self, book: &Name) -> Result<BookGaps, ClientError> {
         self.get(&format!("/v1/books/{book}/gaps")).await
+    }
+
+    /// The transactions that the keeper should have refused, and those that the node could check only in part.
+    pub async fn book_findings(&self, book: &Name) -> Result<BookFindings, ClientError> {
+        patiently(async || self.get(&format!("/v1/books/{book}/findings")).await).await
+    }
+
+    /// It discloses the whole record, and its previous revision.
+    pub async fn finding_proof(&self, book: &Name, transaction: &Hash) -> Result<FindingProof, ClientError> {
+        patiently(async || self.get(&format!("/v1/books/{book}/findings/{transaction}")).await).await
     }
 
     /// What a keeper's node knows for a restatement.

@@ -1,0 +1,48 @@
+//! The ledger and the vault as an audit reads them.
+
+use std::sync::Arc;
+
+use minidlt_protocol::{
+    bookkeeping::AuditStore,
+    contract::SharedReader,
+    custody::VaultNotes as _,
+    registry::Registry,
+    state::StateError,
+    tagged::Contents,
+    types::{Hash, Height, Name},
+};
+use minidlt_storage::{ledger::reader::Reader, vault::Vault};
+
+pub struct NodeStore<'a> {
+    reader: &'a Reader,
+    vault: &'a Vault,
+    state: SharedReader,
+}
+
+impl<'a> NodeStore<'a> {
+    pub fn new(reader: &'a Reader, vault: &'a Vault) -> Self {
+        Self { reader, vault, state: reader.state() }
+    }
+}
+
+impl AuditStore for NodeStore<'_> {
+    fn registry(&self) -> Arc<Registry> {
+        self.reader.registry()
+    }
+
+    fn state_version(&self, height: Height) -> Result<u64, StateError> {
+        self.reader.state_version(height).map_err(|error| StateError(error.to_string()))
+    }
+
+    fn contents_of<'a>(&'a self, holder: &'a Name) -> Box<dyn Contents + 'a> {
+        Box::new(self.vault.contents(holder, &self.state))
+    }
+
+    fn is_erased(&self, record: &Hash) -> Result<bool, StateError> {
+        self.vault.is_purged_for_any(record).map_err(|error| StateError(error.to_string()))
+    }
+
+    fn has_passed(&self, transaction: &Hash, registry: &Arc<Registry>) -> bool {
+        self.vault.passed_checks().has(transaction, registry)
+    }
+}

@@ -1,0 +1,130 @@
+//! An audit finds or lists each breach of terms that its contents show. Each finding has a cause, and its proof verifies.
+
+use std::collections::BTreeSet;
+
+use minidlt_protocol::bookkeeping::{Finding, FindingProof, SkipReason, Unprovable};
+use minidlt_sandbox::{Error, Result};
+
+use super::{auditor::Auditor, report::Report};
+use crate::{
+    checkers::{consent::UNSIGNED_ISSUE, conservation::MISFIT},
+    history::{Action, Request},
+    model::{Entry, Model, Record},
+    violation::{Promise, Violation},
+};
+
+#[derive(Clone, Default)]
+pub(super) struct Findings {
+    /// What dishonest keepers have accepted since the last check, by the private id of the revision.
+    pub new_breaches: Vec<(String, Violation)>,
+    /// The transactions in which the model has found a breach, or that were signed under other definitions.
+    doubtful: BTreeSet<String>,
+    /// The types with forged rows. The model does not judge their tags and lists of holders.
+    forged: BTreeSet<String>,
+    /// The transactions of the findings whose proofs were verified.
+    proven: BTreeSet<String>,
+}
+
+impl Findings {
+    /// Notes what the current revision of a record would have violated with an honest keeper.
+    pub fn note(&mut self, record: &Record, violations: impl Iterator<Item = Violation>, model: &Model) {
+        let Some(custody) = &record.current().private else { return };
+        let origin = &record.current().origin;
+        let has_changed = model.definitions_since(origin).any(|earlier| *earlier != *origin.definitions);
+        if model.rules > 4 && (has_changed || record.holders().iter().any(|holder| !model.is_member(*holder))) {
+            self.doubtful.insert(origin.id.clone());
+        }
+        for violation in violations {
+            self.doubtful.insert(origin.id.clone());
+            if violation.fault.is_none() && (violation.promise == Promise::Consent || violation.summary == MISFIT) {
+                self.new_breaches.push((custody.id.clone(), violation));
+            }
+        }
+    }
+
+    pub fn note_action(&mut self, action: &Action) {
+        let transactions = match action {
+            Action::Submit(transaction) => std::slice::from_ref(transaction),
+            Action::Lie { transactions, .. } => transactions,
+            _ => return,
+        };
+        for transaction in transactions {
+            if let Request::Edit { rows, forgeries } = &transaction.request
+                && !forgeries.is_empty()
+            {
+                self.forged.extend(rows.iter().map(|row| row.record.record_type.clone()));
+            }
+        }
+    }
+
+    pub fn check(&mut self, auditor: &Auditor<'_>, report: &Report) -> Result<Option<Violation>> {
+        let entries = || auditor.extracts().flat_map(|extract| &extract.entries);
+        for (id, breach) in &self.new_breaches {
+            let Some(entry) = entries().find(|entry| entry.content.id == *id && auditor.knows(entry)) else { continue };
+            // Other breaches may follow from that of an earlier revision.
+            let is_found = match breach.summary {
+                UNSIGNED_ISSUE => {
+                    report.findings.iter().any(|found| found.transaction.to_string() == entry.transaction)
+                }
+                _ => report.difference.is_some(),
+            };
+            if !is_found && !is_listed_with_cause(auditor, report, entry) {
+                return Ok(Some(auditor.violation("an audit misses a breach of terms", breach)));
+            }
+        }
+        for finding in &report.findings {
+            if !self.has_cause(finding, auditor) {
+                return Ok(Some(auditor.violation("a finding has no cause", finding)));
+            }
+            if finding.provable
+                && self.proven.insert(finding.transaction.to_string())
+                && let Some(flaw) = flaw_of_proof(finding, auditor)?
+            {
+                return Ok(Some(auditor.violation("a finding has no valid proof", format!("{finding}: {flaw}"))));
+            }
+        }
+        Ok(None)
+    }
+
+    fn has_cause(&self, finding: &Finding, &Auditor { book, model, .. }: &Auditor<'_>) -> bool {
+        let id = finding.transaction.to_string();
+        let mut entries = model.decisions.of(book).flat_map(|extract| &extract.entries);
+        let is_forged = entries.any(|entry| {
+            entry.transaction == id && self.forged.contains(&model.records[entry.record].name.record_type)
+        });
+        let is_dishonest = model.definitions.books[book].keeper.is_some_and(|keeper| model.dishonest.contains(&keeper));
+        is_dishonest && (is_forged || self.doubtful.contains(&id))
+    }
+}
+
+/// Whether the audit lists a revision as checked in part, and its contents really do not show more.
+fn is_listed_with_cause(auditor: &Auditor<'_>, report: &Report, entry: &Entry) -> bool {
+    let model = auditor.model;
+    let mut lists = report.skipped_checks.iter();
+    lists.any(|list| {
+        let has_cause = match list.reason {
+            SkipReason::Joined => entry.previous.iter().any(|previous| !auditor.holds(previous)),
+            SkipReason::References if model.rules > 4 => {
+                let record = &model.records[entry.record];
+                let targets = record.last_transition().targets("link", model);
+                targets.len() != 1 || targets.iter().any(|(target, _)| target.tag.is_some())
+            }
+            _ => model.rules < 5,
+        };
+        has_cause && list.transactions.iter().any(|id| id.to_string() == entry.transaction)
+    })
+}
+
+fn flaw_of_proof(finding: &Finding, auditor: &Auditor<'_>) -> Result<Option<String>> {
+    let mut network = auditor.world.network.clone();
+    network.commit_block(vec![], network.chain.registry.rules)?;
+    let text = match network.prover().finding_proof(finding, network.node_of(&auditor.node.name())?) {
+        Ok(proof) => proof.to_text(),
+        // It was purged or lost since.
+        Err(Unprovable::NoContent(_)) => return Ok(None),
+        Err(error) => return Ok(Some(error.to_string())),
+    };
+    let proven = FindingProof::from_text(&text).and_then(|proof| proof.verify(&network.chain.genesis));
+    let breach = proven.map_err(Error::fault)?.breach;
+    Ok((breach.code() != finding.code).then(|| format!("it shows that it {breach}")))
+}

@@ -122,6 +122,8 @@ wrong_results=(
     # These demand that a purge destroys the revisions of a former holder that did not sign it.
     --skip purge_needs_the_current_holders_and_destroys_one_record_everywhere
     --skip organisations_find_exactly_their_own_marks
+    # It demands that the ledger takes a share which no node of its author has signed, and which no holder honours.
+    --skip private_record_is_not_shared_by_who_may_not_read_it
 )
 
 # compile_fast: optimising the test programs takes longer than the everyday tests gain by it, so our own crates are not

@@ -1,6 +1,8 @@
 //! Books from the command line, with the types of the example `securities`. `manual` runs the examples themselves.
 //! The scenarios run with public books, and again with private ones.
 
+mod absence;
+
 use std::{fs, thread};
 
 use minidlt_integration::{

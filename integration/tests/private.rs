@@ -447,6 +447,45 @@ fn private_record_is_not_shared_by_who_may_not_read_it() {
     assert_eq!(status(&barred), 503, "nobody gives it the other one");
 }
 
+/// Org01 lets only auditors read. Its trader may submit through all nodes.
+#[test]
+fn share_needs_a_node_that_lets_its_author_read() {
+    let mut cluster = network();
+    cluster.stop_node(0);
+    cluster.configure(0, "private: {readers: [auditor]}\n");
+    cluster.start_node(0);
+    cluster.wait_ready(0);
+    let id = submit(&cluster, &json!({"price": SECRET}));
+    let share = ["private", "share", &id, "--with", "Org02"];
+
+    // Org02 signs that it has the content. The signature of another user of Org01 adds nothing.
+    let out = cluster.directory.path().join("share.json").display().to_string();
+    done(&cluster, "trader", &[&share[..], &["--out", &out]].concat());
+    done(&cluster, "admin", &["endorse", &out]);
+    let mut draft =
+        Draft::from_text(&fs::read_to_string(&out).expect("a file"), &cluster.genesis().id()).expect("read");
+    let signature = secret_key(&cluster.node(1).join("node.key")).sign(&draft.statement());
+    draft.endorse(Endorsement { endorser: "node1@Org02".parse().expect("a name"), signature }).expect("endorsed");
+    for node in 0..NODES {
+        let answer = cluster.post(node, "trader", "", CBOR, draft.to_bytes().as_slice()).json().to_string();
+        let expected = if node == 0 { "its author may not read the record" } else { "only nodes of Org01 know who" };
+        assert!(answer.contains(expected), "node {node}: {answer}");
+    }
+    assert_eq!(keys(&cluster, 1), 0, "nothing was sent to Org02");
+
+    done(&cluster, "admin", &["user", "change", "trader@Org01", "--roles", "submitter,auditor"]);
+    done(&cluster, "trader", &share);
+    cluster.wait_agreed();
+    // Org03 is not told who may read at Org01, and relies on that node's signature.
+    cluster.stop_node(1);
+    cluster.stop_node(0);
+    cluster.lose_private_records(1);
+    cluster.start_node(1);
+    cluster.wait_ready(1);
+    let path = format!("/v1/transactions/{id}/private");
+    until("Org02 has what a reader shared", || cluster.request(1, "admin-Org02", &path, &[]).0 == 200);
+}
+
 /// Kills and wipes holders' nodes while records are submitted to them.
 #[test]
 fn committed_private_records_survive_kills_and_lost_disks() {

@@ -1,5 +1,6 @@
 //! Private books: what a keeper decides, and what a dishonest keeper, member or proposer can do.
 
+mod absence;
 mod corrections;
 mod depot;
 mod losses;

@@ -67,12 +67,13 @@ struct RawType {
     #[serde(default, deserialize_with = "privacy")]
     private: Option<Privacy>,
     /// A list of conditions that records must meet. Each has a `rule`, such as `self.due >= self.issued`, and may have
-    /// a `message` and the `field` to correct. Steps can have `checks`, too.
+    /// a `message` and the `field` to correct. With `always: true`, it also runs on every step and cancellation. Steps
+    /// can have `checks`, too.
     #[serde(default)]
     checks: Vec<Check>,
     /// A list of what each record moves: `book`, `asset`, `from`, `to` and `amount`, as constants or as `/field`, and `each`
     /// for the items of a list. With `states`, they count in those listed as `posted`, and reserve in those listed as
-    /// `pending`; a step with `match: true` is signed by the other parties. Only a new type can get moves.
+    /// `pending`; a step with `match: true` is signed by the other parties. A type never gains or loses all its moves.
     #[serde(default)]
     moves: Vec<Move>,
 }
@@ -248,7 +249,7 @@ impl TypeFile {
         named
     }
 
-    /// Moves never change, so a mistyped field would make the type useless for good.
+    /// With a mistyped field, the type would refuse all its records.
     fn check_moves(&self, fields: &Fields) -> Result<(), String> {
         for one in self.keyed.iter().flat_map(|rules| &rules.moves) {
             for value in one.values().into_iter().flatten().chain(one.each.as_deref()) {

@@ -228,9 +228,7 @@ impl CpuShares {
 /// the records, and only the check is timed.
 fn has_costly_references(transaction: &Transaction, registry: &Registry) -> bool {
     transaction.effect.edits().into_iter().flat_map(|edits| &edits.0).any(|(name, records)| {
-        let rules = registry.record_types.get(name).and_then(|found| found.keyed.as_ref());
-        rules.is_some_and(|rules| !rules.references.is_empty())
-            && Weight::of(0, records.values, records.bytes) == Weight::Heavy
+        Weight::of(0, records.values, records.bytes) == Weight::Heavy && !registry.references_of(name).is_empty()
     })
 }
 

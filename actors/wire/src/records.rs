@@ -116,6 +116,9 @@ pub struct RecordProofQuery {
 pub struct CompareQuery {
     /// Whether to refuse suspicious keys that the body does not allow. By default from version 4 of the rules on.
     pub check_keys: Option<bool>,
+    /// The version of the type under which new rows are created, and to which existing records are upgraded. By default
+    /// new rows get the current one, and records keep theirs.
+    pub version: Option<u64>,
 }
 
 /// A page of a record's history.

@@ -7,7 +7,8 @@ use minidlt_protocol::{
     contract::Contract,
     membership::MembershipProof,
     record_type::RecordType,
-    registry::{Check, KeyRules, MemberStatus, Node, Organisation, Policy, PolicyEntry, User},
+    registry::{Check, KeyRules, MemberStatus, Node, Organisation, Policy, PolicyEntry, Registry, User},
+    rows::TypeVersions,
     state_proof::StateProof,
     types::{Height, Name, Timestamp},
 };
@@ -24,6 +25,18 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         .details("For a node that knows only former members: `minidlt start --membership-proof`.")
         .answers::<MembershipProof>(200, "To be kept byte for byte. This node and the validators come first.")
         .problems([ProblemKind::NothingCertified]);
+    let version = Endpoint::new(
+        "getRecordTypeVersion",
+        "GET /v1/record-types/{record_type}/versions/{version}",
+        "One version of a type",
+    )
+    .details("Only a replaced version has a proof of its own. For the current one, prove the type.")
+    .variable::<Name>(name)
+    .variable::<u64>("A record's `consent.terms`, or 0 if it has no `consent`.")
+    .query::<EntryQuery>()
+    .answers::<RecordType>(200, "The definition that applies to such a record.")
+    .answers::<StateProof>(200, PROOF)
+    .problems([ProblemKind::NotFound, ProblemKind::NothingCertified]);
     let endpoints = [
         collection::<Users, User>(["User", "Users"], "users/{user}", member),
         collection::<Nodes, Node>(["Node", "Nodes"], "nodes/{node}", member),
@@ -33,9 +46,9 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             name,
         ),
         collection::<Policies, PolicyEntry>(["Policy", "Policies"], "policies/{policy}", name),
-        collection::<RecordTypes, RecordType>(["RecordType", "RecordTypes"], "record-types/{record_type}", name),
+        collection::<VersionedTypes, RecordType>(["RecordType", "RecordTypes"], "record-types/{record_type}", name),
     ];
-    tagged("registry", endpoints.into_iter().flatten().chain([introduction]))
+    tagged("registry", endpoints.into_iter().flatten().chain([version, introduction]))
 }
 
 /// The three routes of a kind of entries.
@@ -128,6 +141,34 @@ pub struct ListedRecordType {
     pub tally_since: Option<Timestamp>,
     pub standing: MemberStatus,
     pub revision: u64,
+}
+
+// Programs build `RecordTypes` and `ListedRecordType`, so those cannot get a field.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+#[schemars(rename = "RecordTypes")]
+#[non_exhaustive]
+pub struct VersionedTypes {
+    pub record_types: Vec<VersionedType>,
+}
+
+/// A record type without its schema, which may be large.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+#[schemars(rename = "ListedRecordType")]
+#[non_exhaustive]
+pub struct VersionedType {
+    #[serde(flatten)]
+    pub listed: ListedRecordType,
+    /// Left out if a change of the type applies to all its records.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub versions: Option<TypeVersions>,
+}
+
+impl VersionedTypes {
+    pub fn new(types: impl Iterator<Item = ListedRecordType>, registry: &Registry) -> Self {
+        let versioned =
+            types.map(|listed| VersionedType { versions: TypeVersions::of(&listed.name, registry), listed });
+        Self { record_types: versioned.collect() }
+    }
 }
 
 /// An entry in a list, with the name that it does not have by itself.

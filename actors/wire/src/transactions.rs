@@ -1,5 +1,7 @@
 //! One transaction: its status, its receipt, its private record. `/v1/transactions/{id}`.
 
+use std::collections::BTreeMap;
+
 use minidlt_protocol::{
     detail::ErrorDetail,
     keyed::Edit,
@@ -38,7 +40,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         )
         .variable::<Hash>("The transaction's id.")
         .query::<ContentsQuery>()
-        .answers::<WithGaps<HeldContents>>(200, "A page of contents.")
+        .answers::<WithGaps<ContentsPage>>(200, "A page of contents.")
         .problems([ProblemKind::Forbidden]),
         Endpoint::new("getKeptRevisions", "GET /v1/transactions/{id}/kept", "The revisions that a purge leaves you")
             .variable::<Hash>("The id of the purge's transaction.")
@@ -238,6 +240,20 @@ pub struct KeptRevisions {
     pub keep: Vec<Hash>,
     /// Where the next page begins.
     pub next: Option<u64>,
+}
+
+/// The private records of a transaction, except purged ones and those of other organisations.
+// Programs build `HeldContents`, so that cannot get a field.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "HeldContents")]
+#[non_exhaustive]
+pub struct ContentsPage {
+    #[serde(flatten)]
+    pub contents: HeldContents,
+    /// With `before`: the former version of each record that is upgraded, by its private id.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(with = "BTreeMap<String, u64>")]
+    pub upgraded_from: BTreeMap<Hash, u64>,
 }
 
 /// One private record of a transaction.

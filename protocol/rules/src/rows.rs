@@ -15,8 +15,9 @@ use crate::{
     keyed::{
         Document, EditConsent, FieldChange, Matching, RecordConsent, RecordId, Revision,
         books::{Funds, Transfer},
+        terms_of,
     },
-    registry::SignerRole,
+    registry::{KeyRules, Registry, SignerRole},
     tagged::{PrivateRevision, ViewedRecord},
     transaction::Refusal,
 };
@@ -118,6 +119,42 @@ impl From<ViewedRecord> for Record {
         let Some(PrivateRevision { record, entry, superseded_by }) = private else { return public };
         let (holders, private_id) = (entry.holders_in(&record.scope).to_vec(), Some(entry.content().record));
         Self { holders, readers: entry.readers, private_id, superseded_by, ..public }
+    }
+}
+
+/// The versions of a type whose records keep the one that was signed.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct TypeVersions {
+    /// It also applies to records with lower `terms`, which are from version 4 of the rules.
+    pub first: u64,
+    pub current: u64,
+    /// The versions after which `keyed` changed, the oldest first.
+    pub earlier: Vec<EarlierRules>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct EarlierRules {
+    /// The last version with these rules.
+    pub until: u64,
+    pub keyed: KeyRules,
+}
+
+impl TypeVersions {
+    /// `None` if a change of the type applies to all its records.
+    pub fn of(name: &Name, registry: &Registry) -> Option<Self> {
+        if !registry.is_versioned(name) {
+            return None;
+        }
+        let all = Vec::from_iter(registry.rules_by_version(name));
+        let replaced = all.iter().zip(all.iter().skip(1)).filter(|((_, rules), (_, next))| rules != next);
+        let earlier = replaced.map(|(&(until, rules), _)| EarlierRules { until, keyed: rules.clone() });
+        Some(Self { first: all.first()?.0, current: all.last()?.0, earlier: earlier.collect() })
+    }
+
+    pub fn of_record(&self, record: &Record) -> u64 {
+        terms_of(record.consent.as_deref()).max(self.first)
     }
 }
 

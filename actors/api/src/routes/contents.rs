@@ -12,7 +12,7 @@ use minidlt_protocol::{
 };
 use minidlt_services::private_records::Access;
 use minidlt_storage::{ledger::reader::ReadError, vault::Visibility};
-use minidlt_wire::{ContentsQuery, Gap, Gaps, HeldContent, HeldContents, WithGaps, limits::PAGE_BYTES};
+use minidlt_wire::{ContentsPage, ContentsQuery, Gap, Gaps, HeldContent, WithGaps, limits::PAGE_BYTES};
 
 use super::wait;
 use crate::{
@@ -37,25 +37,40 @@ pub async fn get(
     in_turn(&state.pages, &caller.identity, move || encode(&page(&node, &access, id, &query)?)).await
 }
 
-fn page(state: &State, access: &Access, id: Hash, query: &ContentsQuery) -> Result<WithGaps<HeldContents>, Problem> {
+fn page(state: &State, access: &Access, id: Hash, query: &ContentsQuery) -> Result<WithGaps<ContentsPage>, Problem> {
     let (_, bytes) = state.api.ledger.transaction(&id)?.ok_or_else(|| Problem::not_committed(&id))?;
     let (_, body) = open(bytes.as_slice()).map_err(|error| ReadError(error.to_string()))?;
-    let (mut page, mut bytes) = (HeldContents::default(), 0);
+    let mut page = ContentsPage::default();
+    let mut bytes = 0;
     let mut gaps = Gaps::default();
     for (at, record) in body.operation.private_ids(id).enumerate().skip(query.from.unwrap_or_default()) {
         if bytes >= PAGE_BYTES {
-            page.next = Some(at);
+            page.contents.next = Some(at);
             break;
         }
         if let Some(held) = read(state, access, record, query.before == Some(true), &mut gaps)? {
             access.log(&held.private_id);
             bytes += size(&held);
-            page.records.push(held);
+            if held.before.is_some()
+                && let Some(version) = upgraded_from(state, record.1)?
+            {
+                page.upgraded_from.insert(held.private_id, version);
+            }
+            page.contents.records.push(held);
         }
     }
     // Released clients take what is neither here nor lacking for purged.
-    page.lacking = gaps.missing + gaps.written_off;
+    page.contents.lacking = gaps.missing + gaps.written_off;
     Ok(WithGaps::new(page, gaps))
+}
+
+/// The version before a revision, if that changes it.
+fn upgraded_from(state: &State, private: &PrivateRecord) -> Result<Option<u64>, ReadError> {
+    let (Some(consent), Some(PrivateEdit::Amend { replaces, .. })) = (&private.consent, private.keyed) else {
+        return Ok(None);
+    };
+    let before = entry(state, private, replaces)?.and_then(|(_, replaced)| replaced.consent);
+    Ok(Some(before.map_or(0, |before| before.terms)).filter(|version| *version != consent.terms))
 }
 
 pub fn size(held: &HeldContent) -> usize {

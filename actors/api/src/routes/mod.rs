@@ -97,6 +97,7 @@ fn handler(id: &str) -> Route {
         "listOrganisations" => web::to(registry::organisations),
         "listPolicies" => web::to(registry::policies),
         "listRecordTypes" => web::to(registry::record_types),
+        "getRecordTypeVersion" => web::to(registry::type_version),
         "listBooks" => web::to(registry::books),
         "listBalances" => web::to(books::balances),
         "getBookGaps" => web::to(book_gaps::gaps),

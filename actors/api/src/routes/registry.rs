@@ -6,17 +6,21 @@
 use std::future::{Ready, ready};
 
 use actix_web::{FromRequest, HttpRequest, HttpResponse, dev::Payload, http::header, web};
-use minidlt_protocol::{record_type::RecordType, registry::EntryKey, types::Name};
+use minidlt_protocol::{
+    record_type::RecordType,
+    registry::{EntryKey, Registry, version_key},
+    types::Name,
+};
 use minidlt_wire::{
-    AtHeight, Books, Contracts, EntryQuery, ListedRecordType, NamedEntry, Nodes, Organisations, Policies, RecordTypes,
-    Users,
+    AtHeight, Books, Contracts, EntryQuery, ListedRecordType, NamedEntry, Nodes, Organisations, Policies, Users,
+    VersionedTypes,
 };
 
 use super::wait;
 use crate::{
     State, blocking,
     server::{
-        json::encode,
+        json::{encode, json_text},
         parameters::{Query, part},
         problem::Problem,
     },
@@ -65,7 +69,29 @@ pub async fn record_types(state: web::Data<State>) -> HttpResponse {
             revision: *revision,
         },
     );
-    HttpResponse::Ok().json(RecordTypes { record_types: listed.collect() })
+    HttpResponse::Ok().json(VersionedTypes::new(listed, &registry))
+}
+
+pub async fn type_version(
+    state: web::Data<State>,
+    path: web::Path<(String, String)>,
+    Query(query): Query<EntryQuery>,
+) -> Result<HttpResponse, Problem> {
+    let name: Name = part("record_type", &path.0)?;
+    let version: u64 = part("version", &path.1)?;
+    if !query.proof {
+        return Ok(json_text(encode(version_named(&name, version, &state.api.members.registry())?)?));
+    }
+    wait::certified(&state).await;
+    Ok(json_text(blocking(move || proven(&state, &version_key(&name, version))).await?))
+}
+
+fn version_named<'a>(name: &Name, version: u64, registry: &'a Registry) -> Result<&'a RecordType, Problem> {
+    let Some(RecordType { terms: current, .. }) = registry.record_types.get(name) else {
+        return Err(Problem::not_found(format!("there is no record type {name}")));
+    };
+    let missing = || Problem::not_found(format!("type {name} has no version {version}; its current one is {current}"));
+    registry.type_version(name, version).ok_or_else(missing)
 }
 
 /// The entry that a path names, such as `/v1/users/{name}` and the paths below it.
@@ -110,7 +136,7 @@ pub async fn entry(
         let name = key.to_string().replace('/', "-");
         response.insert_header((header::CONTENT_DISPOSITION, format!("attachment; filename=\"{name}.proof.json\"")));
     }
-    let text = blocking(move || if proof { proven(&state, &key) } else { plain(&state, &key) }).await?;
+    let text = blocking(move || if proof { proven(&state, &key.to_string()) } else { plain(&state, &key) }).await?;
     Ok(response.body(text))
 }
 
@@ -126,8 +152,8 @@ fn plain(state: &State, key: &EntryKey) -> Result<String, Problem> {
 }
 
 /// The entry with its proof. If there is no such entry, its absence is proven.
-fn proven(state: &State, key: &EntryKey) -> Result<String, Problem> {
-    let proof = state.api.ledger.state_proof(&key.to_string())?.ok_or_else(Problem::nothing_certified)?;
+fn proven(state: &State, key: &str) -> Result<String, Problem> {
+    let proof = state.api.ledger.state_proof(key)?.ok_or_else(Problem::nothing_certified)?;
     Ok(proof.to_text())
 }
 

@@ -91,8 +91,8 @@ impl<'a> PrivateSource<'a> {
     /// The lists of the records that may name this one.
     pub(super) fn referrers(&self, id: &RecordId) -> Result<Vec<List>, SearchError> {
         let mut lists = Vec::new();
-        for (name, record_type) in &self.view.registry.record_types {
-            for (field, named) in record_type.keyed.iter().flat_map(|rules| &rules.references) {
+        for name in self.view.registry.record_types.keys() {
+            for (field, named) in self.view.registry.references_of(name) {
                 if *named == id.record_type && self.contents.has(name)? {
                     if !self.is_indexed(name, &subject(LINKS, field))? {
                         return Err(SearchError::Private(PrivateRefused::NotHere));

@@ -133,8 +133,8 @@ fn scope_of(partition: &Partition, location: &Location) -> Scope {
 }
 
 /// The entries which say that all indexes of a type are complete.
-fn completions(partition: &Partition, record_type: &RecordType) -> BTreeSet<Vec<u8>> {
-    let links = record_type.keyed.iter().flat_map(|rules| rules.references.keys()).map(|field| subject(LINKS, field));
+fn completions(partition: &Partition, record_type: &RecordType, registry: &Registry) -> BTreeSet<Vec<u8>> {
+    let links = registry.references_of(&partition.record_type).into_iter().map(|(field, _)| subject(LINKS, field));
     let all = fields_of(record_type).map(|field| subject(VALUES, field)).chain(links);
     all.map(|subject| partition.prefix(&[COMPLETE, &subject])).collect()
 }
@@ -256,7 +256,7 @@ impl<'a> Writer<'a> {
     fn adopt(&mut self, partition: Partition) -> Result<(), Failure> {
         let (set, name) = (&self.vault.index.set, &partition.record_type);
         let Some(record_type) = self.registry.record_types.get(name) else { return Ok(()) };
-        let (wanted, all) = (completions(&partition, record_type), partition.prefix(&[COMPLETE]));
+        let (wanted, all) = (completions(&partition, record_type, &self.registry), partition.prefix(&[COMPLETE]));
         set.remove_where(&all, |entry| !wanted.contains(entry))?;
         if set.scan(&all, &[]).collect::<Result<BTreeSet<_>, _>>()? != wanted {
             log::info!("adding the private records of the type {name} to its new indexes");
@@ -357,7 +357,7 @@ impl<'a> Writer<'a> {
         }
         let Some(record_type) = self.registry.record_types.get(&partition.record_type) else { return Ok(true) };
         self.partitions.entry(partition.clone()).or_insert_with(|| {
-            self.entries.extend(completions(partition, record_type));
+            self.entries.extend(completions(partition, record_type, &self.registry));
             fields_of(record_type).cloned().collect()
         });
         if content.is_none() {
@@ -408,9 +408,14 @@ impl<'a> Writer<'a> {
             for field in fields {
                 new.extend(keys(json, field).iter().map(|value| under(&subject(VALUES, field), value)));
             }
-            for (field, _, named) in references(rules, content).unwrap_or_default() {
-                new.push(under(&subject(LINKS, field), &target(&named)));
-            }
+            // These are only candidates, so the revision's own version need not be known.
+            let mut versions =
+                Vec::from_iter(self.registry.rules_by_version(&partition.record_type).map(|(_, rules)| rules));
+            versions.dedup_by(|later, earlier| later.references == earlier.references);
+            let named = versions.into_iter().flat_map(|rules| references(rules, content).unwrap_or_default());
+            new.extend(BTreeSet::from_iter(
+                named.map(|(field, _, name)| under(&subject(LINKS, field), &target(&name))),
+            ));
         }
         new.retain(|entry| entry.len() <= MAX_ENTRY_BYTES);
         new
@@ -504,7 +509,7 @@ impl<'a> Writer<'a> {
             self.backlog.insert(partition, next);
         } else if let Some(record_type) = self.registry.record_types.get(&partition.record_type) {
             log::info!("the indexes of the type {} have all its private records", partition.record_type);
-            self.entries.extend(completions(&partition, record_type));
+            self.entries.extend(completions(&partition, record_type, &self.registry));
         }
         self.write()
     }

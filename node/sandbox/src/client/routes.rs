@@ -5,7 +5,7 @@ use minidlt_protocol::{
     bookkeeping::BookView,
     books::{BookTable, OUTSTANDING},
     keyed::Moment,
-    rows::Objection,
+    rows::{Objection, TypeVersions},
     state::StateReader,
     transaction::{Endorsement, open},
     types::{Identity, Name},
@@ -44,7 +44,7 @@ pub(super) fn answer(network: &mut Network, user: &Identity, target: &str, body:
     let registry = network.chain.registry.clone();
     let answer = match Vec::from_iter(path.trim_start_matches("/v1/").split('/'))[..] {
         ["record-types"] => {
-            let types = registry.record_types.iter().map(|(name, found)| json!({"name": name, "keyed": found.keyed}));
+            let types = registry.record_types.iter().map(|(name, found)| json!({"name": name, "keyed": found.keyed, "versions": TypeVersions::of(name, &registry)}));
             json!({"record_types": Value::from_iter(types)})
         }
         ["record-types", name] => json!({"value": registry.record_types.get(&named(name)?).ok_or_else(not_found)?}),

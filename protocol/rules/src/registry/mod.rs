@@ -48,7 +48,7 @@ pub use self::{
     tenants::Tenants,
     type_checks::{MAX_CHECK_FUEL, MAX_CHECK_MESSAGE_BYTES, MAX_CHECKS_COMPILE_COST, MAX_TYPE_CHECKS},
     validators::{REMEMBERED, VALIDATOR_UPDATE_DELAY, ValidatorEntry, ValidatorEpoch, ValidatorEpochs, epoch_at},
-    versions::{MAX_TYPE_VERSIONS, TYPE_VERSION_KIND, VERSIONS_SINCE},
+    versions::{MAX_TYPE_VERSIONS, TYPE_VERSION_KIND, VERSIONS_SINCE, decode_version, version_key},
     wording::waits_for,
 };
 pub(crate) use self::{

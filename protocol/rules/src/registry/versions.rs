@@ -10,7 +10,7 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-use super::{RecordType, Registry};
+use super::{KeyRules, RecordType, Registry};
 use minidlt_core::{
     codec::{self, CodecError},
     limits::MAX_BULK_TRANSACTION_BYTES,
@@ -43,6 +43,14 @@ struct EarlierVersion {
     later_links: BTreeSet<Name>,
     #[serde(skip)]
     compiled: OnceLock<Option<RecordType>>,
+    #[serde(skip)]
+    key_rules: OnceLock<Option<KeyRules>>,
+}
+
+/// A definition without the schema, which would have to be compiled.
+#[derive(Deserialize)]
+struct OnlyKeyRules {
+    keyed: KeyRules,
 }
 
 impl PartialEq for EarlierVersion {
@@ -63,7 +71,13 @@ impl EarlierVersion {
             reads: record_type.checked_references().filter_map(with_version).collect(),
             later_links: later_links.map(|(_, target)| target.clone()).collect(),
             compiled: OnceLock::new(),
+            key_rules: OnceLock::new(),
         }
+    }
+
+    fn key_rules(&self) -> Option<&KeyRules> {
+        let decode = || codec::decode::<OnlyKeyRules>(&self.definition, MAX_BULK_TRANSACTION_BYTES).ok();
+        self.key_rules.get_or_init(|| Some(decode()?.keyed)).as_ref()
     }
 
     fn record_type(&self) -> Option<&RecordType> {
@@ -92,6 +106,17 @@ impl EarlierVersions {
     }
 }
 
+/// The key of an earlier version in the state.
+pub fn version_key(name: &Name, number: u64) -> String {
+    format!("{TYPE_VERSION_KIND}/{name}/{number}")
+}
+
+/// The definition in the value under a [`version_key`].
+pub fn decode_version(value: &[u8]) -> Result<RecordType, CodecError> {
+    let version: EarlierVersion = codec::decode(value, MAX_BULK_TRANSACTION_BYTES)?;
+    codec::decode(&version.definition, MAX_BULK_TRANSACTION_BYTES)
+}
+
 fn parse_key(key: &[u8]) -> Option<(Name, u64)> {
     let rest = std::str::from_utf8(key).ok()?.strip_prefix(TYPE_VERSION_KIND)?.strip_prefix('/')?;
     let (name, number) = rest.split_once('/')?;
@@ -112,6 +137,18 @@ impl Registry {
     pub fn type_versions(&self, name: &Name) -> impl Iterator<Item = u64> + use<'_> {
         let earlier = self.earlier_versions.since(name, 0).map(|(number, _)| number);
         earlier.chain(self.record_types.get(name).map(|current| current.terms))
+    }
+
+    /// The same with the key rules of each.
+    pub fn rules_by_version(&self, name: &Name) -> impl Iterator<Item = (u64, &KeyRules)> + use<'_> {
+        let earlier = self.earlier_versions.since(name, 0).map(|(number, earlier)| (number, earlier.key_rules()));
+        let current = self.record_types.get(name).map(|current| (current.terms, current.keyed.as_ref()));
+        earlier.chain(current).filter_map(|(number, rules)| Some((number, rules?)))
+    }
+
+    /// The fields that are references in any version of a type, each with its target.
+    pub fn references_of(&self, name: &Name) -> BTreeSet<(&String, &Name)> {
+        self.rules_by_version(name).flat_map(|(_, rules)| &rules.references).collect()
     }
 
     /// Whether a type's records keep their version. Changes of any other type apply to its existing records, too.
@@ -180,7 +217,7 @@ impl Registry {
     pub fn version_rows(&self, known: Option<&Self>) -> Vec<StateRow> {
         let is_known = |id: &(Name, u64)| known.is_some_and(|known| known.earlier_versions.0.contains_key(id));
         let row = |((name, number), version): (&(Name, u64), &Arc<EarlierVersion>)| {
-            (format!("{TYPE_VERSION_KIND}/{name}/{number}").into_bytes(), Some(codec::encode(&**version)))
+            (version_key(name, *number).into_bytes(), Some(codec::encode(&**version)))
         };
         self.earlier_versions.0.iter().filter(|(id, _)| !is_known(id)).map(row).collect()
     }

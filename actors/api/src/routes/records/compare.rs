@@ -86,7 +86,7 @@ fn compare(
         record_type: name,
         asked,
         check_keys: query.check_keys,
-        version: None,
+        version: query.version,
         registry,
         height,
         now,

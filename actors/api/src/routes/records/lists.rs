@@ -124,8 +124,7 @@ pub async fn links(
 }
 
 fn referring_types(registry: &Registry) -> impl Iterator<Item = &Name> {
-    let keyed = registry.record_types.iter().filter_map(|(name, found)| Some((name, found.keyed.as_ref()?)));
-    keyed.filter(|(_, rules)| !rules.references.is_empty()).map(|(name, _)| name)
+    registry.record_types.keys().filter(|name| !registry.references_of(name).is_empty())
 }
 
 fn shown(Link { direction, depth, via, id, revision, private }: Link, selection: &Selection) -> RecordLink {

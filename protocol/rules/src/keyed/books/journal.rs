@@ -51,14 +51,25 @@ impl RecordTransfers {
     pub fn of(
         (index, edit): (usize, &Edit),
         (id, rules): (&RecordId, &KeyRules),
-        [old, new]: &[Vec<RecordId>; 2],
+        links: &[Vec<RecordId>; 2],
         registry: &Registry,
     ) -> Result<Self, EditRefusal> {
-        let [before, after] = match EditVersions::of(edit, registry) {
+        let moves = match EditVersions::of(edit, registry) {
             Ok(versions) => versions.moves(id, edit)?,
             // A client's registry may have only the books.
             Err(_) => Moves::around(rules, id, edit)?,
         };
+        Self::between(moves, (index, edit), (id, rules), links, registry)
+    }
+
+    /// The same for the moves before and after the edit. Of the registry, it needs only the books.
+    pub fn between(
+        [before, after]: [Moves; 2],
+        (index, edit): (usize, &Edit),
+        (id, rules): (&RecordId, &KeyRules),
+        [old, new]: &[Vec<RecordId>; 2],
+        registry: &Registry,
+    ) -> Result<Self, EditRefusal> {
         let written = before.transfers.iter().chain(&after.transfers).take_while(|_| !old.is_empty());
         let written: Vec<String> = written.map(|it| it.asset.clone()).collect();
         let (before, after) = match rules.private {

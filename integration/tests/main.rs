@@ -79,6 +79,7 @@ mod sheets;
 mod start_up;
 mod statements;
 mod terminal;
+mod type_versions;
 mod unseen_payments;
 mod waiting;
 mod webhooks;

@@ -48,10 +48,10 @@ pub struct List {
 #[derive(Debug, clap::Args)]
 pub struct OfOne {
     #[command(flatten)]
-    connect: ConnectNode,
+    pub connect: ConnectNode,
     /// The entry's name; NAME@ORGANISATION for a user or node
     #[arg(value_name = "NAME")]
-    name: String,
+    pub name: String,
 }
 
 impl Kind {

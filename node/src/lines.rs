@@ -2,7 +2,7 @@
 
 use minidlt_client::{
     api::blocks::BlockOutline,
-    keyed::{self, Keys, listed},
+    keyed::{Keys, listed},
     time::rfc3339,
 };
 use minidlt_protocol::{
@@ -77,7 +77,7 @@ pub fn edits_told(
 
 /// What an organisation pays and receives by a transaction, whose private records make these edits.
 pub fn payments((draft, private): (&Draft, &[Option<Edit>]), organisation: &Name, keys: &Keys) -> Vec<String> {
-    match keyed::payments_of(draft, private, organisation, keys.types()) {
+    match keys.catalog().payments_of(draft, private, organisation) {
         Ok(payments) => payments.into_iter().map(|payment| one_line(&payment.text)).collect(),
         Err(error) => vec![one_line(&format!("this moves amounts that cannot be shown: {error}"))],
     }

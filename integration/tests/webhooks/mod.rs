@@ -22,7 +22,7 @@ pub struct Receiver {
 }
 
 impl Receiver {
-    fn in_python(seed: usize) -> Self {
+    pub fn in_python(seed: usize) -> Self {
         let (mut command, port) = (Command::new(python()), free_base_port(1));
         command.arg(root().join("integration/clients/receiver.py"));
         command.args([&port.to_string(), SECRETS[0], &seed.to_string()]);
@@ -55,7 +55,7 @@ impl Receiver {
     }
 
     /// Waits for the first requests to this path.
-    fn first(&mut self, count: usize, name: &str) -> Vec<Value> {
+    pub fn first(&mut self, count: usize, name: &str) -> Vec<Value> {
         while self.seen(name).len() < count {
             self.next();
         }

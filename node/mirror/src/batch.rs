@@ -8,7 +8,7 @@ use minidlt_protocol::{
     genesis::Lineage,
     governance,
     inventory::{ContentKind, InventoryChange},
-    keyed::{Edit, keyed_type},
+    keyed::{Edit, EditVersions},
     private::{Attachment, PrivateEdit, PrivateRecord},
     registry::{Entry, EntryKey, Registry},
     state::ExecutionResult,
@@ -166,7 +166,9 @@ impl Batch {
             }
             Operation::Change(change) => {
                 let entries = governance::entries(change, registry, certified.block.header.created);
-                for entry in entries.map_err(|refused| refused.to_string())? {
+                let entries = entries.map_err(|refused| refused.to_string())?;
+                self.keep_versions(place, &entries, registry);
+                for entry in entries {
                     self.put((place.0, Some(place.1)), entry, registry);
                 }
             }
@@ -198,7 +200,7 @@ impl Batch {
         registry: &Arc<Registry>,
     ) -> Result<(), String> {
         for (item, edit) in edits.iter().enumerate() {
-            let (_, rules) = keyed_type(&edit.record_type, registry).map_err(|refused| refused.to_string())?;
+            let rules = EditVersions::of(edit, registry).map_err(|refused| refused.to_string())?.after.rules;
             let key = edit.id(rules, &author.organisation).map_err(|refused| refused.to_string())?.key;
             let (owner, revision) = (edit.owner(&author.organisation), edit.replaces.unwrap_or_default() + 1);
             let cells = cells_at(place).plain(item).plain(&edit.record_type).plain(&key).plain(owner).plain(revision);
@@ -273,6 +275,16 @@ impl Batch {
         for (item, event) in call.events.iter().enumerate() {
             let cells = cells_at(place).plain(item).optional(operation.kind().contract()).plain(&event.name);
             self.add(EVENTS, cells.text("data", Some(&event.data)).with_original());
+        }
+    }
+
+    fn keep_versions(&mut self, place: Place, entries: &[Entry], registry: &mut Arc<Registry>) {
+        if entries.iter().any(|entry| matches!(entry, Entry::RecordType(..))) {
+            let before = registry.clone();
+            Arc::make_mut(registry).keep_versions(entries);
+            for version in registry.version_rows(Some(&before)) {
+                self.add(REGISTRY, registry::version_row(cells_at(place), version));
+            }
         }
     }
 

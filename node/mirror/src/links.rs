@@ -7,8 +7,8 @@ use std::{
 };
 
 use minidlt_protocol::{
-    books::{Moves, RecordTransfers, Transfer},
-    keyed::{EarlierLinks, Edit, RecordId, keyed_type, references, split_name},
+    books::{RecordTransfers, Transfer},
+    keyed::{EarlierLinks, Edit, EditVersions, RecordId, keyed_type, references, split_name},
     registry::{KeyRules, Registry},
     types::{Height, Name},
 };
@@ -56,12 +56,17 @@ struct Mention<'a> {
 impl Referrer {
     pub fn bytes(&self) -> usize {
         let contents = self.edit.before.iter().chain(&self.edit.content);
-        let moves = self.rules(&self.source.0).filter(|rules| !rules.moves.is_empty());
-        let moves = moves.and_then(|rules| Moves::of_edit(rules, &self.edit, &self.source.2).ok());
+        let moves = self.versions().filter(|versions| !versions.after.rules.moves.is_empty());
+        let moves = moves.and_then(|versions| versions.moves(&self.id(&self.source)?, &self.edit).ok());
         let moves: usize = moves.iter().flatten().map(|moves| MOVE_BYTES * moves.transfers.len()).sum();
         contents.map(|content| content.as_bytes().len()).sum::<usize>() + LINK_BYTES * self.mentions().len() + moves
     }
 
+    fn versions(&self) -> Option<EditVersions<'_>> {
+        EditVersions::of(&self.edit, &self.registry).ok()
+    }
+
+    /// Only for the key, which all versions share.
     fn rules(&self, record_type: &Name) -> Option<&KeyRules> {
         keyed_type(record_type, &self.registry).ok().map(|(_, rules)| rules)
     }
@@ -69,7 +74,7 @@ impl Referrer {
     fn mentions(&self) -> Vec<Mention<'_>> {
         let content = self.edit.content.as_ref().or(self.edit.before.as_ref());
         let named =
-            self.rules(&self.source.0).zip(content).and_then(|(rules, content)| references(rules, content).ok());
+            self.versions().zip(content).and_then(|(versions, content)| references(versions.after.rules, content).ok());
         let mentions = named.into_iter().flatten().filter_map(|(field, record_type, name)| {
             let (key, owner) = split_name(&name, self.rules(record_type)?, &self.registry);
             Some(Mention { field, record_type, key: key.into(), owner, name })
@@ -87,7 +92,8 @@ impl Referrer {
     }
 
     fn moved(&self, earlier: &Links, links: &Links) -> Option<Vec<Transfer>> {
-        let (id, rules) = (self.id(&self.source)?, self.rules(&self.source.0)?);
+        let id = self.id(&self.source)?;
+        let rules = self.versions()?.after.rules;
         let links = [self.ids(earlier)?, self.ids(links)?];
         Some(RecordTransfers::of((self.item, &self.edit), (&id, rules), &links, &self.registry).ok()?.transfers)
     }
@@ -98,7 +104,7 @@ impl Referrer {
             return Some(earlier.clone());
         }
         let ids = self.ids(earlier)?;
-        let kept = EarlierLinks::of(self.rules(&self.source.0)?, &self.edit, &ids);
+        let kept = EarlierLinks::before(&self.edit, &ids, &self.registry);
         let link = |Mention { field, record_type, name, key, owner }| {
             let owner = match kept.link(record_type, &name, (&key, owner.clone())) {
                 Some(RecordId { owner: Some(kept), .. }) => kept.clone(),

@@ -27,7 +27,7 @@ use crate::{
         EXTRACTS, GAPS, HOLDERS, IS_COPIED, PRIVATE, PRIVATE_EXTRACTS, PRIVATE_KEYS_STEP, PRIVATE_POSTINGS,
         PRIVATE_STEP, PURGES,
     },
-    private_keys::{KeyedType, TYPE_COLUMNS, backfill},
+    private_keys::{KeyedType, RecordVersions, TYPE_COLUMNS, backfill},
     purges::{self, is_held},
     registry,
     row::{Cells, Place, SqlRow, cells_at, time_text},
@@ -391,10 +391,14 @@ pub async fn holdings(
          {from} and (h.height, h.position) <= ({height}, {position}) order by h.height, h.position"
     );
     let (lineage, mut page, mut last) = (Lineage::of(&session.user.genesis), Vec::new(), None);
+    let mut versions = RecordVersions::default();
     for row in &database.query(&select).await? {
-        let keyed = KeyedType::of(database, &lineage, row, &mut last).await?;
+        let mut keyed = KeyedType::of(database, &lineage, row, &mut last).await?;
         let place = (Height::new(database.cell(row, 2)?), database.cell(row, 3)?);
         let (id, root, transaction) = (database.cell(row, 4)?, database.cell(row, 5)?, database.cell(row, 7)?);
+        if let Some(keyed) = &mut keyed {
+            versions.apply(keyed, database, transaction, &root).await?;
+        }
         page.push(Holding { place, id, transaction, keyed, root, until: row[6].clone() });
     }
     Ok(page)

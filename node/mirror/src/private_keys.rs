@@ -1,13 +1,13 @@
 //! The key and the references in a private content.
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 use minidlt_protocol::{
     genesis::Lineage,
-    keyed::{Edit, keyed_type, references, split_name},
+    keyed::{Edit, TypeVersion, keyed_type, references, split_name},
     registry::Registry,
     transaction::Content,
-    types::Name,
+    types::{Hash, Name},
 };
 use serde_json::{Value, json};
 
@@ -27,6 +27,47 @@ pub struct KeyedType {
     name: Name,
     height: u64,
     registry: Arc<Registry>,
+    /// That of the record. Only its references depend on it.
+    version: u64,
+}
+
+/// The versions of the private records of the last transaction that was read, by their roots.
+#[derive(Default)]
+pub struct RecordVersions {
+    transaction: Option<Hash>,
+    by_root: BTreeMap<Hash, u64>,
+}
+
+impl RecordVersions {
+    /// Gives a type the version of this record.
+    pub async fn apply(
+        &mut self,
+        keyed: &mut KeyedType,
+        database: &Database,
+        transaction: Hash,
+        root: &Hash,
+    ) -> Result<(), MirrorError> {
+        if keyed.registry.type_versions(&keyed.name).nth(1).is_none() {
+            return Ok(());
+        }
+        if self.transaction != Some(transaction) {
+            self.by_root.clear();
+            for row in
+                &database.query(&format!("select details from ledger_transactions where id = '{transaction}'")).await?
+            {
+                let details: Value = database.cell(row, 0)?;
+                let records =
+                    details["batch"]["private"].as_array().into_iter().flatten().chain(details.get("private"));
+                let version = |record: &Value| {
+                    Some((record["root"].as_str()?.parse::<Hash>().ok()?, record["consent"]["terms"].as_u64()?))
+                };
+                self.by_root.extend(records.filter_map(version));
+            }
+            self.transaction = Some(transaction);
+        }
+        keyed.version = self.by_root.get(root).copied().unwrap_or(0);
+        Ok(())
+    }
 }
 
 impl KeyedType {
@@ -45,14 +86,14 @@ impl KeyedType {
             Some(last) => last.registry,
             None => Arc::new(registry::load_at(database, lineage, height).await?),
         };
-        *last = Some(Self { name, height, registry });
+        *last = Some(Self { name, height, registry, version: 0 });
         Ok(last.clone())
     }
 
     /// The cells `key` and `mentions`.
     pub fn cells(&self, content: &Content) -> Option<(String, String)> {
         let Self { name, registry, .. } = self;
-        let (_, rules) = keyed_type(name, registry).ok()?;
+        let rules = TypeVersion::new(name, self.version, registry)?.rules;
         // The key is the same for any owner.
         let key = Edit::create(name.clone(), content.clone()).id(rules, name).ok()?.key;
         let mentions =

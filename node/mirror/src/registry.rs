@@ -2,7 +2,8 @@
 
 use minidlt_protocol::{
     genesis::Lineage,
-    registry::{EntryKey, Registry},
+    registry::{EntryKey, Registry, decode_version},
+    state::StateRow,
 };
 
 use crate::{
@@ -24,6 +25,15 @@ pub fn row(cells: Cells, key: &EntryKey, registry: &Registry) -> SqlRow {
     let cells = cells.optional(key.to_string().split('/').next()).plain(key.name());
     let cells = cells.optional(organisation).optional(standing);
     cells.json("entry", Some(&key.readable(&encoded).unwrap_or_default())).plain(hex::encode(encoded)).with_original()
+}
+
+/// The same for an earlier version of a type, whose name is `TYPE/NUMBER`.
+pub fn version_row(cells: Cells, (key, value): StateRow) -> SqlRow {
+    let key = String::from_utf8_lossy(&key);
+    let (kind, name) = key.split_once('/').unwrap_or_default();
+    let encoded = value.unwrap_or_default();
+    let cells = cells.plain(kind).plain(name).optional(None::<&str>).optional(None::<&str>);
+    cells.json("entry", Some(&decode_version(&encoded).ok())).plain(hex::encode(encoded)).with_original()
 }
 
 /// The registry after the last block of a copy. It lacks contracts and validators.

@@ -87,11 +87,34 @@ async fn warn_of_balances(organisation: &Name, session: Session) -> Result<(), C
     Ok(())
 }
 
+fn note_versions(name: &Name, before: &RecordType, after: &RecordType) {
+    if !after.has_terms_of(before) {
+        say::note(format_args!(
+            "this makes version {} of type {name}, and a new version of each type whose checks read it. Existing \
+             records keep their version until their parties agree: minidlt record upgrade {name}. Pending proposals \
+             of new records lapse",
+            before.terms + 1
+        ));
+    } else if after.standing == before.standing {
+        say::note(format_args!("type {name} stays at version {}; consent and proposals stay valid", before.terms));
+    }
+    if before.standing.is_active() && !after.standing.is_active() {
+        say::note(format_args!(
+            "this stops new records of type {name}, upgrades, and amendments that move more; existing records can \
+             still take their steps and be cancelled"
+        ));
+    }
+}
+
 async fn assess(set: &SetRecordType, session: Session, meter: &mut Meter) -> Result<Option<Report>, ClientError> {
     let (any, _) = session.first_alive().await?;
     let before = existing_type(&any, &set.name).await?;
     let after = set.compile().map_err(|error| ClientError::Usage(error.to_string()))?;
-    if after.terms_after(&before) > before.terms {
+    let after = RecordType { standing: set.standing.unwrap_or_default(), ..after };
+    let is_versioned = any.type_catalog().await?.versions(&set.name).is_some();
+    if is_versioned {
+        note_versions(&set.name, &before, &after);
+    } else if after.terms_after(&before) > before.terms {
         say::warn(
             "this changes the terms: the parties of each record must sign its next step, and pending proposals lapse",
         );
@@ -110,6 +133,9 @@ async fn assess(set: &SetRecordType, session: Session, meter: &mut Meter) -> Res
         let has_more = impact.add(&page.records, page.next.is_some(), page.lacking, now());
         let mut report = impact.report();
         if !has_more {
+            report
+                .notes
+                .extend((is_versioned && report.unfit > 0).then(|| "they need to fit only to be upgraded".into()));
             report.notes.extend(own.is_none().then(|| "private records need a node of your organisation".into()));
             return Ok(Some(report));
         }

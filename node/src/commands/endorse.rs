@@ -102,7 +102,8 @@ impl Endorse {
         let mut keys = Keys::of_genesis(&user.genesis);
         let is_kept = draft.body.operation.private_records().iter().any(|record| record.consent.is_some());
         if is_kept || draft.body.operation.edits().iter().any(|edit| edit.consent.is_some()) {
-            keys = block_on(async { open()?.first_alive().await?.0.keyed_types().await }).map_or(keys, Keys::from);
+            keys =
+                block_on(async { open()?.first_alive().await?.0.type_catalog().await }).map_or(keys, Keys::of_catalog);
         }
         let moves = is_kept.then(|| block_on(async { Some(connect().await.ok()?.private_moves(draft).await) }));
         show((draft, &moves.flatten().unwrap_or_default()), &user.identity.organisation, &keys)?;

@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, io::Write as _, path::PathBuf};
 
 use minidlt_client::{
     ClientError, NodeClient,
-    api::record_types::{existing_type, record_type},
+    api::record_types::{existing_type, record_type, type_version},
     block_on,
 };
 use minidlt_config::{SchemaFile, TypeFile};
@@ -23,7 +23,7 @@ use serde_json::json;
 use super::{template::Template, type_check::TypeCheck};
 use crate::{
     change::author::{Act as _, Author},
-    entries::{EntryAction, Kind},
+    entries::{self, EntryAction, Kind},
     failure::Failure,
     flags::policy,
     say,
@@ -42,6 +42,8 @@ enum Action {
     /// Accept the holders and readers that were added to a private type, as an admin of your organisation
     Accept(Accept),
     /// Suspend a type: its records are refused until it is resumed
+    ///
+    /// In a type with versions, existing records can still take their steps and be cancelled.
     Suspend(OfOne),
     /// Resume a suspended type
     Resume(OfOne),
@@ -49,8 +51,21 @@ enum Action {
     Check(TypeCheck),
     /// Print the JSON Schema of type files, for editors
     Schema,
+    /// List the record types, one per line
+    List(entries::List),
+    Show(Show),
+    /// Show the changes to a type, with their authors and blocks
+    History(entries::OfOne),
+}
+
+/// Show a type as JSON
+#[derive(Debug, clap::Args)]
+struct Show {
     #[command(flatten)]
-    Entry(EntryAction),
+    entry: entries::OfOne,
+    /// Show this version, under which earlier records live [default: the current one]
+    #[arg(long, value_name = "N")]
+    version: Option<u64>,
 }
 
 /// Create or replace a record type
@@ -118,8 +133,19 @@ impl RecordTypeCommand {
             Action::Template(template) => template.run(),
             Action::Check(check) => check.run(),
             Action::Schema => Ok(say::document(TypeFile::json_schema().as_bytes())?),
-            Action::Entry(action) => action.run(Kind::RecordType),
+            Action::List(list) => EntryAction::List(list).run(Kind::RecordType),
+            Action::Show(show) => show.run(),
+            Action::History(entry) => EntryAction::History(entry).run(Kind::RecordType),
         }
+    }
+}
+
+impl Show {
+    fn run(self) -> Result<(), Failure> {
+        let Some(version) = self.version else { return EntryAction::Show(self.entry).run(Kind::RecordType) };
+        let name: Name = self.entry.name.parse().map_err(Failure::usage)?;
+        let found = block_on(async { type_version(&self.entry.connect.node().await?, &name, version).await })?;
+        Ok(writeln!(say::lines(), "{:#}", json!(found))?)
     }
 }
 
@@ -232,7 +258,7 @@ fn kept_states(given: Option<States>, now: Option<States>) -> Option<States> {
 fn warn_of_removed_checks(set: &SetRecordType, now: Option<&ListedRecordType>) {
     let rules = |own: &[Check], keyed: &Option<KeyRules>| -> BTreeSet<String> {
         let steps = keyed.iter().flat_map(|rules| &rules.states).flat_map(|states| &states.steps);
-        own.iter().chain(steps.flat_map(|step| &step.checks)).map(|check| check.rule.clone()).collect()
+        own.iter().chain(steps.flat_map(|step| &step.checks)).map(|check| check.expression().into()).collect()
     };
     let Some(now) = now else { return };
     for rule in rules(&now.checks, &now.keyed).difference(&rules(&set.checks, &set.keyed)) {

@@ -7,7 +7,7 @@ use minidlt_client::{block_on, counted, time::rfc3339};
 use minidlt_protocol::{
     evidence::EvidenceRecord,
     genesis::Origin,
-    types::{Height, Identity},
+    types::{Height, Identity, RulesVersion},
 };
 use minidlt_wire::{
     Certificates, ConsensusStatus, Fork, IndexState, IndexedField, NextExpiry, Peer, PeerRoute, PrivateBook,
@@ -24,6 +24,8 @@ use crate::{
 
 /// Most lines on what a book lacks. `book check` has more.
 const GAP_LINES: usize = 5;
+const UNBOUND_TERMS: &str = "under version 4, a majority can change the terms of records that move books, and a party can \
+                             block a private settlement; to prevent both: minidlt rules adopt 5";
 
 /// Show the status of a node and its peers
 ///
@@ -46,6 +48,11 @@ impl StatusCommand {
                 writeln!(say::lines(), "{status:#}")?;
             } else {
                 write!(say::lines(), "{}", report(&status))?;
+                if status.rules.version == RulesVersion::FOURTH
+                    && node.books().await.is_ok_and(|all| !all.books.is_empty())
+                {
+                    writeln!(say::out(), "RULES      {UNBOUND_TERMS}")?;
+                }
                 for book in status.books.iter().filter(|book| book.behind > 0) {
                     // The status must be shown even if the node cannot tell more.
                     let gaps = node.book_gaps(&book.name).await.unwrap_or_default();

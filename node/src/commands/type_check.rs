@@ -70,7 +70,11 @@ impl TypeCheck {
                 uses if !uses.refs.is_empty() => "the referenced records",
                 _ => continue,
             };
-            say::note(format_args!("check {} is not run, because it needs {needed}: {}", one.name, one.check.rule));
+            say::note(format_args!(
+                "check {} is not run, because it needs {needed}: {}",
+                one.name,
+                one.check.expression()
+            ));
         }
         let count = self.check_file(file, (&name, &of), say::note)?;
         Ok(writeln!(say::out(), "{} {}", counted(count, "record"), if count == 1 { "fits" } else { "fit" })?)

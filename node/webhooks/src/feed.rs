@@ -16,7 +16,7 @@ use minidlt_client_base::{
 };
 use minidlt_protocol::{
     genesis::Lineage,
-    registry::{EntryKey, KeyRules, RecordType, Registry},
+    registry::{EntryKey, KeyRules, RecordType},
     transaction::{Body, Operation},
     types::{Hash, Height, Name, Timestamp},
     values::Formats,
@@ -57,8 +57,7 @@ pub struct Feed<'a> {
     reached: Timestamp,
     /// Today's rules and formats. Of the rules, only the parts that never change are used.
     types: BTreeMap<Name, (KeyRules, Formats)>,
-    /// Only for its books.
-    registry: Registry,
+    definitions: transfers::Definitions,
     /// The last block before each recovery.
     recoveries: Vec<Height>,
     /// The node that gave the last receipt.
@@ -81,7 +80,7 @@ impl<'a> Feed<'a> {
             cursor,
             reached,
             types,
-            registry: Lineage::of(&session.user.genesis).founding().registry(),
+            definitions: transfers::Definitions::new(Lineage::of(&session.user.genesis).founding().registry()),
             recoveries,
             prover,
             private: PrivateSource::new(receiver, session),
@@ -219,9 +218,7 @@ impl<'a> Feed<'a> {
     async fn data(&mut self, fact: Fact<'_>, author: &Name) -> Option<Value> {
         let (mut data, receiver) = (fact.data(), self.receiver);
         let Fact::Moves(edit, _) = fact else { return Some(data) };
-        self.record_type(&edit.record_type).await;
-        let rules = &self.types[&edit.record_type].0;
-        let all = transfers::of((edit, rules, author), &mut self.registry, self.session, &receiver.reporter).await;
+        let all = transfers::of(edit, author, &mut self.definitions, self.session, &receiver.reporter).await;
         data["transfers"] = json!(all);
         receiver.settings.events.iter().any(|one| all.iter().any(|it| one.wants_transfer(fact, it))).then_some(data)
     }

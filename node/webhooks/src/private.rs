@@ -5,11 +5,12 @@ use std::{cell::Cell, collections::BTreeMap};
 use minidlt_client_base::{Session, counted, time::now};
 use minidlt_protocol::{
     inventory::InventoryChange,
+    keyed::{Edit, EditConsent, RecordConsent},
     private::PrivateRecord,
     transaction::Body,
     types::{Hash, Timestamp},
 };
-use minidlt_wire::{HeldContents, WithGaps};
+use minidlt_wire::{ContentsPage, WithGaps};
 
 use super::{
     event::{Revisions, stored},
@@ -101,14 +102,18 @@ impl<'a> PrivateSource<'a> {
     }
 }
 
-fn add(revisions: &mut Revisions, found: WithGaps<HeldContents>, wanted: &WantedRecords<'_>) {
+fn add(revisions: &mut Revisions, found: WithGaps<ContentsPage>, wanted: &WantedRecords<'_>) {
     // What a node neither has nor lacks is purged.
-    if found.gaps.records.len() >= found.answer.lacking {
+    if found.gaps.records.len() >= found.answer.contents.lacking {
         revisions.missing.retain(|id| found.gaps.records.iter().any(|gap| gap.private_id == *id));
     }
-    for held in found.answer.records {
+    for held in found.answer.contents.records {
         let id = held.private_id;
         revisions.missing.remove(&id);
-        revisions.fetched.extend(wanted.get(&id).and_then(|record| held.into_edit(record)).map(|edit| (id, edit)));
+        let Some(record) = wanted.get(&id) else { continue };
+        // Moves depend only on the version of the earlier consent.
+        let before = found.answer.upgraded_from.get(&id).map(|&terms| RecordConsent { terms, parties: vec![] });
+        let consent = record.consent.clone().map(|after| EditConsent { before, after }.into());
+        revisions.fetched.extend(held.into_edit(record).map(|edit| (id, Edit { consent, ..edit })));
     }
 }

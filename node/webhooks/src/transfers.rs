@@ -1,15 +1,16 @@
 //! What an edit moved. The rules compute that from its block, and from proofs of what a block does not say.
 
-use std::time::Duration;
+use std::{collections::BTreeMap, rc::Rc, time::Duration};
 
 use minidlt_client_base::{
     ClientError, Session,
     proofs::{records, state},
 };
 use minidlt_protocol::{
-    books::{RecordTransfers, Transfer, organisation_of},
-    keyed::{Edit, RecordId},
+    books::{Moves, RecordTransfers, Transfer, organisation_of},
+    keyed::{Edit, EditConsent, RecordId},
     registry::{Book, EntryKey, KeyRules, Registry},
+    transaction::Content,
     types::Name,
 };
 
@@ -18,14 +19,51 @@ use super::status::{Reporter, TransientError, Work};
 /// Limit: the time for a node to prove a record's history. Then the next one is asked.
 const HISTORY_TIME: Duration = Duration::from_secs(60);
 
-/// `registry` caches the books. Only their `assets` are used, which never change.
+/// The proven definitions that moves depend on. What is used of them never changes.
+pub struct Definitions {
+    /// Only for the `assets` of its books.
+    registry: Registry,
+    versions: BTreeMap<(Name, u64), Rc<KeyRules>>,
+}
+
+impl Definitions {
+    pub fn new(registry: Registry) -> Self {
+        Self { registry, versions: BTreeMap::new() }
+    }
+
+    async fn rules(&mut self, name: &Name, version: u64, session: &Session, reporter: &Reporter) -> Rc<KeyRules> {
+        let key = (name.clone(), version);
+        if let Some(known) = self.versions.get(&key) {
+            return known.clone();
+        }
+        let prove = async || {
+            let mut failure = ClientError::no_node();
+            for node in &session.nodes {
+                match state::type_version(node, name, version, &session.user.genesis).await {
+                    Ok(found) => return Ok(found.keyed.unwrap_or_default()),
+                    Err(error) => failure = error,
+                }
+            }
+            Err(failure.into())
+        };
+        let rules = Rc::new(reporter.insist(Work::Blocks, prove).await);
+        self.versions.insert(key, rules.clone());
+        rules
+    }
+}
+
 pub async fn of(
-    (edit, rules, author): (&Edit, &KeyRules, &Name),
-    registry: &mut Registry,
-    Session { nodes, user, .. }: &Session,
+    edit: &Edit,
+    author: &Name,
+    definitions: &mut Definitions,
+    session @ Session { nodes, user, .. }: &Session,
     reporter: &Reporter,
 ) -> Vec<Transfer> {
-    for name in rules.moves.iter().map(|one| &one.book) {
+    let Some(EditConsent { before, after }) = edit.consent.as_deref() else { return Vec::new() };
+    let earlier = definitions.rules(&edit.record_type, before.as_ref().unwrap_or(after).terms, session, reporter).await;
+    let rules = &*definitions.rules(&edit.record_type, after.terms, session, reporter).await;
+    let registry = &mut definitions.registry;
+    for name in earlier.moves.iter().chain(&rules.moves).map(|one| &one.book) {
         if !registry.books.contains_key(name) {
             let key = EntryKey::Book(name.clone());
             let prove = async || Ok(state::entry_from_any::<Book>(nodes, &key, &user.genesis).await?);
@@ -36,7 +74,13 @@ pub async fn of(
     let (registry, revision) = (&*registry, edit.replaces.unwrap_or(0) + 1);
     let compute = async || -> Result<RecordTransfers, TransientError> {
         let id = edit.id(rules, author).map_err(TransientError::of)?;
-        let with = |links: [Vec<RecordId>; 2]| RecordTransfers::of((0, edit), (&id, rules), &links, registry);
+        let moves = |rules: &KeyRules, content: Option<&Content>| {
+            content.map_or(Ok(Moves::default()), |content| Moves::of(rules, &id, content))
+        };
+        let with = |links: [Vec<RecordId>; 2]| {
+            let moves = [moves(&earlier, edit.before.as_ref())?, moves(rules, edit.content.as_ref())?];
+            RecordTransfers::between(moves, (0, edit), (&id, rules), &links, registry)
+        };
         // Only an asset that is another record needs links.
         if let Ok(moved) = with([vec![], vec![]]) {
             return Ok(moved);

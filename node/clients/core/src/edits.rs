@@ -9,9 +9,10 @@ use minidlt_rules::{
 use serde::Deserialize;
 
 use crate::{
+    catalog::{TypeCatalog, upgrade_of},
     error::{Error, Result, RowError},
     funding::Funding,
-    host::{Host, KeyedTypes, compare_all},
+    host::{Host, KeyedTypes, compare_all_under},
     move_fields::locate,
     new_names::{NamingRow, NewNames},
     private::{agree_on_secret, check_holders, content_of},
@@ -33,8 +34,14 @@ impl HeldEdit {
     }
 
     /// An edit that states its consent is left as it is.
-    fn lacks_consent(&self, types: &KeyedTypes) -> bool {
-        self.edit.consent.is_none() && types.get(&self.edit.record_type).is_some_and(|rules| !rules.moves.is_empty())
+    fn lacks_consent(&self, types: &TypeCatalog) -> bool {
+        self.edit.consent.is_none() && types.needs_consent(&self.edit.record_type)
+    }
+
+    /// The version that its own consent chooses for a new or upgraded record.
+    fn chosen_version(&self) -> Option<u64> {
+        let chooses = self.edit.replaces.is_none() || upgrade_of(&self.edit).is_some();
+        self.edit.consent.as_ref().filter(|_| chooses).map(|consent| consent.after.terms)
     }
 
     /// Whether only nodes of the user's organisation may see it.
@@ -44,14 +51,14 @@ impl HeldEdit {
 
     /// Has the node check it.
     pub async fn check<H: Host>(&self, host: &H, types: &KeyedTypes, accept_keys: bool) -> Result<Change, H::Error> {
-        self.compare(host, types, accept_keys, &[]).await
+        self.compare(host, &types.clone().into(), accept_keys, &[]).await
     }
 
     /// Checks with `refs` are left to the gateway if one of `all` edits of its transaction may change what they read.
     async fn compare<H: Host>(
         &self,
         host: &H,
-        types: &KeyedTypes,
+        types: &TypeCatalog,
         accept_keys: bool,
         all: &[Self],
     ) -> Result<Change, H::Error> {
@@ -60,15 +67,16 @@ impl HeldEdit {
         let rows = vec![SheetRow { content, revision: edit.replaces, owner: edit.owner.clone() }];
         let (insist, cancel) = (accept_keys || edit.replaces.is_some(), edit.content.is_none());
         let asked = Rows { rows, insist, cancel, holders: holders.clone(), private, ..Rows::default() };
-        let mut verdict = compare_all(host, &edit.record_type, asked.clone()).await?.remove(0);
+        let ask = |asked| compare_all_under(host, &self.edit.record_type, self.chosen_version(), asked);
+        let mut verdict = ask(asked.clone()).await?.remove(0);
         let reads_refs = |error: &ErrorDetail| error.values.get("rule").is_some_and(|rule| rule.contains("refs"));
         if let Some(refusal) = &verdict.refusal
             && (((private || (all.len() > 1 && self.lacks_consent(types))) && refusal.kind == "bad-reference")
                 || (all.len() > 1 && refusal.errors.iter().any(reads_refs)))
         {
-            verdict = compare_all(host, &edit.record_type, Rows { skip_references: true, ..asked }).await?.remove(0);
+            verdict = ask(Rows { skip_references: true, ..asked }).await?.remove(0);
         } else if verdict.status == RowStatus::Unchanged && edit.replaces.is_some() && !edit.documents.is_empty() {
-            match compare_all(host, &edit.record_type, Rows { attach: true, ..asked }).await {
+            match ask(Rows { attach: true, ..asked }).await {
                 // Nodes of release 0.3 need a change of the content.
                 Err(error) if error.is("bad-request") => {}
                 again => verdict = again?.remove(0),
@@ -97,7 +105,7 @@ impl HeldEdit {
 
 /// The changes of one transaction. The node checks private ones and those with moves. `commit` gets missing secrets.
 pub async fn prepare<H: Host, T>(
-    (host, types): (&H, &KeyedTypes),
+    (host, types): (&H, &TypeCatalog),
     edits: &[HeldEdit],
     accept_keys: bool,
     commit: impl AsyncFn(&[Change]) -> Result<T, H::Error>,
@@ -119,6 +127,7 @@ pub async fn prepare<H: Host, T>(
         }
         changes.push(Change { row, ..checked? });
     }
+    check_kept::<H::Error>(types, &changes)?;
     check_holders::<H::Error>(&changes)?;
     if !accept_keys {
         check_names(host, types, &changes).await?;
@@ -137,10 +146,19 @@ pub async fn prepare<H: Host, T>(
     Ok(changes)
 }
 
-async fn check_names<H: Host>(host: &H, types: &KeyedTypes, changes: &[Change]) -> Result<(), H::Error> {
+fn check_kept<E>(types: &TypeCatalog, changes: &[Change]) -> Result<(), E> {
+    let is_kept = |change: &&Change| change.is_private() && types.has_moves(&change.edit.record_type);
+    let Some(kept) = changes.iter().find(is_kept) else { return Ok(()) };
+    let Some(other) = changes.iter().find(|change| !is_kept(change)) else { return Ok(()) };
+    let [kept, other] = [kept, other].map(|change| &change.edit.record_type);
+    let detail = format!("type {kept} moves a private book, and type {other} does not; send them separately");
+    Err(Error::refused("bad-move", detail))
+}
+
+async fn check_names<H: Host>(host: &H, types: &TypeCatalog, changes: &[Change]) -> Result<(), H::Error> {
     let mut names = NewNames::default();
     for Change { row, edit, name, funds, .. } in changes {
-        if let Some((rules, content)) = types.get(&edit.record_type).zip(edit.content.as_ref()) {
+        if let Some((rules, content)) = types.of_edit(edit).zip(edit.content.as_ref()) {
             let before = edit.before.as_ref();
             names.add(rules, &NamingRow { number: *row, record: name.as_deref(), content, before, funds });
         }

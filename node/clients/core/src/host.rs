@@ -26,19 +26,20 @@ pub trait Host {
 
     fn get(&self, path: &str) -> impl Future<Output = Result<Value, Self::Error>>;
     fn compare(&self, record_type: &Name, rows: &Rows) -> impl Future<Output = Result<ComparedRows, Self::Error>>;
+    /// The same for rows that are to get this version of their type.
+    fn compare_under(
+        &self,
+        _record_type: &Name,
+        _version: u64,
+        _rows: &Rows,
+    ) -> impl Future<Output = Result<ComparedRows, Self::Error>> {
+        async { Err(Error::refused("bad-request", "this client cannot choose the version of a type")) }
+    }
     /// Waits for [`PAUSE_MILLIS`].
     fn pause(&self) -> impl Future<Output = ()>;
 }
 
 pub type KeyedTypes = BTreeMap<Name, KeyRules>;
-
-pub async fn keyed_types<H: Host>(host: &H) -> Result<KeyedTypes, H::Error> {
-    let answer = host.get("/v1/record-types").await?;
-    let read = |one: &Value| Name::deserialize(&one["name"]).ok().zip(KeyRules::deserialize(&one["keyed"]).ok());
-    let all = answer["record_types"].as_array();
-    let keyed = all.and_then(|all| all.iter().filter(|one| !one["keyed"].is_null()).map(read).collect());
-    keyed.ok_or(Error::Node("no list of record types"))
-}
 
 /// Where rows are compared. Under version 3 of the rules, nodes look for suspicious keys only if asked.
 pub fn compare_path(record_type: &Name, checks_keys: bool) -> String {
@@ -46,13 +47,31 @@ pub fn compare_path(record_type: &Name, checks_keys: bool) -> String {
     format!("/v1/record-types/{record_type}/compare{query}")
 }
 
+pub fn version_path(record_type: &Name, version: u64) -> String {
+    format!("{}&version={version}", compare_path(record_type, true))
+}
+
 /// The verdict on each row, in as many requests as it takes.
-pub async fn compare_all<H: Host>(host: &H, record_type: &Name, mut asked: Rows) -> Result<Vec<ComparedRow>, H::Error> {
+pub async fn compare_all<H: Host>(host: &H, record_type: &Name, asked: Rows) -> Result<Vec<ComparedRow>, H::Error> {
+    compare_all_under(host, record_type, None, asked).await
+}
+
+/// The same, with the version that the rows are to get, if any.
+pub(crate) async fn compare_all_under<H: Host>(
+    host: &H,
+    record_type: &Name,
+    version: Option<u64>,
+    mut asked: Rows,
+) -> Result<Vec<ComparedRow>, H::Error> {
     let rows = mem::take(&mut asked.rows);
     let (mut verdicts, mut most) = (Vec::new(), rows.len().min(COMPARED_ROWS));
     while verdicts.len() < rows.len() {
         asked.rows = rows[verdicts.len()..].iter().take(most).cloned().collect();
-        match host.compare(record_type, &asked).await {
+        let answer = match version {
+            Some(version) => host.compare_under(record_type, version, &asked).await,
+            None => host.compare(record_type, &asked).await,
+        };
+        match answer {
             Ok(answer) if (1..=asked.rows.len()).contains(&answer.rows.len()) => verdicts.extend(answer.rows),
             Ok(_) => return Err(Error::Node("a comparison of other rows")),
             Err(error) if error.is_oversized() && most > 1 => most /= 2,

@@ -23,12 +23,13 @@ use serde::{Deserialize as _, Serialize};
 use serde_json::{Value, json};
 
 use crate::{
+    catalog::TypeCatalog,
     differences::fingerprint,
     error::{Error, NOT_HERE, Result},
-    host::{Host, KeyedTypes, for_each_item},
+    host::{Host, for_each_item},
     private::{attachments, content_of, edits_of},
     proposals::{UNDER_WAY, items, list, private_rows},
-    sheet::{Change, Sheet, takes_step},
+    sheet::{Change, Sheet, has_match, takes_step},
 };
 
 /// The fingerprints of an edit. Two edits are equal if they share one.
@@ -49,7 +50,7 @@ pub struct Offer {
 
 /// What it takes to compare contents by value.
 struct Definitions<'a> {
-    types: &'a KeyedTypes,
+    types: &'a TypeCatalog,
     /// The type that `formats` describes.
     of: Name,
     formats: Formats,
@@ -75,7 +76,7 @@ pub(crate) struct Inbox<'a> {
 }
 
 impl<'a> Inbox<'a> {
-    pub async fn read<H: Host>(host: &H, of: &Name, types: &'a KeyedTypes, own: &'a Name) -> Result<Self, H::Error> {
+    pub async fn read<H: Host>(host: &H, of: &Name, types: &'a TypeCatalog, own: &'a Name) -> Result<Self, H::Error> {
         let is_own = |user: &Value| user["organisation"] == own.as_str();
         let is_wanted = |one: &Value| {
             (one["asks_you"] == true || (!is_own(&one["author"]) && items(&one["endorsers"]).any(is_own)))
@@ -92,7 +93,7 @@ impl<'a> Inbox<'a> {
             found => found?,
         };
         let known = Definitions { types, of: of.clone(), formats: Formats::of(&found["value"]["schema"]) };
-        let is_match = |edit: &Edit| types.get(&edit.record_type).is_some_and(|it| takes_step(matching_of(it, edit)));
+        let is_match = |edit: &Edit| types.of_edit(edit).is_some_and(|it| takes_step(matching_of(it, edit)));
         let read = |draft: Draft, edits: Vec<Option<Edit>>, asks_you| {
             let forms = forms(&draft, &edits, &known);
             // By their positions, until the rows are known.
@@ -144,7 +145,7 @@ impl<'a> Inbox<'a> {
 
 /// The proposals that these changes of organisation `own` would sign.
 pub async fn offers<'a, H: Host>(
-    (host, types, own): (&H, &KeyedTypes, &Name),
+    (host, types, own): (&H, &TypeCatalog, &Name),
     changes: impl IntoIterator<Item = &'a Change>,
 ) -> Result<Vec<Offer>, H::Error> {
     let mut changes = changes.into_iter().peekable();
@@ -155,7 +156,7 @@ pub async fn offers<'a, H: Host>(
 }
 
 /// The proposal that asks for the user's signature and makes exactly these changes.
-pub async fn equal<H: Host>(of: (&H, &KeyedTypes, &Name), changes: &[Change]) -> Result<Option<Offer>, H::Error> {
+pub async fn equal<H: Host>(of: (&H, &TypeCatalog, &Name), changes: &[Change]) -> Result<Option<Offer>, H::Error> {
     Ok(offers(of, changes).await?.into_iter().find(|offer| offer.asks_you && offer.rows.len() == changes.len()))
 }
 
@@ -168,7 +169,7 @@ pub async fn take_offered<H: Host>(
 ) -> Result<Vec<Offer>, H::Error> {
     let is_plain = !sheet.is_private() && sheet.options.attachments.is_empty();
     let waiting = changes.iter().filter(|change| is_plain && !change.waits_for.is_empty());
-    let mut found = offers((host, &KeyedTypes::new(), own), waiting).await?;
+    let mut found = offers((host, &TypeCatalog::default(), own), waiting).await?;
     found.retain(|offer| offer.asks_you || with_signed);
     let taken = BTreeSet::from_iter(found.iter().flat_map(|offer| offer.rows.clone()));
     changes.retain(|change| !taken.contains(&change.row));
@@ -177,7 +178,7 @@ pub async fn take_offered<H: Host>(
 
 /// Signs what others proposed at the same moment as these keyed changes. If both sides do, only one takes effect.
 pub async fn sign_crossed<H: Host>(
-    of @ (host, types, _): (&H, &KeyedTypes, &Name),
+    of @ (host, types, _): (&H, &TypeCatalog, &Name),
     proposed: &[Vec<Change>],
     sign: impl AsyncFn(&Offer) -> Result<(), H::Error>,
 ) -> Result<(), H::Error> {
@@ -198,7 +199,7 @@ fn forms(draft: &Draft, edits: &[Option<Edit>], known @ Definitions { types, .. 
     let of_match = |edit: &Edit, kept: (Option<&PrivateRecord>, &[Attachment])| {
         let as_row =
             |rules: &KeyRules, steps| matching_row(rules, Some(&json!(edit.before)), json!(edit.content), steps);
-        let rules = types.get(&edit.record_type).filter(|rules| matching_of(rules, edit).is_some());
+        let rules = types.of_edit(edit).filter(|rules| matching_of(rules, edit).is_some());
         // The fields of other steps are not compared, so a break must leave them as they are.
         let row = rules.filter(|rules| as_row(rules, true) == json!(edit.content)).map(|rules| as_row(rules, false));
         row.map(|row| agreed(edit, row, kept, known))
@@ -262,12 +263,11 @@ fn may_have(proposal: &Value, record_type: &Name) -> bool {
 /// Reads the signed bytes of listed proposals. `read` also gets the edits, and whether the user is asked. The private
 /// edits come last, and are `None` unless they may take a match step.
 async fn drafts<H: Host, T>(
-    (host, types): (&H, &KeyedTypes),
+    (host, types): (&H, &TypeCatalog),
     listed: Vec<Value>,
     read: impl Fn(Draft, Vec<Option<Edit>>, bool) -> T,
 ) -> Result<Vec<T>, H::Error> {
-    let mut matching = types.clone();
-    matching.retain(|_, rules| rules.match_steps().next().is_some());
+    let matching = types.with_only(|name| types.all_rules(name).any(has_match));
     let fetch = async |listed: Value| -> Result<Option<T>, H::Error> {
         let id = Hash::deserialize(&listed["id"]).map_err(|_| Error::Node("a proposal without an id"))?;
         let whole = match host.get(&format!("/v1/proposals/{id}")).await {
@@ -302,9 +302,10 @@ pub struct Break {
     pub changes: Vec<FieldChange>,
 }
 
-pub async fn breaks<H: Host>(host: &H, of: &Name, rules: &KeyRules) -> Result<Vec<Break>, H::Error> {
+pub async fn breaks<H: Host>(host: &H, of: &Name, types: &TypeCatalog) -> Result<Vec<Break>, H::Error> {
     let read = |Draft { id: proposal, body, .. }: Draft, edits: Vec<Option<Edit>>, asks_you| {
         let describe = |edit: &Edit| {
+            let rules = types.of_edit(edit)?;
             matching_of(rules, edit).filter(|kind| *kind == Matching::Break && edit.record_type == *of)?;
             let (name, before) = (edit.id(rules, &body.author.organisation).ok()?.name(), json!(edit.before));
             let changes = changes(&before, &matching_row(rules, Some(&before), json!(edit.content), false));
@@ -312,7 +313,7 @@ pub async fn breaks<H: Host>(host: &H, of: &Name, rules: &KeyRules) -> Result<Ve
         };
         Vec::from_iter(edits.iter().flatten().filter_map(describe))
     };
-    let types = [(of.clone(), rules.clone())].into();
+    let is_private = types.get(of).is_some_and(|rules| rules.private.is_some());
     let mut listed = Vec::new();
     let add = |proposal: &Value| {
         listed.extend(may_have(proposal, of).then(|| proposal.clone()));
@@ -320,18 +321,16 @@ pub async fn breaks<H: Host>(host: &H, of: &Name, rules: &KeyRules) -> Result<Ve
     };
     let gaps = for_each_item(host, ("/v1/proposals", "proposals"), add).await?;
     let has_unnamed = gaps.awaited().count() < gaps.missing;
-    if gaps.awaited().any(|gap| gap.record_type.as_ref() == Some(of))
-        || (rules.private.is_some() && (gaps.hidden || has_unnamed))
-    {
+    if gaps.awaited().any(|gap| gap.record_type.as_ref() == Some(of)) || (is_private && (gaps.hidden || has_unnamed)) {
         return Err(Error::refused(NOT_HERE, gaps));
     }
-    Ok(drafts((host, &types), listed, read).await?.concat())
+    Ok(drafts((host, &types.with_only(|name| name == of)), listed, read).await?.concat())
 }
 
 /// The earlier breaks of the user's organisation that these changes correct. Until they are withdrawn, the other party
 /// can sign them.
 pub async fn outdated_breaks<H: Host>(
-    (host, types, user): (&H, &KeyedTypes, &Identity),
+    (host, types, user): (&H, &TypeCatalog, &Identity),
     changes: &[Change],
 ) -> Result<Vec<Withdrawal>, H::Error> {
     let record = |edit: &Edit| fingerprint(&json!([edit.record_type, edit.replaces, edit.before]));
@@ -341,7 +340,7 @@ pub async fn outdated_breaks<H: Host>(
     let Some(first) = reports.values().next() else { return Ok(vec![]) };
     let read = |Draft { id: proposal, body, .. }: Draft, edits: Vec<Option<Edit>>, _: bool| {
         let [Some(edit)] = &edits[..] else { return None };
-        matching_of(types.get(&edit.record_type)?, edit)?;
+        matching_of(types.of_edit(edit)?, edit)?;
         let is_outdated =
             body.author.organisation == user.organisation && content(reports.get(&record(edit))?) != content(edit);
         // Only as a replacement can a submitter withdraw a colleague's offer.

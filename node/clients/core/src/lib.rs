@@ -5,6 +5,7 @@
 pub mod audience;
 pub mod batches;
 pub mod book_names;
+pub mod catalog;
 pub mod consent;
 pub mod currency;
 pub mod differences;
@@ -25,6 +26,7 @@ pub mod privacy;
 pub mod private;
 pub mod private_matches;
 pub mod proposals;
+mod selection;
 pub mod sheet;
 mod sheet_payments;
 pub mod states;
@@ -33,3 +35,4 @@ pub mod survey;
 pub mod tasks;
 #[cfg(test)]
 mod tests;
+pub mod upgrades;

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use minidlt_core::{decimal::Decimal, types::Name};
 use minidlt_rules::{
-    books::{Moves, Transfer},
+    books::Transfer,
     draft::Draft,
     keyed::{Edit, EditRefusal},
     registry::{KeyRules, Phase, organisation_of},
 };
 use serde::Serialize;
 
-use crate::{currency, host::KeyedTypes, private::creation, states::later_states};
+use crate::{catalog::TypeCatalog, currency, host::KeyedTypes, private::creation, states::later_states};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Payment {
@@ -26,16 +26,14 @@ pub struct Payment {
     pub text: String,
 }
 
-/// The sums for the accounts of `organisation`, and all issues. `author` is the organisation that made the edits.
+/// Right only for records at the current version of their types. Prefer [`TypeCatalog::payments`].
 pub fn payments<'a>(
     edits: impl IntoIterator<Item = &'a Edit>,
     author: &Name,
     organisation: &Name,
     types: &KeyedTypes,
 ) -> Result<Vec<Payment>, EditRefusal> {
-    let mut sums = PaymentSums::default();
-    edits.into_iter().try_for_each(|edit| sums.add(edit, author, organisation, types))?;
-    Ok(sums.into_payments())
+    TypeCatalog::from(types.clone()).payments(edits, author, organisation)
 }
 
 /// Adds up [`payments`] of edits that are not in memory together.
@@ -57,11 +55,14 @@ impl PaymentSums {
         edit: &Edit,
         author: &Name,
         organisation: &Name,
-        types: &KeyedTypes,
+        types: &TypeCatalog,
     ) -> Result<(), EditRefusal> {
-        let Some(rules) = types.get(&edit.record_type).filter(|rules| !rules.moves.is_empty()) else { return Ok(()) };
-        let [before, after] = Moves::of_edit(rules, edit, author)?;
-        let upon = posting_state(rules, edit).filter(|_| after.phase != Phase::Posted);
+        if !types.has_moves(&edit.record_type) {
+            return Ok(());
+        }
+        let [before, after] = types.moves(edit, author)?;
+        let upon =
+            types.of_edit(edit).and_then(|rules| posting_state(rules, edit)).filter(|_| after.phase != Phase::Posted);
         let now = after.since(&before)?.into_iter().map(|transfer| (None, transfer));
         let later = after.transfers.into_iter().filter(|_| upon.is_some()).map(|transfer| (upon, transfer));
         for (upon, Transfer { book, asset, from, to, amount, reserved }) in now.chain(later) {
@@ -92,24 +93,53 @@ impl PaymentSums {
     }
 }
 
-/// Those of a transaction. `private` comes from [`crate::private::edits_of`], or is empty if no node was asked.
+/// Right only for records at the current version of their types. Prefer [`TypeCatalog::payments_of`].
 pub fn payments_of(
     draft: &Draft,
     private: &[Option<Edit>],
     organisation: &Name,
     types: &KeyedTypes,
 ) -> Result<Vec<Payment>, String> {
-    let (operation, mut moving) = (&draft.body.operation, Vec::new());
-    for (at, record) in operation.private_records().iter().enumerate().filter(|(_, it)| it.consent.is_some()) {
-        let edit = private.get(at).cloned().flatten().or_else(|| creation(record, draft.contents().get(at)?));
-        moving.push(edit.ok_or("no node of your organisation provided the private revision that it replaces")?);
+    TypeCatalog::from(types.clone()).payments_of(draft, private, organisation)
+}
+
+impl TypeCatalog {
+    /// The sums for the accounts of `organisation`, and all issues. `author` is the organisation that made the edits.
+    pub fn payments<'a>(
+        &self,
+        edits: impl IntoIterator<Item = &'a Edit>,
+        author: &Name,
+        organisation: &Name,
+    ) -> Result<Vec<Payment>, EditRefusal> {
+        let mut sums = PaymentSums::default();
+        edits.into_iter().try_for_each(|edit| sums.add(edit, author, organisation, self))?;
+        Ok(sums.into_payments())
     }
-    let edits = operation.edits().iter().chain(&moving);
-    let is_known = |edit: &Edit| types.get(&edit.record_type).is_some_and(|rules| !rules.moves.is_empty());
-    if let Some(edit) = edits.clone().find(|edit| edit.consent.is_some() && !is_known(edit)) {
-        return Err(format!("no node provided type {}", edit.record_type));
+
+    /// Those of a transaction. `private` comes from [`crate::private::edits_of`], or is empty if no node was asked.
+    pub fn payments_of(
+        &self,
+        draft: &Draft,
+        private: &[Option<Edit>],
+        organisation: &Name,
+    ) -> Result<Vec<Payment>, String> {
+        // Without moves, a consent only names a version.
+        let may_move = |name: &Name| self.has_moves(name) || self.versions(name).is_none();
+        let operation = &draft.body.operation;
+        let mut moving = Vec::new();
+        for (at, record) in operation.private_records().iter().enumerate() {
+            if record.consent.is_some() && record.record_type.as_ref().is_none_or(may_move) {
+                let edit = private.get(at).cloned().flatten().or_else(|| creation(record, draft.contents().get(at)?));
+                moving.push(edit.ok_or("no node of your organisation provided the private revision that it replaces")?);
+            }
+        }
+        let edits = operation.edits().iter().chain(&moving).filter(|edit| may_move(&edit.record_type));
+        let is_known = |edit: &Edit| self.of_edit(edit).is_some_and(|rules| !rules.moves.is_empty());
+        if let Some(edit) = edits.clone().find(|edit| edit.consent.is_some() && !is_known(edit)) {
+            return Err(format!("no node provided type {}", edit.record_type));
+        }
+        self.payments(edits, &draft.body.author.organisation, organisation).map_err(|error| error.to_string())
     }
-    payments(edits, &draft.body.author.organisation, organisation, types).map_err(|error| error.to_string())
 }
 
 /// A posted state that steps can reach after an edit.

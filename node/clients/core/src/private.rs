@@ -19,7 +19,7 @@ use sha2::{Digest as _, Sha256};
 use crate::{
     audience::listed,
     error::{Error, Result},
-    host::{Host, KeyedTypes, compare_all},
+    host::{Host, KeyedTypes, compare_all_under},
     sheet::{Change, replacement},
 };
 
@@ -60,12 +60,6 @@ fn secret() -> Content {
 }
 
 pub(crate) fn check_holders<E>(changes: &[Change]) -> Result<(), E> {
-    let is_kept = |change: &&Change| change.private.consent.is_some();
-    if let Some((kept, other)) = changes.iter().find(is_kept).zip(changes.iter().find(|change| !is_kept(change))) {
-        let (kept, other) = (&kept.edit.record_type, &other.edit.record_type);
-        let detail = format!("type {kept} moves a private book, and type {other} does not; send them separately");
-        return Err(Error::refused("bad-move", detail));
-    }
     let mut all = changes.iter().filter(|change| change.is_private()).map(|change| &change.private.holders);
     let Some(first) = all.next() else { return Ok(()) };
     let Some(other) = all.find(|other| *other != first) else { return Ok(()) };
@@ -108,13 +102,20 @@ pub async fn edits_of<'a, H: Host>(
         let owners = [None].into_iter().chain(owners.iter().filter(|_| !rules.common).cloned().map(Some));
         let rows = owners.map(|owner| (at, SheetRow { content: content.record.clone(), revision, owner }));
         let cancel = matches!(keyed, PrivateEdit::Cancel { .. });
-        groups.entry((name, private.holders_before(), cancel, rules.private.is_some())).or_default().extend(rows);
+        // Nor does it tell the version before. If the record's own one refuses the content, it may be an upgrade.
+        let named = private.consent.as_ref().map(|consent| consent.terms).filter(|version| *version > 0 && !cancel);
+        for version in BTreeSet::from([None, named]) {
+            let group = (version, name, private.holders_before(), cancel, rules.private.is_some());
+            groups.entry(group).or_default().extend(rows.clone());
+        }
     }
-    for ((name, holders, cancel, private), tried) in groups {
+    for ((version, name, holders, cancel, private), mut tried) in groups {
+        tried.retain(|(at, _)| edits[*at].is_none());
         let rows = Vec::from_iter(tried.iter().map(|(_, row)| row.clone()));
         let (skip_references, attach) = (private, private && !cancel);
         let asked = Rows { rows, insist: true, cancel, holders, private, skip_references, attach, ..Rows::default() };
-        for (verdict, (at, row)) in compare_all(host, name, asked).await?.into_iter().zip(tried) {
+        let verdicts = compare_all_under(host, name, version, asked).await?;
+        for (verdict, (at, row)) in verdicts.into_iter().zip(tried) {
             let is_it = verdict.private.is_some_and(|fields| fields.keyed == records[at].keyed);
             let Some(current) = verdict.current.filter(|_| is_it) else { continue };
             let before = current.consent.as_deref().cloned();

@@ -5,6 +5,7 @@ use std::{cell::RefCell, collections::BTreeMap};
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use minidlt_core::types::{Hash, Identity};
+use minidlt_rules::keyed::terms_of;
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 
@@ -70,7 +71,12 @@ pub async fn skip_proposed<H: Host>(
             }
             None => json!([edit.record_type, edit.owner, edit.replaces, files, edit.content]),
         };
-        proposed.get_mut(&fingerprint(&terms)).and_then(Vec::pop).inspect(|at| found[*at].push(*row)).is_none()
+        let version = terms_of(private.consent.as_ref().or(edit.consent.as_ref().map(|consent| &consent.after)));
+        proposed
+            .get_mut(&fingerprint(&json!([terms, version])))
+            .and_then(Vec::pop)
+            .inspect(|at| found[*at].push(*row))
+            .is_none()
     });
     Ok(own.into_iter().zip(found).filter(|(_, rows)| !rows.is_empty()).collect())
 }
@@ -102,9 +108,10 @@ async fn held_by<H: Host>(
     let of_private = |(private, held): (&Value, &Value)| {
         json!([private["type"], private["holders"], private["keyed"], held["attachments"], reveal(&held["record"])])
     };
-    let rows = record["contents"].as_array().into_iter().flatten().map(of_record);
-    let rows = rows.chain(edits(&whole).map(of_edit)).chain(private_rows(&whole).map(of_private));
-    Ok(rows.map(|terms| fingerprint(&terms)).collect())
+    let rows = record["contents"].as_array().into_iter().flatten().map(|content| (of_record(content), None));
+    let rows = rows.chain(edits(&whole).map(|edit| (of_edit(edit), edit["consent"]["after"]["terms"].as_u64())));
+    let rows = rows.chain(private_rows(&whole).map(|row| (of_private(row), row.0["consent"]["terms"].as_u64())));
+    Ok(rows.map(|(terms, version)| fingerprint(&json!([terms, version.unwrap_or(0)]))).collect())
 }
 
 /// A listed proposal with what a list leaves out because it is large.

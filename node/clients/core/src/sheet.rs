@@ -5,18 +5,19 @@ use std::{collections::BTreeSet, iter};
 use minidlt_core::{content::Content, limits::MAX_BATCH_RECORDS, private::Attachment, types::Name};
 use minidlt_rules::{
     books::{Funds, Moves},
-    keyed::{Edit, FieldChange, Matching, matching_row},
+    keyed::{Edit, FieldChange, Matching, matching_row, terms_of},
     registry::KeyRules,
-    rows::{COMPARED_ROWS, ComparedRow, NeededSigner, PrivateFields, Record, RowStatus, Rows, SheetRow},
+    rows::{COMPARED_ROWS, ComparedRow, NeededSigner, PrivateFields, Record, RowStatus, Rows, SheetRow, TypeVersions},
     values::Formats,
 };
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::{
+    catalog::{TypeCatalog, all_earlier, earlier_rules},
     consent::ConsentGuard,
     error::{Error, Reason, Result},
-    host::{Host, KeyedTypes, compare_all},
+    host::{Host, compare_all_under},
     merge::{Column, OWNER, REVISION, complete, merge},
     move_fields::locate,
     private_matches::PrivateMatches,
@@ -40,9 +41,13 @@ pub struct Options {
     pub holders: Option<Vec<Name>>,
     /// Whether private rows share transactions even if their type is not private. This needs version 4 of the rules.
     pub batch: bool,
-    /// Those of the type.
+    /// Those of the type's current version.
     #[serde(skip)]
     pub rules: KeyRules,
+    #[serde(skip)]
+    pub versions: Option<TypeVersions>,
+    /// The version that all rows get. `None`: new rows get the current one, and records keep theirs.
+    pub version: Option<u64>,
     /// The fields that a row replaces. `None`: a row is a whole record.
     pub fields: Option<BTreeSet<String>>,
     /// Empty unless the rows come from a table.
@@ -197,12 +202,31 @@ impl Sheet {
         }
     }
 
-    pub(crate) fn types(&self) -> KeyedTypes {
-        [(self.record_type.clone(), self.options.rules.clone())].into()
+    /// Takes the rules of its type from a catalog.
+    pub fn new(record_type: &Name, types: &TypeCatalog, options: Options) -> Self {
+        let rules = types.get(record_type).cloned().unwrap_or_default();
+        let versions = types.versions(record_type).cloned();
+        Self { record_type: record_type.clone(), options: Options { rules, versions, ..options } }
+    }
+
+    pub(crate) fn types(&self) -> TypeCatalog {
+        let versions = self.options.versions.iter().map(|versions| (self.record_type.clone(), versions.clone()));
+        TypeCatalog::new([(self.record_type.clone(), self.options.rules.clone())].into(), versions.collect())
+    }
+
+    pub(crate) fn all_rules(&self) -> impl Iterator<Item = &KeyRules> {
+        all_earlier(self.options.versions.as_ref()).chain([&self.options.rules])
+    }
+
+    /// The rules of the revision that a row makes of this record, or of none.
+    pub fn rules_for(&self, current: Option<&Record>) -> &KeyRules {
+        let Options { rules, versions, version, .. } = &self.options;
+        let version = version.or(current.map(|record| terms_of(record.consent.as_deref())));
+        version.and_then(|version| earlier_rules(versions.as_ref(), version)).unwrap_or(rules)
     }
 
     pub(crate) fn is_matching(&self) -> bool {
-        self.options.rules.match_steps().next().is_some()
+        self.all_rules().any(has_match)
     }
 
     pub(crate) fn is_batched(&self) -> bool {
@@ -258,16 +282,16 @@ impl Sheet {
 
     /// Rows are compared again if their records, or a first state, complete them.
     async fn ask<H: Host>(&self, host: &H, rows: &[InputRow], private: bool) -> Result<Vec<ComparedRow>, H::Error> {
-        let ask = |rows| compare_all(host, &self.record_type, self.question(rows, private));
+        let ask = |rows| compare_all_under(host, &self.record_type, self.options.version, self.question(rows, private));
         let mut verdicts = ask(rows.iter().map(|row| row.given.clone()).collect()).await?;
         let completed = (0..rows.len()).filter_map(|at| Some((at, self.completed(&rows[at].given, &verdicts[at])?)));
         let (places, completed): (Vec<_>, _) = completed.unzip();
         places.into_iter().zip(ask(completed).await?).for_each(|(at, verdict)| verdicts[at] = verdict);
         for (row, verdict) in rows.iter().zip(&mut verdicts) {
             if let Some(refusal) = &mut verdict.refusal {
-                locate(&self.options.rules, &row.given.content, refusal);
+                locate(self.rules_for(None), &row.given.content, refusal);
             }
-            advise(&self.options.rules, verdict);
+            advise(self.rules_for(None), verdict);
         }
         Ok(verdicts)
     }
@@ -289,8 +313,8 @@ impl Sheet {
 
     fn completed(&self, row: &SheetRow, verdict: &ComparedRow) -> Option<SheetRow> {
         let is_refused = verdict.status == RowStatus::Refused;
-        if is_refused && verdict.changes.is_empty() {
-            return Some(SheetRow { content: with_first_state(&self.options.rules, &row.content)?, ..row.clone() });
+        if is_refused && verdict.changes.is_empty() && row.revision.is_none() {
+            return Some(SheetRow { content: with_first_state(self.rules_for(None), &row.content)?, ..row.clone() });
         }
         if verdict.changes.is_empty() || (self.options.columns.is_empty() && !is_refused) {
             return None;
@@ -304,8 +328,14 @@ impl Sheet {
         }
         let record = Value::Object(record);
         complete(&mut whole, &record, &self.options.columns);
-        keep_state(&self.options.rules, &mut whole, &record);
+        keep_state(self.state_rules(), &mut whole, &record);
         (whole != given).then(|| SheetRow { content: Content::from_json(&whole), ..row.clone() })
+    }
+
+    /// The rules whose states a row keeps. An upgrade may drop the field of an earlier version's states.
+    fn state_rules(&self) -> impl Iterator<Item = &KeyRules> {
+        all_earlier(self.options.versions.as_ref().filter(|_| self.options.version.is_none()))
+            .chain([self.rules_for(None)])
     }
 
     /// Why a row cannot be loaded, whatever the other rows are.
@@ -331,7 +361,7 @@ impl Sheet {
             RowStatus::Changed => {
                 let guard = self.options.consent_guard.as_ref()?;
                 let change = self.change::<()>(row.clone(), verdict.clone()).ok()?;
-                guard.objection(&change.edit, verdict.current.as_ref()?, &self.options.rules)
+                guard.objection(&change.edit, verdict.current.as_ref()?, self.rules_for(verdict.current.as_ref()))
             }
             _ => None,
         }
@@ -339,7 +369,8 @@ impl Sheet {
 
     /// A match must not consent to amounts that only the other party wrote, in fields that the table lacks.
     fn states_moves(&self, row: &InputRow, verdict: &ComparedRow) -> Option<bool> {
-        let (rules, edit) = (&self.options.rules, self.change::<()>(row.clone(), verdict.clone()).ok()?.edit);
+        let rules = self.rules_for(verdict.current.as_ref());
+        let edit = self.change::<()>(row.clone(), verdict.clone()).ok()?.edit;
         let id = edit.id(rules, edit.owner.as_ref()?).ok()?;
         let [given, signed] = [&row.given.content, &edit.content?].map(|content| Moves::of(rules, &id, content).ok());
         Some(given?.transfers == signed?.transfers)
@@ -347,8 +378,9 @@ impl Sheet {
 
     /// The change of a row that is new or changed. All new values come from the row, and none from the node.
     pub(crate) fn change<E>(&self, mut row: InputRow, verdict: ComparedRow) -> Result<Change, E> {
-        let Options { fields, columns, attachments, rules, .. } = &self.options;
-        let is_matching = self.is_matching() && row.given.revision.is_none();
+        let Options { fields, columns, attachments, .. } = &self.options;
+        let rules = self.rules_for(verdict.current.as_ref());
+        let is_matching = has_match(rules) && row.given.revision.is_none();
         if row.given.revision.is_some_and(|named| Some(named) != replaced(&verdict)) {
             return Err(Error::Node("another revision"));
         }
@@ -368,7 +400,7 @@ impl Sheet {
                 if is_matching {
                     content = matching_row(rules, Some(&before), content, takes_step(verdict.matching));
                 }
-                keep_state(rules, &mut content, &before);
+                keep_state(self.state_rules(), &mut content, &before);
                 for field in &verdict.kept {
                     if let Some((new, old)) = content.get_mut(field).zip(before.get(field)) {
                         if !is_respelled(old, new) {
@@ -398,6 +430,10 @@ fn is_respelled(old: &Value, new: &Value) -> bool {
         }
         _ => ["decimal", "date-time"].iter().any(|it| Formats::of(&json!({ "format": it })).are_equal("", old, new)),
     }
+}
+
+pub fn has_match(rules: &KeyRules) -> bool {
+    rules.match_steps().next().is_some()
 }
 
 pub(crate) fn takes_step(matching: Option<Matching>) -> bool {

@@ -6,8 +6,8 @@ use minidlt_core::types::Name;
 use minidlt_rules::{keyed::Edit, rows::ComparedRow};
 
 use crate::{
+    catalog::TypeCatalog,
     error::{Error, Result},
-    host::KeyedTypes,
     inbox::Offer,
     payments::{Payment, PaymentSums},
     sheet::{InputRow, Sheet},
@@ -15,7 +15,7 @@ use crate::{
 
 pub(crate) struct SheetPayments<'a> {
     sheet: &'a Sheet,
-    types: KeyedTypes,
+    types: TypeCatalog,
     /// `None` if no sums are wanted.
     own: Option<&'a Name>,
     sums: PaymentSums,

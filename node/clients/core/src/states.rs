@@ -1,7 +1,11 @@
 //! Rows without a state. A sheet that grows has the terms of its records, and only the ledger knows their steps.
 
 use minidlt_core::content::Content;
-use minidlt_rules::{keyed::Edit, registry::KeyRules, rows::ComparedRow};
+use minidlt_rules::{
+    keyed::Edit,
+    registry::{KeyRules, States},
+    rows::ComparedRow,
+};
 use serde_json::Value;
 
 /// A new record with the only first state of its type. `None` if it has a state, or there is a choice.
@@ -13,13 +17,14 @@ pub fn with_first_state(rules: &KeyRules, content: &Content) -> Option<Content> 
     Some(Content::from_json(&record))
 }
 
-/// Gives a row without a state that of its record, and what steps have filled in.
-pub(crate) fn keep_state(rules: &KeyRules, row: &mut Value, record: &Value) {
-    let Some(states) = &rules.states else { return };
-    if !row.is_object() || !is_blank(&row[&states.field]) || is_blank(&record[&states.field]) {
-        return;
-    }
-    for field in rules.steps().flat_map(|step| &step.fields).chain([&states.field]) {
+/// Gives a row without a state that of its record, and what steps have filled in. A refused row comes without its
+/// record's version, so the steps of all `versions` count.
+pub(crate) fn keep_state<'a>(versions: impl Iterator<Item = &'a KeyRules>, row: &mut Value, record: &Value) {
+    let is_left_out =
+        |states: &&States| row.is_object() && is_blank(&row[&states.field]) && !is_blank(&record[&states.field]);
+    let all = versions.flat_map(|rules| &rules.states).filter(is_left_out);
+    let fields = all.flat_map(|states| states.steps.iter().flat_map(|step| &step.fields).chain([&states.field]));
+    for field in Vec::from_iter(fields) {
         if let Some(value) = record.get(field).filter(|_| is_blank(&row[field])) {
             row[field] = value.clone();
         }

@@ -4,9 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use minidlt_core::{content::Content, types::Name};
 use minidlt_rules::{
-    books::Moves,
     inventory::Gaps,
-    keyed::{Edit, RecordId},
+    keyed::Edit,
     registry::{KeyRules, Policy, Step},
     rows::{COMPARED_ROWS, ComparedRow, Record, SheetRow},
 };
@@ -15,17 +14,14 @@ use serde_json::{Map, Value};
 
 use crate::{
     consent::{ConsentGuard, may_ask},
-    error::{Error, NOT_HERE, REFUSED_BY_KEEPER, Reason, Result, RowError},
-    host::{Host, escaped, for_each_item},
+    error::{Error, REFUSED_BY_KEEPER, Reason, Result, RowError},
+    host::Host,
     load::{IDLE_ROUNDS, Load, Sending, in_memory},
-    payments::{Payment, payments},
+    payments::Payment,
+    selection::{KEEPER_REFUSAL, check_count, for_each_record, is_party, selects_key, unseen},
     sheet::{Amend, Change, InputRow, Sheet, replaced},
     survey::{Plan, survey},
 };
-
-/// Limit: most records of one run, which are in memory.
-const MAX_RECORDS: usize = 200_000;
-const REFUSAL: &str = "the keeper of its books refused it: an account has too little; ask its parties to check theirs";
 
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -110,7 +106,7 @@ impl StepRun {
         if !options.consent && !options.rules.moves.is_empty() {
             options.consent_guard = Some(ConsentGuard::read(host, own, self.endorsers).await?);
         }
-        let sum = |edits: &[Edit]| payments(edits, own, own, &sheet.types()).map_err(Error::<H::Error>::unfit);
+        let sum = |edits: &[Edit]| sheet.types().payments(edits, own, own).map_err(Error::<H::Error>::unfit);
         let mut announced = BTreeSet::new();
         let (mut edits, mut transactions, mut idle) = (Vec::new(), Vec::new(), 0);
         let mut gaps;
@@ -149,7 +145,7 @@ impl StepRun {
                 _ if idle == 0 && !refused.is_empty() => {}
                 _ => {
                     errors.extend(refused.into_iter().flat_map(|it| it.rows).map(|row| {
-                        let reason = Reason::refused(REFUSED_BY_KEEPER, REFUSAL);
+                        let reason = Reason::refused(REFUSED_BY_KEEPER, KEEPER_REFUSAL);
                         RowError { row, name: names[row].take(), changes: vec![], reason }
                     }));
                     break errors;
@@ -157,17 +153,11 @@ impl StepRun {
             }
         };
         // A missing record may be due, unless the user has named another one.
-        if !self.selects_key(&sheet.options.rules) || edits.is_empty() {
+        if !selects_key(&self.conditions, &sheet.options.rules) || edits.is_empty() {
             errors.extend(unseen(&gaps));
         }
         let payments = sum(&edits)?;
         Ok(StepReport { stepped: edits.len() as u64, transactions, errors, payments })
-    }
-
-    /// A user who names one record must learn why it cannot take the step.
-    fn selects_key(&self, rules: &KeyRules) -> bool {
-        let is_selected = |field| self.conditions.iter().any(|given| given.starts_with(&format!("{field}:eq:")));
-        rules.key.iter().all(is_selected)
     }
 
     /// The latest revisions may still be on their way to the node.
@@ -185,67 +175,59 @@ impl StepRun {
         self.rows(host, sheet, own).await
     }
 
-    /// The records that have been unchanged longest come first.
-    async fn rows<H: Host>(&self, host: &H, sheet: &Sheet, own: &Name) -> Result<(Vec<InputRow>, Gaps), H::Error> {
-        let (name, rules, state) = (&sheet.record_type, &sheet.options.rules, &self.state);
-        let refused = |what: String| Error::<H::Error>::refused("bad-request", what);
-        let steps = Vec::from_iter(rules.steps().filter(|step| step.to == *state && step.from != *state));
-        let Some(states) = rules.states.as_ref().filter(|_| !steps.is_empty()) else {
-            let known = BTreeSet::from_iter(rules.steps().filter(|step| step.from != step.to).map(|step| &step.to));
-            return Err(refused(format!(
-                "type {name} has no step to '{state}'; its steps lead to {:?}",
-                Vec::from_iter(known)
-            )));
-        };
-        if let Some(field) = self.set.keys().find(|field| steps.iter().all(|step| !step.fields.contains(field))) {
+    /// The steps of one version that lead to the state, each with the field that holds states.
+    fn steps_in<'a>(&self, rules: &'a KeyRules) -> impl Iterator<Item = (&'a String, &'a Step)> {
+        let all = rules.states.iter().flat_map(|states| states.steps.iter().map(|step| (&states.field, step)));
+        all.filter(|(_, step)| step.to == self.state && step.from != self.state)
+    }
+
+    /// A condition for each state from which any version of the type has such a step.
+    fn starts<E>(&self, sheet: &Sheet) -> Result<BTreeSet<String>, E> {
+        let state = &self.state;
+        let refused = |what: String| Error::refused("bad-request", what);
+        let steps = Vec::from_iter(sheet.all_rules().flat_map(|rules| self.steps_in(rules)));
+        if steps.is_empty() {
+            let others = sheet.all_rules().flat_map(KeyRules::steps).filter(|step| step.from != step.to);
+            let known = Vec::from_iter(BTreeSet::from_iter(others.map(|step| &step.to)));
+            let name = &sheet.record_type;
+            return Err(refused(format!("type {name} has no step to '{state}'; its steps lead to {known:?}")));
+        }
+        if let Some(field) = self.set.keys().find(|field| steps.iter().all(|(_, step)| !step.fields.contains(field))) {
             return Err(refused(format!("the step to '{state}' does not set {field}; amend that field separately")));
         }
-        let skips_others = !self.endorsers && !self.selects_key(rules);
+        Ok(steps.iter().map(|(field, step)| format!("{field}:eq:{}", step.from)).collect())
+    }
+
+    /// The records that have been unchanged longest come first.
+    async fn rows<H: Host>(&self, host: &H, sheet: &Sheet, own: &Name) -> Result<(Vec<InputRow>, Gaps), H::Error> {
+        let skips_others = !self.endorsers && !selects_key(&self.conditions, &sheet.options.rules);
         let mut rows = BTreeMap::new();
         let mut gaps = Gaps::default();
-        for step in steps {
-            let mut path = format!("/v1/records/{name}?limit={COMPARED_ROWS}");
-            for condition in self.conditions.iter().chain([&format!("{}:eq:{}", states.field, step.from)]) {
-                path = format!("{path}&where={}", escaped(condition));
-            }
-            path += if sheet.is_private() { "&private=true" } else { "" };
-            let add = |listed: &Value| {
-                let record = Record::deserialize(listed).map_err(|_| Error::Node("a record that cannot be read"))?;
+        for start in self.starts::<H::Error>(sheet)? {
+            let add = |record: Record, content: &Value| {
+                let rules = sheet.rules_for(Some(&record));
+                // A condition also finds nested fields of that name, and records whose version lacks the step.
+                let Some((field, step)) = self.steps_in(rules).find(|(field, step)| content[field] == step.from) else {
+                    return Ok(());
+                };
                 if skips_others && is_for_others(rules, step, &record, own) {
                     return Ok(());
                 }
                 let mut row = self.set.clone();
                 row.retain(|field, _| step.fields.contains(field));
-                row.extend(rules.key.iter().map(|field| (field.clone(), listed["content"][field].clone())));
-                row.insert(states.field.clone(), state.as_str().into());
-                let (content, revision) = (Content::from_json(&row.into()), Some(record.revision));
-                // A condition also finds nested fields of that name.
-                if listed["content"][&states.field] == step.from {
-                    rows.insert(
-                        (record.height, record.name),
-                        SheetRow { content, revision, owner: Some(record.owner) },
-                    );
-                }
-                let too_many = || refused(format!("more than {MAX_RECORDS} records are selected; add a condition"));
-                if rows.len() > MAX_RECORDS { Err(too_many()) } else { Ok(()) }
+                row.extend(rules.key.iter().map(|field| (field.clone(), content[field].clone())));
+                row.insert(field.clone(), self.state.as_str().into());
+                let content = Content::from_json(&row.into());
+                let row = SheetRow { content, revision: Some(record.revision), owner: Some(record.owner) };
+                rows.insert((record.height, record.name), row);
+                check_count(rows.len())
             };
-            gaps.merge(for_each_item(host, (&path, "records"), add).await?);
+            let conditions = [self.conditions.clone(), vec![start]].concat();
+            gaps.merge(for_each_record(host, sheet, &conditions, add).await?);
         }
         let rows = rows.into_values().enumerate().map(|(number, given)| InputRow { number, given, is_tied: false });
         Ok((rows.collect(), gaps))
     }
-}
-
-/// An error for each missing record, under its private id, and one for those that the node does not name.
-fn unseen(gaps: &Gaps) -> Vec<RowError> {
-    let error =
-        |name, detail: &str| RowError { row: 0, name, changes: vec![], reason: Reason::refused(NOT_HERE, detail) };
-    let detail = "the node lacks this private record, which may be due; see minidlt private missing";
-    let mut errors = Vec::from_iter(gaps.awaited().map(|gap| error(Some(gap.private_id.to_string()), detail)));
-    if gaps.hidden || errors.len() < gaps.missing {
-        errors.push(error(None, &gaps.to_string()));
-    }
-    errors
 }
 
 /// Whether each record decides who takes a step, and this one leaves the user's organisation out. If the type decides,
@@ -254,14 +236,10 @@ fn is_for_others(rules: &KeyRules, step: &Step, record: &Record, own: &Name) -> 
     if record.owner == *own {
         return false;
     }
-    let is_party = || {
-        let id = RecordId::new(&record.record_type, rules, record.key.clone(), &record.owner);
-        Moves::of(rules, &id, &record.content).is_ok_and(|moves| moves.parties().contains(own))
-    };
     let policy = step.policy.as_ref().or(rules.amend.as_ref().filter(|_| !step.is_match()));
     let names_others = |policy: &Policy| {
         policy.looks_into_records() && !may_ask(policy, &record.content.to_json().unwrap_or_default(), own)
     };
     // Without a policy, the step is for the owner or the parties.
-    policy.is_none_or(names_others) && !is_party()
+    policy.is_none_or(names_others) && !is_party(rules, record, own)
 }

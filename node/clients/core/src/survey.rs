@@ -231,7 +231,11 @@ impl Plan {
     fn add_private<E>(&mut self, sheet: &Sheet, row: usize, verdict: &ComparedRow) -> Result<(), E> {
         let fields = sheet.fields_of::<E>(verdict)?;
         if !fields.holders.is_empty() {
-            self.outsiders.extend(outsiders(&sheet.options.rules, &verdict.changes, &fields.holders));
+            self.outsiders.extend(outsiders(
+                sheet.rules_for(verdict.current.as_ref()),
+                &verdict.changes,
+                &fields.holders,
+            ));
             self.without_secret.extend(fields.keyed.is_none().then(|| fields.holders.clone()));
             self.audiences.add(row, fields.into());
         }
@@ -364,7 +368,7 @@ fn add_names(names: &mut NewNames, sheet: &Sheet, row: &InputRow, verdict: &Comp
             before: verdict.current.as_ref().map(|current| &current.content),
             funds: &verdict.funds,
         };
-        names.add(&sheet.options.rules, &row);
+        names.add(sheet.rules_for(verdict.current.as_ref()), &row);
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod books;
 mod verdicts;
+mod versions;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 

@@ -44,6 +44,8 @@ export type {
   RevisionEvent,
   StepOptions,
   StepReport,
+  UpgradeOptions,
+  UpgradeReport,
   TypeDefinition,
 } from "./keyed/records.js";
 export { FUEL, Ledger } from "./ledger.js";

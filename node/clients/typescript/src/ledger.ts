@@ -282,7 +282,10 @@ export class Ledger {
       record_types.flatMap(({ name, keyed }) => (keyed ? [[name, keyed] as const] : [])),
     );
     const { organisation } = this.user.identity;
-    const payments = { ...asked, organisation, types };
+    const versions = Object.fromEntries(
+      record_types.flatMap(({ name, versions }) => (versions ? [[name, versions] as const] : [])),
+    );
+    const payments = { ...asked, organisation, types, versions };
     return ((await ask({ payments }, BadDraft)) as { payments: Payment[] }).payments;
   }
 

@@ -93,7 +93,8 @@ impl List {
                 report.finish();
             }
             let WaitingProposals { changes, proposals, .. } = found.answer;
-            let keys = if self.breaks { node.keyed_types().await?.into() } else { Keys::of_node(&node).await };
+            let keys =
+                if self.breaks { Keys::of_catalog(node.type_catalog().await?) } else { Keys::of_node(&node).await };
             let mut proposals = self.chosen(proposals, &node).await?;
             if self.breaks || self.out.is_none() {
                 private = amendments(&proposals, private, &keys, &node).await?;
@@ -222,7 +223,7 @@ async fn amendments(
 /// A line for each break in a proposal, with all fields that differ.
 fn breaks(proposal: &Proposal, private: &[Edit], keys: &Keys) -> Vec<String> {
     let operation = operation_of(proposal);
-    let matching = |edit: &Edit| matching_of(keys.types().get(&edit.record_type)?, edit);
+    let matching = |edit: &Edit| matching_of(keys.catalog().of_edit(edit)?, edit);
     let edits = operation
         .iter()
         .flat_map(Operation::edits)

@@ -7,6 +7,7 @@ use minidlt_client::{
     proposals::{Review, files},
     time::rfc3339,
 };
+use minidlt_client_core::catalog::upgrade_of;
 use minidlt_protocol::{
     keyed::Edit,
     private::{Attachment, PrivateContent, PrivateRecord},
@@ -59,7 +60,10 @@ pub fn does<'a>(
 pub fn review_text(Review { draft, moves, .. }: &Review, signer: &Name, keys: &Keys) -> String {
     let body = &draft.body;
     let what = format!("{}  {}", body.author, does(&body.operation, draft.contents(), &body.author, keys));
-    [vec![what], payments((draft, moves), signer, keys)].concat().join("; ")
+    // A private revision does not tell the version that it replaces.
+    let upgrades = moves.iter().flatten().filter(|edit| upgrade_of(edit).is_some());
+    let upgrades = upgrades.map(|edit| one_line(&keys.tell(edit, &body.author.organisation))).collect();
+    [vec![what], upgrades, payments((draft, moves), signer, keys)].concat().join("; ")
 }
 
 /// Such as `anna@Retailer declined: the price is wrong`.

@@ -5,7 +5,7 @@ use std::{io::Write as _, path::PathBuf};
 use minidlt_client::{
     ClientError, NodeClient, Session,
     api::attachments::AttachmentFile,
-    api::record_types::{existing_type, fields},
+    api::record_types::{fields, type_of},
     block_on,
     files::read_text,
     keyed::{Audiences, HeldEdit, Keys, Request, changes_of, first_refused, held_privately},
@@ -138,7 +138,7 @@ impl One {
 impl Set {
     pub fn run(self) -> Result<(), Failure> {
         self.one.revise(self.author, async |node, current| {
-            let fields = fields(&existing_type(node, &self.one.target.record_type).await?);
+            let fields = fields(&type_of(node, current).await?);
             let before = current.content.to_json().unwrap_or_default();
             let (mut content, mut request) = (before.clone(), self.one.request());
             for (field, text) in &self.values {
@@ -231,13 +231,13 @@ fn revise(
         if !public.is_empty() {
             node.check_edits(&public).await?;
         }
-        let (rules, own) = (node.keyed_types().await?, &session.user.identity.organisation);
-        let keys = Keys::from(rules.clone());
+        let own = &session.user.identity.organisation;
+        let keys = Keys::of_catalog(node.type_catalog().await?);
         for one in &all {
             // If nobody reads this, the exit code must not say that it was done.
             writeln!(say::out(), "{}", keys.tell(&one.edit, own)).map_err(Failure::failed)?;
             let named =
-                rules.get(&one.edit.record_type).map(|rules| outsiders(rules, &one.fields, &one.private.holders));
+                keys.catalog().of_edit(&one.edit).map(|rules| outsiders(rules, &one.fields, &one.private.holders));
             named.iter().flatten().for_each(warn_of_outsider);
         }
         let signed = how.signer(&session).await?.sign_changes(&all)?;

@@ -76,5 +76,5 @@ fn line_of(RecordLink { direction, depth, via, record }: &RecordLink) -> String 
         Direction::Out => "is named by",
         Direction::In => "names",
     };
-    format!("{depth}  {} {}  {how} {via}  {}", record.record_type, record.name, state(record))
+    format!("{depth}  {} {}  {how} {via}  {}", record.record_type, record.name, state(record, &Default::default()))
 }

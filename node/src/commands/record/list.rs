@@ -190,7 +190,8 @@ impl List {
     }
 
     async fn only_unmatched(&self, query: RecordsQuery, node: &NodeClient) -> Result<Vec<RecordsQuery>, ClientError> {
-        let states = unmatched(&existing_type(node, &self.record_type).await?.keyed.unwrap_or_default());
+        existing_type(node, &self.record_type).await?;
+        let states = BTreeSet::from_iter(node.type_catalog().await?.all_rules(&self.record_type).flat_map(unmatched));
         if states.is_empty() {
             return Err(ClientError::Usage(format!("--unmatched: type {} has no step with `match`", self.record_type)));
         }
@@ -200,6 +201,7 @@ impl List {
 
     async fn print(&self, pages: &mut Pages) -> Result<(), Failure> {
         let mut records = pages.next().await?;
+        let types = if self.view.json { Default::default() } else { pages.node.type_catalog().await? };
         if records.is_empty() {
             say::note(format_args!("no {} found", self.record_type));
             self.conditions.iter().filter_map(|condition| hint(condition)).for_each(say::note);
@@ -209,7 +211,7 @@ impl List {
                 let line = if self.view.json {
                     json!(record).to_string()
                 } else {
-                    format!("{}  {}", record.name, state(record))
+                    format!("{}  {}", record.name, state(record, &types))
                 };
                 writeln!(say::out(), "{line}")?;
             }

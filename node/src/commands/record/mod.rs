@@ -5,8 +5,9 @@ mod links;
 mod list;
 mod read;
 mod step;
+mod upgrade;
 
-use minidlt_client_core::audience::listed;
+use minidlt_client_core::{audience::listed, catalog::TypeCatalog};
 use minidlt_protocol::{keyed::check_key, types::Name};
 use minidlt_wire::Record;
 use serde_json::json;
@@ -35,6 +36,7 @@ enum Action {
     Cancel(edit::Cancel),
     Apply(edit::Apply),
     Step(step::Step),
+    Upgrade(upgrade::Upgrade),
 }
 
 /// One record.
@@ -62,12 +64,25 @@ pub(super) fn warn_of_other_owners(Record { record_type, name, key, other_owners
     }
 }
 
+/// Such as `, type version 1`. Empty while its type has only one.
+fn version(record: &Record, types: &TypeCatalog) -> String {
+    let Some(versions) = types.versions(&record.record_type).filter(|versions| versions.first < versions.current)
+    else {
+        return String::new();
+    };
+    match versions.of_record(record) {
+        version if version < versions.current => format!(", type version {version} (current: {})", versions.current),
+        version => format!(", type version {version}"),
+    }
+}
+
 /// A record's revision and content, on a line.
-fn state(Record { revision, cancelled, content, holders, superseded_by, .. }: &Record) -> String {
+fn state(record: &Record, types: &TypeCatalog) -> String {
+    let Record { revision, cancelled, content, holders, superseded_by, .. } = record;
     let mut status = format!("revision {revision}{}", if *cancelled { ", cancelled" } else { "" });
     status.extend((!holders.is_empty()).then(|| format!(", private to {}", listed(holders))));
     status.extend(superseded_by.map(|latest| format!(", superseded by revision {latest}")));
-    format!("{status}  {}", json!(content))
+    format!("{status}{}  {}", version(record, types), json!(content))
 }
 
 fn warn_if_superseded(Record { record_type, name, superseded_by, .. }: &Record) {
@@ -91,6 +106,7 @@ impl RecordCommand {
             Action::Cancel(cancel) => cancel.run(),
             Action::Apply(apply) => apply.run(),
             Action::Step(step) => minidlt_client::block_on(step.run()),
+            Action::Upgrade(upgrade) => minidlt_client::block_on(upgrade.run()),
         }
     }
 }

@@ -3,18 +3,18 @@
 use std::io::Write as _;
 
 use minidlt_client::{
-    block_on,
+    ClientError, block_on,
     keyed::{Audience, differences},
     proofs::records,
     time::{now, rfc3339},
 };
-use minidlt_protocol::keyed::Document;
+use minidlt_protocol::keyed::{Document, terms_of};
 use minidlt_wire::{
     HistoricRecord, OneRecordQuery, ProblemKind, Record, RecordHistory, RecordProofQuery, RecordQuery, RevisionsQuery,
 };
 use serde_json::json;
 
-use super::{Privacy, Target, warn_if_superseded, warn_of_other_owners};
+use super::{Privacy, Target, version, warn_if_superseded, warn_of_other_owners};
 use crate::{
     failure::Failure,
     flags::{
@@ -101,11 +101,12 @@ impl Show {
     pub fn run(self) -> Result<(), Failure> {
         let Self { connect, target, privacy, view } = self;
         let RecordQuery { height, time } = view.moment();
-        let record = block_on(async {
+        let (record, types) = block_on(async {
             let mut session = connect.session()?;
             let query = OneRecordQuery { height, time, ..privacy.query(&session) };
             let node = privacy.node(&mut session, &[&target.record_type]).await?;
-            node.held_record(&target.record_type, &target.key, &query).await
+            let record = node.held_record(&target.record_type, &target.key, &query).await?;
+            Ok::<_, ClientError>((record, node.type_catalog().await?))
         })?;
         warn_of_other_owners(&record);
         warn_if_superseded(&record);
@@ -116,7 +117,7 @@ impl Show {
         let how = if record.cancelled { "cancelled " } else { "" };
         let (name, time) = (one_line(name), rfc3339(*created));
         let head = format!("{record_type} {name}, revision {revision}, {how}by {author} in block {height} at {time}");
-        writeln!(say::lines(), "{head}\n{:#}", json!(content))?;
+        writeln!(say::lines(), "{head}{}\n{:#}", version(&record, &types), json!(content))?;
         if let Some(id) = record.private_id {
             let audience = Audience { holders: record.holders, readers: record.readers, ..Audience::default() };
             say::note(format_args!("{audience}; private id {id}"));
@@ -137,6 +138,7 @@ impl History {
             let node = self.privacy.node(&mut session, &[&record_type]).await?;
             let mut query = RevisionsQuery { holders, private, ..RevisionsQuery::default() };
             let mut report = self.completeness.report(self.json);
+            let mut last_version = None;
             loop {
                 let page = node.record_history_with_gaps(&record_type, &key, &query).await?;
                 report.add(page.gaps)?;
@@ -144,7 +146,9 @@ impl History {
                 revisions.iter().take(1).for_each(|first| warn_of_other_owners(&first.record));
                 revisions.last().filter(|_| next.is_none()).iter().for_each(|last| warn_if_superseded(&last.record));
                 for revision in revisions {
-                    let line = if self.json { json!(revision).to_string() } else { revision_line(&revision) };
+                    let line =
+                        if self.json { json!(revision).to_string() } else { revision_line(&revision, last_version) };
+                    last_version = Some(terms_of(revision.record.consent.as_deref()));
                     writeln!(say::out(), "{line}")?;
                     // A key alone may mean another record by the next page.
                     key = revision.record.name;
@@ -159,7 +163,7 @@ impl History {
     }
 }
 
-fn revision_line(HistoricRecord { record, endorsers, changes }: &HistoricRecord) -> String {
+fn revision_line(HistoricRecord { record, endorsers, changes }: &HistoricRecord, last_version: Option<u64>) -> String {
     let Record { revision, height, created, author, .. } = record;
     let transaction = record.private_id.unwrap_or(record.transaction);
     let endorsers: Vec<String> = endorsers.iter().flatten().map(ToString::to_string).collect();
@@ -171,7 +175,10 @@ fn revision_line(HistoricRecord { record, endorsers, changes }: &HistoricRecord)
     };
     let added = record.documents.iter().filter(|one| one.transaction == transaction);
     let added = added.map(|one| format!("attached {}", one_line(&one.name)));
-    let what = [what].into_iter().filter(|what| !what.is_empty()).chain(added).collect::<Vec<_>>().join(", ");
+    let version = terms_of(record.consent.as_deref());
+    let upgrade = last_version.filter(|last| *last != version).map(|_| format!("upgraded to type version {version}"));
+    let what =
+        [what].into_iter().filter(|what| !what.is_empty()).chain(upgrade).chain(added).collect::<Vec<_>>().join(", ");
     format!("revision {revision}  block {height}  {}  {author}{endorsers}  {what}  {transaction}", rfc3339(*created))
 }
 

@@ -4,13 +4,14 @@ use std::io::Write as _;
 
 use minidlt_client::{
     ClientError, Progress as _,
-    api::record_types::{existing_type, fields},
+    api::record_types::{fields, type_with_step},
     counted,
     keyed::{CONSENT_REQUIRED, StepOptions, StepReport, StepRun, step_all_with},
 };
+use minidlt_import::Fields;
 use minidlt_networks::interrupt::Interrupts;
 use minidlt_protocol::types::Name;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::{edit::assignment, list::doubt};
 use crate::{
@@ -51,14 +52,11 @@ impl Step {
     pub async fn run(self) -> Result<(), Failure> {
         let Self { connect, record_type, state, values, conditions, check, consent } = self;
         let session = connect.session()?;
-        let fields = fields(&existing_type(&session.first_alive().await?.0, &record_type).await?);
+        let fields = fields(&type_with_step(&session.first_alive().await?.0, &record_type, &state).await?);
         conditions.iter().filter_map(|condition| doubt(condition, &fields.names())).for_each(say::warn);
         let mut run = StepRun { state, conditions, check, ..StepRun::default() };
         for (field, text) in values {
-            let mut one = json!({});
-            fields.assign(&mut one, &field, &text).map_err(ClientError::Usage)?;
-            let unfit = || ClientError::Usage(format!("{field}: give a top-level field and its whole value"));
-            run.set.insert(field.clone(), one.get(&field).ok_or_else(unfit)?.clone());
+            run.set.insert(field.clone(), whole_value(&fields, &field, &text)?);
         }
         let (mut progress, mut out) = (Meter::new("records"), say::out());
         let mut options = StepOptions::default();
@@ -74,12 +72,24 @@ impl Step {
         let done = format!("{} {}{}", counted(stepped, "record"), if check { "would be " } else { "" }, run.state);
         let left = errors.iter().map(|(name, why)| format!("{record_type} {name}: {}", why.detail));
         let printed = left.chain([done]).try_for_each(|line| writeln!(out, "{line}"));
-        let advice = if errors.iter().any(|(_, why)| why.kind == CONSENT_REQUIRED) {
-            "review the list, select what you agree to with --where, and add --consent"
-        } else {
-            "fix the causes, and repeat the command"
-        };
+        let advice = advice(errors.iter().any(|(_, why)| why.kind == CONSENT_REQUIRED));
         let what = format!("{} cannot be {}; {advice}", counted(errors.len(), "record"), run.state);
         if errors.is_empty() { Ok(printed?) } else { Err(Failure::failed(ClientError::Usage(what))) }
+    }
+}
+
+pub fn whole_value(fields: &Fields, field: &str, text: &str) -> Result<Value, ClientError> {
+    let mut record = json!({});
+    fields.assign(&mut record, field, text).map_err(ClientError::Usage)?;
+    let unfit = || ClientError::Usage(format!("{field}: give a top-level field and its whole value"));
+    record.get(field).cloned().ok_or_else(unfit)
+}
+
+/// What to do about the records that a run has left.
+pub fn advice(needs_consent: bool) -> &'static str {
+    if needs_consent {
+        "review the list, select what you agree to with --where, and add --consent"
+    } else {
+        "fix the causes, and repeat the command"
     }
 }

@@ -6,7 +6,7 @@ use minidlt_client::{
     ClientError, NodeClient, Session,
     api::{
         attachments::AttachmentFile,
-        record_types::{is_any_private, record_type},
+        record_types::{is_any_private, record_type, type_version},
     },
     counted,
     lineage::networks,
@@ -115,10 +115,21 @@ impl Submit {
                         return Err(ClientError::Unexpected { url: node.url().to_string(), what });
                     }
                     if !found.standing.is_active() {
-                        say::warn(format_args!("record type {name} is {}: its records are refused", found.standing));
+                        let which = if node.type_catalog().await?.versions(name).is_some() { "new" } else { "its" };
+                        say::warn(format_args!(
+                            "record type {name} is {}: {which} records are refused",
+                            found.standing
+                        ));
                     }
                     crate::change::impact::warn_of_ambiguous_checks(name, &found);
-                    Ok(Some(found))
+                    match self.type_version {
+                        Some(version) => {
+                            let RecordType { schema, .. } = type_version(&node, name, version).await?;
+                            // Only the columns depend on it. The type may have become private since.
+                            Ok(Some(RecordType { schema, compiled: Default::default(), ..found }))
+                        }
+                        None => Ok(Some(found)),
+                    }
                 }
                 Err(error) => Err(error),
             },

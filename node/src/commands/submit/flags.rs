@@ -70,6 +70,9 @@ pub struct Submit {
     /// Accept new keys, assets and sub-accounts that look corrupted or resemble others
     #[arg(long, requires = "record_type", help_heading = "Keyed records")]
     pub accept_keys: bool,
+    /// Create records under this version of their type; with --amend, also upgrade existing ones to it
+    #[arg(long, value_name = "N", requires = "record_type", help_heading = "Keyed records")]
+    pub type_version: Option<u64>,
     /// Wait for the result; exit with 0 only if all records are committed
     #[arg(long, help_heading = "Submitting")]
     pub wait: bool,

@@ -72,6 +72,7 @@ impl Submit {
         let mut options = SurveyOptions::default();
         options.accept_keys = self.accept_keys;
         options.batch = batch;
+        options.version = self.type_version;
         options.may_sign = self.out.is_none() && self.replaces.is_none();
         options.propose = self.propose;
         if self.public_only {

@@ -67,7 +67,7 @@ impl Submit {
         self.check_former(&session).await?;
         let found = match self.definition(&session).await {
             // Nodes check the records of a pipe, one by one. The type may be private, so only the user's own do.
-            Err(error) if matches!(input, input::Input::Stream(_)) && !self.amend => {
+            Err(error) if matches!(input, input::Input::Stream(_)) && !self.amend && self.type_version.is_none() => {
                 session.own_node().await.map_err(|_| error)?;
                 None
             }

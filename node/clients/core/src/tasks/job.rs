@@ -21,7 +21,7 @@ use crate::{
     audience::Audiences,
     batches::waits_for,
     error::{Error, Result},
-    host::{Host, PAUSE_MILLIS, compare_path},
+    host::{Host, PAUSE_MILLIS, compare_path, version_path},
     inbox::{Offer, explain_withdrawal, outdated_breaks},
     private::{build, deadline, derived},
     sheet::{Change, Sheet},
@@ -49,6 +49,11 @@ impl Host for Job {
         let body = serde_json::to_string(rows).map_err(Error::unfit)?;
         let is_keyed = !self.sheet.options.rules.key.is_empty();
         self.http("POST", &compare_path(record_type, is_keyed), Some(body)).await
+    }
+
+    async fn compare_under(&self, record_type: &Name, version: u64, rows: &Rows) -> Result<ComparedRows, RequestId> {
+        let body = serde_json::to_string(rows).map_err(Error::unfit)?;
+        self.http("POST", &version_path(record_type, version), Some(body)).await
     }
 
     async fn pause(&self) {

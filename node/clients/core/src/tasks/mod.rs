@@ -4,6 +4,7 @@ mod exchange;
 mod failure;
 mod job;
 mod task;
+mod upgrade;
 
 pub use self::{
     exchange::{Machine, Replies},

@@ -2,7 +2,7 @@
 
 use std::{
     cell::{Cell, RefCell},
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     rc::Rc,
 };
 
@@ -27,18 +27,19 @@ use super::{
 };
 use crate::{
     batches::{by_parties, cut, send_all, waits_for},
+    catalog::TypeCatalog,
     edits::{HeldEdit, prepare},
     error::{Error, NOT_HERE, Reason, RowError},
-    host::{Host, KeyedTypes, keyed_types},
+    host::Host,
     inbox::{Offer, breaks, equal, sign_crossed, take_offered, unmatched},
     load::{Load, Sending, in_memory},
     merge::fields,
-    payments::{payments, payments_of},
     private::{edits_of, holders},
     proposals::{UNDER_WAY, propose, skip_proposed},
     sheet::{Change, InputRow, Options, Sheet, pages, replaced, takes_step},
     steps::{StepReport, StepRun},
     survey::survey,
+    upgrades::UpgradeRun,
 };
 
 /// Limit: bytes of the rows whose verdicts a client library keeps. It compares further rows a second time.
@@ -82,6 +83,8 @@ enum Task {
     Apply { edits: Vec<HeldEdit>, propose: Option<bool> },
     /// Takes a step for many records.
     Step(StepRun),
+    /// Takes many records to the current version of their type.
+    Upgrade(UpgradeRun),
     /// Returns the breaks, and the conditions that find unmatched records.
     Breaks {},
     /// Returns what the author's organisation pays and receives by a transaction, which is in base64 with its private
@@ -138,8 +141,8 @@ async fn run(mut job: Job, task: Task, rows: Vec<Content>) -> Result<Value, Fail
     if !job.sheet.options.attachments.is_empty() && rows.len() != 1 && !matches!(task, Task::Edit { .. }) {
         return Err(Failure::Usage("attachments belong to a single record: give one row".into()));
     }
-    let types = keyed_types(&job).await?;
-    job.sheet.options.rules = types.get(&job.sheet.record_type).cloned().unwrap_or_default();
+    let types = TypeCatalog::fetch(&job).await?;
+    job.sheet = Sheet::new(&job.sheet.record_type, &types, job.sheet.options);
     job.is_private = job.sheet.is_private();
     // A waiting proposal would lack the endorsers' signatures, and replace nothing.
     let may_sign = !matches!(&task, Task::Load(it) | Task::ProposeAll(it) if it.endorsers || it.replaces);
@@ -154,16 +157,17 @@ async fn run(mut job: Job, task: Task, rows: Vec<Content>) -> Result<Value, Fail
             let StepReport { stepped, transactions, errors, payments } = report;
             Ok(json!(StepReport { stepped, transactions, errors: described(errors), payments }))
         }
+        Task::Upgrade(run) => job.upgrade(&run).await,
         Task::Breaks {} => {
-            let (name, rules) = (&job.sheet.record_type, &job.sheet.options.rules);
-            Ok(json!({ "breaks": breaks(&job, name, rules).await?, "unmatched": unmatched(rules) }))
+            let unmatched = BTreeSet::from_iter(job.sheet.all_rules().flat_map(unmatched));
+            Ok(json!({ "breaks": breaks(&job, &job.sheet.record_type, &types).await?, "unmatched": unmatched }))
         }
         Task::Payments { transaction, network } => {
             let draft = STANDARD.decode(transaction).ok().and_then(|bytes| Draft::of(bytes.into(), &network).ok());
             let draft = draft.ok_or_else(|| Failure::Usage("this is no transaction of the network".into()))?;
             job.is_private = true;
             let private = edits_of((&job, &types), &draft.body.operation, draft.contents()).await?;
-            let payments = payments_of(&draft, &private, &job.author.organisation, &types).map_err(Failure::Usage)?;
+            let payments = types.payments_of(&draft, &private, &job.author.organisation).map_err(Failure::Usage)?;
             Ok(json!({ "payments": payments }))
         }
         Task::Load(delivery) => load(&job, &keyed(rows)?, &delivery).await,
@@ -187,7 +191,7 @@ async fn run(mut job: Job, task: Task, rows: Vec<Content>) -> Result<Value, Fail
 
 async fn apply(
     mut job: Job,
-    types: &KeyedTypes,
+    types: &TypeCatalog,
     mut edits: Vec<HeldEdit>,
     propose: Option<bool>,
 ) -> Result<Value, Failure> {
@@ -248,7 +252,7 @@ async fn preview(job: &Job, rows: &[InputRow]) -> Result<Value, Failure> {
     let (own, offered) = (&job.author.organisation, plan.offered());
     let matches: BTreeMap<_, _> = plan.offers.iter().flat_map(|offer| &offer.matches).collect();
     let edits = changes.iter().map(|change| matches.get(&change.row).copied().unwrap_or(&change.edit));
-    let payments = payments(edits, own, own, &job.sheet.types());
+    let payments = job.sheet.types().payments(edits, own, own);
     let payments = payments.map_err(Error::<RequestId>::unfit)?;
     changes.retain(|change| !offered.contains(&change.row));
     let waiting = by_parties(changes).into_iter().filter(|batch| waits_for(batch).is_some()).flatten().collect();

@@ -20,6 +20,7 @@ def signed_form(value: Any, path: str = "", depth: int = 0) -> Any:
             for name, member, place in fields(value, path, depth)
             # The API shows a type without indexes with an empty list, which is never signed.
             if (member is not None or name in _NULLABLE) and not (name in _OPTIONAL_LISTS and member in ([], ()))
+            if not (name == "always" and member is False)
         }
     if isinstance(value, list | tuple):
         return [signed_form(one, place, depth + 1) for one, place in elements(value, path, depth)]

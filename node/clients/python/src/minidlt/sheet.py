@@ -55,6 +55,11 @@ def stored_content(record: Mapping[str, Json]) -> Json:
     return record.get("json_content", record["content"])
 
 
+def version_of(record: Mapping[str, Json]) -> int:
+    """Return the version of its type under which a record lives."""
+    return int(record.get("consent", {}).get("terms", 0))
+
+
 def edit_of(record: api.KeyedRecord, content: Mapping[str, Json] | None) -> api.Edit:
     """Return the edit that gives a record this content, or without one cancels it."""
     edit: api.Edit = {"type": record["type"], "owner": record["owner"], "replaces": record["revision"]}

@@ -34,6 +34,7 @@ use crate::{
         receipts,
         statements::{self, Question},
     },
+    proposals::{UpgradeReport, UpgradeRun, upgrade_all},
     session::Session,
     signer::{Envelope, Signer},
     time::now,
@@ -127,6 +128,11 @@ impl Client {
         options: StepOptions,
     ) -> Result<StepReport, ClientError> {
         step_all_with(&self.session, record_type, run, options, &mut ()).await
+    }
+
+    /// Takes open records to the current version of their type, and proposes what others must sign.
+    pub async fn upgrade(&self, record_type: &Name, run: &UpgradeRun) -> Result<UpgradeReport, ClientError> {
+        upgrade_all(&self.session, record_type, run, &()).await
     }
 
     /// Adds or changes a book, if the user's signature is enough for that.

@@ -67,7 +67,7 @@ const OPTIONAL_LISTS = new Set(["checks", "indexes", "moves", "pending", "posted
 const isLeftOut = ([name, member]: [string, unknown]) =>
   (OPTIONAL.has(name) && member === null) ||
   (OPTIONAL_LISTS.has(name) && Array.isArray(member) && member.length === 0) ||
-  (name === "tally" && member === false);
+  (["always", "tally"].includes(name) && member === false);
 
 /** How members are encoded that JSON shows in another form. */
 const READERS: Readonly<Record<string, Reader>> = {

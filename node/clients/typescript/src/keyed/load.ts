@@ -9,7 +9,7 @@ import type { RowFault } from "../errors.js";
 import type { Attachable } from "../platform.js";
 import { type CoreParties, type Parties, type Per, toParties } from "../proposals/parties.js";
 import { type ProposeOptions, checkReason } from "../proposals/proposals.js";
-import { readAttachments } from "../submissions/upload.js";
+import { type Files, readAttachments } from "../submissions/upload.js";
 import { parseRecords } from "./record.js";
 import type { Table } from "./table.js";
 import type { Prepared, Rows } from "./task.js";
@@ -25,6 +25,8 @@ export interface CompareOptions {
   readonly insist?: boolean;
   /** Allow suspicious keys, and nothing else that `force` allows. */
   readonly acceptKeys?: boolean;
+  /** The version of the type that all these records get. Default: new ones get the current one, and others keep theirs. */
+  readonly typeVersion?: number;
 }
 
 export interface LoadOptions extends CompareOptions, ProposeOptions {
@@ -102,7 +104,7 @@ export interface Preview {
   readonly payments: readonly Payment[];
 }
 
-function sheetOf({ fields, columns, insist, force, acceptKeys, amend, batch }: LoadOptions): object {
+function sheetOf({ fields, columns, insist, force, acceptKeys, amend, batch, typeVersion }: LoadOptions): object {
   const which = amend === "named" ? amend : amend ? "all" : "none";
   return {
     fields,
@@ -112,6 +114,7 @@ function sheetOf({ fields, columns, insist, force, acceptKeys, amend, batch }: L
     accept_keys: Boolean(acceptKeys),
     amend: which,
     batch: Boolean(batch),
+    version: typeVersion,
   };
 }
 
@@ -127,21 +130,28 @@ export async function preview(table: Table, rows: Rows<unknown>, options: Compar
   return { ...answer, parties: answer.parties.map(toParties) };
 }
 
-export async function load(table: Table, rows: Rows<unknown>, options: LoadOptions): Promise<LoadReport> {
-  checkReason(options);
+/** How a task commits and proposes its transactions, and signs those of others. */
+export function deliveryOf(table: Table, options: LoadOptions, files?: Files) {
   const { session } = table;
-  const { propose, per, endorsers = [], replaces, reason } = options;
-  const { attachments, files } = await readAttachments(options.attachments);
+  const { endorsers = [], replaces, reason } = options;
+  const signing = { endorsers, ...(files && { files }) };
   const send = async (transaction: Prepared, isProposal: boolean) => {
     if (isProposal) {
       const lifetimeMs = await session.proposals.lifetimeOr(options.lifetimeMs);
-      const draft = await table.draft(transaction, { endorsers, files, lifetimeMs });
+      const draft = await table.draft(transaction, { ...signing, lifetimeMs });
       await session.proposals.propose(draft, { replaces, reason });
       return draft.id;
     }
-    return table.commit(transaction, { endorsers, files });
+    return table.commit(transaction, signing);
   };
-  const sign = (id: string) => session.proposals.signAndWait(id);
+  return { send, sign: (id: string) => session.proposals.signAndWait(id) };
+}
+
+export async function load(table: Table, rows: Rows<unknown>, options: LoadOptions): Promise<LoadReport> {
+  checkReason(options);
+  const { propose, per, endorsers = [], replaces } = options;
+  const { attachments, files } = await readAttachments(options.attachments);
+  const { send, sign } = deliveryOf(table, options, files);
   // The core leaves these counts out if they are 0, and reports each id once.
   const zeros: Partial<LoadReport> = { matched: 0, breaks: 0, unmatched: 0, signed: 0 };
   const ids = { transactions: [] as string[], proposals: [] as string[] };

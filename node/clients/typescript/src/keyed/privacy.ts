@@ -20,7 +20,7 @@ const [PROOF_TIMEOUT_MS, PAUSE_MS] = [10_000, 100];
 export class Privacy {
   #isPrivate = new Map<string, boolean>();
   #withChecks: readonly string[] = [];
-  #withMoves: readonly string[] = [];
+  #withConsent: readonly string[] = [];
   #isOwnList = false;
   readonly #proven = new Map<string, boolean>();
   #lookup: Promise<unknown> | undefined;
@@ -55,7 +55,9 @@ export class Privacy {
     this.#withChecks = listed.record_types
       .filter((type) => [type, ...(type.keyed?.states?.steps ?? [])].some(({ checks }) => checks?.length))
       .map(({ name }) => name);
-    this.#withMoves = listed.record_types.filter(({ keyed }) => keyed?.moves?.length).map(({ name }) => name);
+    this.#withConsent = listed.record_types
+      .filter(({ keyed, versions }) => keyed?.moves?.length ?? versions?.current)
+      .map(({ name }) => name);
     return listed;
   }
 
@@ -65,9 +67,9 @@ export class Privacy {
     return types.some((name) => this.#isPrivate.get(name));
   }
 
-  /** Whether edits of these types need a node's comparison: for their holders, or for the consent to their moves. */
+  /** Whether edits of these types need a node's comparison: for their holders, their version, or the consent to their moves. */
   async needComparing(types: readonly string[]): Promise<boolean> {
-    return (await this.hasAny(types)) || types.some((name) => this.#withMoves.includes(name));
+    return (await this.hasAny(types)) || types.some((name) => this.#withConsent.includes(name));
   }
 
   /** Has a node run the checks of a public operation (JSON). Other errors give false, and are left to the submission. */

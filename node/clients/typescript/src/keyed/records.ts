@@ -23,6 +23,7 @@ import {
   type Payment,
   type Preview,
   compare,
+  deliveryOf,
   load,
   preview,
 } from "./load.js";
@@ -91,6 +92,25 @@ export interface StepReport {
   readonly payments: readonly Payment[];
 }
 
+export interface UpgradeOptions extends Pick<StepOptions, "where" | "check" | "consent"> {
+  /** New values for top-level fields. */
+  readonly fields?: Fields;
+  /** Top-level fields to remove. */
+  readonly remove?: readonly string[];
+}
+
+export interface UpgradeReport extends Omit<StepReport, "stepped"> {
+  /** The current version of the type. */
+  readonly version: number;
+  /** How many records needed nobody else. */
+  readonly upgraded: number;
+  /** How many wait in the user's proposals. */
+  readonly proposed: number;
+  /** How many are in proposals of others, which the user has signed. */
+  readonly signed: number;
+  readonly proposals: readonly string[];
+}
+
 /** A party's row that differs from the record. Signing its proposal accepts it. */
 export interface Break extends Pick<api.WaitingProposal, "author" | "asks_you"> {
   readonly proposal: string;
@@ -125,7 +145,14 @@ const LINKS: Names<LinksOptions> = {
   partial: true,
   onGaps: true,
 };
-const COMPARE: Names<CompareOptions> = { fields: true, columns: true, force: true, insist: true, acceptKeys: true };
+const COMPARE: Names<CompareOptions> = {
+  fields: true,
+  columns: true,
+  force: true,
+  insist: true,
+  acceptKeys: true,
+  typeVersion: true,
+};
 const LOAD: Names<LoadOptions> = {
   ...COMPARE,
   ...PROPOSE_OPTIONS,
@@ -210,6 +237,18 @@ export class KeyedRecords<Content extends object = Fields> {
     const step = { state, where: conditionsOf(where), set: fields, check, endorsers: endorsers.length > 0 };
     const send = (transaction: Prepared) => this.#table.commit(transaction, { endorsers });
     return this.#table.run({ step }, [], { consent }, { send, onProgress });
+  }
+
+  /**
+   * Takes open records to the current version of their type. It proposes what others must sign, and signs their equal
+   * proposals. It is safe to repeat. Review the `payments` with `check` first, and check its `errors`.
+   */
+  async upgrade(options: UpgradeOptions = {}): Promise<UpgradeReport> {
+    known(options, { where: true, fields: true, remove: true, check: true, consent: true });
+    const { where = [], fields = {}, ...rest } = options;
+    checkJson(fields, "fields");
+    const upgrade = { ...rest, where: conditionsOf(where), set: fields };
+    return this.#table.run({ upgrade }, [], {}, deliveryOf(this.#table, {}));
   }
 
   /** Returns the open breaks. To find unmatched records, `list` those in the state before the match. */

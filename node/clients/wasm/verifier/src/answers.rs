@@ -1,9 +1,10 @@
 //! The questions of clients, and their answers.
 
-use std::cell::RefCell;
+use std::{cell::RefCell, collections::BTreeMap};
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_client_core::{
+    catalog::TypeCatalog,
     differences::KeyFields,
     host::KeyedTypes,
     inventory::entitlement,
@@ -20,7 +21,10 @@ use minidlt_proofs::{
     receipt::Receipt,
     state_proof::StateProof,
 };
-use minidlt_rules::transaction::{TransactionBytes, open};
+use minidlt_rules::{
+    rows::TypeVersions,
+    transaction::{TransactionBytes, open},
+};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
@@ -67,7 +71,14 @@ pub enum Question {
     /// Who sees, joins and leaves the private records of a signed transaction?
     Audience { network: Hash, transaction: String },
     /// What does an organisation pay and receive by a signed transaction?
-    Payments { network: Hash, transaction: String, organisation: Name, types: KeyedTypes },
+    Payments {
+        network: Hash,
+        transaction: String,
+        organisation: Name,
+        types: KeyedTypes,
+        #[serde(default)]
+        versions: BTreeMap<Name, TypeVersions>,
+    },
     /// Which private records does each of these transactions give to an organisation?
     Inventory { organisation: Name, transactions: Vec<Value> },
     /// Starts a task of the client core, in place of any other.
@@ -131,8 +142,8 @@ impl Question {
                 drafts::changes([before, after], &network, &keys.unwrap_or_default())
             }
             Self::Audience { network, transaction } => drafts::audience(&transaction, &network),
-            Self::Payments { network, transaction, organisation, types } => {
-                drafts::payments_of(&transaction, &network, &organisation, &types)
+            Self::Payments { network, transaction, organisation, types, versions } => {
+                drafts::payments_of(&transaction, &network, &organisation, &TypeCatalog::new(types, versions))
             }
             Self::Inventory { organisation, transactions } => {
                 Ok(transactions.iter().map(|transaction| json!(entitlement(transaction, &organisation))).collect())

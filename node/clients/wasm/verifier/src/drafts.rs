@@ -3,9 +3,8 @@
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_client_core::{
     audience::Audiences,
+    catalog::TypeCatalog,
     differences::{Differences, KeyFields},
-    host::KeyedTypes,
-    payments,
 };
 use minidlt_core::{
     crypto::Signature,
@@ -47,9 +46,9 @@ pub fn audience(transaction: &str, network: &Hash) -> Result<Value, String> {
     Ok(Audiences::of(&draft.body.operation).to_json())
 }
 
-pub fn payments_of(transaction: &str, network: &Hash, own: &Name, types: &KeyedTypes) -> Result<Value, String> {
+pub fn payments_of(transaction: &str, network: &Hash, own: &Name, types: &TypeCatalog) -> Result<Value, String> {
     let draft = Draft::of(STANDARD.decode(transaction).map_err(text)?.into(), network).map_err(text)?;
-    Ok(json!({ "payments": payments::payments_of(&draft, &[], own, types)? }))
+    Ok(json!({ "payments": types.payments_of(&draft, &[], own)? }))
 }
 
 pub fn changes(transactions: [String; 2], network: &Hash, keys: &KeyFields) -> Result<Value, String> {

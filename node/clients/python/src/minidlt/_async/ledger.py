@@ -337,8 +337,10 @@ class AsyncLedger:
         if moving := next((one for one in private_records_in(draft.operation) if "consent" in one), None):
             task = AsyncTask(self, self._table(moving["type"], None).sheet)
             return list(with_decimals(await task.run({"payments": question}, []))["payments"])
-        types = {one["name"]: one["keyed"] for one in (await self._privacy.types())["record_types"] if one.get("keyed")}
-        question |= {"organisation": self.user.identity.organisation, "types": types}
+        listed = (await self._privacy.types())["record_types"]
+        types = {one["name"]: one["keyed"] for one in listed if one.get("keyed")}
+        versions = {one["name"]: one["versions"] for one in listed if "versions" in one}
+        question |= {"organisation": self.user.identity.organisation, "types": types, "versions": versions}
         return list(with_decimals(await aside(ask, {"payments": question}, BadDraft))["payments"])
 
     async def proposal_lifetime(self) -> float:

@@ -17,7 +17,7 @@ from ..model import RevisionEvent
 from ..parameters import condition, field_names, listed, millis
 from ..proofs import RecordProof
 from ..refusals import NotFound
-from ..sheet import LoadReport, Per, edit_of, keyed_rows, stored_content
+from ..sheet import LoadReport, Per, edit_of, keyed_rows, stored_content, version_of
 from ..statements import Statement
 from ..user import User
 from ..values import Json, plain, text, with_decimals
@@ -76,6 +76,7 @@ class AsyncKeyedRecords:
         force: bool = False,
         insist: bool = False,
         accept_keys: bool = False,
+        type_version: int | None = None,
         fields: Iterable[str] | None = None,
         propose: bool = False,
         repeat_declined: bool = False,
@@ -102,6 +103,8 @@ class AsyncKeyedRecords:
         `lifetime`, `replaces` and `reason` are those of `Ledger.propose_all`. Rows that wait in the user's earlier
         proposals are not proposed again, and declined ones only with `repeat_declined` or `force`.
 
+        New records get the current version of their type, and others keep theirs, unless `type_version` names one.
+
         `insist` is the former name of `force`. It amends a private record only with `private_to`, or in a private type.
 
         Without any option, rows match the other party's records, breaks are proposed, and equal proposals are signed.
@@ -114,6 +117,7 @@ class AsyncKeyedRecords:
         sheet = self._sheet(fields, force=force, insist=insist, accept_keys=accept_keys) | {
             "amend": "all" if amend else "none"
         }
+        sheet["version"] = type_version
         sheet["batch"] = bool(batch)
         sheet["repeat_declined"] = bool(repeat_declined)
         task = AsyncTask(self._table.ledger, sheet, endorsers, [*map(Path, attachments)], lifetime, replaces, reason)
@@ -126,7 +130,8 @@ class AsyncKeyedRecords:
             vars(report).update(progress)
             on_progress(report)
 
-        vars(report).update(vars(LoadReport()) | await task.run({"load": how}, await self._rows(rows), update))
+        encoded = await self._rows(rows, type_version)
+        vars(report).update(vars(LoadReport()) | await task.run({"load": how}, encoded, update))
         if report.declined:
             logging.getLogger("minidlt").warning(_DECLINED, self.record_type, report.declined)
         return report
@@ -138,11 +143,13 @@ class AsyncKeyedRecords:
         force: bool = False,
         insist: bool = False,
         accept_keys: bool = False,
+        type_version: int | None = None,
         fields: Iterable[str] | None = None,
     ) -> builtins.list[api.ComparedRow]:
         """Return what `load` would make of each row, and submit nothing."""
         task = AsyncTask(self._table.ledger, self._sheet(fields, force=force, insist=insist, accept_keys=accept_keys))
-        verdicts: builtins.list[api.ComparedRow] = await task.run({"compare": {}}, await self._rows(rows))
+        task.sheet["version"] = type_version
+        verdicts: builtins.list[api.ComparedRow] = await task.run({"compare": {}}, await self._rows(rows, type_version))
         for verdict in verdicts:
             if current := verdict.get("current"):
                 self._table.mark(current)
@@ -170,6 +177,25 @@ class AsyncKeyedRecords:
         report = await AsyncTask(self._table.ledger, sheet, endorsers).run({"step": how}, [])
         return {**report, "payments": with_decimals(report["payments"])}
 
+    async def upgrade(
+        self,
+        *where: tuple[str, str, Json],
+        fields: Mapping[str, Json] | None = None,
+        remove: Iterable[str] = (),
+        check: bool = False,
+        consent: bool = False,
+    ) -> dict[str, Any]:
+        """Take open records to the current version of their type. It is safe to repeat.
+
+        What others must sign is proposed, and their equal proposals are signed. Top-level `fields` get new values, and
+        those in `remove` go. `check` and `consent` are as for `step`. Return the `version`, the numbers `upgraded`,
+        `proposed` and `signed`, the `transactions`, `proposals` and `payments`, and the skipped records in `errors`.
+        """
+        how: Json = {"where": [condition(*one) for one in where], "check": bool(check), "consent": bool(consent)}
+        how |= {"set": (await self._rows([fields or {}]))[0], "remove": field_names(remove, "remove")}
+        report = await AsyncTask(self._table.ledger, self._table.sheet).run({"upgrade": how}, [])
+        return {**report, "payments": with_decimals(report["payments"])}
+
     async def breaks(self) -> builtins.list[dict[str, Any]]:
         """Return the open breaks, each with its `proposal`, `author`, `changes` and the record's `name`.
 
@@ -182,7 +208,9 @@ class AsyncKeyedRecords:
     ) -> AsyncCommitted:
         """Change some fields of a record, and wait for the commit. One that was read must not have changed since."""
         found = await self._record(record)
-        return await self._commit(edit_of(found, {**stored_content(found), **fields}), endorsers)
+        before = stored_content(found)
+        content = await self._schemas.record(found["type"], {**before, **fields}, "content", before, version_of(found))
+        return await self._commit(edit_of(found, content), endorsers)
 
     async def cancel(self, record: str | api.KeyedRecord, *, endorsers: Sequence[User] = ()) -> AsyncCommitted:
         """Cancel a record for ever, and wait for the commit. One that was read must not have changed since."""
@@ -290,15 +318,16 @@ class AsyncKeyedRecords:
         frames = self._table.ledger._frames(query, start, lambda: self._table.is_private(private))
         return _revisions(frames, on_omitted, self._decode)
 
-    async def _rows(self, given: Iterable[Json]) -> builtins.list[Json]:
-        return keyed_rows(await self._schemas.rows(self.record_type, given))
+    async def _rows(self, given: Iterable[Json], version: int | None = None) -> builtins.list[Json]:
+        return keyed_rows(await self._schemas.rows(self.record_type, given, version=version))
 
     async def _decode(self, content: Json) -> Json:
         return (await self._schemas.shape(self.record_type)).decode(content) if self._is_typed else content
 
     async def _typed(self, record: Any) -> Any:
         if self._is_typed:
-            record.update(content=await self._decode(record["content"]), json_content=record["content"])
+            shape = await self._schemas.shape(self.record_type, version_of(record))
+            record.update(content=shape.decode(record["content"]), json_content=record["content"])
         return record
 
     def _sheet(self, fields: Iterable[str] | None, *, force: bool, insist: bool, accept_keys: bool) -> dict[str, Json]:

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use minidlt_protocol::{limits::MAX_BATCH_RECORDS, private::check_root, types::Hash};
-use minidlt_wire::{ContentsQuery, Gaps, HeldContents, WithGaps};
+use minidlt_wire::{ContentsPage, ContentsQuery, Gaps, HeldContents, WithGaps};
 
 use crate::{
     error::ClientError,
@@ -21,7 +21,7 @@ impl NodeClient {
         with_before: bool,
         root_of: impl Fn(&Hash) -> Option<Hash>,
     ) -> Result<HeldContents, ClientError> {
-        Ok(self.private_contents_with_gaps(transaction, with_before, root_of).await?.answer)
+        Ok(self.private_contents_with_gaps(transaction, with_before, root_of).await?.answer.contents)
     }
 
     #[doc(hidden)]
@@ -30,15 +30,17 @@ impl NodeClient {
         transaction: &Hash,
         with_before: bool,
         root_of: impl Fn(&Hash) -> Option<Hash>,
-    ) -> Result<WithGaps<HeldContents>, ClientError> {
+    ) -> Result<WithGaps<ContentsPage>, ClientError> {
         let mut gaps = Gaps::default();
-        let mut all = HeldContents { next: Some(0), ..HeldContents::default() };
+        let mut whole = ContentsPage::default();
+        let all = &mut whole.contents;
+        all.next = Some(0);
         while let Some(from) = all.next {
             let query = ContentsQuery { from: Some(from), before: Some(with_before) };
             let path = with_query(&format!("/v1/transactions/{transaction}/contents"), &query);
-            let page: WithGaps<HeldContents> = self.within(PAGE_TIME, self.get_with_gaps(&path)).await?;
+            let page: WithGaps<ContentsPage> = self.within(PAGE_TIME, self.get_with_gaps(&path)).await?;
             gaps.merge(page.gaps);
-            let page = page.answer;
+            let ContentsPage { contents: page, mut upgraded_from, .. } = page.answer;
             if page.next.is_some_and(|next| next <= from || next >= MAX_BATCH_RECORDS) || all.records.len() > from {
                 return Err(self.unexpected("pages of private records that do not end"));
             }
@@ -46,10 +48,11 @@ impl NodeClient {
                 let (id, Some(root)) = (held.private_id, root_of(&held.private_id)) else { continue };
                 check_root(&root, &held.content)
                     .map_err(|_| self.unexpected(&format!("content that does not match private record {id}")))?;
+                whole.upgraded_from.extend(upgraded_from.remove_entry(&id));
                 all.records.push(held);
             }
             (all.next, all.lacking) = (page.next, all.lacking.saturating_add(page.lacking));
         }
-        Ok(WithGaps::new(all, gaps))
+        Ok(WithGaps::new(whole, gaps))
     }
 }

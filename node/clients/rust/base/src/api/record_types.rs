@@ -1,4 +1,4 @@
-//! Reads the current definition of a record type.
+//! Reads the definitions of a record type.
 
 use std::{
     collections::BTreeSet,
@@ -7,7 +7,13 @@ use std::{
 
 use minidlt_client_core::privacy::is_private;
 use minidlt_import::Fields;
-use minidlt_protocol::{genesis::Genesis, record_type::RecordType, registry::EntryKey, types::Name};
+use minidlt_protocol::{
+    genesis::Genesis,
+    record_type::RecordType,
+    registry::{EntryKey, KeyRules},
+    types::Name,
+};
+use minidlt_wire::Record;
 use serde::Deserialize as _;
 use serde_json::Value;
 use tokio::time::sleep;
@@ -46,6 +52,34 @@ pub async fn record_type(node: &NodeClient, name: &Name) -> Result<Option<(Recor
 pub async fn existing_type(node: &NodeClient, name: &Name) -> Result<RecordType, ClientError> {
     let missing = || ClientError::NoEntry { url: node.url().to_string(), key: EntryKey::RecordType(name.clone()) };
     Ok(record_type(node, name).await?.ok_or_else(missing)?.0)
+}
+
+/// One version of a type, which must exist.
+pub async fn type_version(node: &NodeClient, name: &Name, version: u64) -> Result<RecordType, ClientError> {
+    node.get(&format!("/v1/record-types/{name}/versions/{version}")).await
+}
+
+/// The definition under which a record lives.
+pub async fn type_of(node: &NodeClient, record: &Record) -> Result<RecordType, ClientError> {
+    let name = &record.record_type;
+    match node.type_catalog().await?.versions(name) {
+        Some(versions) => type_version(node, name, versions.of_record(record)).await,
+        None => existing_type(node, name).await,
+    }
+}
+
+/// The newest definition with a step to this state, or else the current one.
+pub async fn type_with_step(node: &NodeClient, name: &Name, state: &str) -> Result<RecordType, ClientError> {
+    let has_step = |rules: &KeyRules| rules.steps().any(|step| step.to == state);
+    let current = existing_type(node, name).await?;
+    if current.keyed.as_ref().is_none_or(has_step) {
+        return Ok(current);
+    }
+    let types = node.type_catalog().await?;
+    match types.versions(name).and_then(|versions| versions.earlier.iter().rfind(|earlier| has_step(&earlier.keyed))) {
+        Some(earlier) => type_version(node, name, earlier.until).await,
+        None => Ok(current),
+    }
 }
 
 /// Whether any of these types is private. Only the user's organisation is believed if it denies that.

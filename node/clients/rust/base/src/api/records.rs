@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use minidlt_client_core::{
+    catalog::TypeCatalog,
     error::Error,
-    host::{Host, KeyedTypes, PAUSE_MILLIS, compare_all, compare_path, keyed_types},
+    host::{Host, KeyedTypes, PAUSE_MILLIS, compare_all, compare_path, version_path},
     inbox::{Break, breaks},
     private::edits_of,
 };
@@ -122,21 +123,28 @@ impl NodeClient {
         }
     }
 
+    /// The current rules. A record may live under earlier ones: see [`Self::type_catalog`].
     pub async fn keyed_types(&self) -> Result<KeyedTypes, ClientError> {
-        keyed_types(self).await.map_err(|error| self.error_of(error))
+        Ok(KeyedTypes::clone(&*self.type_catalog().await?))
+    }
+
+    pub async fn type_catalog(&self) -> Result<TypeCatalog, ClientError> {
+        TypeCatalog::fetch(self).await.map_err(|error| self.error_of(error))
     }
 
     /// The parties' rows that differ from their records, and wait as proposals.
     pub async fn breaks(&self, of: &Name) -> Result<Vec<Break>, ClientError> {
-        let rules = self.keyed_types().await?.remove(of).unwrap_or_default();
-        breaks(self, of, &rules).await.map_err(|error| self.error_of(error))
+        breaks(self, of, &self.type_catalog().await?).await.map_err(|error| self.error_of(error))
     }
 
     /// What would become of these rows. The answer may end before the last one.
     pub async fn compare(&self, record_type: &Name, rows: &Rows) -> Result<ComparedRows, ClientError> {
-        let path = compare_path(record_type, true);
+        self.compare_at(&compare_path(record_type, true), rows).await
+    }
+
+    async fn compare_at(&self, path: &str, rows: &Rows) -> Result<ComparedRows, ClientError> {
         let body = json!(rows).to_string().into_bytes();
-        patiently(async || self.read(async |node| node.post(&path, JSON, body.clone()).await).await).await
+        patiently(async || self.read(async |node| node.post(path, JSON, body.clone()).await).await).await
     }
 
     /// The same for all rows, in as many requests as it takes.
@@ -190,6 +198,15 @@ impl Host for NodeClient {
 
     async fn compare(&self, record_type: &Name, rows: &Rows) -> Result<ComparedRows, Error<ClientError>> {
         Ok(NodeClient::compare(self, record_type, rows).await?)
+    }
+
+    async fn compare_under(
+        &self,
+        record_type: &Name,
+        version: u64,
+        rows: &Rows,
+    ) -> Result<ComparedRows, Error<ClientError>> {
+        Ok(self.compare_at(&version_path(record_type, version), rows).await?)
     }
 
     async fn pause(&self) {

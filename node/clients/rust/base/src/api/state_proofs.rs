@@ -7,9 +7,9 @@ use minidlt_protocol::{
     contract::{is_key, state_key},
     genesis::Genesis,
     receipt::HeaderError,
-    registry::{EntryKey, InvalidEntryKey},
+    registry::{EntryKey, InvalidEntryKey, RecordType, decode_version, version_key},
     state_proof::{MAX_VALUE_BYTES, StateProof, StateProofError},
-    types::Name,
+    types::{Name, RulesVersion},
 };
 use minidlt_wire::EntryQuery;
 use serde::de::DeserializeOwned;
@@ -74,13 +74,17 @@ impl StateKey {
 
 /// Fetches the proof of an entry's current value, and checks it as `verify-receipt` does.
 pub async fn fetch(node: &NodeClient, key: &StateKey, genesis: &Genesis) -> Result<String, ClientError> {
+    fetch_at(node, &key.path(), &key.to_string(), genesis).await
+}
+
+async fn fetch_at(node: &NodeClient, path: &str, key: &str, genesis: &Genesis) -> Result<String, ClientError> {
     let bad = |reason| ClientError::BadStateProof {
         url: node.url().to_string(),
         key: key.to_string(),
         reason: Box::new(reason),
     };
-    let text = node.text(&with_query(&key.path(), &EntryQuery { proof: true }), "a state proof").await?;
-    check(&text, key, genesis).map(|()| text).map_err(bad)
+    let text = node.text(&with_query(path, &EntryQuery { proof: true }), "a state proof").await?;
+    check_key(&text, key, genesis).map(|()| text).map_err(bad)
 }
 
 /// An entry of the registry, as a node proves it. An error if it proves that there is none.
@@ -113,7 +117,40 @@ pub async fn entry_from_any<T: DeserializeOwned>(
     Err(last)
 }
 
-fn check(text: &str, key: &StateKey, genesis: &Genesis) -> Result<(), StateProofError> {
+/// The definition that applies to records of a version, as a node proves it.
+#[doc(hidden)]
+pub async fn type_version(
+    node: &NodeClient,
+    name: &Name,
+    version: u64,
+    genesis: &Genesis,
+) -> Result<RecordType, ClientError> {
+    let unreadable = |error: &dyn fmt::Display| node.unexpected(&format!("type {name}: {error}"));
+    let prove = async |path: String, key: String| -> Result<_, ClientError> {
+        let text = node.within(ENTRY_TIME, fetch_at(node, &path, &key, genesis)).await?;
+        let proof = StateProof::from_text(&text).map_err(|error| unreadable(&error))?;
+        Ok((proof.proven.value, proof.header.header))
+    };
+    let outdated = || node.unexpected(&format!("a state from before version {version} of type {name}"));
+    let key = StateKey::Entry(EntryKey::RecordType(name.clone()));
+    let (current, known) = prove(key.path(), key.to_string()).await?;
+    let current: RecordType =
+        codec::decode(&current.ok_or_else(outdated)?.0, MAX_VALUE_BYTES).map_err(|error| unreadable(&error))?;
+    if current.terms < version {
+        return Err(outdated());
+    }
+    // Version 4 of the rules kept no definitions. The first one that is kept applies instead.
+    for kept in (version..current.terms).take_while(|_| known.rules >= RulesVersion::FIFTH) {
+        match prove(format!("{}/versions/{kept}", key.path()), version_key(name, kept)).await? {
+            (Some(found), _) => return decode_version(&found.0).map_err(|error| unreadable(&error)),
+            (None, header) if header.height < known.height => return Err(outdated()),
+            (None, _) => {}
+        }
+    }
+    Ok(current)
+}
+
+fn check_key(text: &str, key: &str, genesis: &Genesis) -> Result<(), StateProofError> {
     let proof = StateProof::from_text(text)?;
     let expected = key.to_string();
     if proof.proven.key != expected {
@@ -126,6 +163,10 @@ fn check(text: &str, key: &StateKey, genesis: &Genesis) -> Result<(), StateProof
 mod tests {
     use super::*;
     use crate::fixture::pinned;
+
+    fn check(text: &str, key: &StateKey, genesis: &Genesis) -> Result<(), StateProofError> {
+        check_key(text, &key.to_string(), genesis)
+    }
 
     #[test]
     fn contract_keys_are_named_as_in_the_state() {

@@ -81,7 +81,7 @@ pub async fn changes_of(
     (session, node): (&mut Session, NodeClient),
     accept_keys: bool,
 ) -> Result<(Vec<Change>, NodeClient), ClientError> {
-    let types = node.keyed_types().await?;
+    let types = node.type_catalog().await?;
     let node = if edits.iter().any(|one| one.may_be_private(&types)) { session.own_node().await? } else { node };
     let commit = async |part: &[Change]| {
         commit_secret(&session.nodes, Signer::new(&session.user, SECRET_LIFETIME_MILLIS), part).await

@@ -11,6 +11,7 @@ mod words;
 
 pub use minidlt_client_core::{
     audience::{Audience, Audiences},
+    catalog::TypeCatalog,
     consent::CONSENT_REQUIRED,
     edits::HeldEdit,
     inbox::{Break, unmatched},
@@ -22,6 +23,7 @@ pub use minidlt_client_core::{
     survey::Counts,
 };
 
+pub(crate) use self::steps::{RUN_LIFETIME_MILLIS, commit_changes};
 pub use self::{
     holders::{Holders, changes_of},
     links::{walk, walk_with_gaps},

@@ -53,8 +53,8 @@ impl Request {
             return Err(ClientError::Usage("a record is private; change it with Client::revise".into()));
         }
         // Only the consent is added. Types with moves are public, so no secret is committed.
-        let mut types = node.keyed_types().await?;
-        types.retain(|_, rules| !rules.moves.is_empty());
+        let types = node.type_catalog().await?;
+        let types = types.with_only(|name| types.needs_consent(name));
         let changes = prepare((node, &types), &all, true, async |_: &[Change]| Ok(())).await;
         Ok(changes.map_err(|error| node.error_of(error))?.into_iter().map(|change| change.edit).collect())
     }

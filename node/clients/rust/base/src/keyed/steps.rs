@@ -12,10 +12,16 @@ use minidlt_protocol::types::{Hash, Name};
 use minidlt_wire::Objection;
 
 use super::load::{failure, nodes_for};
-use crate::{changes::decide, error::ClientError, notices::Progress, session::Session, signer::Signer};
+use crate::{
+    changes::decide,
+    error::ClientError,
+    notices::Progress,
+    session::Session,
+    signer::{Envelope, Signer},
+};
 
 /// How long a transaction may wait for its commit, by default.
-const LIFETIME_MILLIS: u64 = 600_000;
+pub(crate) const RUN_LIFETIME_MILLIS: u64 = 600_000;
 
 /// Each error has the name of its record.
 pub type StepReport = steps::StepReport<Hash, (String, Objection)>;
@@ -50,14 +56,12 @@ pub async fn step_all_with(
 ) -> Result<StepReport, ClientError> {
     let (first, mut session) = (session.first_to_sign_for().await?.0, session.clone());
     let node = session.node_for(first, &[of]).await?;
-    let rules = node.keyed_types().await?.remove(of).unwrap_or_default();
-    let sheet = Sheet { record_type: of.clone(), options: Options { rules, consent, ..Options::default() } };
+    let sheet = Sheet::new(of, &node.type_catalog().await?, Options { consent, ..Options::default() });
     let signer = RefCell::new(signer);
     let commit = async |part: &[Change]| -> Result<Hash, Error<ClientError>> {
-        let ready = signer.take().map_or_else(|| Signer::new(&session.user, LIFETIME_MILLIS), Ok)?;
+        let ready = signer.take().map_or_else(|| Signer::new(&session.user, RUN_LIFETIME_MILLIS), Ok)?;
         let signed = signer.borrow_mut().insert(ready).sign_changes(part)?;
-        let decided = decide(&nodes_for(part, &session.nodes), &signed.id, &signed.bytes).await;
-        failure(signed.id, decided).map_or(Ok(signed.id), |(error, _)| Err(error))
+        commit_changes(&session, part, &signed).await
     };
     let own = &session.user.identity.organisation;
     let progress = RefCell::new(progress);
@@ -76,4 +80,13 @@ pub async fn step_all_with(
     }
     let named = |error: RowError| (error.name.unwrap_or_default(), error.reason.into_objection());
     Ok(StepReport { stepped, transactions, errors: errors.into_iter().map(named).collect(), payments })
+}
+
+pub(crate) async fn commit_changes(
+    session: &Session,
+    part: &[Change],
+    signed: &Envelope,
+) -> Result<Hash, Error<ClientError>> {
+    let decided = decide(&nodes_for(part, &session.nodes), &signed.id, &signed.bytes).await;
+    failure(signed.id, decided).map_or(Ok(signed.id), |(error, _)| Err(error))
 }

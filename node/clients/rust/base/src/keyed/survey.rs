@@ -4,7 +4,7 @@ use minidlt_client_core::{
     error::{Reason, RowError},
     merge::fields,
     private_matches::PrivateMatches,
-    sheet::{self, Amend, InputRow, Options},
+    sheet::{self, Amend, InputRow, Options, has_match},
     states::with_first_state,
     survey::{Counts, Plan, survey},
 };
@@ -69,6 +69,8 @@ pub struct SurveyOptions {
     pub may_sign: bool,
     pub propose: bool,
     pub private_matches: PrivateMatches,
+    /// The version of the type that all rows get. `None`: new rows get the current one, and records keep theirs.
+    pub version: Option<u64>,
 }
 
 impl Sheet<'_> {
@@ -90,21 +92,24 @@ impl Sheet<'_> {
 
     /// The same, with any options.
     pub async fn survey_by(&self, options: SurveyOptions, progress: &mut dyn Progress) -> Result<Survey, ClientError> {
-        let SurveyOptions { accept_keys, batch, may_sign, propose, private_matches } = options;
+        let SurveyOptions { accept_keys, batch, may_sign, propose, private_matches, version } = options;
         let (columns, holders) = (self.layout.merged_columns(), self.holders.map(|holders| holders.names.clone()));
         let (fields, amend) = (fields(&columns), if self.amend { Amend::All } else { Amend::None });
         let attachments = AttachmentFile::named(self.files());
-        let rules = self.node.keyed_types().await?.remove(self.record_type).unwrap_or_default();
+        let types = self.node.type_catalog().await?;
+        let rules = types.get(self.record_type).cloned().unwrap_or_default();
         if rules.private.is_some() && !self.node.is_own().await? {
             let what = format!("type {} is private; use a node of your organisation", self.record_type);
             return Err(ClientError::Usage(what));
         }
-        let may_sign = may_sign && (propose || rules.match_steps().next().is_some());
+        let may_sign = may_sign && (propose || types.all_rules(self.record_type).any(has_match));
         let signer = self.node.asker.as_ref().filter(|_| may_sign).map(|asker| asker.organisation.clone());
         let options = Options {
             holders,
             batch,
             rules,
+            versions: types.versions(self.record_type).cloned(),
+            version,
             fields,
             columns,
             force: self.insist,
@@ -121,14 +126,14 @@ impl Sheet<'_> {
         let (places, mut found, mut objections) = (self.places()?, Survey::default(), Objections::default());
         let each = |row: InputRow, mut verdict: ComparedRow, is_acceptable: bool| {
             if verdict.status == RowStatus::New && found.first.len() < SHOWN {
-                let content = with_first_state(&sheet.options.rules, &row.given.content).unwrap_or(row.given.content);
+                let content = with_first_state(sheet.rules_for(None), &row.given.content).unwrap_or(row.given.content);
                 found.first.extend(content.to_json());
             }
             let is_break = verdict.matching == Some(Matching::Break) && !verdict.waits_for.is_empty();
             let differs = verdict.status == RowStatus::Changed && verdict.matching != Some(Matching::Match);
             let list = if is_break { &mut found.breaks } else { &mut found.amendments };
             if is_acceptable && differs && list.len() < LISTED_ROWS {
-                let states = sheet.options.rules.states.as_ref().filter(|_| is_break);
+                let states = sheet.rules_for(verdict.current.as_ref()).states.as_ref().filter(|_| is_break);
                 verdict.changes.retain(|change| states.is_none_or(|states| states.field != change.field));
                 list.push((places[row.number], self.described(&verdict.name, &verdict.changes)));
             }

@@ -2,11 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use minidlt_client_core::differences::KeyFields;
+use minidlt_client_core::{
+    catalog::{TypeCatalog, upgrade_of},
+    differences::KeyFields,
+};
 use minidlt_protocol::{
     genesis::Genesis,
     keyed::{Edit, FieldChange, changes, is_same},
     registry::KeyRules,
+    rows::TypeVersions,
     transaction::Content,
     types::{Height, Name},
 };
@@ -21,11 +25,11 @@ const LINE_CHANGES: usize = 20;
 
 /// The types with a key, by which an edit's record can be named.
 #[derive(Debug, Clone, Default)]
-pub struct Keys(BTreeMap<Name, KeyRules>);
+pub struct Keys(TypeCatalog);
 
 impl From<BTreeMap<Name, KeyRules>> for Keys {
     fn from(types: BTreeMap<Name, KeyRules>) -> Self {
-        Self(types)
+        Self(types.into())
     }
 }
 
@@ -33,13 +37,25 @@ impl Keys {
     /// Those with which a chain began: a recovery genesis lists none. A type's key never changes.
     pub fn of_genesis(genesis: &Genesis) -> Self {
         let types = genesis.at(Height::GENESIS).record_types.iter();
-        Self(types.filter_map(|(name, one)| Some((name.clone(), one.keyed.clone()?))).collect())
+        // The moves of later versions are unknown.
+        let versions = types.clone().map(|(name, _)| (name.clone(), TypeVersions::default())).collect();
+        Self(TypeCatalog::new(
+            types.filter_map(|(name, one)| Some((name.clone(), one.keyed.clone()?))).collect(),
+            versions,
+        ))
+    }
+
+    pub fn of_catalog(types: TypeCatalog) -> Self {
+        Self(types)
     }
 
     /// Those that a node knows. None if it does not answer: records are then told by their content.
     pub async fn of_node(node: &NodeClient) -> Self {
-        let types = node.record_types().await.unwrap_or_default().into_iter();
-        Self(types.filter_map(|one| Some((one.name, one.keyed?))).collect())
+        Self(node.type_catalog().await.unwrap_or_default())
+    }
+
+    pub fn catalog(&self) -> &TypeCatalog {
+        &self.0
     }
 
     pub fn types(&self) -> &BTreeMap<Name, KeyRules> {
@@ -53,11 +69,17 @@ impl Keys {
     /// Such as `amends lot L-0042: kg 480 → 510`. The owner is named if it is not the `author`'s organisation.
     pub fn tell(&self, edit: &Edit, author: &Name) -> String {
         let (record, before, content) = (self.name(edit, author), json(&edit.before), json(&edit.content));
-        match (before, content) {
+        let is_unchanged = before == content && edit.documents.is_empty();
+        let told = match (before, content) {
             (before, content) if before == content => format!("adds documents to {record}"),
             (Some(before), Some(content)) => format!("amends {record}: {}", differences(&changes(&before, &content))),
             (Some(_), None) => format!("cancels {record}"),
             (None, _) => format!("creates {record}"),
+        };
+        match upgrade_of(edit) {
+            Some([from, to]) if is_unchanged => format!("upgrades {record} from version {from} to {to}"),
+            Some([from, to]) => format!("{told}, and upgrades it from version {from} to {to}"),
+            None => told,
         }
     }
 

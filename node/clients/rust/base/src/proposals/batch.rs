@@ -103,7 +103,7 @@ impl Batch<'_> {
         let batch = changes.iter().any(|change| change.is_batched);
         let options = Options { holders, batch, attachments, force, ..Options::default() };
         let sheet = Sheet { record_type: self.record_type.clone(), options };
-        let types = if self.is_keyed { node.keyed_types().await? } else { [].into() };
+        let types = if self.is_keyed { node.type_catalog().await? } else { Default::default() };
         if replaces.is_none() {
             let outdated = outdated_breaks((node, &types, &session.user.identity), &changes).await;
             for withdrawal in outdated.map_err(|error| node.error_of(error))? {

@@ -10,9 +10,14 @@ mod offers;
 mod proof;
 mod proposer;
 mod review;
+mod upgrades;
 mod withdrawal;
 
-pub use minidlt_client_core::{differences::files, proposals::UNDER_WAY};
+pub use minidlt_client_core::{
+    differences::files,
+    proposals::UNDER_WAY,
+    upgrades::{UpgradeReport, UpgradeRun},
+};
 
 pub use self::{
     batch::{Batch, Group},
@@ -20,5 +25,6 @@ pub use self::{
     proof::{ProposalProof, ProvenProposal, SigningKeys},
     proposer::{Proposer, check_public},
     review::{Review, add_note, fate},
+    upgrades::upgrade_all,
     withdrawal::{NOT_BINDING, withdraw, withdrawal_of},
 };

@@ -22,7 +22,7 @@ pub async fn sign_equal(
     node: &NodeClient,
     changes: &[Change],
 ) -> Result<Option<Proposal>, ClientError> {
-    let found = equal((node, &node.keyed_types().await?, &session.user.identity.organisation), changes).await;
+    let found = equal((node, &node.type_catalog().await?, &session.user.identity.organisation), changes).await;
     let Some(offer) = found.map_err(|error| node.error_of(error))? else { return Ok(None) };
     sign_offer(session, node, &offer).await.map(Some)
 }

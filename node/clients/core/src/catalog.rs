@@ -1,0 +1,147 @@
+//! The rules of keyed types. A record lives under the version that was signed, which need not be the current one.
+
+use std::{collections::BTreeMap, ops::Deref};
+
+use minidlt_core::{content::Content, types::Name};
+use minidlt_rules::{
+    books::Moves,
+    keyed::{Edit, EditRefusal, RecordConsent, terms_of},
+    registry::KeyRules,
+    rows::TypeVersions,
+};
+use serde::Deserialize;
+
+use crate::{
+    error::{Error, Result},
+    host::{Host, KeyedTypes},
+};
+
+/// It dereferences to the current rules. Use those only for what all versions share, such as the key.
+#[derive(Debug, Clone, Default)]
+pub struct TypeCatalog {
+    current: KeyedTypes,
+    versions: BTreeMap<Name, TypeVersions>,
+}
+
+#[derive(Deserialize)]
+struct ListedType {
+    name: Name,
+    keyed: Option<KeyRules>,
+    versions: Option<TypeVersions>,
+}
+
+impl TypeCatalog {
+    pub fn new(current: KeyedTypes, versions: BTreeMap<Name, TypeVersions>) -> Self {
+        Self { current, versions }
+    }
+
+    pub async fn fetch<H: Host>(host: &H) -> Result<Self, H::Error> {
+        let answer = host.get("/v1/record-types").await?;
+        let listed = Vec::deserialize(&answer["record_types"]).map_err(|_| Error::Node("no list of record types"))?;
+        let mut catalog = Self::default();
+        for ListedType { name, keyed, versions } in listed {
+            catalog.versions.extend(versions.map(|versions| (name.clone(), versions)));
+            catalog.current.extend(keyed.map(|rules| (name, rules)));
+        }
+        Ok(catalog)
+    }
+
+    /// `None` if a change of the type applies to all its records.
+    pub fn versions(&self, name: &Name) -> Option<&TypeVersions> {
+        self.versions.get(name)
+    }
+
+    /// The rules of all versions of a type, the current ones last.
+    pub fn all_rules(&self, name: &Name) -> impl Iterator<Item = &KeyRules> {
+        all_earlier(self.versions(name)).chain(self.get(name))
+    }
+
+    /// The rules of a revision with this consent. `None` if its type or version is unknown.
+    pub fn rules(&self, name: &Name, consent: Option<&RecordConsent>) -> Option<&KeyRules> {
+        let version = terms_of(consent);
+        match self.versions(name) {
+            Some(versions) if version > versions.current => None,
+            versions => earlier_rules(versions, version).or(self.get(name)),
+        }
+    }
+
+    /// The rules of the revision that an edit makes.
+    pub fn of_edit(&self, edit: &Edit) -> Option<&KeyRules> {
+        match &edit.consent {
+            Some(consent) => self.rules(&edit.record_type, Some(&consent.after)),
+            None => self.get(&edit.record_type),
+        }
+    }
+
+    /// The moves before and after an edit, each by its own version.
+    pub fn moves(&self, edit: &Edit, author: &Name) -> std::result::Result<[Moves; 2], EditRefusal> {
+        let after = self.of_edit(edit).ok_or_else(|| EditRefusal::StaleTerms {
+            named: terms_of(edit.consent.as_ref().map(|consent| &consent.after)),
+            found: self.versions(&edit.record_type).map_or(0, |versions| versions.current),
+        })?;
+        let before = edit.consent.as_ref().and_then(|consent| self.rules(&edit.record_type, consent.before.as_ref()));
+        let id = edit.id(after, author)?;
+        let moves = |rules, content: Option<&Content>| {
+            content.map_or(Ok(Moves::default()), |content| Moves::of(rules, &id, content))
+        };
+        Ok([moves(before.unwrap_or(after), edit.before.as_ref())?, moves(after, edit.content.as_ref())?])
+    }
+
+    /// The other types that have records of earlier versions which may refer to this one.
+    pub fn earlier_referrers(&self, target: &Name) -> impl Iterator<Item = &Name> {
+        let changed = self.versions.iter().filter(|(_, versions)| versions.first < versions.current);
+        let refers = move |rules: &KeyRules| rules.references.values().any(|named| named == target);
+        changed.map(|(name, _)| name).filter(move |name| *name != target && self.all_rules(name).any(refers))
+    }
+
+    pub fn has_moves(&self, name: &Name) -> bool {
+        self.get(name).is_some_and(|rules| !rules.moves.is_empty())
+    }
+
+    /// Whether edits of a type state a consent: to its moves, or only to name their version.
+    pub fn needs_consent(&self, name: &Name) -> bool {
+        self.has_moves(name) || self.versions(name).is_some_and(|versions| versions.current > 0)
+    }
+
+    pub fn with_only(&self, is_wanted: impl Fn(&Name) -> bool) -> Self {
+        let mut catalog = self.clone();
+        catalog.current.retain(|name, _| is_wanted(name));
+        catalog.versions.retain(|name, _| is_wanted(name));
+        catalog
+    }
+}
+
+impl Deref for TypeCatalog {
+    type Target = KeyedTypes;
+
+    fn deref(&self) -> &KeyedTypes {
+        &self.current
+    }
+}
+
+impl From<KeyedTypes> for TypeCatalog {
+    fn from(current: KeyedTypes) -> Self {
+        Self::new(current, BTreeMap::new())
+    }
+}
+
+impl<const N: usize> From<[(Name, KeyRules); N]> for TypeCatalog {
+    fn from(types: [(Name, KeyRules); N]) -> Self {
+        KeyedTypes::from(types).into()
+    }
+}
+
+/// The versions before and after an amendment, if they differ.
+pub fn upgrade_of(edit: &Edit) -> Option<[u64; 2]> {
+    let consent = edit.consent.as_ref().filter(|_| edit.replaces.is_some() && edit.content.is_some())?;
+    Some([terms_of(consent.before.as_ref()), consent.after.terms]).filter(|[before, after]| before != after)
+}
+
+/// `None` if a version has the current rules.
+pub(crate) fn earlier_rules(versions: Option<&TypeVersions>, version: u64) -> Option<&KeyRules> {
+    versions?.earlier.iter().find(|earlier| version <= earlier.until).map(|earlier| &earlier.keyed)
+}
+
+pub(crate) fn all_earlier(versions: Option<&TypeVersions>) -> impl Iterator<Item = &KeyRules> {
+    versions.into_iter().flat_map(|versions| &versions.earlier).map(|earlier| &earlier.keyed)
+}

@@ -1,0 +1,68 @@
+//! Lists the records that a run of steps or upgrades selects.
+
+use minidlt_core::types::Name;
+use minidlt_rules::{
+    books::Moves,
+    inventory::Gaps,
+    keyed::RecordId,
+    registry::KeyRules,
+    rows::{COMPARED_ROWS, Record},
+};
+use serde::Deserialize as _;
+use serde_json::Value;
+
+use crate::{
+    error::{Error, NOT_HERE, Reason, Result, RowError},
+    host::{Host, escaped, for_each_item},
+    sheet::Sheet,
+};
+
+/// Limit: most records of one run, which are in memory.
+const MAX_RECORDS: usize = 200_000;
+pub const KEEPER_REFUSAL: &str =
+    "the keeper of its books refused it: an account has too little; ask its parties to check theirs";
+
+/// `each` also gets the record's content as JSON. Returns what the node lacks.
+pub async fn for_each_record<H: Host>(
+    host: &H,
+    sheet: &Sheet,
+    conditions: &[String],
+    mut each: impl FnMut(Record, &Value) -> Result<(), H::Error>,
+) -> Result<Gaps, H::Error> {
+    let mut path = format!("/v1/records/{}?limit={COMPARED_ROWS}", sheet.record_type);
+    path.extend(conditions.iter().map(|condition| format!("&where={}", escaped(condition))));
+    path += if sheet.is_private() { "&private=true" } else { "" };
+    let read = |listed: &Value| {
+        let record = Record::deserialize(listed).map_err(|_| Error::Node("a record that cannot be read"))?;
+        each(record, &listed["content"])
+    };
+    for_each_item(host, (&path, "records"), read).await
+}
+
+pub fn check_count<E>(selected: usize) -> Result<(), E> {
+    let detail = || format!("more than {MAX_RECORDS} records are selected; add a condition");
+    if selected > MAX_RECORDS { Err(Error::refused("bad-request", detail())) } else { Ok(()) }
+}
+
+/// A user who names one record must learn why it is left out.
+pub fn selects_key(conditions: &[String], rules: &KeyRules) -> bool {
+    let is_selected = |field| conditions.iter().any(|given| given.starts_with(&format!("{field}:eq:")));
+    rules.key.iter().all(is_selected)
+}
+
+pub fn is_party(rules: &KeyRules, record: &Record, own: &Name) -> bool {
+    let id = RecordId::new(&record.record_type, rules, record.key.clone(), &record.owner);
+    Moves::of(rules, &id, &record.content).is_ok_and(|moves| moves.parties().contains(own))
+}
+
+/// An error for each missing record, under its private id, and one for those that the node does not name.
+pub fn unseen(gaps: &Gaps) -> Vec<RowError> {
+    let error =
+        |name, detail: &str| RowError { row: 0, name, changes: vec![], reason: Reason::refused(NOT_HERE, detail) };
+    let detail = "the node lacks this private record, which may be due; see minidlt private missing";
+    let mut errors = Vec::from_iter(gaps.awaited().map(|gap| error(Some(gap.private_id.to_string()), detail)));
+    if gaps.hidden || errors.len() < gaps.missing {
+        errors.push(error(None, &gaps.to_string()));
+    }
+    errors
+}

@@ -1,0 +1,282 @@
+//! Takes open records to the current version of their type. It is a load of their own contents under that version.
+
+use std::{cell::RefCell, collections::BTreeSet};
+
+use minidlt_core::{
+    content::Content,
+    types::{Hash, Identity, Name},
+};
+use minidlt_rules::{
+    inventory::Gaps,
+    keyed::{Edit, EditConsent, RecordConsent, terms_of},
+    registry::KeyRules,
+    rows::{COMPARED_ROWS, ComparedRow, Record, SheetRow},
+};
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+
+use crate::{
+    batches::{by_parties, cut, send_all, waits_for},
+    catalog::TypeCatalog,
+    consent::{CONSENT_REQUIRED, may_ask},
+    error::{Error, REFUSED_BY_KEEPER, Reason, Result, RowError},
+    host::Host,
+    inbox::{Offer, offers, sign_crossed},
+    load::{Load, in_memory},
+    payments::Payment,
+    proposals::{propose, skip_proposed},
+    selection::{KEEPER_REFUSAL, check_count, for_each_record, is_party, selects_key, unseen},
+    sheet::{Amend, Change, InputRow, Sheet, replacement},
+    survey::survey,
+};
+
+#[derive(Debug, Clone, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+#[non_exhaustive]
+pub struct UpgradeRun {
+    /// Each is `FIELD:OP:VALUE`.
+    #[serde(rename = "where")]
+    pub conditions: Vec<String>,
+    /// Top-level fields, with their new values.
+    pub set: Map<String, Value>,
+    /// Top-level fields that go.
+    pub remove: Vec<String>,
+    /// Whether nothing is sent.
+    pub check: bool,
+    /// Whether it includes records by which the user's organisation pays or issues, and to which it has never agreed.
+    pub consent: bool,
+}
+
+#[derive(Debug, Clone, Default, Serialize)]
+#[non_exhaustive]
+pub struct UpgradeReport {
+    /// The current version of the type.
+    pub version: u64,
+    /// How many records needed nobody else.
+    pub upgraded: usize,
+    /// How many wait in the user's proposals, also earlier ones.
+    pub proposed: usize,
+    /// How many are in proposals of others, which the user has signed.
+    pub signed: usize,
+    pub transactions: Vec<Hash>,
+    pub proposals: Vec<Hash>,
+    /// The records that were skipped.
+    pub errors: Vec<RowError>,
+    /// What the user's organisation pays and receives if all upgrades take effect.
+    pub payments: Vec<Payment>,
+}
+
+/// Signs and sends for a run.
+pub trait UpgradeSender<E> {
+    /// Waits for the commit, and returns the id.
+    fn commit(&self, part: &[Change]) -> impl Future<Output = Result<Hash, E>>;
+    fn propose(&self, part: &[Change]) -> impl Future<Output = Result<Hash, E>>;
+    fn sign(&self, offer: &Offer) -> impl Future<Output = Result<(), E>>;
+}
+
+/// The upgrades of a run, before any is signed.
+pub struct UpgradePlan<'a, H> {
+    host: &'a H,
+    user: &'a Identity,
+    sheet: Sheet,
+    direct: Vec<Vec<Change>>,
+    waiting: Vec<Vec<Change>>,
+    offers: Vec<Offer>,
+    /// What sending it is expected to do.
+    pub report: UpgradeReport,
+}
+
+#[derive(Default)]
+struct Selection {
+    rows: Vec<InputRow>,
+    errors: Vec<RowError>,
+    gaps: Gaps,
+}
+
+impl UpgradeRun {
+    pub async fn plan<'a, H: Host>(
+        &self,
+        host: &'a H,
+        mut sheet: Sheet,
+        user: &'a Identity,
+    ) -> Result<UpgradePlan<'a, H>, H::Error> {
+        let version = self.target_version::<H::Error>(&sheet)?;
+        sheet.options.version = Some(version);
+        sheet.options.amend = Amend::All;
+        // The content may equal that of an earlier revision.
+        sheet.options.force = true;
+        sheet.options.signer = None;
+        let own = &user.organisation;
+        let types = sheet.types();
+
+        let mut selection = self.select(host, &sheet, version, own).await?;
+        if selection.gaps.missing > 0 {
+            // The latest revisions may still be on their way to the node.
+            host.pause().await;
+            selection = self.select(host, &sheet, version, own).await?;
+        }
+        let (mut changes, refused) = changes_of(host, &sheet, &selection.rows).await?;
+        let mut errors = [selection.errors, refused].concat();
+        if !selects_key(&self.conditions, &sheet.options.rules) || changes.is_empty() {
+            errors.extend(unseen(&selection.gaps));
+        }
+        let payments = types.payments(changes.iter().map(|change| &change.edit), own, own).map_err(Error::unfit)?;
+        let mut report = UpgradeReport { version, errors, payments, ..UpgradeReport::default() };
+
+        let offers = offers((host, &types, own), &changes).await?;
+        let offered = BTreeSet::from_iter(offers.iter().flat_map(|offer| &offer.rows));
+        changes.retain(|change| !offered.contains(&change.row));
+        report.signed = offered.len();
+        report.proposals.extend(offers.iter().map(|offer| offer.proposal));
+        for (earlier, rows) in skip_proposed((host, &sheet), (user, true), &mut changes, Value::clone).await? {
+            report.proposed += rows.len();
+            report.proposals.extend(Hash::deserialize(&earlier["id"]));
+        }
+        let (waiting, direct): (Vec<_>, Vec<_>) =
+            by_parties(changes).into_iter().partition(|batch| waits_for(batch).is_some());
+        report.proposed += waiting.iter().flatten().count();
+        report.upgraded = direct.iter().flatten().count();
+        Ok(UpgradePlan { host, user, sheet, direct, waiting, offers, report })
+    }
+
+    fn target_version<E>(&self, Sheet { record_type, options }: &Sheet) -> Result<u64, E> {
+        let holds_key =
+            |field: &&String| options.rules.key.iter().any(|key| format!("{key}.").starts_with(&format!("{field}.")));
+        if let Some(field) = self.set.keys().chain(&self.remove).find(holds_key) {
+            return Err(Error::refused("bad-request", format!("{field} belongs to the key, which cannot change")));
+        }
+        let unversioned = || {
+            let detail =
+                format!("type {record_type} has no versions; its current definition applies to all its records");
+            Error::refused("bad-request", detail)
+        };
+        options.versions.as_ref().map(|versions| versions.current).ok_or_else(unversioned)
+    }
+
+    async fn select<H: Host>(&self, host: &H, sheet: &Sheet, version: u64, own: &Name) -> Result<Selection, H::Error> {
+        let types = sheet.types();
+        let is_named = selects_key(&self.conditions, &sheet.options.rules);
+        let mut selection = Selection::default();
+        let add = |record: Record, content: &Value| {
+            let consent = record.consent.as_deref();
+            let is_earlier = terms_of(consent) < version && record.superseded_by.is_none();
+            let Some(rules) = types.rules(&sheet.record_type, consent).filter(|_| is_earlier) else { return Ok(()) };
+            if !is_named && (is_final(rules, content) || !has_part(rules, &record, content, own)) {
+                return Ok(());
+            }
+            let content = self.changed(content);
+            if !self.consent
+                && let Some(reason) = unagreed(&types, &upgrade(&record, &content, version), &record, own)
+            {
+                selection.errors.push(RowError { row: 0, name: Some(record.name), changes: vec![], reason });
+            } else {
+                let given = SheetRow {
+                    content: Content::from_json(&content),
+                    revision: Some(record.revision),
+                    owner: Some(record.owner),
+                };
+                selection.rows.push(InputRow { number: selection.rows.len(), given, is_tied: false });
+            }
+            check_count(selection.rows.len() + selection.errors.len())
+        };
+        let gaps = for_each_record(host, sheet, &self.conditions, add).await?;
+        Ok(Selection { gaps, ..selection })
+    }
+
+    fn changed(&self, content: &Value) -> Value {
+        let mut fields = content.as_object().cloned().unwrap_or_default();
+        fields.retain(|field, _| !self.remove.contains(field));
+        fields.extend(self.set.clone());
+        fields.into()
+    }
+}
+
+impl<H: Host> UpgradePlan<'_, H> {
+    /// After an error, another run continues with what is left.
+    pub async fn send(mut self, sender: &impl UpgradeSender<H::Error>) -> Result<UpgradeReport, H::Error> {
+        let most = self.sheet.rows_per_transaction(COMPARED_ROWS);
+        self.report.upgraded = 0;
+        let report = RefCell::new(self.report);
+        for offer in self.offers.iter().filter(|offer| offer.asks_you) {
+            sender.sign(offer).await?;
+        }
+
+        let failure = RefCell::new(None);
+        let settle = |part: &[Change], outcome: Result<Hash, H::Error>| match outcome {
+            Ok(id) => {
+                report.borrow_mut().upgraded += part.len();
+                report.borrow_mut().transactions.push(id);
+            }
+            Err(error) if error.is(REFUSED_BY_KEEPER) => {
+                report.borrow_mut().errors.extend(part.iter().map(refused_by_keeper))
+            }
+            Err(error) => *failure.borrow_mut() = Some(error),
+        };
+        let commit = async |part: &[Change]| sender.commit(part).await;
+        // One at a time, because an upgrade may fund the next.
+        send_all(cut(&self.direct, most), (1, true), || failure.borrow().is_none(), commit, settle).await;
+        failure.into_inner().map_or(Ok(()), Err)?;
+
+        let send = async |part: &[Change]| sender.propose(part).await.map(|id| report.borrow_mut().proposals.push(id));
+        propose(cut(&self.waiting, most), false, send).await?;
+        let sign = async |offer: &Offer| sender.sign(offer).await;
+        sign_crossed((self.host, &self.sheet.types(), &self.user.organisation), &self.waiting, sign).await?;
+        Ok(report.into_inner())
+    }
+}
+
+/// The changes of the rows that can be upgraded, and the errors of the others.
+async fn changes_of<H: Host>(
+    host: &H,
+    sheet: &Sheet,
+    rows: &[InputRow],
+) -> Result<(Vec<Change>, Vec<RowError>), H::Error> {
+    let mut errors = Vec::new();
+    let mut verdicts = Vec::new();
+    let keep = |_, verdict: ComparedRow, _| verdicts.push(verdict);
+    let mut plan = survey((host, sheet), in_memory(rows), keep, |error| errors.push(error)).await?;
+    errors.extend(plan.deferred.values().cloned());
+    errors.iter().for_each(|error| plan.open[error.row] = None);
+    let load = Load::new(host, sheet.clone(), || in_memory(rows), plan);
+    load.verdicts.replace(verdicts);
+    let mut changes = Vec::new();
+    for page in load.pages(usize::MAX) {
+        changes.extend(load.changes(page?).await?);
+    }
+    Ok((changes, errors))
+}
+
+fn is_final(rules: &KeyRules, content: &Value) -> bool {
+    rules.states.as_ref().is_some_and(|states| states.steps.iter().all(|step| content[&states.field] != step.from))
+}
+
+fn has_part(rules: &KeyRules, record: &Record, content: &Value, own: &Name) -> bool {
+    record.owner == *own || is_party(rules, record, own) || rules.policies().any(|policy| may_ask(policy, content, own))
+}
+
+/// An upgrade as far as its moves depend on it. A node tells its parties.
+fn upgrade(record: &Record, content: &Value, version: u64) -> Edit {
+    let after = RecordConsent { terms: version, parties: vec![] };
+    let consent = EditConsent { before: record.consent.as_deref().cloned(), after };
+    Edit { consent: Some(consent.into()), ..replacement(record, Some(content)) }
+}
+
+/// The user has asked to renew consent, not to give it to a record that any member may have written.
+fn unagreed(types: &TypeCatalog, edit: &Edit, record: &Record, own: &Name) -> Option<Reason> {
+    if record.author.organisation == *own
+        || record.consent.as_ref().is_some_and(|consent| consent.parties.contains(own))
+    {
+        return None;
+    }
+    // If the moves cannot be read, the node refuses the row.
+    let payments = types.payments([edit], own, own).ok()?;
+    let owed = payments.iter().filter(|payment| matches!(payment.kind, "pay" | "reserve" | "issue"));
+    let owed = Vec::from_iter(owed.map(|payment| payment.text.as_str())).join(", ");
+    let detail = format!("you have not agreed that {owed}; to agree, give the option consent");
+    (!owed.is_empty()).then(|| Reason::refused(CONSENT_REQUIRED, detail))
+}
+
+fn refused_by_keeper(change: &Change) -> RowError {
+    let reason = Reason::refused(REFUSED_BY_KEEPER, KEEPER_REFUSAL);
+    RowError { row: change.row, name: change.name.clone(), changes: vec![], reason }
+}

@@ -1,0 +1,90 @@
+//! Takes many records to the current version of their type.
+
+use std::io::Write as _;
+
+use minidlt_client::{
+    ClientError, Progress as _,
+    api::record_types::{existing_type, fields},
+    counted,
+    keyed::CONSENT_REQUIRED,
+    proposals::{UpgradeReport, UpgradeRun, upgrade_all},
+};
+use minidlt_networks::interrupt::Interrupts;
+use minidlt_protocol::types::Name;
+
+use super::{
+    edit::assignment,
+    step::{advice, whole_value},
+};
+use crate::{
+    failure::{Failure, Interruption},
+    flags::connect::ConnectNode,
+    progress::Meter,
+    say,
+};
+
+/// Upgrade open records to the current version of their type, by agreement
+///
+/// An upgrade reverses the moves of a record's version, and applies those of the current one. Records that others must
+/// sign become one proposal per set of parties, who sign it or run the same command. Lists the records that cannot be
+/// upgraded, and exits with 1 if there are any. It is safe to repeat.
+#[derive(Debug, clap::Args)]
+pub struct Upgrade {
+    #[command(flatten)]
+    connect: ConnectNode,
+    /// The record type
+    #[arg(value_name = "TYPE")]
+    record_type: Name,
+    /// Filter by a condition, where OP is eq, ge, gt, le or lt; if repeated, all must match
+    #[arg(long = "where", value_name = "FIELD:OP:VALUE")]
+    conditions: Vec<String>,
+    /// Set a top-level field in each record, or without a value remove it; can be repeated
+    #[arg(long, value_name = "FIELD=VALUE", value_parser = assignment)]
+    set: Vec<(String, String)>,
+    /// Show what would happen, and what you would pay, without signing anything
+    #[arg(long)]
+    check: bool,
+    /// Also take the records that your organisation has not yet agreed to pay or issue; review them first
+    #[arg(long)]
+    consent: bool,
+}
+
+impl Upgrade {
+    pub async fn run(self) -> Result<(), Failure> {
+        let Self { connect, record_type, conditions, set, check, consent } = self;
+        let session = connect.session()?;
+        let fields = fields(&existing_type(&session.first_alive().await?.0, &record_type).await?);
+        let mut run = UpgradeRun::default();
+        run.conditions = conditions;
+        run.check = check;
+        run.consent = consent;
+        for (field, text) in set {
+            if text.is_empty() {
+                run.remove.push(field);
+            } else {
+                run.set.insert(field.clone(), whole_value(&fields, &field, &text)?);
+            }
+        }
+        let progress = Meter::new("records");
+        let ended = Interrupts::listen()?.unless_told(upgrade_all(&session, &record_type, &run, &progress)).await;
+        progress.finish();
+        let report = ended.map_err(|signal| Failure::interrupted(signal, Interruption(signal)))??;
+        let printed = lines(&record_type, &report, check).try_for_each(|line| writeln!(say::out(), "{line}"));
+        if report.errors.is_empty() {
+            return Ok(printed?);
+        }
+        let advice = advice(report.errors.iter().any(|error| error.reason.kind() == CONSENT_REQUIRED));
+        let what = format!("{} cannot be upgraded; {advice}", counted(report.errors.len(), "record"));
+        Err(Failure::failed(ClientError::Usage(what)))
+    }
+}
+
+fn lines(record_type: &Name, report: &UpgradeReport, is_check: bool) -> impl Iterator<Item = String> {
+    let UpgradeReport { version, upgraded, proposed, signed, proposals, errors, .. } = report;
+    let left = errors.iter().cloned().map(move |error| {
+        format!("{record_type} {}: {}", error.name.unwrap_or_default(), error.reason.into_objection().detail)
+    });
+    let unsent = if is_check { ", if it is run; nothing was signed" } else { "" };
+    let counts = format!("to version {version}: {upgraded} upgraded, {proposed} proposed, {signed} signed{unsent}");
+    left.chain(proposals.iter().map(|id| format!("proposal {id}"))).chain([counts])
+}

@@ -18,6 +18,23 @@ export function verbOf({ replaces, content }: api.Edit): Verb {
   return !replaces ? "Create" : content === undefined || content === null ? "Cancel" : "Amend";
 }
 
+/** Such as "from version 0 to 1 of its type", if a revision changes its record's version. */
+export function upgradeText(
+  before: api.RecordConsent | undefined,
+  after: api.RecordConsent | undefined,
+): string | undefined {
+  const from = before?.terms ?? 0;
+  return after && after.terms !== from ? `from version ${from} to ${after.terms} of its type` : undefined;
+}
+
+export function upgradeOf(edit: api.Edit): string | undefined {
+  return verbOf(edit) === "Amend" ? upgradeText(edit.consent?.before, edit.consent?.after) : undefined;
+}
+
+function deedOf(edit: api.Edit): Verb | "Upgrade" {
+  return upgradeOf(edit) ? "Upgrade" : verbOf(edit);
+}
+
 export function typesOf(edits: readonly api.Edit[] = []): readonly string[] {
   return [...new Set(edits.map(({ type }) => type))];
 }
@@ -29,8 +46,8 @@ export function editsTitle(edits: readonly api.Edit[], keys: Keys): string {
     const changes = verbOf(first) === "Amend" ? changesText(first, keys) : "";
     return `${editName(first, keys)}${changes && `: ${changes}`}`;
   }
-  const verbs = edits.map(verbOf);
-  const counts = (["Create", "Amend", "Cancel"] as const).flatMap((verb) => {
+  const verbs = edits.map(deedOf);
+  const counts = (["Create", "Amend", "Upgrade", "Cancel"] as const).flatMap((verb) => {
     const count = verbs.filter((one) => one === verb).length;
     return count > 0 ? [[verb, count] as const] : [];
   });
@@ -45,7 +62,7 @@ export function editsTitle(edits: readonly api.Edit[], keys: Keys): string {
 /** Such as "Cancel lot L-0042". */
 export function editName(edit: api.Edit, keys: Keys): string {
   const key = keyOf(keys.get(edit.type)?.keyed?.key ?? [], edit.before ?? edit.content);
-  return `${verbOf(edit)} ${key === undefined ? `a record of type ${edit.type}` : `${edit.type} ${plain(key, Infinity)}`}`;
+  return `${deedOf(edit)} ${key === undefined ? `a record of type ${edit.type}` : `${edit.type} ${plain(key, Infinity)}`}`;
 }
 
 /** Such as `kg 480 → 510, note none → "wet"`. */

@@ -14,7 +14,7 @@ import { LineTable, fitsLineTable } from "../ui/line-table.js";
 import { More } from "../ui/more.js";
 import { usePage } from "../ui/pager.js";
 import { Table } from "../ui/table.js";
-import { editName, typesOf, verbOf } from "./edit-titles.js";
+import { editName, typesOf, upgradeOf, verbOf } from "./edit-titles.js";
 import { ExactValue } from "./exact-value.js";
 import { Records } from "./records.js";
 import "./records.css";
@@ -50,6 +50,7 @@ export function Edits({ of: edits }: { readonly of: readonly api.Edit[] }) {
                 <span class="quiet">
                   {edit.owner && ` of ${edit.owner}`}
                   {verbOf(edit) !== "Create" && `, at revision ${edit.replaces}`}
+                  {upgradeOf(edit) && `, ${upgradeOf(edit)}`}
                   {verbOf(edit) === "Cancel" && ". This is permanent, and the key cannot be reused."}
                 </span>
               </p>

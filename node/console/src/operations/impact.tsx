@@ -13,7 +13,18 @@ import { RecordLink } from "../ui/record-link.js";
 
 export function TypeImpact({ of: set }: { readonly of: api.SetRecordType }) {
   const [now] = useRecordType(set.name, set.revision);
-  return now.state === "ready" ? <Scan key={writeJson(set)} set={set} now={now.value} /> : null;
+  if (now.state !== "ready") return null;
+  return (
+    <>
+      {now.value.versions && (
+        <Notice>
+          Existing records keep their version of this type, and can still take its steps and be cancelled. New rules
+          apply to them only if their parties agree to upgrade them.
+        </Notice>
+      )}
+      <Scan key={writeJson(set)} set={set} now={now.value} />
+    </>
+  );
 }
 
 function Scan({ set, now }: { readonly set: api.SetRecordType; readonly now: api.RecordType }) {

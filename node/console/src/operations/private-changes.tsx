@@ -10,6 +10,7 @@ import { type RecordType, useKnownTypes } from "../registry/record-types.js";
 import { useResource } from "../ui/load.js";
 import { ResourceView } from "../ui/notice.js";
 import { usePage } from "../ui/pager.js";
+import { upgradeText } from "./edit-titles.js";
 import { Changes } from "./edits.js";
 
 const PAGE = 5;
@@ -40,9 +41,11 @@ function Amendment({ terms, content, type }: PrivateRow & { readonly type: Recor
   if (!now || now.revision + 1 !== privateEditOf(terms)?.revision || now.other_owners?.length) {
     return <p class="quiet">Could not compare {visible(key)} with its previous revision. Read its full content.</p>;
   }
+  const upgrade = upgradeText(now.consent, terms.consent);
   return (
     <>
       <strong>{visible(`Changes to ${key} since revision ${now.revision}`)}</strong>
+      {upgrade && <p class="notice warn">This upgrades the record {upgrade}.</p>}
       <Changes of={differencesOf(changesOf(now.content, content), type.fields, content)} />
     </>
   );

@@ -125,7 +125,7 @@ function checkList(checks: readonly api.Check[], other: Pick<KeyedType, "checks"
     <ol>
       {checks.map((check, at) => (
         <li key={at}>
-          <code class="lines">{visible(check.rule)}</code>{" "}
+          <code class="lines">{visible(check.rule)}</code> {check.always && <Mark>on every revision</Mark>}
           {others?.has(writeJson(ordered(check))) === false && <Mark tone="warn">differs</Mark>}
           <p class="quiet small">{visible([check.field, check.message].filter(Boolean).join(": "))}</p>
         </li>

@@ -16,6 +16,12 @@ export interface RecordType extends api.RecordType {
   /** The name, if the schema has no title. */
   readonly title: string;
   readonly fields: readonly RecordField[];
+  /** Only if its records keep the version that was signed. */
+  readonly versions?: api.TypeVersions | undefined;
+}
+
+export function described({ name, versions }: Pick<RecordType, "name" | "versions">, type: api.RecordType): RecordType {
+  return { ...type, name, versions, title: titleOf(type.schema) ?? name, fields: recordFields(type) };
 }
 
 type RecordTypes = readonly [
@@ -60,8 +66,10 @@ export function RecordTypesProvider({ children }: { readonly children: Component
   const known = useMemo(() => new Map<string, RecordType>(), [ledger]);
   const load = async (signal: AbortSignal) => {
     const listed = await entriesAt(ledger, "record-types", changed);
-    const outdated = listed.filter(({ name, revision }) => (known.get(name)?.revision ?? -1) < revision);
-    await inParallel(outdated, ({ name }) => fetchInto(known, ledger, name, signal));
+    const outdated = listed.filter((type) =>
+      isNewer({ ...type, terms: type.versions?.current ?? 0 }, known.get(type.name)),
+    );
+    await inParallel(outdated, (type) => fetchInto(known, ledger, type, signal));
     return [...known.values()].sort((one, other) => one.title.localeCompare(other.title, undefined, { numeric: true }));
   };
   // A node serves a schema only once the next block proves it, so load at a change and again after it.
@@ -74,12 +82,26 @@ export function RecordTypesProvider({ children }: { readonly children: Component
   return <RecordTypesContext.Provider value={value}>{children}</RecordTypesContext.Provider>;
 }
 
-async function fetchInto(known: Map<string, RecordType>, ledger: Ledger, name: string, signal: AbortSignal) {
+/** A type can get a version without a new revision. */
+function isNewer(
+  { revision, terms = 0, versions }: Pick<RecordType, "revision" | "terms" | "versions">,
+  known?: RecordType,
+) {
+  return !known || revision > known.revision || terms > (known.terms ?? 0) || Boolean(versions && !known.versions);
+}
+
+async function fetchInto(
+  known: Map<string, RecordType>,
+  ledger: Ledger,
+  listed: api.ListedRecordType,
+  signal: AbortSignal,
+) {
+  const { name } = listed;
   signal.throwIfAborted();
   try {
     const { value } = await ledger.entry("record-types", name);
-    if ((known.get(name)?.revision ?? -1) >= value.revision) return;
-    known.set(name, { ...value, name, title: titleOf(value.schema) ?? name, fields: recordFields(value) });
+    const type = described(listed, value);
+    if (isNewer(type, known.get(name))) known.set(name, type);
   } catch (error) {
     if (!(error instanceof refusals.NotFound)) throw error;
   }

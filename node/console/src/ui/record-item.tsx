@@ -6,6 +6,7 @@ import type { ComponentChildren } from "preact";
 import { isObject, textOf } from "../formats/json.js";
 import { membersIn } from "../formats/record-fields.js";
 import type { RecordType } from "../registry/record-types.js";
+import { keyRulesOf } from "../registry/type-versions.js";
 import { FieldValue } from "./field-value.js";
 import "./items.css";
 import { Mark } from "./notice.js";
@@ -15,9 +16,11 @@ import { type RecordAddress, RecordLink } from "./record-link.js";
 const FIELDS = 4;
 
 type Summary = Pick<api.KeyedRecord, "content"> &
-  Partial<Pick<api.KeyedRecord, "cancelled" | "links" | "owner" | "superseded_by">>;
+  Partial<Pick<api.KeyedRecord, "cancelled" | "consent" | "links" | "owner" | "superseded_by">>;
 
-export function stateOf({ content }: Summary, { keyed }: RecordType): string | undefined {
+export function stateOf(record: Summary, type: RecordType): string | undefined {
+  const { content } = record;
+  const keyed = keyRulesOf(record, type);
   const state = keyed?.states && isObject(content) ? content[keyed.states.field] : undefined;
   return state === undefined ? undefined : textOf(state);
 }

@@ -15,8 +15,9 @@ import { Holders } from "../../operations/draft-view.js";
 import { Payments } from "../../operations/payments.js";
 import { Records } from "../../operations/records.js";
 import { checksOf } from "../../registry/record-type.js";
-import { useRecordType } from "../../registry/record-types.js";
+import { type RecordType, useRecordType } from "../../registry/record-types.js";
 import { WithRegistry, activeOrganisations, useRegistry } from "../../registry/registry.js";
+import { WithVersion } from "../../registry/type-versions.js";
 import { useKeyring } from "../../signing/key-choice.js";
 import { useConsent } from "../../signing/provider.js";
 import { Checkbox } from "../../ui/inputs.js";
@@ -40,6 +41,13 @@ function recordsOf(draft: Draft) {
   const isWritten = records.every((one) => one !== undefined && one !== null) && !cancels;
   const isPlain = others.length === 0 && !operation.batch?.edits && (records.length === 1 || attachments.length === 0);
   return type !== undefined && isWritten && isPlain ? { type, records } : undefined;
+}
+
+/** The version of their type that all its records get, if there is one. A correction keeps it. */
+function versionOf({ operation }: Draft, { versions }: RecordType): number | undefined {
+  const ofEdits = (operation.revise ?? []).map(({ consent }) => consent?.after.terms);
+  const all = new Set([...ofEdits, ...privateRecordsIn(operation).map(({ consent }) => consent?.terms ?? 0)]);
+  return versions?.current && all.size === 1 ? [...all][0] : undefined;
 }
 
 export function isCorrectable(draft: Draft): boolean {
@@ -67,7 +75,14 @@ export function Correction({ of: draft, close }: CorrectionProps) {
         {(before) => (
           <WithRegistry>
             <ResourceView of={definition} again={typeAgain}>
-              {(definition) => <Editor of={draft} before={{ ...before, definition }} close={close} />}
+              {(current) => (
+                <WithVersion
+                  of={{ consent: { terms: versionOf(draft, current) ?? Infinity, parties: [] } }}
+                  type={current}
+                >
+                  {(definition) => <Editor of={draft} before={{ ...before, definition }} close={close} />}
+                </WithVersion>
+              )}
             </ResourceView>
           </WithRegistry>
         )}
@@ -84,7 +99,7 @@ interface Contents {
 }
 
 interface EditorProps extends CorrectionProps {
-  readonly before: Contents & { readonly definition: api.RecordType };
+  readonly before: Contents & { readonly definition: RecordType };
 }
 
 function Editor({ of: draft, before, close }: EditorProps) {
@@ -125,14 +140,14 @@ function Editor({ of: draft, before, close }: EditorProps) {
     // In a private type, corrected fields can name other holders.
     const isByType = Boolean(before.definition.keyed?.private && terms);
     const hasChecks = before.definition.keyed && checksOf(before.definition).length > 0;
-    const compared = isByType || (hasChecks && isAtHome) ? await sheet.table.compare(sheet.rows) : [];
+    const compared = isByType || (hasChecks && isAtHome) ? await sheet.table.compare(sheet.rows, sheet.options) : [];
     for (const [nth, { refusal }] of compared.entries()) {
       if (!refusal || !(isByType || refusal.kind === "record-does-not-fit")) continue;
       show([...records.keys()].filter((at) => !leftOut[at])[nth] ?? at);
       throw badFieldsOf(refusal);
     }
     const signed = isByType && compared.filter(({ status }) => status === "new" || status === "changed");
-    const moved = before.definition.keyed?.moves && (await sheet.table.preview(sheet.rows));
+    const moved = before.definition.keyed?.moves && (await sheet.table.preview(sheet.rows, sheet.options));
     if (moved?.errors[0]) throw new Error(moved.errors[0].detail);
     const preview = (
       <Preview contents={contents}>
@@ -228,14 +243,21 @@ function Preview({ contents, children }: { readonly contents: Contents; readonly
 }
 
 /** The corrected keyed records as rows to load. An amendment replaces the same revision as before. */
-function sheetOf(ledger: Ledger, { operation }: Draft, { type, records }: Contents, { keyed }: api.RecordType) {
+function sheetOf(ledger: Ledger, draft: Draft, { type, records }: Contents, definition: RecordType) {
+  const { operation } = draft;
+  const typeVersion = versionOf(draft, definition);
+  const options = typeVersion === undefined ? {} : { typeVersion };
   const secrets = privateRecordsIn(operation);
   const rows = records.flatMap((record, at) => {
     const { replaces = (privateEditOf(secrets[at])?.revision ?? 1) - 1, owner } = operation.revise?.[at] ?? {};
     return record === undefined ? [] : { ...(record as object), _revision: replaces, _owner: owner };
   });
-  const isByType = keyed?.private && privateEditOf(operation.private)?.is !== "amend";
-  return { rows, table: ledger.records(type, secrets[0] && !isByType ? { privateTo: holdersBefore(secrets[0]) } : {}) };
+  const isByType = definition.keyed?.private && privateEditOf(operation.private)?.is !== "amend";
+  return {
+    rows,
+    options,
+    table: ledger.records(type, secrets[0] && !isByType ? { privateTo: holdersBefore(secrets[0]) } : {}),
+  };
 }
 
 /** Proposes the same with other contents, and returns the new id. */
@@ -243,7 +265,7 @@ async function propose(
   ledger: Ledger,
   draft: Draft,
   { type, records, files }: Contents,
-  { table, rows }: ReturnType<typeof sheetOf>,
+  { table, rows, options }: ReturnType<typeof sheetOf>,
   reason: string,
 ) {
   const { revise, batch, private: terms } = draft.operation;
@@ -251,7 +273,7 @@ async function propose(
   const [only] = records;
   const privately = terms && { privateTo: terms.holders };
   const attached = files.length > 0 && { attachments: files };
-  if (records.length > 1 && !batch) {
+  if (records.length > 1 && !batch && options.typeVersion === undefined) {
     const edits = revise?.flatMap((edit, at) => (records[at] === undefined ? [] : { ...edit, content: records[at] }));
     // The corrected records may have other parties, so the client works out their consent again.
     for (const edit of edits ?? []) delete edit.consent;
@@ -260,7 +282,7 @@ async function propose(
   }
   if (revise ?? batch ?? terms?.keyed) {
     const amend = rows.some(({ _revision }) => _revision > 0);
-    const { proposals } = await table.load(rows, { ...replacing, ...attached, amend, propose: true });
+    const { proposals } = await table.load(rows, { ...options, ...replacing, ...attached, amend, propose: true });
     return proposals[0] ?? draft.id;
   }
   const kept = terms?.until !== undefined && { keepForMs: terms.until - Date.now() };

@@ -2,8 +2,9 @@
 
 import { type api, visible, writeJson } from "minidlt/browser";
 
+import { omitted } from "../../formats/json.js";
 import { checksOf } from "../../registry/record-type.js";
-import { InputField } from "../../ui/inputs.js";
+import { Checkbox, InputField } from "../../ui/inputs.js";
 import { useResource } from "../../ui/load.js";
 import { RemoveButton } from "../../ui/remove-button.js";
 import { Reader, RefusedFile } from "../submit/reader.js";
@@ -18,7 +19,7 @@ interface CheckListProps {
 
 export function CheckList({ of: checks, step, set }: CheckListProps) {
   const suffix = step ? visible(` for ${step.from} → ${step.to}`) : "";
-  const input = (at: number, name: keyof api.Check) => ({
+  const input = (at: number, name: "rule" | "message" | "field") => ({
     value: checks[at]?.[name] ?? "",
     onInput: ({ target }: Event) => {
       const { message, field, ...rest }: api.Check = { ...checks[at]!, [name]: (target as HTMLInputElement).value };
@@ -27,7 +28,7 @@ export function CheckList({ of: checks, step, set }: CheckListProps) {
   });
   return (
     <div class="stack">
-      {checks.map((_, at) => (
+      {checks.map((check, at) => (
         <fieldset key={at} role="group">
           <legend>{`Check ${at + 1}${suffix}`}</legend>
           <textarea class="mono" aria-label="Rule" placeholder="self.due >= self.issued" {...input(at, "rule")} />
@@ -36,6 +37,15 @@ export function CheckList({ of: checks, step, set }: CheckListProps) {
             <InputField label="Field (optional)" {...input(at, "field")} />
             <RemoveButton label={`Remove check ${at + 1}${suffix}`} remove={() => set(checks.toSpliced(at, 1))} />
           </div>
+          {!step && (
+            <Checkbox
+              label="Run on every revision, including steps and cancellations"
+              checked={check.always === true}
+              set={(always) =>
+                set(checks.with(at, always ? { ...check, always } : (omitted(check, ["always"]) as api.Check)))
+              }
+            />
+          )}
         </fieldset>
       ))}
       <div>

@@ -6,7 +6,7 @@ import { KeyFacts, keyFacts } from "../../registry/key-rules.js";
 import { StatusMark } from "../../registry/members.js";
 import { PolicyTree } from "../../registry/policy-tree.js";
 import { changeOf } from "../../registry/record-type.js";
-import { useRecordType } from "../../registry/record-types.js";
+import { type RecordType, useRecordType } from "../../registry/record-types.js";
 import { useRegistry } from "../../registry/registry.js";
 import { SchemaTable } from "../../registry/schema-table.js";
 import { useSigning } from "../../signing/provider.js";
@@ -39,7 +39,7 @@ export function RecordTypeEntry({ name }: { readonly name: string }) {
 
 interface FactsProps {
   readonly name: string;
-  readonly type: api.RecordType;
+  readonly type: RecordType;
   readonly edit: Opener | undefined;
 }
 
@@ -59,6 +59,9 @@ function Facts({ name, type, edit }: FactsProps) {
         <StatusMark of={standing} />
         <PeriodStatement type={name} />
       </div>
+      {type.versions && (
+        <p>New records get version {type.versions.current}. Each record keeps the version that was signed.</p>
+      )}
       <SchemaTable schema={schema} />
       <h2>Who has to sign a {keyed && "new "}record</h2>
       {policy ? <PolicyTree policy={policy} /> : <p>Only its author.</p>}
@@ -89,7 +92,9 @@ function Facts({ name, type, edit }: FactsProps) {
             onClick={() =>
               void sign({
                 what: { change: { set_record_type } },
-                ...(isActive && { warning: "Records of this type are rejected until it is resumed." }),
+                ...(isActive && {
+                  warning: `${type.versions ? "New records" : "Records"} of this type are rejected until it is resumed.`,
+                }),
               })
             }
           >

@@ -43,7 +43,8 @@ export function Actions({ record, type, title, again }: ActionsProps) {
   const isHeld = !holders || (holders.includes(session.me.identity.organisation) && !superseded_by);
   const own = session.me.identity.organisation;
   const hasLeft = holders && !holders.includes(own) && !record.readers?.includes(own);
-  const mayEdit = isHeld && hasRole(session, "submitter") && isActive(type) && !cancelled;
+  const takesEdits = isActive(type) || type.versions !== undefined;
+  const mayEdit = isHeld && hasRole(session, "submitter") && takesEdits && !cancelled;
   const [advice, askAgain] = useResource(
     async () => (mayEdit ? adviceFor(record, type) : undefined),
     [mayEdit, revision, type],

@@ -9,6 +9,7 @@ import { useSession } from "../../ledger/session.js";
 import { audienceOf } from "../../operations/audience.js";
 import { type RecordType, useRecordTypes } from "../../registry/record-types.js";
 import { WithRegistry } from "../../registry/registry.js";
+import { WithVersion, earlierVersionOf } from "../../registry/type-versions.js";
 import { PrivateElsewhere } from "../../signing/foreign-node.js";
 import { Members } from "../../ui/field-value.js";
 import { useLiveResource } from "../../ui/load.js";
@@ -54,7 +55,13 @@ function Lookup({ type, address }: { readonly type: RecordType; readonly address
   const [record, again] = useLiveResource(() => recordAt(ledger, address), [], useRecordUpdates(REFRESH_MS));
   const title = visible(`${type.title} ${record.state === "ready" ? record.value.key : address.name}`);
   useEffect(() => void (document.title = `${title} · minidlt`), [title]);
-  if (record.state === "ready") return <Details record={record.value} type={type} title={title} again={again} />;
+  if (record.state === "ready") {
+    return (
+      <WithVersion of={record.value} type={type}>
+        {(type) => <Details record={record.value} type={type} title={title} again={again} />}
+      </WithVersion>
+    );
+  }
   const error = record.state === "failed" ? record.error : undefined;
   return (
     <>
@@ -91,6 +98,8 @@ function Details({ record, type, title, again }: DetailsProps) {
     links,
     other_owners: others = [],
   } = record;
+  const earlier = earlierVersionOf(record, type);
+  const current = type.versions?.current ?? 0;
   return (
     <>
       <header class="record-head">
@@ -102,6 +111,7 @@ function Details({ record, type, title, again }: DetailsProps) {
           </div>
           <p class="quiet">
             Created by {owner}. {audienceOf(record)}
+            {current > 0 && ` Version ${earlier ?? current} of its type applies.`}
           </p>
         </div>
         <Actions record={record} type={type} title={title} again={again} />
@@ -113,6 +123,12 @@ function Details({ record, type, title, again }: DetailsProps) {
         <Notice tone="warn">
           {own} has revision {record.revision}, and does not get later ones.
           {superseded_by && ` It is superseded by revision ${superseded_by}.`}
+        </Notice>
+      )}
+      {earlier !== undefined && !cancelled && (
+        <Notice>
+          This record keeps the steps and payments of version {earlier}; new records get version {current}. Its parties
+          can agree to upgrade it with <code>minidlt record upgrade {type.name}</code>.
         </Notice>
       )}
       {others.length > 0 && (

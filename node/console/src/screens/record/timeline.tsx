@@ -69,6 +69,7 @@ function Revision({ of, record, type }: TimelineProps & { readonly of: api.Histo
   } = of;
   const step = changes.find(({ field }) => field === type.keyed?.states?.field);
   const deed = cancelled ? "Cancelled" : revision === 1 ? "Created" : step ? `Marked as ${textOf(step.to)}` : "Amended";
+  const version = type.versions?.current ? ` under version ${of.consent?.terms ?? 0}` : "";
   const added = documents.filter((one) => one.transaction === transaction).map(({ name }) => name);
   // Nodes do not know them of a block from before a recovery.
   const signers = [author, ...(endorsers ?? [])];
@@ -77,7 +78,7 @@ function Revision({ of, record, type }: TimelineProps & { readonly of: api.Histo
   return (
     <li>
       <div class="head">
-        <strong>{visible(deed)}</strong>
+        <strong>{visible(deed + version)}</strong>
         <span class="quiet small">
           <Time ms={created} short />
         </span>

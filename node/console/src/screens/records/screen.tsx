@@ -56,6 +56,9 @@ function OfType({ type }: { readonly type: RecordType }) {
   const [exporting, setExporting] = useState<{ readonly lines?: string }>();
   const [title, isKeyed] = [visible(type.title), type.keyed !== undefined];
   const isSuspended = type.standing === "suspended";
+  const hasMatch = [type, ...(type.versions?.earlier ?? [])].some(({ keyed }) =>
+    keyed?.states?.steps.some(({ match }) => match),
+  );
   // After the frame has set its own.
   useEffect(() => void (document.title = `${title} · minidlt`));
   return (
@@ -89,7 +92,7 @@ function OfType({ type }: { readonly type: RecordType }) {
           <PeriodStatement type={type.name} />
         </div>
       </div>
-      {type.keyed?.states?.steps.some(({ match }) => match) && <Breaks type={type} />}
+      {hasMatch && <Breaks type={type} />}
       <Filters fields={columnsOf(fields, true)} isKeyed={isKeyed} view={view} show={show} />
       <Totals list={list} columns={columns} view={view} show={show} />
       <section class="card record-list" aria-label="Records" aria-busy={list.isPending}>

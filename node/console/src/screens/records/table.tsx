@@ -6,6 +6,7 @@ import { go, href } from "../../browser/router.js";
 import { alignmentOf, placesOf, unitOf } from "../../formats/amounts.js";
 import { type RecordField, isLines } from "../../formats/record-fields.js";
 import { counted } from "../../formats/words.js";
+import { VersionMark } from "../../registry/type-versions.js";
 import { FieldValue } from "../../ui/field-value.js";
 import { Mark } from "../../ui/notice.js";
 import { SortButton, SortHeading } from "../../ui/sort-heading.js";
@@ -85,6 +86,7 @@ export function RecordTable({ fields, list: { rows, wanted, scan }, view, show }
                   </a>{" "}
                   {row.keyed?.cancelled && <Mark tone="bad">cancelled</Mark>}
                   {row.keyed?.superseded_by && <Mark tone="warn">superseded</Mark>}
+                  {row.keyed && <VersionMark of={row.keyed} type={scan.source.type} />}
                 </th>
                 {kept.slice(1).map(({ id, cell, style }) => (
                   <td key={id} class={style}>

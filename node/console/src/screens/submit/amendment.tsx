@@ -12,6 +12,7 @@ import { useSession } from "../../ledger/session.js";
 import { Payments } from "../../operations/payments.js";
 import { type RecordType, useRecordTypes } from "../../registry/record-types.js";
 import { WithRegistry, activeOrganisations, useRegistry } from "../../registry/registry.js";
+import { WithVersion } from "../../registry/type-versions.js";
 import { prepare } from "../../signing/draft.js";
 import { KeyChoice, useKeyring } from "../../signing/key-choice.js";
 import { useConsent } from "../../signing/provider.js";
@@ -50,7 +51,15 @@ export function Amendment({ type: typeName, name, holders }: AmendmentProps) {
       <Notice>This record is cancelled, so it cannot be amended.</Notice>
     ) : (
       <ResourceView of={types} again={typesAgain}>
-        {() => <WithRegistry>{type && <Editor {...{ type, first: record, read, page }} />}</WithRegistry>}
+        {() => (
+          <WithRegistry>
+            {type && (
+              <WithVersion of={record} type={type}>
+                {(type) => <Editor {...{ type, first: record, read, page }} />}
+              </WithVersion>
+            )}
+          </WithRegistry>
+        )}
       </ResourceView>
     );
   return (

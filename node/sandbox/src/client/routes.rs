@@ -50,7 +50,8 @@ pub(super) fn answer(network: &mut Network, user: &Identity, target: &str, body:
         ["record-types", name] => json!({"value": registry.record_types.get(&named(name)?).ok_or_else(not_found)?}),
         ["record-types", name, "compare"] => {
             let rows = serde_json::from_str(&body.unwrap_or_default()).map_err(Error::fault)?;
-            json!(network.compare(user, &named(name)?, rows, None, Cover::Previewed)?)
+            let version = query.get("version").map(|text| text.parse()).transpose().map_err(Error::fault)?;
+            json!(network.compare(user, &named(name)?, rows, version, Cover::Previewed)?)
         }
         ["records", name] => {
             records::list(network, member, &named(name)?, &query.all("where"), query.get("private").is_some())?

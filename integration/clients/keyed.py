@@ -313,6 +313,20 @@ class Keyed(unittest.TestCase):
         self.assertEqual([error["kind"] for error in requests.step("done")["errors"]], ["consent-required"])
         self.assertEqual(requests.step("done", consent=True)["stepped"], 1)
 
+    def test_record_keeps_its_version_until_it_is_upgraded(self) -> None:
+        name = f"grant-{time.time_ns()}"
+        issuer = {"organisation": "Org01", "role": "submitter"}
+        self.admin.book(name).define({"decimals": 0, "issue": issuer}, endorsers=self.admins)
+        grants = self.ledger.records(name)
+        for amount in (9, 12):
+            keyed = {"key": ["id"], "moves": [{"book": name, "asset": "EUR", "to": "Org01", "amount": amount}]}
+            self.admin.records(name).define({"schema": {}, "keyed": keyed}, endorsers=self.admins)
+            grants.load([{"id": "1"}])
+        self.assertEqual(grants.get("1")["consent"]["terms"], 0)
+        report = grants.upgrade()
+        self.assertEqual((report["upgraded"], report["payments"][0]["amount"]), (1, 3))
+        self.assertEqual(grants.get("1")["consent"]["terms"], 1)
+
     def test_private_payments_are_matched_and_decided_by_the_keeper(self) -> None:
         ledger, third, policy = self.ledger, self.third, {"organisation": "Org01", "role": "submitter"}
         book, issue, pay = (f"{name}-{time.time_ns()}" for name in ("gold", "mint", "sale"))

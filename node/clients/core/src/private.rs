@@ -93,7 +93,8 @@ pub async fn edits_of<'a, H: Host>(
 ) -> Result<Vec<Option<Edit>>, H::Error> {
     let records = operation.private_records();
     let (mut edits, mut groups) = (vec![None; records.len()], BTreeMap::<_, Vec<_>>::new());
-    for (at, (private, content)) in records.iter().zip(contents).enumerate() {
+    let contents = Vec::from_iter(contents);
+    for (at, (private, content)) in records.iter().zip(&contents).enumerate() {
         edits[at] = creation(private, content);
         let Some((name, keyed)) = private.record_type.as_ref().zip(private.keyed) else { continue };
         let (Some(rules), revision @ Some(_)) = (types.get(name), keyed.replaces()) else { continue };
@@ -120,8 +121,13 @@ pub async fn edits_of<'a, H: Host>(
             let Some(current) = verdict.current.filter(|_| is_it) else { continue };
             let before = current.consent.as_deref().cloned();
             let consent = records[at].consent.clone().map(|after| EditConsent { before, after }.into());
-            edits[at] =
-                Some(Edit { content: (!cancel).then_some(row.content), consent, ..replacement(&current, None) });
+            let documents = contents[at].attachments.clone();
+            edits[at] = Some(Edit {
+                content: (!cancel).then_some(row.content),
+                consent,
+                documents,
+                ..replacement(&current, None)
+            });
         }
     }
     Ok(edits)

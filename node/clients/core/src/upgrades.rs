@@ -10,7 +10,7 @@ use minidlt_rules::{
     inventory::Gaps,
     keyed::{Edit, EditConsent, RecordConsent, terms_of},
     registry::KeyRules,
-    rows::{COMPARED_ROWS, ComparedRow, Record, SheetRow},
+    rows::{COMPARED_ROWS, ComparedRow, Record, RowStatus, SheetRow},
 };
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -86,7 +86,6 @@ pub struct UpgradePlan<'a, H> {
     pub report: UpgradeReport,
 }
 
-#[derive(Default)]
 struct Selection {
     rows: Vec<InputRow>,
     errors: Vec<RowError>,
@@ -156,31 +155,32 @@ impl UpgradeRun {
     async fn select<H: Host>(&self, host: &H, sheet: &Sheet, version: u64, own: &Name) -> Result<Selection, H::Error> {
         let types = sheet.types();
         let is_named = selects_key(&self.conditions, &sheet.options.rules);
-        let mut selection = Selection::default();
+        // Only a node knows which records of a private book are from version 4 of the rules. They need an upgrade, too.
+        let may_be_legacy = sheet.has_private_type() && types.has_moves(&sheet.record_type);
+        let mut rows = Vec::new();
+        let mut unagreed_rows = Vec::new();
+        let mut reasons = Vec::new();
         let add = |record: Record, content: &Value| {
             let consent = record.consent.as_deref();
-            let is_earlier = terms_of(consent) < version && record.superseded_by.is_none();
-            let Some(rules) = types.rules(&sheet.record_type, consent).filter(|_| is_earlier) else { return Ok(()) };
+            let is_earlier = terms_of(consent) < version;
+            let may_be_due = (is_earlier || may_be_legacy) && record.superseded_by.is_none();
+            let Some(rules) = types.rules(&sheet.record_type, consent).filter(|_| may_be_due) else { return Ok(()) };
             if !is_named && (is_final(rules, content) || !has_part(rules, &record, content, own)) {
                 return Ok(());
             }
-            let content = self.changed(content);
-            if !self.consent
-                && let Some(reason) = unagreed(&types, &upgrade(&record, &content, version), &record, own)
-            {
-                selection.errors.push(RowError { row: 0, name: Some(record.name), changes: vec![], reason });
-            } else {
-                let given = SheetRow {
-                    content: Content::from_json(&content),
-                    revision: Some(record.revision),
-                    owner: Some(record.owner),
-                };
-                selection.rows.push(InputRow { number: selection.rows.len(), given, is_tied: false });
-            }
-            check_count(selection.rows.len() + selection.errors.len())
+            let content = if is_earlier { self.changed(content) } else { content.clone() };
+            let reason = unagreed(&types, &upgrade(&record, &content, version), &record, own).filter(|_| !self.consent);
+            let list = if reason.is_some() { &mut unagreed_rows } else { &mut rows };
+            let content = Content::from_json(&content);
+            let given = SheetRow { content, revision: Some(record.revision), owner: Some(record.owner) };
+            list.push(InputRow { number: list.len(), given, is_tied: false });
+            reasons.extend(reason);
+            check_count(rows.len() + unagreed_rows.len())
         };
         let gaps = for_each_record(host, sheet, &self.conditions, add).await?;
-        Ok(Selection { gaps, ..selection })
+        let verdicts = sheet.compare(host, &unagreed_rows).await?;
+        let due = verdicts.iter().zip(reasons).filter(|(verdict, _)| verdict.status != RowStatus::Unchanged);
+        Ok(Selection { rows, errors: due.map(|(verdict, reason)| reason.at(0, verdict)).collect(), gaps })
     }
 
     fn changed(&self, content: &Value) -> Value {

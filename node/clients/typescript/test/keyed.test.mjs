@@ -159,6 +159,22 @@ describe("records with a key", () => {
     assert.equal((await ledger.records(name).step("done", { consent: true })).stepped, 1);
   });
 
+  test("keep their version until they are upgraded", async () => {
+    const name = `grant-${Date.now()}`;
+    const how = { endorsers: [second.user, third.user] };
+    await admin.book(name).define({ decimals: 0, issue: { organisation: "Org01", role: "submitter" } }, how);
+    const grants = ledger.records(name);
+    for (const amount of [9, 12]) {
+      const moves = [{ book: name, asset: "EUR", to: "Org01", amount }];
+      await admin.records(name).define({ schema: {}, keyed: { key: ["id"], moves } }, how);
+      await grants.load([{ id: "1" }]);
+    }
+    assert.equal((await grants.get("1")).consent.terms, 0);
+    const { upgraded, payments } = await grants.upgrade();
+    assert.deepEqual([upgraded, payments[0].amount], [1, "3"]);
+    assert.equal((await grants.get("1")).consent.terms, 1);
+  });
+
   test("move private balances: they are matched, and the keeper decides them", async (t) => {
     const [book, ISSUE, PAY] = ["gold", "mint", "sale"].map((name) => `${name}-${Date.now()}`);
     const [gold, ours, theirs] = [ledger.book(book), ledger.records(PAY), third.records(PAY)];

@@ -41,12 +41,19 @@ function Amendment({ terms, content, type }: PrivateRow & { readonly type: Recor
   if (!now || now.revision + 1 !== privateEditOf(terms)?.revision || now.other_owners?.length) {
     return <p class="quiet">Could not compare {visible(key)} with its previous revision. Read its full content.</p>;
   }
+  const changes = changesOf(now.content, content);
   const upgrade = upgradeText(now.consent, terms.consent);
   return (
     <>
       <strong>{visible(`Changes to ${key} since revision ${now.revision}`)}</strong>
       {upgrade && <p class="notice warn">This upgrades the record {upgrade}.</p>}
-      <Changes of={differencesOf(changesOf(now.content, content), type.fields, content)} />
+      {!upgrade && changes.length === 0 && type.versions && type.keyed?.moves && (
+        <p class="notice">
+          No field changes. If the record is from version 4 of the rules, this can upgrade it: its agreed steps then no
+          longer need each holder’s node.
+        </p>
+      )}
+      <Changes of={differencesOf(changes, type.fields, content)} />
     </>
   );
 }

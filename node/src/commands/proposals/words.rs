@@ -61,7 +61,7 @@ pub fn review_text(Review { draft, moves, .. }: &Review, signer: &Name, keys: &K
     let body = &draft.body;
     let what = format!("{}  {}", body.author, does(&body.operation, draft.contents(), &body.author, keys));
     // A private revision does not tell the version that it replaces.
-    let upgrades = moves.iter().flatten().filter(|edit| upgrade_of(edit).is_some());
+    let upgrades = moves.iter().flatten().filter(|edit| upgrade_of(edit).is_some() || edit.before == edit.content);
     let upgrades = upgrades.map(|edit| one_line(&keys.tell(edit, &body.author.organisation))).collect();
     [vec![what], upgrades, payments((draft, moves), signer, keys)].concat().join("; ")
 }

@@ -79,6 +79,9 @@ impl Keys {
         match upgrade_of(edit) {
             Some([from, to]) if is_unchanged => format!("upgrades {record} from version {from} to {to}"),
             Some([from, to]) => format!("{told}, and upgrades it from version {from} to {to}"),
+            None if is_unchanged && edit.consent.is_some() => format!(
+                "upgrades {record} to version 5 of the rules, so that agreed steps no longer need each holder's node"
+            ),
             None => told,
         }
     }

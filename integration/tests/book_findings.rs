@@ -89,7 +89,8 @@ fn issue_without_the_issuer_is_found_and_proven_from_rebuilt_books_and_a_pruned_
     cluster.wait_ready(2);
     expect(cluster, READER, "book check --proofs findings", 1, &finding);
 
-    let mut verify = program(&["verify-receipt", "--show", "--genesis"]);
+    let mut verify = program(&[]);
+    verify.args(["verify-receipt", "--show", "--genesis"]);
     verify.arg(cluster.network().join("genesis.yaml"));
     verify.arg(cluster.directory.path().join(format!("findings/{id}.finding")));
     let said = run(&mut verify);

@@ -16,6 +16,7 @@ use crate::{
 };
 
 #[derive(Debug)]
+#[non_exhaustive]
 pub enum Rechecked {
     Passed(CheckReport),
     /// A content that the organisation should have, or its index, is not here.

@@ -19,7 +19,7 @@ use crate::{progress::Meter, say};
 const SHOWN_BALANCES: usize = 10;
 
 /// `connect` is called only for such operations. Signing continues without a node.
-pub async fn show(operation: &Operation, connect: impl FnOnce() -> Result<Session, ClientError>) {
+pub async fn show(operation: &Operation, connect: impl Fn() -> Result<Session, ClientError>) {
     let Operation::Change(change) = operation else { return };
     if let Change::RemoveOrganisation(remove) = &**change {
         let shown = async { warn_of_balances(&remove.organisation, connect()?).await }.await;
@@ -31,6 +31,9 @@ pub async fn show(operation: &Operation, connect: impl FnOnce() -> Result<Sessio
         && let Ok(record_type) = set.compile()
     {
         warn_of_ambiguous_checks(&set.name, &record_type);
+        if let Err(error) = super::keeper_targets::warn(&set.name, &record_type, &connect).await {
+            say::note(format_args!("it is unknown whether the keeper has the records that its checks read: {error}"));
+        }
     }
     let Change::SetRecordType(set @ SetRecordType { keyed: Some(_), revision: Some(_), .. }) = &**change else {
         return;

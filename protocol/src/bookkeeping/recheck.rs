@@ -216,6 +216,10 @@ impl Contents for Recheck<'_> {
         self.contents.is_written_off(id)
     }
 
+    fn awaits_any(&self, record_type: &Name) -> Result<bool, HoldingsError> {
+        self.contents.awaits_any(record_type)
+    }
+
     fn purged_scopes(&self, record_type: &Name) -> Result<Vec<Scope>, HoldingsError> {
         self.contents.purged_scopes(record_type)
     }

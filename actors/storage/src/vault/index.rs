@@ -339,6 +339,11 @@ impl Contents for IndexedContents<'_> {
         Ok(self.vault.is_lacking(id).map_err(|error| StateError(error.to_string()))? && self.is_shared(id)?)
     }
 
+    fn awaits_any(&self, record_type: &Name) -> Result<bool, HoldingsError> {
+        self.has(record_type)?;
+        Ok(self.gaps.borrow().values().any(|gap| gap.record_type.as_ref() == Some(record_type) && !gap.written_off))
+    }
+
     fn purged_scopes(&self, record_type: &Name) -> Result<Vec<Scope>, HoldingsError> {
         // It waits for the index. The type may have no other entries left.
         self.has(record_type)?;

@@ -63,6 +63,11 @@ impl Contents for VaultView<'_> {
         Ok(locations.into_iter().cloned().collect())
     }
 
+    fn awaits_any(&self, record_type: &Name) -> Result<bool, HoldingsError> {
+        let mut awaited = self.select(&self.vault.index.awaited, record_type);
+        Ok(awaited.any(|revision| !self.vault.is_written_off(&revision.id.record, self.organisation)))
+    }
+
     fn purged_scopes(&self, record_type: &Name) -> Result<Vec<Scope>, HoldingsError> {
         Ok(self.vault.index.purged_scopes.iter().filter(|scope| scope.record_type == *record_type).cloned().collect())
     }

@@ -45,6 +45,11 @@ pub trait Contents {
         Ok(false)
     }
 
+    /// Whether a revision of this type is missing, and not written off.
+    fn awaits_any(&self, _record_type: &Name) -> Result<bool, HoldingsError> {
+        Ok(false)
+    }
+
     /// The scopes of a type in which a record was purged: at least those that this organisation is in.
     fn purged_scopes(&self, _record_type: &Name) -> Result<Vec<Scope>, HoldingsError> {
         Ok(vec![])

@@ -13,7 +13,10 @@ use super::{
 };
 use crate::{
     decision::Basis,
-    keyed::{EditRefusal, Lookup, Moment, RecordId, RecordTable, Reference, Target, Targets, keyed_type, split_name},
+    keyed::{
+        EditRefusal, EditVersions, Lookup, Moment, RecordId, RecordTable, Reference, Target, Targets, keyed_type,
+        split_name,
+    },
     private::PrivateRefused,
 };
 use minidlt_core::types::Name;
@@ -58,14 +61,20 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         from: &Referrer<'_>,
     ) -> Result<Option<Standing>, HoldingsError> {
         let (field, target, name) = reference;
+        // Otherwise a record could reserve an amount, and never take the step that reads its target.
+        let is_read =
+            EditVersions::of(from.edit, self.registry)?.after.record_type.has_check(|uses| uses.refs.contains(*field));
+        let is_needed = is_read || self.is_asset(reference, from);
         match self.meaning(reference, None, from)? {
+            // The keeper may have lacked it, and so have trusted the author.
+            Meaning::Private(_) if self.occasion == Occasion::Audit && !is_needed => Ok(Some(Standing::Active)),
             Meaning::Private(held) => Ok(Some(held.last.standing)),
             Meaning::Unknown
                 if self.occasion == Occasion::Audit || self.has_bought(from.author, reference, from)? =>
             {
                 Ok(Some(Standing::Active))
             }
-            Meaning::Unknown if self.own != from.author && self.is_asset(reference, from) => {
+            Meaning::Unknown if self.own != from.author && is_needed => {
                 self.await_target(reference, from)?;
                 Err(EditRefusal::UnreadableTarget { field: (*field).clone(), target: format!("{target} {name}") }
                     .into())
@@ -122,10 +131,20 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         let (key, named_owner) = split_name(name, rules, self.registry);
         let has_one_meaning = rules.common || named_owner.is_some();
         let knows_origin = origin.is_none_or(|origin| origin.is_exact);
-        if is_audit && !knows_origin && !has_one_meaning {
-            return Ok(Meaning::Unknown);
-        }
         let moment = origin.map_or(from.moment, |origin| origin.moment);
+        if !knows_origin && !has_one_meaning {
+            if is_audit {
+                return Ok(Meaning::Unknown);
+            }
+            // Otherwise a party could create a namesake, and amend the record until the link's origin is out of reach.
+            let bare = RecordId { record_type: (*target).clone(), key: key.into(), owner: None };
+            let public = RecordTable::at(self.reader, moment).namesakes(&bare)?;
+            if public.len() + self.namesakes((target, key), &[], moment)?.len() > 1 {
+                return Err(
+                    PrivateRefused::Claim("an old reference fits several records; write it as KEY@OWNER").into()
+                );
+            }
+        }
         let cancelled = match RecordTable::at(self.reader, moment).find((target, rules), name, owner, self.registry)? {
             Lookup::Found(id, found) if !found.cancelled => return Ok(Meaning::Public(id)),
             Lookup::Found(id, _) => Some(Meaning::Public(id)),
@@ -206,14 +225,13 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
     /// Fails for now if the keeper is still getting what may be the target, or the purchase of it.
     fn await_target(
         &self,
-        reference @ (_, target, name): &Reference<'_>,
+        reference @ (_, target, _): &Reference<'_>,
         from: &Referrer<'_>,
     ) -> Result<(), HoldingsError> {
-        let Ok((_, rules)) = keyed_type(target, self.registry) else { return Ok(()) };
-        let (_, owner) = split_name(name, rules, self.registry);
-        let is_late = self.occasion != Occasion::Audit
-            && ((self.are_books_behind && self.is_asset(reference, from))
-                || self.contents.has_unknown_key(target, owner.as_ref())?);
-        if is_late { Err(PrivateRefused::NotHere.into()) } else { Ok(()) }
+        let lacks_purchases = self.are_books_behind && self.is_asset(reference, from);
+        if self.occasion != Occasion::Audit && (lacks_purchases || self.contents.awaits_any(target)?) {
+            return Err(PrivateRefused::NotHere.into());
+        }
+        Ok(())
     }
 }

@@ -67,6 +67,14 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         self.check_not_purged(id, author)
     }
 
+    /// Whether an auditor sees an earlier record with the name of a new one. That proves nothing against the keeper.
+    pub(super) fn sees_duplicate(&self, id: &RecordId, author: &Name) -> Result<bool, HoldingsError> {
+        match self.namesakes((&id.record_type, &id.key), &[], self.moment) {
+            Err(HoldingsError::Refused(_)) => Ok(false),
+            namesakes => Ok(namesakes?.iter().any(|held| held.id == *id && held.holders().contains(author))),
+        }
+    }
+
     /// Only its tag is left of a purged record, so the key is tried with each secret under which one was purged. A keeper
     /// has the secrets of all its records, and an owner those of its own.
     pub(super) fn check_not_purged(&self, id: &RecordId, author: &Name) -> Result<(), HoldingsError> {

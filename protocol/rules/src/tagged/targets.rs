@@ -7,13 +7,17 @@ use std::{
 
 use super::{
     holdings::{HeldRecord, Holdings, HoldingsError, back_from},
-    table::Standing,
+    table::{Standing, TagEntry},
 };
-use crate::keyed::{
-    EarlierLinks, Edit, EditRefusal, EditVersions, Lookup, Moment, REVISION_BYTES, RecordId, RecordTable, Reference,
-    Target, Targets, books::BalanceId, keyed_type, pay_for_reading, references, resolve, split_name, terms_of,
+use crate::{
+    keyed::{
+        EarlierLinks, Edit, EditRefusal, EditVersions, Lookup, Moment, REVISION_BYTES, RecordId, RecordTable,
+        Reference, Target, Targets, books::BalanceId, keyed_type, pay_for_reading, references, resolve, split_name,
+        terms_of,
+    },
+    registry::VERSIONS_SINCE,
 };
-use minidlt_core::types::Name;
+use minidlt_core::{private::PrivateContent, types::Name};
 use minidlt_state::StateReader;
 
 /// Most bytes of earlier revisions that are read to find since when a record has had a reference.
@@ -187,12 +191,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         };
         let mut revisions = back_from(held.last.revision);
         while let Some(revision) = revisions.next().filter(|_| !kept.is_empty() && bytes < HISTORY_BYTES) {
-            let (entry, content) = match self.revision(held, revision) {
-                // A revision that was lost must not block the record.
-                Ok(None) | Err(HoldingsError::Refused(_)) => break,
-                Ok(Some(found)) => found,
-                Err(error) => return Err(error),
-            };
+            let Some((entry, content)) = self.readable_revision(held, revision)? else { break };
             let then = references(versions.before.rules, &content.record).unwrap_or_default();
             kept.retain(|at| then.contains(&named[*at]));
             since.extend(kept.iter().map(|at| (*at, LinkOrigin { revision, moment: entry.moment(), is_exact: true })));
@@ -201,8 +200,32 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         for (at, origin) in &mut since {
             origin.is_exact = origin.revision == 1 || !kept.contains(at);
         }
+        // Most references are from the first revision, which no number of amendments can hide.
+        if bytes >= HISTORY_BYTES
+            && !kept.is_empty()
+            && self.registry.rules >= VERSIONS_SINCE
+            && let Some((first, content)) = self.readable_revision(held, 1)?
+        {
+            let then = references(versions.before.rules, &content.record).unwrap_or_default();
+            kept.retain(|at| then.contains(&named[*at]));
+            since.extend(
+                kept.iter().map(|at| (*at, LinkOrigin { revision: 1, moment: first.moment(), is_exact: true })),
+            );
+        }
         pay_for_reading(bytes, fuel);
         Ok(since)
+    }
+
+    /// A revision that was lost must not block the record.
+    fn readable_revision(
+        &self,
+        held: &HeldRecord,
+        revision: u64,
+    ) -> Result<Option<(TagEntry, PrivateContent)>, HoldingsError> {
+        match self.revision(held, revision) {
+            Err(HoldingsError::Refused(_)) => Ok(None),
+            found => found,
+        }
     }
 
     /// A record as the transaction leaves it.

@@ -69,6 +69,10 @@ impl KnownFault {
             | Self::SuspensionStopsAgreedStep => Some(5),
             Self::PurgeWithoutHolder => Some(5),
             Self::PartyVetoesSettlement | Self::ValidatorStripsShare => Some(5),
+            Self::PrivateReferenceUnchecked
+            | Self::FormerIssuerIssues
+            | Self::BoughtAssetStuck
+            | Self::PurgedPaymentPaidAgain => Some(5),
             _ => None,
         }
     }

@@ -93,6 +93,11 @@ fn check_creation(load: &Load, command: &Command, record: &Record, model: &Model
     // Only the tag is left of a purged record, and it depends on the first holders.
     let [first, second] =
         [earlier, record].map(|record| record.revisions[0].private.as_ref().map(|custody| &custody.holders));
+    // Without a keeper, a later holder of a common key can create it among members who never had its secret.
+    let remembers = |holder: &Org| model.has_honest_node(*holder) && first.is_some_and(|first| first.contains(holder));
+    if earlier.is_purged && moves.is_empty() && second.is_some_and(|holders| !holders.iter().any(remembers)) {
+        return None;
+    }
     let cause = (earlier.is_purged && first != second).then_some(KnownFault::PurgedPaymentPaidAgain);
     let violation = Promise::Repetition.violation("a row gets a second record", &record.name);
     Some(violation.caused_by(cause, model.rules))

@@ -87,7 +87,12 @@ impl Generator {
         new.keyed.common = self.chance(25);
         new.keyed.fixed = self.fixed_fields();
         if book.map_or_else(|| self.sometimes(Feature::Privacy, 50), |book| book.keeper.is_some()) {
-            new.keyed.private = Some(self.privacy(book.and_then(|book| book.keeper), readers));
+            // A keeper must have the orders that its checks read.
+            let keeper = match book {
+                Some(book) => book.keeper,
+                None => definitions.books["cash"].keeper.filter(|_| self.sometimes(Feature::References, 75)),
+            };
+            new.keyed.private = Some(self.privacy(keeper, readers));
         }
         if moves.iter().any(|rule| rule.asset.as_deref() == Some("/lot")) {
             new.keyed.references.insert("lot".into(), "lot".into());

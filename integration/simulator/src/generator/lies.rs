@@ -80,6 +80,8 @@ impl Generator {
             BlockFlaw::MissingExtract,
             BlockFlaw::SurplusExtract,
             BlockFlaw::StaleFollows,
+            BlockFlaw::OutdatedRead,
+            BlockFlaw::FutureRead,
             BlockFlaw::TwoDecisions,
             BlockFlaw::TwoDecisions,
             BlockFlaw::OtherAuthor,

@@ -39,6 +39,8 @@ pub enum BlockFlaw {
     MissingExtract,
     SurplusExtract,
     StaleFollows,
+    OutdatedRead,
+    FutureRead,
     /// One for each transaction, from the same books.
     TwoDecisions,
     /// By the liar's node, or by its admin if it is the keeper.
@@ -130,6 +132,8 @@ impl Display for BlockFlaw {
             Self::MissingExtract => "an extract too few",
             Self::SurplusExtract => "an extract too many",
             Self::StaleFollows => "a decision that does not follow the last",
+            Self::OutdatedRead => "a decision that ignores an old block",
+            Self::FutureRead => "a decision that has read its own block",
             Self::TwoDecisions => "two decisions of one keeper",
             Self::OtherAuthor => "a decision that is not by the keeper's peer",
             Self::NoDecision => "no decision",

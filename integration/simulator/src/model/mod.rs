@@ -9,6 +9,7 @@ mod endorsers;
 mod extract;
 mod fields;
 mod inventory;
+mod links;
 mod members;
 mod observer;
 mod policy;

@@ -181,7 +181,9 @@ impl<'a> Transition<'a> {
             Some(&target.name.record_type) == record_type && Some(target.name.reference().as_str()) == name
         };
         let count = |target: &Record| {
-            target.revisions.partition_point(|revision| revision.origin.sequence <= self.after.origin.sequence)
+            target.revisions.partition_point(|revision| {
+                revision.origin.sequence <= self.after.origin.sequence && !self.is_concurrent(target, revision)
+            })
         };
         let targets = model.records.iter().filter(is_named).map(|target| (target, count(target)));
         targets.filter(|(_, count)| *count > 0).collect()

@@ -4,7 +4,7 @@ use minidlt_protocol::transaction::Transaction;
 use minidlt_sandbox::Result;
 
 use crate::{
-    model::{Entry, Model, Org, is_circular},
+    model::{Entry, ItemKind, Model, Org, Record, is_circular},
     violation::{Promise::Accountability, Violation},
     world::World,
 };
@@ -43,6 +43,62 @@ impl Forecast {
             })
     }
 
+    fn records(&self) -> impl Iterator<Item = &Record> {
+        self.entries.iter().map(|entry| &self.model.records[entry.record])
+    }
+
+    /// Whether something has happened since the endorsement for which a keeper refuses it from rules 5 on.
+    fn fails_recheck(&self) -> bool {
+        let model = &self.model;
+        let fails = |record: &Record| {
+            let transition = record.last_transition();
+            let origin = &transition.after.origin;
+            let author = origin.signers[0].organisation;
+            let has_lost = |field: &String| {
+                let is_gone = |target: &Record| {
+                    !target.is_open()
+                        || (field == "lot"
+                            && target.current().origin.committed_millis >= origin.signed_millis
+                            && !target.current().is_open_to(author))
+                };
+                transition.writes(field) && transition.targets(field, model).iter().any(|(target, _)| is_gone(target))
+            };
+            let has_removed_holder = transition
+                .after
+                .private
+                .iter()
+                .flat_map(|custody| &custody.holders)
+                .any(|holder| !model.is_member(*holder));
+            // Its `needs` and its holders must be exactly those of today.
+            model.definitions_since(origin).next().is_some()
+                || has_removed_holder
+                || model.record(&record.name).is_none()
+                || transition.check(model).is_err()
+                || transition.has_unreadable_link(author, model)
+                || transition.terms.keyed.references.keys().any(has_lost)
+        };
+        model.rules >= 5 && self.records().any(fails)
+    }
+
+    /// From rules 5 on, the keeper also needs the targets, the files for a joining holder, and the secrets of purged keys.
+    fn awaits_recheck(&self, world: &World) -> bool {
+        let model = &self.model;
+        let needs = |record: &Record, kind: &ItemKind| match kind {
+            ItemKind::Secret { record_type } => *record_type == record.name.record_type && record.previous().is_none(),
+            ItemKind::Revision { record: other, .. } => {
+                let other = &model.records[*other].name;
+                let has_joining = record.current().private.iter().any(|custody| !custody.joining.is_empty());
+                let mut targets = record.type_of(record.current()).keyed.references.values();
+                (has_joining && *other == record.name) || targets.any(|target| *target == other.record_type)
+            }
+            _ => false,
+        };
+        let lacking = world.network.nodes[&self.keeper.name()].vault.lacking();
+        let mut positions = lacking.iter().filter_map(|id| model.inventory.positions.get(&id.record.to_string()));
+        model.rules >= 5
+            && positions.any(|at| self.records().any(|record| needs(record, &model.inventory.items[*at].kind)))
+    }
+
     /// Before rules 5, it is enough that their owner holds a record.
     fn needs_blocked_accounts(&self, world: &World) -> Result<bool> {
         for entry in &self.entries {
@@ -64,13 +120,16 @@ impl Forecast {
 
     fn lacks_contents(&self, world: &World) -> bool {
         let mut contents = self.entries.iter().flat_map(|entry| entry.previous.iter().chain([&entry.content]));
-        contents.any(|content| !world.holds(self.keeper, content))
+        contents.any(|content| !world.holds(self.keeper, content)) || self.awaits_recheck(world)
     }
 }
 
 /// For a transaction that has failed with `refused-by-keeper`.
 pub(super) fn check_refused(transaction: &Transaction, world: &World, model: &Model) -> Result<Option<Violation>> {
     let Some(forecast) = Forecast::of(transaction, world, model)? else { return Ok(None) };
+    if forecast.fails_recheck() {
+        return Ok(None);
+    }
     if !forecast.breaks_rules() {
         return Ok(forecast.violation("an honest keeper refuses a valid transaction"));
     }

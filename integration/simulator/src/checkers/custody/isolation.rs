@@ -69,16 +69,33 @@ impl<'a> RefusedEdit<'a> {
         }
         match &item.kind {
             ItemKind::Secret { record_type } => {
-                *record_type == row.record.record_type && item.holders.contains(&author) && self.may_be_new()
+                let is_purged = |record: &Record| record.is_purged && record.name.record_type == *record_type;
+                let guards_purged_keys = self.keeper_lacks(position) && census.model.records.iter().any(is_purged);
+                *record_type == row.record.record_type
+                    && (item.holders.contains(&author) || guards_purged_keys)
+                    && self.may_be_new()
             }
             ItemKind::Revision { record, .. } => {
                 let record = &census.model.records[*record];
                 has_key(record, &row.record.record_type, &row.record.key)
                     || self.refers_to(record)
+                    || (self.keeper_lacks(position) && self.may_mean(record))
                     || (self.may_be_new() && self.may_have_its_key(record, position))
             }
             ItemKind::Extract { .. } | ItemKind::Memo { .. } => false,
         }
+    }
+
+    fn keeper_lacks(&self, position: usize) -> bool {
+        let model = self.census.model;
+        let keeper = model.definitions.keeper_of(&self.row.record.record_type);
+        model.rules >= 5 && keeper.is_some_and(|keeper| self.census.lacks(position, keeper))
+    }
+
+    /// A keeper that does not find a target cannot tell whether a missing record is the one.
+    fn may_mean(&self, missing: &Record) -> bool {
+        let references = &self.census.model.definitions.types[&self.row.record.record_type].keyed.references;
+        references.values().any(|target| *target == missing.name.record_type)
     }
 
     fn refers_to(&self, target: &Record) -> bool {

@@ -2,7 +2,8 @@
 //!
 //! A history with private books and honest keepers gets a public twin. That must accept all that the history commits,
 //! and refuse all that it refuses, unless private books cannot express the edit. The twin ends when it cannot follow:
-//! at a restatement, at two records with one name, at the upgrade of a legacy record, or at a known fault.
+//! at a restatement, at two records with one name, at the upgrade of a legacy record,
+//! at a link that no keeper vouches for, or at a known fault.
 
 mod private_edit;
 mod twin;
@@ -20,7 +21,7 @@ use self::{private_edit::PrivateEdit, twin::Twin};
 use super::conservation::read_book;
 use crate::{
     history::{Action, Request, Timing},
-    model::{Model, Policy, Record, Revision},
+    model::{Model, Origin, Policy, Record, Revision},
     violation::{KnownFault, Promise, Violation},
     world::{World, convert},
 };
@@ -97,13 +98,21 @@ fn follow(twin: &mut Twin, blocks: &[Arc<CommittedBlock>], world: &World, model:
                 {
                     return Ok(Some(Ending::CannotFollow));
                 }
+                Err(Error::Refusal(refusal))
+                    if refusal.detail.contains("link")
+                        && revised.iter().any(|(record, revision)| has_loose_link(record, revision, model)) =>
+                {
+                    return Ok(Some(Ending::CannotFollow));
+                }
                 Err(Error::Refusal(refusal)) => {
                     let detail = format!("{}: {}", first.name, refusal.detail);
                     let violation = Promise::OneMeaning.violation("only private books accept an edit", detail);
                     let cause = revised.iter().find_map(|(record, revision)| {
                         cause_of_acceptance(transaction, record, revision, &refusal, world, model)
                     });
-                    return Ok(Some(Ending::Violation(violation.caused_by(cause, model.rules))));
+                    return Ok(Some(Ending::Violation(
+                        violation.caused_by(cause, revised[0].1.origin.definitions.rules),
+                    )));
                 }
                 other => other?,
             }
@@ -123,7 +132,22 @@ fn revised_by<'a>(id: &str, model: &'a Model) -> Vec<(&'a Record, &'a Revision)>
     all.filter(|(_, revision)| revision.origin.id == id).collect()
 }
 
-/// Holders check an edit when they endorse it, and only against the records that they share with its author.
+/// A keeper trusts the author for a private target that it cannot read, if no check needs it. And it does not know what
+/// another keeper decides for the same block.
+fn has_loose_link(record: &Record, revision: &Revision, model: &Model) -> bool {
+    let Origin { definitions, signers, .. } = &*revision.origin;
+    let transition = record.transition_in(revision.replaces, definitions);
+    let Some(target_type) = transition.terms.keyed.references.get("link").filter(|_| definitions.rules >= 5) else {
+        return false;
+    };
+    let is_trusted = definitions.types[target_type].keyed.private.is_some()
+        && !transition.has_link_check()
+        && transition.kept_target("link", signers[0].organisation, model).is_none();
+    let has_raced = |target: &Record| target.revisions.iter().any(|other| transition.is_concurrent(target, other));
+    is_trusted || transition.targets("link", model).iter().any(|(target, _)| has_raced(target))
+}
+
+/// Up to rules 4, holders check an edit when they endorse it, and only against the records that they share with its author.
 fn cause_of_acceptance(
     transaction: &Transaction,
     record: &Record,

@@ -50,9 +50,14 @@ impl PrivateEdit {
         (is_expressible && edit.can_name_targets(model)).then_some(edit)
     }
 
-    /// An author names only the private records that it has, and the assets of which the payer has an amount.
+    /// An author names only the private records that it has, and the assets of which the payer has an amount. From
+    /// rules 5 on, the keeper reads a link in its place.
     fn can_name_targets(&self, model: &Model) -> bool {
-        let reads_link = self.record.last_transition().reads_link();
+        let transition = self.record.last_transition();
+        if model.rules >= 5 && transition.has_unreadable_link(self.author, model) {
+            return false;
+        }
+        let reads_link = model.rules < 5 && transition.reads_link();
         let lacks_link = self.lacks("link", model) && (reads_link || self.sets("link"));
         let lacks_lot = self.lacks("lot", model) && self.sets("lot");
         !lacks_link && (!lacks_lot || self.has_bought_lot(model))

@@ -1,13 +1,16 @@
 //! The block of a dishonest node, with the transactions that wait for a keeper.
 
+use std::sync::Arc;
+
 use minidlt_protocol::{
     block::SharedTransaction,
     bookkeeping::DecisionDraft,
-    decision::{Decision, DecisionEntry, KeeperEntry},
+    decision::{Basis, Decision, DecisionEntry},
+    keyed::Moment,
     transaction::{Operation, Transaction},
-    types::Hash,
+    types::{Hash, Height},
 };
-use minidlt_sandbox::{Draft, Error, Result};
+use minidlt_sandbox::{CommittedBlock, Draft, Error, Result};
 
 use super::{add_or_remove, false_decisions::FalseKeeper, inapplicable};
 use crate::{
@@ -112,7 +115,8 @@ impl World {
     /// Applies a flaw that lies in the decision itself.
     fn spoil(&self, decision: &mut Decision, liar: Org, flaw: BlockFlaw) -> Result<()> {
         let state = &*self.network.chain.state;
-        let own = KeeperEntry::read(state, &liar.name())?;
+        let mut basis = Basis::read(state, &liar.name())?;
+        let own = basis.keeper;
         let last = decision.extracts.last_mut().ok_or_else(inapplicable)?;
         match flaw {
             BlockFlaw::Reader(reader) => add_or_remove(&mut last.readers, reader),
@@ -122,7 +126,20 @@ impl World {
                 surplus.organisation = Org::Shop.name();
                 decision.extracts.push(surplus);
             }
-            BlockFlaw::OtherAuthor => decision.follows = own.last,
+            BlockFlaw::OtherAuthor => decision.follows = basis.follows(),
+            BlockFlaw::OutdatedRead => {
+                let is_old = |block: &&Arc<CommittedBlock>| {
+                    block.header.created.plus_millis(120_000) < self.network.now
+                        && block.transactions.iter().any(|transaction| transaction.decision().is_some())
+                };
+                let ignored = &self.network.chain.blocks.iter().rfind(is_old).ok_or_else(inapplicable)?.header;
+                decision.follows = basis
+                    .follows_at(Moment { created: ignored.created, height: Height::new(ignored.height.get() - 1) });
+            }
+            BlockFlaw::FutureRead => {
+                decision.follows = basis
+                    .follows_at(Moment { created: self.network.now, height: self.network.chain.head.height.next() });
+            }
             BlockFlaw::StaleFollows => {
                 let id = |number| {
                     let entry = DecisionEntry::read(state, &liar.name(), number)?;
@@ -130,7 +147,8 @@ impl World {
                 };
                 // After a purge, even the last decision is stale.
                 let latest = [id(own.decisions)?, id(own.decisions.saturating_sub(1))?];
-                decision.follows = latest.into_iter().find(|id| *id != own.last).ok_or_else(inapplicable)?;
+                basis.keeper.last = latest.into_iter().find(|id| *id != own.last).ok_or_else(inapplicable)?;
+                decision.follows = basis.follows();
             }
             _ => {}
         }

@@ -1,0 +1,63 @@
+//! Which referenced records a keeper reads from rules 5 on.
+
+use super::{
+    Model,
+    members::Org,
+    record::{Record, Revision},
+    terms::Transition,
+};
+
+impl Revision {
+    /// Whether it is public, or this member holds or reads its record afterwards.
+    pub fn is_open_to(&self, member: Org) -> bool {
+        self.private.as_ref().is_none_or(|custody| {
+            (custody.holders.contains(&member) && !custody.leaving.contains(&member))
+                || custody.readers.contains(&member)
+        })
+    }
+}
+
+impl Transition<'_> {
+    /// Whether it gives a field a new value.
+    pub fn writes(&self, field: &str) -> bool {
+        let value = self.after.content.0.get(field);
+        value.is_some() && self.before.is_none_or(|before| before.content.0.get(field) != value)
+    }
+
+    /// Whether another keeper has decided a revision of a target for the same block.
+    pub fn is_concurrent(&self, target: &Record, revision: &Revision) -> bool {
+        let origin = &self.after.origin;
+        let keepers = [self.record, target].map(|record| origin.definitions.keeper_of(&record.name.record_type));
+        matches!(keepers, [Some(own), Some(other)] if own != other)
+            && origin.sequence != usize::MAX
+            && revision.origin.committed_millis == origin.committed_millis
+    }
+
+    /// Whether any check of its type reads the link.
+    pub fn has_link_check(&self) -> bool {
+        let of_steps = self.terms.steps().iter().flat_map(|step| &step.checks);
+        self.terms.checks.iter().chain(of_steps).any(|check| check.reads_link())
+    }
+
+    /// Whether the keeper must read its link, and cannot.
+    pub fn has_unreadable_link(&self, author: Org, model: &Model) -> bool {
+        let is_needed = self.reads_link() || (self.writes("link") && self.has_link_check());
+        is_needed && self.after.content.0.contains_key("link") && self.kept_target("link", author, model).is_none()
+    }
+
+    /// The target of a field, if the keeper has it, and whoever wrote its name had it in that block. `author` is the
+    /// organisation that makes this revision.
+    pub fn kept_target<'m>(&self, field: &str, author: Org, model: &'m Model) -> Option<&'m Record> {
+        let keeper = model.definitions.keeper_of(&self.record.name.record_type)?;
+        let [(target, count)] = self.targets(field, model)[..] else { return None };
+        let earlier =
+            self.record.revisions.iter().filter(|revision| revision.origin.sequence < self.after.origin.sequence);
+        let name = self.after.content.0.get(field);
+        let written = earlier.rev().take_while(|revision| revision.content.0.get(field) == name).last();
+        let writer = written.map_or(author, |written| written.origin.signers[0].organisation);
+        let time = written.map_or(u64::MAX, |written| written.origin.committed_millis);
+        let seen = target.revisions[..count].iter().rfind(|revision| revision.origin.committed_millis <= time)?;
+        (!target.is_purged && seen.is_open_to(writer) && target.revisions[count - 1].is_open_to(keeper))
+            .then_some(target)
+    }
+}

@@ -15,6 +15,7 @@ mod console;
 mod contract_commands;
 mod contracts;
 mod core_dumps;
+mod counterparties;
 mod dates;
 mod default_user;
 mod demo;

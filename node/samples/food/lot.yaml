@@ -11,6 +11,8 @@ schema:
   required: [number, product, kg, made]
   additionalProperties: false
 key: [number]
-fixed: [product]
+# Otherwise a maker could drop an input that is recalled. Nothing here limits what it claims to have used: the example
+# mass-balance does.
+fixed: [product, made_from]
 references: {made_from: lot}
 indexes: [kg, made]

@@ -1,4 +1,5 @@
-# A delivery consumes its value from the order. Changing it needs both parties.
+# The supplier reports a delivery, which consumes its value from the order. It is no receipt: the buyer owes nothing
+# until it approves an invoice. Changing it needs both parties.
 schema:
   title: Delivery
   type: object

@@ -7,19 +7,25 @@ schema:
     supplier: {title: Supplier, type: string, minLength: 1}
     bank: {title: Bank, type: string, minLength: 1}
     invoice: {title: Invoice, type: string}
+    buyer: {title: Buyer, type: string}
+    currency: {title: Currency, type: string, enum: [EUR, JPY]}
     advance: {title: Advance, type: number, exclusiveMinimum: 0}
     status: {title: Status, type: string, enum: [offered, accepted]}
-  required: [number, supplier, bank, invoice, advance, status]
+  required: [number, supplier, bank, invoice, buyer, advance, status]
   additionalProperties: false
 key: [number]
 policy: {organisation_in: /supplier, role: submitter}
-fixed: [supplier, bank, invoice, advance]
+fixed: [supplier, bank, invoice, buyer, currency, advance]
 private:
   holders: [Registry, /supplier, /bank]
 references: {invoice: invoice}
+# The bank does not hold the invoice. The registry runs these checks, so the bank can rely on what the offer says of it.
 checks:
-  # The bank does not hold the invoice, and relies on the registry for this.
-  - rule: refs.invoice.status == 'approved' && self.advance <= refs.invoice.total
+  - rule: >-
+      self.buyer == refs.invoice.buyer && (!has(self.currency) || self.currency == refs.invoice.currency)
+    message: The buyer and the currency must be those of the invoice.
+  - &unpaid
+    rule: refs.invoice.status == 'approved' && self.advance <= refs.invoice.total
     message: The invoice must be approved and unpaid, and cover the advance.
 moves:
   - {book: claims, asset: /invoice, from: /supplier, to: /bank, amount: "1"}
@@ -28,4 +34,5 @@ states:
   first: [offered]
   posted: [accepted]
   steps:
-    - {from: offered, to: accepted, policy: {organisation_in: /bank, role: submitter}}
+    # The buyer may have paid since the offer.
+    - {from: offered, to: accepted, policy: {organisation_in: /bank, role: submitter}, checks: [*unpaid]}

@@ -32,7 +32,7 @@ key: [number]
 policy: {organisation_in: /supplier, role: submitter}
 amend:
   all: [{organisation_in: /supplier, role: submitter}, {organisation_in: /buyer, role: submitter}]
-fixed: [supplier, buyer]
+fixed: [supplier, buyer, order, currency]
 private:
   holders: [Registry, /supplier, /buyer]
 references: {order: order}
@@ -46,8 +46,9 @@ checks:
     message: An invoice cannot be due before it is issued.
   - rule: self.currency == refs.order.currency
     message: The currency must be that of the order.
-  - rule: oldSelf.status == 'issued' || self.lines == oldSelf.lines
-    message: The lines of an approved invoice cannot change.
+  # A bank may have financed it, and is not asked.
+  - rule: oldSelf.status == 'issued' || self.lines == oldSelf.lines && self.due == oldSelf.due
+    message: The lines of an approved invoice cannot change, nor can its due date.
     field: lines
 moves:
   - {book: claims, to: /supplier, amount: "1"}
@@ -60,9 +61,11 @@ states:
       to: approved
       policy: {organisation_in: /buyer, role: submitter}
       checks:
-        # A holder skips a check whose target it lacks. Here the buyer is the author, and must have the order.
-        - rule: self.currency == refs.order.currency
-          message: The currency must be that of the order.
+        # Approval issues the claim, so it must come from the party that placed the order.
+        - rule: >-
+            self.buyer == refs.order.buyer && self.supplier == refs.order.supplier
+            && self.currency == refs.order.currency
+          message: The parties and the currency must be those of the order.
     - from: approved
       to: paid
       policy: {organisation_in: /buyer, role: submitter}

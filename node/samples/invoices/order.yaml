@@ -4,8 +4,9 @@ schema:
   type: object
   properties:
     number: {title: Number, type: string}
-    supplier: {title: Supplier, type: string, minLength: 1}
-    buyer: {title: Buyer, type: string, minLength: 1}
+    # No sub-accounts: Supplier/shop would pass for another party than Supplier.
+    supplier: {title: Supplier, type: string, minLength: 1, pattern: "^[^/]*$"}
+    buyer: {title: Buyer, type: string, minLength: 1, pattern: "^[^/]*$"}
     ordered: {title: Ordered, type: string, format: date}
     currency: {title: Currency, type: string, enum: [EUR, JPY]}
     lines:
@@ -35,5 +36,9 @@ checks:
   - rule: "self.total == self.lines.map(l, round(l.quantity * l.price, self.currency == 'JPY' ? 0 : 2)).sum()"
     message: The total must be the sum of the lines.
     field: total
+  # Otherwise a supplier could order from itself, approve its own invoice, and have that financed.
+  - rule: self.buyer != self.supplier
+    message: The buyer cannot be the supplier.
+    field: buyer
 moves:
   - {book: ordered, to: /supplier, amount: /total}

@@ -9,6 +9,7 @@ run:
   - [baker, bakes, submit baking.csv --type lot]
   - [grocer, orders 100 packs, submit orders.csv --type order]
   - [baker, delivers 80, submit deliveries.csv --type delivery]
+  - [grocer, receives them, record step delivery received]
 suggest:
   - [grocer, the stock, balance list stock]
   - [grocer, the open orders, balance list ordered]

@@ -1,4 +1,4 @@
-# A lot issues its own weight, and consumes its inputs. Only the farm harvests.
+# A lot issues its own weight, and consumes its inputs. Only the farm harvests, and only wheat.
 schema:
   title: Lot
   type: object
@@ -24,7 +24,10 @@ policy: {organisation_in: /producer, role: submitter}
 fixed: [producer, product, kg, inputs]
 references: {inputs.lot: lot}
 checks:
-  - rule: self.producer == 'Farm' || self.kg <= self.inputs.map(i, i.used).sum()
+  - rule: self.product != 'wheat' || self.producer == 'Farm'
+    message: Only the farm harvests wheat.
+    field: product
+  - rule: self.product == 'wheat' || self.kg <= self.inputs.map(i, i.used).sum()
     message: A lot cannot weigh more than its inputs.
     field: kg
 moves:

@@ -12,6 +12,10 @@ schema:
   required: [number, from, to, lot, kg, status]
   additionalProperties: false
 key: [number]
+policy: {organisation_in: /from, role: submitter}
+# If the receiver never confirms. Afterwards, taking the weight back needs the receiver, too.
+cancel: {organisation_in: /from, role: submitter}
+fixed: [from, to, lot]
 references: {lot: lot}
 moves:
   - {book: stock, asset: /lot, from: /from, to: /to, amount: /kg}

@@ -5,7 +5,7 @@ schema:
   properties:
     number: {title: Number, type: string}
     account: {title: Account, type: string}
-    amount: {title: Amount, type: number, x-unit: USD}
+    amount: {title: Amount, type: number, exclusiveMinimum: 0, x-unit: USD}
   required: [number, account, amount]
   additionalProperties: false
 key: [number]

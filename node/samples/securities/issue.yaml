@@ -6,7 +6,7 @@ schema:
     number: {title: Number, type: string}
     isin: {title: ISIN, type: string}
     account: {title: Account, type: string}
-    quantity: {title: Quantity, type: integer}
+    quantity: {title: Quantity, type: integer, minimum: 1}
   required: [number, isin, account, quantity]
   additionalProperties: false
 key: [number]

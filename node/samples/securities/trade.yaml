@@ -25,6 +25,12 @@ checks:
   - rule: self.total == round(self.quantity * self.price, 2)
     message: The total must be quantity times price.
     field: total
+  - rule: self.seller != self.buyer
+    message: An account cannot trade with itself.
+    field: buyer
+  # Otherwise its parties could move further amounts without the depository.
+  - rule: oldSelf.status != 'settled'
+    message: A settled trade cannot be amended.
 moves:
   - {book: shares, asset: /isin, from: /seller, to: /buyer, amount: /quantity}
   - {book: cash, asset: USD, from: /buyer, to: /seller, amount: /total}

@@ -139,8 +139,10 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         if self.occasion != Occasion::Audit {
             return Ok(checked?);
         }
-        report.is_partial |=
-            edit.before.is_none() && self.reads_as_keeper(&id.record_type) && self.sees_duplicate(id, author)?;
+        report.is_partial |= !self.is_isolated
+            && edit.before.is_none()
+            && self.reads_as_keeper(&id.record_type)
+            && self.sees_duplicate(id, author)?;
         report.has_other_needs |= checked.is_err();
         report.demands.extend(demands.into_iter().map(|demand| (at, demand)));
         Ok(())

@@ -267,6 +267,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         );
         let id = edit.id(rules, author)?;
         let privacy = privacy_of(&id.record_type, rules, registry);
+        let privacy = privacy.as_deref();
         if self.occasion != Occasion::Audit {
             check_size(&content.record)?;
         }

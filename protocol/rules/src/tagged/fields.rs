@@ -196,7 +196,8 @@ impl<R: StateReader + ?Sized> Sheet<'_, RecordView<'_, R>> {
         row: &RowToCompare,
     ) -> Result<PrivateFields, HoldingsError> {
         let (given, privacy) = (self.table.holders, privacy_of(self.record_type.0, self.record_type.2, self.registry));
-        let named = privacy.map(|it| holders_after(it, None, &json(&row.content), self.author, self.registry));
+        let named =
+            privacy.as_deref().map(|it| holders_after(it, None, &json(&row.content), self.author, self.registry));
         let holders = named.transpose()?.unwrap_or_else(|| given.to_vec());
         if !given.is_empty() && given != holders {
             return Err(PrivateRefused::OtherHolders.into());
@@ -238,7 +239,7 @@ impl<R: StateReader + ?Sized> Sheet<'_, RecordView<'_, R>> {
         let (before, tag, replaces) = (held.holders(), held.tag, held.last.revision);
         let new = merged(self.fields.as_ref(), old, &json(&row.content));
         let after = match privacy_of(self.record_type.0, self.record_type.2, self.registry).filter(|_| !self.cancel) {
-            Some(privacy) => holders_after(privacy, Some((before, old)), &new, self.author, self.registry)?,
+            Some(privacy) => holders_after(&privacy, Some((before, old)), &new, self.author, self.registry)?,
             None => before.to_vec(),
         };
         let holders = Vec::from_iter(before.iter().chain(&after).cloned().collect::<BTreeSet<_>>());

@@ -1,6 +1,6 @@
 //! Who holds a revision, and what a new holder gets. The author's node derives this, and each holder again.
 
-use std::{collections::BTreeSet, rc::Rc};
+use std::{borrow::Cow, collections::BTreeSet, rc::Rc};
 
 use serde_json::Value;
 
@@ -23,8 +23,17 @@ use minidlt_core::{
 use minidlt_state::{StateError, StateReader};
 
 /// What names the holders under a version of a type. One from before the type was private has no say in that.
-pub(super) fn privacy_of<'a>(name: &Name, version: &'a KeyRules, registry: &'a Registry) -> Option<&'a Privacy> {
-    version.private.as_ref().or(registry.privacy(name))
+pub(super) fn privacy_of<'a>(name: &Name, version: &'a KeyRules, registry: &'a Registry) -> Option<Cow<'a, Privacy>> {
+    let current = registry.privacy(name)?;
+    let own = version.private.as_ref().unwrap_or(current);
+    let mut privacy = Cow::Borrowed(own);
+    // An organisation may have accepted a holder only after this version was replaced.
+    for (entry, earlier) in &own.accepted {
+        if let Some(later) = current.accepted.get(entry).filter(|later| !later.is_subset(earlier)) {
+            privacy.to_mut().accepted.insert(entry.clone(), earlier | later);
+        }
+    }
+    Some(privacy)
 }
 
 /// The holders after a revision, in order. `before` has the holders and the content that it replaces. Only what changes

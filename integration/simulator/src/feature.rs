@@ -2,7 +2,7 @@
 
 macro_rules! features {
     ($($(#[$doc:meta])* $name:ident,)*) => {
-        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, clap::ValueEnum)]
         pub enum Feature {
             $($(#[$doc])* $name,)*
         }

@@ -11,7 +11,9 @@ use std::{
 
 use clap::{Parser, value_parser};
 use minidlt_protocol::types::RulesVersion;
-use minidlt_simulator::{search::Search, shrink::shrink, simulation::Simulation, violation::KnownFault};
+use minidlt_simulator::{
+    feature::Feature, search::Search, shrink::shrink, simulation::Simulation, violation::KnownFault,
+};
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
@@ -35,6 +37,12 @@ struct Options {
     /// Stay under this version of the rules. Otherwise each seed chooses.
     #[arg(long, value_parser = value_parser!(u32).range(4..=i64::from(RulesVersion::LATEST.get())))]
     rules: Option<u32>,
+    /// Switch on these features in every seed.
+    #[arg(long, value_name = "FEATURES", value_delimiter = ',')]
+    with: Vec<Feature>,
+    /// Switch off these features in every seed.
+    #[arg(long, value_name = "FEATURES", value_delimiter = ',', hide_possible_values = true)]
+    without: Vec<Feature>,
     /// Also stop at this known fault.
     #[arg(long, value_name = "FAULT")]
     find: Option<KnownFault>,
@@ -86,7 +94,12 @@ fn replay(file: &Path, out: &mut impl Write) -> Verdict {
 }
 
 fn search(options: &Options, out: &mut impl Write) -> Verdict {
-    let mut search = Search { rules: options.rules, ..Search::default() };
+    let mut search = Search {
+        rules: options.rules,
+        with: options.with.clone(),
+        without: options.without.clone(),
+        ..Search::default()
+    };
     let began = Instant::now();
     let mut reported = began;
     let mut failures = 0;
@@ -131,7 +144,7 @@ fn summarise(search: &Search, options: &Options, out: &mut impl Write) -> Verdic
     for (fault, occurrences) in &search.known_faults {
         writeln!(out, "known fault {fault}: {} times, first with seed {}", occurrences.count, occurrences.first_seed)?;
     }
-    if options.seeds < SEEDS_FOR_ALL_PAIRS || options.rules.is_some() {
+    if options.seeds < SEEDS_FOR_ALL_PAIRS || options.rules.is_some() || !options.without.is_empty() {
         return Ok(true);
     }
     let gaps = [search.coverage.gaps(), search.coverage.pair_gaps()].concat();

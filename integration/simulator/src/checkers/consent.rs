@@ -203,9 +203,8 @@ fn check_type(record: &Record, model: &Model) -> Option<Violation> {
     let breach = record.last_transition().check(model).err()?;
     let transition = record.last_transition();
     let allows = |former: &Definitions| {
-        let is_known =
-            former.types.get(&record.name.record_type).is_some_and(|known| known.version >= transition.after.version);
-        is_known && record.transition_in(record.revisions.len() - 1, former).check(model).is_ok()
+        former.types.contains_key(&record.name.record_type)
+            && record.transition_in(record.revisions.len() - 1, former).check(model).is_ok()
     };
     let was_allowed = record.tag.is_some() && model.definitions_since(&transition.after.origin).any(allows);
     // Holders check an edit when they endorse it. A version never changes, and no payment reads a type without versions.

@@ -12,6 +12,7 @@ mod repetition;
 mod reproducibility;
 mod signatures;
 mod validity;
+mod versions;
 
 use std::sync::Arc;
 
@@ -105,6 +106,7 @@ impl Checkers {
         world: &World,
         model: &Model,
     ) -> Result<()> {
+        self.violations.extend(versions::check_refusal(action, objection, world, model));
         self.violations.extend(Accountability::after_refusal(action, objection, world, model)?);
         Ok(())
     }
@@ -119,7 +121,7 @@ impl Checkers {
             self.violations.extend(no_veto::check(record, state.as_deref(), world, model)?);
             return Ok(());
         }
-        self.violations.extend(validity::check_versions(world, model));
+        self.violations.extend(versions::check_numbers(world, model));
         self.violations.extend(self.authority.check(world)?);
         self.violations.extend(self.reproducibility.check(action, world, model)?);
         self.violations.extend(conservation::check_books(world, model)?);

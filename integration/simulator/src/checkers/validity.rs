@@ -23,15 +23,6 @@ pub fn check_commit(commit: &Commit, model: &Model) -> Option<Violation> {
     Some(Promise::Consent.violation(SUMMARY, flaw))
 }
 
-/// A type gets a new version exactly when its terms change, or those of a type that its checks read.
-pub fn check_versions(world: &World, model: &Model) -> Option<Violation> {
-    world.network.chain.registry.record_types.iter().find_map(|(name, found)| {
-        let expected = model.definitions.types.get(name.as_str())?.version;
-        let detail = || format!("{name} has version {} instead of {expected}", found.terms);
-        (found.terms != expected).then(|| Promise::Consent.violation("a type has the wrong version", detail()))
-    })
-}
-
 pub fn check_garbling(garbling: &Garbling, world: &World, model: &Model) -> Result<Option<Violation>> {
     let mut world = world.clone();
     // Or preparing it could commit something of which the model knows nothing.

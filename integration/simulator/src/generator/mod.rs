@@ -80,7 +80,8 @@ const SOURCES: &[(Source, u32, &[Feature])] = &[
     (Generator::upgrade, 25, &[Feature::TypeChanges]),
     (Generator::create_under_old_version, 8, &[Feature::TypeChanges]),
     (Generator::forge_version, 12, &[Feature::TypeChanges]),
-    (Generator::end_target, 5, &[Feature::References]),
+    (Generator::use_target, 20, &[Feature::References]),
+    (Generator::end_target, 12, &[Feature::References]),
     (Generator::cancel_stranded, 20, &[Feature::Removals]),
     (Generator::accept_type, 20, &[Feature::TypeChanges, Feature::Privacy]),
     (Generator::set_issuer, 2, &[Feature::BookChanges]),
@@ -142,10 +143,9 @@ impl Generator {
         let mut features = BTreeSet::from_iter(Feature::ALL.iter().copied());
         features.retain(|feature| random.u32(..100) < percent(*feature));
         features.retain(|feature| *feature != Feature::Adoption || rules.is_none());
-        let first_rules = if features.contains(&Feature::Adoption) { OLDEST_RULES } else { RulesVersion::LATEST.get() };
         Self {
             features,
-            rules: rules.unwrap_or(first_rules),
+            rules: rules.unwrap_or(RulesVersion::LATEST.get()),
             random,
             counter: 0,
             wants_branch: false,
@@ -156,6 +156,9 @@ impl Generator {
     }
 
     pub fn setup(&mut self) -> Setup {
+        if self.has(Feature::Adoption) {
+            self.rules = OLDEST_RULES;
+        }
         let mut definitions = self.definitions();
         let dishonest = if self.has(Feature::Dishonesty) { self.dishonest(&mut definitions) } else { BTreeSet::new() };
         Setup { rules: self.rules, definitions: self.postpone(definitions), dishonest }

@@ -3,12 +3,12 @@
 use super::{
     Generator,
     definitions::{payment, strings},
-    edits::{fields_of, holders},
+    edits::{fields_of, holders, next_steps},
 };
 use crate::{
     feature::Feature,
     history::{Action, Forgery, Request, Row, RowChange, TypeChange},
-    model::{Fields, Member, Model, Move, Org, Record},
+    model::{Fields, Member, Model, Move, Org, Record, Step},
     world::World,
 };
 
@@ -81,12 +81,31 @@ impl Generator {
         Some(self.submit(author, Request::Edit { rows: vec![row], forgeries }))
     }
 
+    /// Takes a step that waits for another record, whatever has become of that. It may also choose that record.
+    pub(super) fn use_target(&mut self, _: &World, model: &Model) -> Option<Action> {
+        let reads_link = |step: &&Step| step.checks.iter().any(|check| check.reads_link());
+        let record = self.record(model, |record| next_steps(record, model).iter().any(reads_link))?;
+        let step = self.pick(next_steps(record, model).into_iter().filter(reads_link))?;
+        let target_type = record.type_in(&model.definitions).read_type()?;
+        let link = record.current().content.text("/link");
+        let may_choose = step.fields.contains(&"link".into());
+        let target = self.pick(model.records.iter().filter(|target| {
+            target.name.record_type == target_type
+                && target.current().content.state() == "done"
+                && (may_choose || link == Some(&target.name.reference()))
+        }))?;
+        let fields = Fields::default().with("status", step.to.as_str()).with("link", target.name.reference());
+        let row = Row { record: record.name.clone(), change: RowChange::Set(fields) };
+        let author = self.editor(&row, model);
+        Some(self.submit(author, row.into()))
+    }
+
     /// Cancels or voids a record that the checks of another one read.
     pub(super) fn end_target(&mut self, _: &World, model: &Model) -> Option<Action> {
         let reader = self.record(model, |record| record.type_in(&model.definitions).read_type().is_some())?;
         let (target, _) = reader.last_transition().targets("link", model).pop()?;
         let change = match target.current().content.state() {
-            "held" => RowChange::Set(Fields::default().with("status", "void")),
+            "held" if self.chance(30) => RowChange::Set(Fields::default().with("status", "void")),
             "done" if target.is_open() => RowChange::Cancel,
             _ => return None,
         };

@@ -225,8 +225,7 @@ impl<'a> Transition<'a> {
             return true;
         };
         let first = self.definitions.version(&target.name.record_type, target.revisions[0].version);
-        let is_unseen = self.terms.links_later();
-        !linked.is_cancelled && linked.version <= pinned && (!is_unseen || first.version == pinned)
+        !linked.is_cancelled && linked.version <= pinned && (!self.terms.links_later() || first.version == pinned)
     }
 
     fn has_allowed_state(&self) -> bool {
@@ -247,12 +246,17 @@ impl<'a> Transition<'a> {
     }
 
     /// Whether the type is open for it today.
-    fn check_admission(&self) -> Result<(), Breach> {
+    pub fn check_admission(&self) -> Result<(), Breach> {
         let name = &self.record.name.record_type;
         let is_awaited = self.before.is_none() && self.definitions.is_awaited(name, self.terms.version);
+        let is_replaced = self.terms.version != self.definitions.types[name].version;
+        let is_unknown = self.after.version > self.terms.version;
         if self.terms.is_suspended() && (self.counts_as_new() || !self.definitions.is_versioned(name)) {
             Err(Breach::Suspension)
-        } else if self.terms.version != self.definitions.types[name].version && self.counts_as_new() && !is_awaited {
+        } else if is_unknown
+            || (is_replaced && self.counts_as_new() && !is_awaited)
+            || (self.is_upgrade() && self.after.is_cancelled)
+        {
             Err(Breach::Version)
         } else {
             Ok(())

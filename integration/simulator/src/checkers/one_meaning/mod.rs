@@ -17,6 +17,7 @@ use minidlt_protocol::{
 };
 use minidlt_sandbox::{CommittedBlock, Error, Result};
 
+pub(super) use self::private_edit::edited;
 use self::{private_edit::PrivateEdit, twin::Twin};
 use super::conservation::read_book;
 use crate::{

@@ -91,8 +91,8 @@ impl PrivateEdit {
     }
 }
 
-/// `None` if its record is purged.
-fn edited(row: &Row, transaction: &Transaction, model: &Model) -> Option<Record> {
+/// The record of a row as it would be afterwards. `None` if it is purged.
+pub fn edited(row: &Row, transaction: &Transaction, model: &Model) -> Option<Record> {
     let author = transaction.author.organisation;
     let new = || Record { name: row.record.clone(), owner: author, tag: None, revisions: vec![], is_purged: false };
     let mut record = model.record(&row.record).map_or_else(new, Record::clone);
@@ -100,8 +100,11 @@ fn edited(row: &Row, transaction: &Transaction, model: &Model) -> Option<Record>
     if let RowChange::Create(fields) | RowChange::Set(fields) = &row.change {
         content = content.merged(&fields.0);
     }
-    let kept = record.revisions.last().filter(|_| !matches!(transaction.request, Request::Upgrade(_)));
-    let version = kept.map_or(model.definitions.types[&row.record.record_type].version, |current| current.version);
+    let version = match (&transaction.request, record.revisions.last()) {
+        (Request::CreateUnder { version, .. }, _) => *version,
+        (Request::Upgrade(_), _) | (_, None) => model.definitions.types[&row.record.record_type].version,
+        (_, Some(current)) => current.version,
+    };
     let definitions = model.definitions.clone();
     let origin = Origin { sequence: usize::MAX, definitions, ..Origin::default() };
     let revision = Revision {

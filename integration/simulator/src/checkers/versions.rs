@@ -1,0 +1,51 @@
+//! Promises 2 and 3 rest on the versions of types: a change makes one when it must, and then stops only new business.
+
+use minidlt_protocol::rows::Objection;
+
+use super::one_meaning::edited;
+use crate::{
+    history::{Action, Request},
+    model::{Model, Record},
+    violation::{Promise, Violation},
+    world::World,
+};
+
+/// A type gets a new version exactly when its terms change, or those of a type that its checks read.
+pub fn check_numbers(world: &World, model: &Model) -> Option<Violation> {
+    world.network.chain.registry.record_types.iter().find_map(|(name, found)| {
+        let expected = model.definitions.types.get(name.as_str())?.version;
+        let detail = || format!("{name} has version {} instead of {expected}", found.terms);
+        (found.terms != expected).then(|| Promise::Consent.violation("a type has the wrong version", detail()))
+    })
+}
+
+/// A suspension or a newer version stops an honest edit only if that counts as new, and no later link awaits it.
+pub fn check_refusal(action: &Action, refusal: &Objection, world: &World, model: &Model) -> Option<Violation> {
+    let is_about_version = |code: &str| matches!(code, "needs-upgrade" | "stale-terms" | "other-version");
+    if refusal.kind != "record-type-suspended" && !refusal.errors.iter().any(|error| is_about_version(&error.code)) {
+        return None;
+    }
+    let Action::Submit(transaction) = action else { return None };
+    let rows = match &transaction.request {
+        Request::Edit { rows, forgeries } if forgeries.is_empty() => rows.as_slice(),
+        Request::Upgrade(rows) => rows,
+        Request::CreateUnder { row, .. } => std::slice::from_ref(row),
+        _ => return None,
+    };
+    let author = transaction.author.organisation;
+    let has_contents = world.network.node_of(&author.name()).ok()?.vault.lacking().is_empty();
+    for row in rows {
+        let record = edited(row, transaction, model)?;
+        record.last_transition().check_admission().ok()?;
+        // An edit of a record that its author cannot find is taken for a new one.
+        let is_found = |stored: &Record| {
+            let has_key = stored.current().content.text("/id") == Some(&row.record.key);
+            stored.tag.is_none() || (has_key && has_contents && stored.holders().contains(&author))
+        };
+        let mut namesakes = model.records.iter().filter(|stored| stored.name == row.record);
+        if !namesakes.all(|stored| record.previous().is_some() && is_found(stored)) {
+            return None;
+        }
+    }
+    Some(Promise::NoVeto.violation("a change of a type stops more than new business", &refusal.detail))
+}

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
-    definitions::Move,
+    definitions::{Definitions, Move},
     fields::{Amount, Fields},
     members::Org,
     record::{Record, Revision},
@@ -115,11 +115,12 @@ impl Balances {
     }
 }
 
-/// Whether some records of one transaction, with these changes, each spend what another of them issues.
-pub fn is_circular<'a>(changes: impl IntoIterator<Item = &'a Flows>) -> bool {
+/// Whether some records of one transaction, with these changes, each spend an asset that is another of them.
+pub fn is_circular<'a>(changes: impl IntoIterator<Item = &'a Flows>, definitions: &Definitions) -> bool {
+    let is_record = |route: &Route| definitions.books[&route.book].assets.is_some();
     let assets = |flows: &'a Flows, is_issue: bool| {
         let moved = flows.iter().filter(move |(route, change)| route.from.is_none() == is_issue && change.posted > 0);
-        moved.map(|(route, _)| (&route.book, &route.asset))
+        moved.filter(move |(route, _)| is_record(route)).map(|(route, _)| (&route.book, &route.asset))
     };
     let feeds = |source, user| assets(source, true).any(|issued| assets(user, false).any(|spent| spent == issued));
     let mut left = Vec::from_iter(changes.into_iter().enumerate());

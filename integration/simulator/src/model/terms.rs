@@ -170,7 +170,8 @@ impl<'a> Transition<'a> {
     }
 
     pub fn reads_link(&self) -> bool {
-        self.checks().into_iter().any(Check::reads_link)
+        let of_ending = self.former_terms.checks.iter().copied().filter(|check| check.is_always());
+        self.checks().into_iter().chain(of_ending).any(Check::reads_link)
     }
 
     /// The records that a field may name, each with the number of revisions that it had after this transaction.
@@ -205,7 +206,7 @@ impl<'a> Transition<'a> {
     }
 
     /// Whether it cancels an unposted record whose target no check may read any more.
-    fn is_freed_of_link(&self, model: &Model) -> bool {
+    pub fn is_freed_of_link(&self, model: &Model) -> bool {
         let is_posted = |states: &States| states.posted.iter().any(|posted| posted == self.after.content.state());
         self.after.is_cancelled
             && !self.terms.keyed.moves.is_empty()

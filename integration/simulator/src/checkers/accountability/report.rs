@@ -112,7 +112,7 @@ impl Auditor<'_> {
             .extracts()
             .find(|extract| extract.original.transaction == decision && extract.organisation == extract.keeper)?;
         let is_shown = own.entries.iter().all(|entry| entry.transaction == last && self.knows(entry));
-        (is_shown && is_circular(own.entries.iter().map(|entry| &entry.flows)))
+        (is_shown && is_circular(own.entries.iter().map(|entry| &entry.flows), &self.model.definitions))
             .then(|| self.violation("an audit misses that assets are made of each other", difference))
     }
 

@@ -34,7 +34,7 @@ impl Forecast {
 
     fn breaks_rules(&self) -> bool {
         let changes = || self.entries.iter().map(|entry| &entry.flows);
-        is_circular(changes())
+        is_circular(changes(), &self.model.definitions)
             || (self.model.rules >= 5 && self.model.balances.uncovered_self_transfer(changes()).is_some())
             || self.entries.iter().any(|entry| {
                 let is_repeated =

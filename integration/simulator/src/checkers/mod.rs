@@ -76,6 +76,7 @@ impl Checkers {
         self.violations.extend(conservation::check_inputs(revised, model));
         self.violations.extend(conservation::check_self_transfers(revised, model));
         for record in revised.iter().map(|position| &model.records[*position]) {
+            self.violations.extend(versions::check_upgrade(record));
             let violations =
                 conservation::check_revision(record, model).into_iter().chain(consent::check(record, model));
             if model.has_dishonest_keeper(record) {

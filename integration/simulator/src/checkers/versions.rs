@@ -19,6 +19,14 @@ pub fn check_numbers(world: &World, model: &Model) -> Option<Violation> {
     })
 }
 
+/// Validators see the version of each revision, so this holds even if all its holders are dishonest.
+pub fn check_upgrade(record: &Record) -> Option<Violation> {
+    let revision = record.current();
+    let current = revision.origin.definitions.types[&record.name.record_type].version;
+    (record.last_transition().is_upgrade() && revision.version != current)
+        .then(|| Promise::Consent.violation("a record changes to a replaced version", &record.name))
+}
+
 /// A suspension or a newer version stops an honest edit only if that counts as new, and no later link awaits it.
 pub fn check_refusal(action: &Action, refusal: &Objection, world: &World, model: &Model) -> Option<Violation> {
     let is_about_version = |code: &str| matches!(code, "needs-upgrade" | "stale-terms" | "other-version");

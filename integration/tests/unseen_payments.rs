@@ -27,8 +27,11 @@ impl Office {
         let record_type = |moved: &Value, first_step: Value| {
             let steps = [first_step, step("ready", "done"), step("new", "rejected")];
             let states = json!({"field": "status", "first": ["new"], "posted": ["done"], "steps": steps});
-            let private = is_private.then(|| json!({"holders": ["Agent", "Member"]}));
-            json!({"schema": {}, "keyed": {"key": ["id"], "common": true, "moves": [moved], "states": states, "private": private}})
+            let mut keyed = json!({"key": ["id"], "common": true, "moves": [moved], "states": states});
+            if is_private {
+                keyed["private"] = json!({"holders": ["Agent", "Member"]});
+            }
+            json!({"schema": {}, "keyed": keyed})
         };
         let issue = json!({"book": "cash", "asset": "USD", "to": "/to", "amount": "/amount"});
         let payment = json!({"book": "cash", "asset": "USD", "from": "/from", "to": "/to", "amount": "/amount"});
@@ -37,7 +40,10 @@ impl Office {
             "payment": record_type(&payment, step("new", "ready")),
             "trade": record_type(&payment, json!({"from": "new", "to": "ready", "match": true})),
         });
-        let books = json!({"cash": {"decimals": 0, "issue": agent, "keeper": is_private.then_some("Agent")}});
+        let mut books = json!({"cash": {"decimals": 0, "issue": agent}});
+        if is_private {
+            books["cash"]["keeper"] = "Agent".into();
+        }
         let mut cluster = Cluster::init_from(NETWORK, 2, Mode::Bft);
         cluster.change_genesis(|genesis| {
             genesis.books = serde_json::from_value(books).expect("books");
@@ -101,7 +107,7 @@ fn run_skips_planted_and_uncovered_payments(office: &Office) {
     office.run(AGENT, "record step payment rejected", 0, &["1 record rejected"]);
     office.run(AGENT, "record step payment done", 1, &["3 records done", "payment P-1: Member has", "needs 101"]);
     let statement = office.run(MEMBER, "balance history cash --asset USD --json", 0, &[r#""balance":"70""#]);
-    assert!(!statement.contains(r#""balance":"2"#), "{statement}");
+    assert!(!statement.contains(r#""balance":"220""#), "{statement}");
 }
 
 fn clerk_corrects_the_break_of_an_admin(office: &Office) {

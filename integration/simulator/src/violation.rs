@@ -17,7 +17,7 @@ pub enum Promise {
     Reproducibility,
 }
 
-/// The expected failures. A checker names one only after it has established this cause.
+/// The faults of rules 4. Later rules have no expected failure. A checker names one only after it has established this cause.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, clap::ValueEnum)]
 pub enum KnownFault {
     /// A book without an issuer gets one, who then issues in the name of a record's owner.
@@ -54,30 +54,6 @@ pub enum KnownFault {
     PurgeWithoutHolder,
 }
 
-impl KnownFault {
-    /// The first version of the rules without it.
-    pub fn fixed_in(self) -> Option<u32> {
-        match self {
-            Self::MajorityBecomesIssuer
-            | Self::MajorityPostsIssue
-            | Self::MajorityOpensEscrow
-            | Self::CheckReadsCancelledRecord
-            | Self::FormerTypeApplies
-            | Self::PeerIssuesForAnyone
-            | Self::TypeChangeLocksReservation
-            | Self::TypeChangeVoidsConsent
-            | Self::SuspensionStopsAgreedStep => Some(5),
-            Self::PurgeWithoutHolder => Some(5),
-            Self::PartyVetoesSettlement | Self::ValidatorStripsShare => Some(5),
-            Self::PrivateReferenceUnchecked
-            | Self::FormerIssuerIssues
-            | Self::BoughtAssetStuck
-            | Self::PurgedPaymentPaidAgain => Some(5),
-            _ => None,
-        }
-    }
-}
-
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Violation {
     pub promise: Promise,
@@ -96,7 +72,7 @@ impl Promise {
 impl Violation {
     /// Makes it expected, if these rules have that fault.
     pub fn caused_by(self, fault: Option<KnownFault>, rules: u32) -> Self {
-        Self { fault: fault.filter(|fault| fault.fixed_in().is_none_or(|fixed| rules < fixed)), ..self }
+        Self { fault: fault.filter(|_| rules <= 4), ..self }
     }
 
     pub fn is_like(&self, other: &Self) -> bool {

@@ -107,7 +107,7 @@ fn saved_histories_show_the_known_faults_under_rules_4() {
 #[test]
 fn saved_faults_end_whenever_rules_5_are_adopted() {
     let adoption = Action::Submit(Transaction::new(Org::Bank.member(Role::Admin), Request::AdoptRules(5)));
-    for fault in KnownFault::value_variants().iter().filter(|fault| fault.fixed_in() == Some(5)) {
+    for fault in KnownFault::value_variants() {
         let original = saved(format!("histories/known/{fault}.json"));
         for position in 0..original.actions.len() {
             let mut history = original.clone();

@@ -63,7 +63,7 @@ fn forge_private(record: &mut PrivateRecord, content: &mut PrivateContent, forge
         (Forgery::Replaces(revision), PrivateEdit::Amend { replaces, .. } | PrivateEdit::Cancel { replaces, .. }) => {
             *replaces = *revision;
         }
-        (Forgery::Version(version), _) => record.consent.get_or_insert_with(|| no_consent().into()).terms = *version,
+        (Forgery::Version(version), _) => record.consent.get_or_insert_with(no_consent).terms = *version,
         (Forgery::NoVersion, _) => record.consent = None,
         (Forgery::NoNeeds, _) => record.needs = None,
         (Forgery::Endorsers(nodes), _) => {

@@ -169,7 +169,7 @@ class AsyncKeyedRecords:
         `fields` are those of the step. With `check`, only report. Return the number `stepped`, the `transactions`, the
         `payments`, and in `errors` each skipped record's `name`, `detail` and `kind`, such as ``shortfall``.
 
-        A record that you have not yet agreed to pay or issue is skipped as ``consent-required``, unless `consent` is true.
+        Without `consent`, a record that you have not yet agreed to pay or issue is skipped as ``consent-required``.
         """
         how: Json = {"state": text(state, "state"), "where": [condition(*one) for one in where], "check": bool(check)}
         how |= {"set": (await self._rows([fields or {}]))[0], "endorsers": bool(endorsers)}

@@ -100,13 +100,23 @@ pub(super) fn findings_key(book: &Name) -> Vec<u8> {
     key("findings", book)
 }
 
+fn finding_key(book: &Name, transaction: &Hash) -> Vec<u8> {
+    key("finding", format_args!("{book}/{transaction}"))
+}
+
 fn skipped_key(keeper: &Name, number: u64) -> Vec<u8> {
     key("skipped-checks", format_args!("{keeper}/{number}"))
 }
 
 pub(super) fn note_finding(rows: &mut Rows<'_>, book: &Name, finding: &Finding) -> Result<(), StateError> {
+    // A keeper could fill the list with trifles, so each finding can also be looked up.
+    rows.change(finding_key(book, &finding.transaction), |known: &mut Option<Finding>| {
+        known.get_or_insert_with(|| finding.clone());
+    })?;
     rows.change(findings_key(book), |all: &mut Vec<Finding>| {
-        if all.len() < MAX_LISTED_GAPS && all.iter().all(|known| known.transaction != finding.transaction) {
+        let is_first_for = |holder: &Name| all.iter().all(|known| !known.holders.contains(holder));
+        let has_room = all.len() < MAX_LISTED_GAPS || finding.holders.iter().any(is_first_for);
+        if has_room && all.iter().all(|known| known.transaction != finding.transaction) {
             all.push(finding.clone());
         }
     })
@@ -139,6 +149,12 @@ impl Bookkeeping<'_> {
         let mut all: Vec<Finding> = Rows::new(self.books).get(&findings_key(book))?;
         all.retain(|finding| view.includes_any(&finding.holders));
         Ok(all)
+    }
+
+    /// That on one transaction, whether it is listed or not.
+    pub fn finding_on(&self, transaction: &Hash, book: &Name, view: &BookView) -> Result<Option<Finding>, StateError> {
+        let found: Option<Finding> = Rows::new(self.books).get(&finding_key(book, transaction))?;
+        Ok(found.filter(|finding| view.includes_any(&finding.holders)))
     }
 
     pub fn skipped_checks(&self, book: &Name, view: &BookView) -> Result<Vec<SkippedChecks>, StateError> {

@@ -38,9 +38,9 @@ pub async fn proof(
     let node = state.clone();
     let own = caller.identity.organisation.clone();
     in_turn(&state.pages, &caller.identity, move || {
-        let all = findings(&node, &own, &book)?.findings;
+        let found = read(&node, |books| books.finding_on(&transaction, &book, &books.view_for(&own, &book)?))?;
         let unknown = || Problem::not_found(format!("book '{book}' has no finding on transaction {transaction}"));
-        let finding = all.iter().find(|finding| finding.transaction == transaction).ok_or_else(unknown)?;
+        let finding = &found.ok_or_else(unknown)?;
         let ledger = &*node.api.ledger;
         match FindingProof::make(finding, &*ledger.state(), node.lineage.genesis(), &CallerSource { ledger, access }) {
             Ok(proof) => encode(&proof),

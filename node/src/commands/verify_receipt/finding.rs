@@ -21,7 +21,7 @@ pub fn verify(text: &str, genesis: &Genesis, show: bool) -> Result<String, Strin
         genesis.network,
         rfc3339(header.created)
     )];
-    lines.extend(proven.caveat());
+    lines.extend(proven.caveat().map(|caveat| format!("NOT CONCLUSIVE: {caveat}")));
     if show {
         lines.push(format!("network {}", proof.receipt.network));
         lines

@@ -205,6 +205,8 @@ pub struct IndexedContents<'a> {
     pub(super) gaps: RefCell<BTreeMap<Hash, Gap>>,
     pub(super) missed: Cell<Option<Hash>>,
     unknown_keys: RefCell<BTreeMap<TypeAndOwner, Option<Hash>>>,
+    /// A keeper asks for these with each new record.
+    purged_scopes: RefCell<BTreeMap<Name, Vec<Scope>>>,
 }
 
 type TypeAndOwner = (Name, Option<Name>);
@@ -229,6 +231,7 @@ impl Vault {
             gaps: RefCell::default(),
             missed: Cell::default(),
             unknown_keys: RefCell::default(),
+            purged_scopes: RefCell::default(),
         }
     }
 
@@ -345,6 +348,9 @@ impl Contents for IndexedContents<'_> {
     }
 
     fn purged_scopes(&self, record_type: &Name) -> Result<Vec<Scope>, HoldingsError> {
+        if let Some(known) = self.purged_scopes.borrow().get(record_type) {
+            return Ok(known.clone());
+        }
         // It waits for the index. The type may have no other entries left.
         self.has(record_type)?;
         let prefix = purged_scopes_of(record_type);
@@ -353,6 +359,7 @@ impl Contents for IndexedContents<'_> {
             let holders = codec::decode(&entry?[prefix.len()..], MAX_ENTRY_BYTES).ok();
             scopes.extend(holders.map(|holders| Scope { record_type: record_type.clone(), holders }));
         }
+        self.purged_scopes.borrow_mut().insert(record_type.clone(), scopes.clone());
         Ok(scopes)
     }
 

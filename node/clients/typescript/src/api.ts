@@ -305,6 +305,46 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/books/{book}/findings": {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The transactions that the keeper of a private book should have refused */
+        get: operations["listFindings"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/books/{book}/findings/{id}": {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The proof of a finding, for a third party */
+        get: operations["getFindingProof"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/books/{book}/gaps": {
         parameters: {
             query?: {
@@ -1281,6 +1321,29 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/record-types/{record_type}/versions/{version}": {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * One version of a type
+         * @description Only a replaced version has a proof of its own. For the current one, prove the type.
+         */
+        get: operations["getRecordTypeVersion"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/records/{type}": {
         parameters: {
             query?: {
@@ -2135,12 +2198,18 @@ export interface components {
             decision: components["schemas"]["Hash"];
             height: number;
             /**
-             * @description `rules`: the keeper accepted an overdraft, a repeated asset or an invalid move. `movements`: its movements are not those of the records. `balances`: its balances are not the sum of the movements.
+             * @description `rules`: the keeper accepted an overdraft, a repeated asset or an invalid move, such as one that lacks a signature. `movements`: its movements are not those of the records. `balances`: its balances are not the sum of the movements.
              * @enum {string}
              */
             kind: "rules" | "movements" | "balances";
             /** @description Whose accounts. */
             organisation: components["schemas"]["Name"];
+        };
+        /** @description What a node has found in repeating the holders' checks of a private book. */
+        BookFindings: {
+            /** @description The first 100. */
+            findings: components["schemas"]["Finding"][];
+            skipped: components["schemas"]["SkippedChecks"][];
         };
         /** @description What a node lacks of a private book, and what was restated. */
         BookGaps: {
@@ -2268,6 +2337,8 @@ export interface components {
         };
         /** @description A condition that records must meet. From version 4 of the rules on. */
         Check: {
+            /** @description Whether it also runs on every step, amendment and cancellation. From version 5 of the rules on. */
+            always?: boolean;
             /** @description The field to correct: `total`, or `lines.price`. If left out, it is taken from the rule. */
             field?: string;
             /** @description Shown if a record fails it. */
@@ -2478,7 +2549,7 @@ export interface components {
         Decision: {
             /** @description One for each book and holder of the others, in that order. */
             extracts: components["schemas"]["ExtractRoots"][];
-            /** @description The last decision of this keeper, or a later purge of one of its records. Zeros before the first. */
+            /** @description The last decision of this keeper, or a later purge of one of its records. Zeros before the first. From version 5 of the rules on, its second half has the time and the height of the block as of which the keeper has read the ledger. */
             follows: components["schemas"]["Hash"];
             /** @description Those of them that fail. */
             refused: components["schemas"]["Hash"][];
@@ -2547,11 +2618,16 @@ export interface components {
             /** @constant */
             status: "dumped";
         };
+        EarlierRules: {
+            keyed: components["schemas"]["KeyRules"];
+            /** @description The last version with these rules. */
+            until: number;
+        };
         /** @description Creates a record (`content`), amends one (`replaces`, `before` and `content`), or cancels one (`replaces` and `before`). */
         Edit: {
             /** @description The content of that revision. */
             before?: unknown;
-            /** @description Only in a type with moves, which requires it. Comparing a row gives it. */
+            /** @description Required in a type with moves, and for a record of an earlier version. Comparing a row gives it. */
             consent?: components["schemas"]["EditConsent"];
             /** @description The whole new content. */
             content?: unknown;
@@ -2698,6 +2774,37 @@ export interface components {
             /** @description Left out if the field is removed. */
             to?: unknown;
         };
+        /** @description A transaction that a keeper has accepted without a signature that it needs, or against a rule of its type. */
+        Finding: {
+            /** @description `missing-signature`, or the code of the error with which a holder refuses such a record. */
+            code: string;
+            height: number;
+            holders: components["schemas"]["Name"][];
+            /** @description Names the signature or the rule. It quotes no key or amount, because it outlives a purge. */
+            message: string;
+            /** @description Whether the record and its previous revision show it, so that it has a proof. */
+            provable: boolean;
+            /** @description The private id of its first record that is at fault. */
+            record: components["schemas"]["Hash"];
+            transaction: components["schemas"]["Hash"];
+        };
+        /** @description Proves that a keeper has accepted a record which it should have refused. */
+        FindingProof: {
+            /** @description The encoded private content of the record, and of the revision that it replaces. */
+            contents: string[];
+            /** @description The entries of the registry that its check reads, before its block. */
+            definitions: components["schemas"]["Proven"][];
+            /** @description That of its first revision, which shows the owner, and that of the replaced one, unless they are the same. */
+            earlier: components["schemas"]["Receipt"][];
+            /**
+             * @description The version of the format.
+             * @constant
+             */
+            minidlt_finding: 1;
+            receipt: components["schemas"]["Receipt"];
+            /** @description The record's private id. */
+            record: components["schemas"]["Hash"];
+        };
         /** @description The first admin of an organisation. Its gateways may be nodes of other organisations, until it has its own. */
         FirstAdmin: {
             gateways: components["schemas"]["Identity"][];
@@ -2772,7 +2879,7 @@ export interface components {
             to: number;
             transactions: components["schemas"]["FoundTransaction"][];
         };
-        /** @description What an account has available, and what a row would change of that. */
+        /** @description What an account has available, and what a row would change of that. If the account needs more than it loses, because it pays itself, two entries follow each other: what it needs, and what comes back. */
         Funds: {
             account: string;
             asset: string;
@@ -2904,6 +3011,10 @@ export interface components {
             /** @description Where the next page begins. */
             next: number | null;
             records: components["schemas"]["HeldContent"][];
+            /** @description With `before`: the former version of each record that is upgraded, by its private id. */
+            upgraded_from?: {
+                [key: string]: number;
+            };
         };
         /** @description A transaction that changed an entry. For a contract's key, the last change in a block has the value after that block: the state between two transactions is not stored. */
         HistoricChange: {
@@ -3136,7 +3247,7 @@ export interface components {
             fixed?: string[];
             /** @description The fields that make the key. Each holds text or a whole number. Never changes. */
             key: string[];
-            /** @description What its records move in books. Never changes. From version 4 of the rules on. */
+            /** @description What its records move in books. From version 4 of the rules on. */
             moves?: components["schemas"]["Move"][];
             /** @description Makes its new records private. It is never removed. From version 4 of the rules on. */
             private?: components["schemas"]["Privacy"];
@@ -3199,6 +3310,8 @@ export interface components {
             standing: components["schemas"]["Standing"];
             /** @description Since when it has a tally; 0 if it always had. Left out if it has none. */
             tally_since?: components["schemas"]["Time"];
+            /** @description Left out if a change of the type applies to all its records. */
+            versions?: components["schemas"]["TypeVersions"];
         };
         LogLevel: {
             /** @enum {string} */
@@ -3617,7 +3730,7 @@ export interface components {
         };
         /** @description A private record as it is on the ledger. */
         PrivateRecord: {
-            /** @description Who has agreed to its terms. Only if its type has moves, which requires it. */
+            /** @description Its version, and who has agreed to its terms. Only if its type has moves, or its version is above 0. */
             consent?: components["schemas"]["RecordConsent"];
             /** @description Its transaction expires at this time at the latest, because a check of its type holds only until then. */
             deadline?: components["schemas"]["Time"];
@@ -3748,7 +3861,7 @@ export interface components {
         RecordConsent: {
             /** @description Sorted. */
             parties: components["schemas"]["Name"][];
-            /** @description The `terms` that its type had then. */
+            /** @description The version of its type: the `terms` that this had then. */
             terms: number;
         };
         /** @description A record was created, amended or cancelled. */
@@ -3908,7 +4021,7 @@ export interface components {
             standing?: components["schemas"]["Standing"];
             /** @description Since when it has a tally, so that statements can be made; 0 if it always had. Left out if it has none. */
             tally_since?: components["schemas"]["Time"];
-            /** @description With moves: how often the rules that parties consent to have changed. */
+            /** @description Its version: how often the rules that parties consent to have changed. It rises only if the type has moves, or if the checks of such a type depend on it. */
             terms?: number;
         };
         /** @description An entry of the state, as the last header certifies it. */
@@ -4243,6 +4356,17 @@ export interface components {
             result: components["schemas"]["Result"];
             writes: components["schemas"]["StateEntry"][];
         };
+        /** @description The decisions in which a node could not repeat all checks of a transaction, for one reason. */
+        SkippedChecks: {
+            decisions: number;
+            /**
+             * @description `references`: the node lacks a referenced record, or cannot tell which revision the keeper read. `joined`: it lacks the revision from before it became a holder. `changed-definitions`: under rules version 4, the transaction is valid only by earlier definitions, under which the keeper may have endorsed it.
+             * @enum {string}
+             */
+            reason: "changed-definitions" | "references" | "joined";
+            /** @description The first 100. */
+            transactions: components["schemas"]["Hash"][];
+        };
         /** @description The decisions whose roots of an organisation's balances cannot be checked: they depend on an extract that was restated later. */
         SkippedRoots: {
             decisions: number;
@@ -4487,11 +4611,19 @@ export interface components {
             schema: unknown;
             tally?: boolean;
         };
+        /** @description The versions of a type whose records keep the one that was signed. */
+        TypeVersions: {
+            current: number;
+            /** @description The versions after which `keyed` changed, the oldest first. */
+            earlier: components["schemas"]["EarlierRules"][];
+            /** @description It also applies to records with lower `terms`, which are from version 4 of the rules. */
+            first: number;
+        };
         /** @description A decision that a node could not check in full. */
         UncheckedDecision: {
             decision: components["schemas"]["Hash"];
             height: number;
-            /** @description The private ids of the records that it lacks. Empty if it waits only for an extract. */
+            /** @description The private ids of the records that it lacks. Empty if it waits only for an extract, or for its index. */
             records: components["schemas"]["Hash"][];
         };
         /** @description Updates a contract. Fields that are left out stay as they are. If the signers meet the current policy of the contract, the update is in force at once. Otherwise, it is only proposed. */
@@ -4711,7 +4843,7 @@ export interface components {
         Withdrawal: {
             /** @description The id of the transaction, whether it waits at the nodes or in a file. */
             proposal: components["schemas"]["Hash"];
-            /** @description Whether a correction follows. Holders then keep a private content, so that both can be compared. */
+            /** @description Whether a correction follows. Holders then keep a private content, so that both can be compared. From version 5 of the rules on, it also lets a submitter name a colleague who has offered to amend one record with moves. */
             replaced?: boolean;
             /** @description Its author or an endorser: the user who withdraws, or for an admin any user of the organisation. */
             user: components["schemas"]["Identity"];
@@ -4787,6 +4919,7 @@ export type Blocks = components['schemas']['Blocks'];
 export type Book = components['schemas']['Book'];
 export type BookAtHeight = components['schemas']['BookAtHeight'];
 export type BookDifference = components['schemas']['BookDifference'];
+export type BookFindings = components['schemas']['BookFindings'];
 export type BookGaps = components['schemas']['BookGaps'];
 export type Books = components['schemas']['Books'];
 export type Call = components['schemas']['Call'];
@@ -4826,6 +4959,7 @@ export type DisplayName = components['schemas']['DisplayName'];
 export type DisplayNames = components['schemas']['DisplayNames'];
 export type Document = components['schemas']['Document'];
 export type Dumped = components['schemas']['Dumped'];
+export type EarlierRules = components['schemas']['EarlierRules'];
 export type Edit = components['schemas']['Edit'];
 export type EditConsent = components['schemas']['EditConsent'];
 export type EnableContract = components['schemas']['EnableContract'];
@@ -4842,6 +4976,8 @@ export type Explained = components['schemas']['Explained'];
 export type Explanation = components['schemas']['Explanation'];
 export type ExtractRoots = components['schemas']['ExtractRoots'];
 export type FieldChange = components['schemas']['FieldChange'];
+export type Finding = components['schemas']['Finding'];
+export type FindingProof = components['schemas']['FindingProof'];
 export type FirstAdmin = components['schemas']['FirstAdmin'];
 export type FirstNode = components['schemas']['FirstNode'];
 export type FolderCounts = components['schemas']['FolderCounts'];
@@ -4989,6 +5125,7 @@ export type SignedTransaction = components['schemas']['SignedTransaction'];
 export type SignedVote = components['schemas']['SignedVote'];
 export type SignerRole = components['schemas']['SignerRole'];
 export type Simulation = components['schemas']['Simulation'];
+export type SkippedChecks = components['schemas']['SkippedChecks'];
 export type SkippedRoots = components['schemas']['SkippedRoots'];
 export type Standing = components['schemas']['Standing'];
 export type StateEntry = components['schemas']['StateEntry'];
@@ -5013,6 +5150,7 @@ export type Transfer = components['schemas']['Transfer'];
 export type TwoProposals = components['schemas']['TwoProposals'];
 export type TwoVotes = components['schemas']['TwoVotes'];
 export type TypeDefinition = components['schemas']['TypeDefinition'];
+export type TypeVersions = components['schemas']['TypeVersions'];
 export type UncheckedDecision = components['schemas']['UncheckedDecision'];
 export type UpdateContract = components['schemas']['UpdateContract'];
 export type User = components['schemas']['User'];
@@ -5585,6 +5723,140 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["Balances"];
+                };
+            };
+            /** @description Such as `forbidden`. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `ambiguous-key`. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            /** @description Such as `not-ready`. */
+            503: {
+                headers: {
+                    /** @description Seconds after which to try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            default: components["responses"]["Problem"];
+        };
+    };
+    listFindings: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path: {
+                /** @description A book. */
+                book: components["schemas"]["Name"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description For the records that the caller's organisation sees. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["BookFindings"];
+                };
+            };
+            /** @description Such as `forbidden`. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `ambiguous-key`. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            /** @description Such as `not-ready`. */
+            503: {
+                headers: {
+                    /** @description Seconds after which to try again. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            default: components["responses"]["Problem"];
+        };
+    };
+    getFindingProof: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path: {
+                /** @description A book. */
+                book: components["schemas"]["Name"];
+                /** @description The finding's transaction. */
+                id: components["schemas"]["Hash"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description It discloses the whole record, and its previous revision. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["FindingProof"];
                 };
             };
             /** @description Such as `forbidden`. */
@@ -7602,6 +7874,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Whether to refuse suspicious keys that the body does not allow. By default from version 4 of the rules on. */
                 check_keys?: boolean;
+                /** @description The version of the type under which new rows are created, and to which existing records are upgraded. By default new rows get the current one, and records keep theirs. */
+                version?: number;
             };
             header?: never;
             path: {
@@ -7795,6 +8069,56 @@ export interface operations {
             };
             /** @description Such as `not-found`. */
             404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    getRecordTypeVersion: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+                /** @description Answer with the proof of it, or that there is none. */
+                proof?: boolean;
+            };
+            header?: never;
+            path: {
+                /** @description Its name. */
+                record_type: components["schemas"]["Name"];
+                /** @description A record's `consent.terms`, or 0 if it has no `consent`. */
+                version: number;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The definition that applies to such a record. Or: With `proof=true`: the proof of it, or that there is none, to be kept byte for byte. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RecordType"] | components["schemas"]["StateProof"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Such as `nothing-certified`. */
+            409: {
                 headers: {
                     [name: string]: unknown;
                 };

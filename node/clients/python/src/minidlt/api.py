@@ -65,6 +65,8 @@ class ChangeCount(TypedDict):
 class Check(TypedDict):
     """A condition that records must meet. From version 4 of the rules on."""
 
+    always: NotRequired[bool]
+    """Whether it also runs on every step, amendment and cancellation. From version 5 of the rules on."""
     field: NotRequired[str]
     """The field to correct: `total`, or `lines.price`. If left out, it is taken from the rule."""
     message: NotRequired[str]
@@ -323,7 +325,7 @@ class RecordConsent(TypedDict):
     parties: list[Name]
     """Sorted."""
     terms: int
-    """The `terms` that its type had then."""
+    """The version of its type: the `terms` that this had then."""
 
 
 class RecordId(TypedDict):
@@ -452,6 +454,16 @@ SignerRole: TypeAlias = str
 """A role of a user, or one of a node: `peer` or `orderer`."""
 
 
+class SkippedChecks(TypedDict):
+    """The decisions in which a node could not repeat all checks of a transaction, for one reason."""
+
+    decisions: int
+    reason: Literal["changed-definitions", "references", "joined"]
+    """`references`: the node lacks a referenced record, or cannot tell which revision the keeper read. `joined`: it lacks the revision from before it became a holder. `changed-definitions`: under rules version 4, the transaction is valid only by earlier definitions, under which the keeper may have endorsed it."""
+    transactions: list[Hash]
+    """The first 100."""
+
+
 class SkippedRoots(TypedDict):
     """The decisions whose roots of an organisation's balances cannot be checked: they depend on an extract that was restated later."""
 
@@ -531,7 +543,7 @@ class UncheckedDecision(TypedDict):
     decision: Hash
     height: int
     records: list[Hash]
-    """The private ids of the records that it lacks. Empty if it waits only for an extract."""
+    """The private ids of the records that it lacks. Empty if it waits only for an extract, or for its index."""
 
 
 UserRole: TypeAlias = str
@@ -715,7 +727,7 @@ class BookDifference(TypedDict):
     decision: Hash
     height: int
     kind: Literal["rules", "movements", "balances"]
-    """`rules`: the keeper accepted an overdraft, a repeated asset or an invalid move. `movements`: its movements are not those of the records. `balances`: its balances are not the sum of the movements."""
+    """`rules`: the keeper accepted an overdraft, a repeated asset or an invalid move, such as one that lacks a signature. `movements`: its movements are not those of the records. `balances`: its balances are not the sum of the movements."""
     organisation: Name
     """Whose accounts."""
 
@@ -838,6 +850,22 @@ class ExtractRoots(TypedDict):
     """The root of the extract: a private content with the movements, which outlives a purge of their records."""
 
 
+class Finding(TypedDict):
+    """A transaction that a keeper has accepted without a signature that it needs, or against a rule of its type."""
+
+    code: str
+    """`missing-signature`, or the code of the error with which a holder refuses such a record."""
+    height: int
+    holders: list[Name]
+    message: str
+    """Names the signature or the rule. It quotes no key or amount, because it outlives a purge."""
+    provable: bool
+    """Whether the record and its previous revision show it, so that it has a proof."""
+    record: Hash
+    """The private id of its first record that is at fault."""
+    transaction: Hash
+
+
 class FirstNode(TypedDict):
     address: str
     """Empty if it only dials out."""
@@ -863,7 +891,7 @@ class FormerKeyFor(TypedDict):
 
 
 class Funds(TypedDict):
-    """What an account has available, and what a row would change of that."""
+    """What an account has available, and what a row would change of that. If the account needs more than it loses, because it pays itself, two entries follow each other: what it needs, and what comes back."""
 
     account: str
     asset: str
@@ -1316,7 +1344,7 @@ class PrivateRecord(TypedDict):
     """A private record as it is on the ledger."""
 
     consent: NotRequired[RecordConsent]
-    """Who has agreed to its terms. Only if its type has moves, which requires it."""
+    """Its version, and who has agreed to its terms. Only if its type has moves, or its version is above 0."""
     deadline: NotRequired[Time]
     """Its transaction expires at this time at the latest, because a check of its type holds only until then."""
     first_holders: NotRequired[list[Name]]
@@ -1814,7 +1842,7 @@ class Withdrawal(TypedDict):
     proposal: Hash
     """The id of the transaction, whether it waits at the nodes or in a file."""
     replaced: NotRequired[bool]
-    """Whether a correction follows. Holders then keep a private content, so that both can be compared."""
+    """Whether a correction follows. Holders then keep a private content, so that both can be compared. From version 5 of the rules on, it also lets a submitter name a colleague who has offered to amend one record with moves."""
     user: Identity
     """Its author or an endorser: the user who withdraws, or for an admin any user of the organisation."""
 
@@ -1875,6 +1903,14 @@ class BookAtHeight(TypedDict):
     key: str
     """Its key in the state, such as `user/trader@Org01`."""
     value: Book
+
+
+class BookFindings(TypedDict):
+    """What a node has found in repeating the holders' checks of a private book."""
+
+    findings: list[Finding]
+    """The first 100."""
+    skipped: list[SkippedChecks]
 
 
 class Books(TypedDict):
@@ -2080,7 +2116,7 @@ class Decision(TypedDict):
     extracts: list[ExtractRoots]
     """One for each book and holder of the others, in that order."""
     follows: Hash
-    """The last decision of this keeper, or a later purge of one of its records. Zeros before the first."""
+    """The last decision of this keeper, or a later purge of one of its records. Zeros before the first. From version 5 of the rules on, its second half has the time and the height of the block as of which the keeper has read the ledger."""
     refused: list[Hash]
     """Those of them that fail."""
     transactions: list[Hash]
@@ -2136,7 +2172,7 @@ class Edit(TypedDict):
     before: NotRequired[Any]
     """The content of that revision."""
     consent: NotRequired[EditConsent]
-    """Only in a type with moves, which requires it. Comparing a row gives it."""
+    """Required in a type with moves, and for a record of an earlier version. Comparing a row gives it."""
     content: NotRequired[Any]
     """The whole new content."""
     documents: NotRequired[list[Attachment]]
@@ -2293,6 +2329,8 @@ class HeldContents(TypedDict):
     next: int | None
     """Where the next page begins."""
     records: list[HeldContent]
+    upgraded_from: NotRequired[dict[str, int]]
+    """With `before`: the former version of each record that is upgraded, by its private id."""
 
 
 class HistoricRecord(TypedDict):
@@ -2640,27 +2678,12 @@ class KeyRules(TypedDict):
     key: list[str]
     """The fields that make the key. Each holds text or a whole number. Never changes."""
     moves: NotRequired[list[Move]]
-    """What its records move in books. Never changes. From version 4 of the rules on."""
+    """What its records move in books. From version 4 of the rules on."""
     private: NotRequired[Privacy]
     """Makes its new records private. It is never removed. From version 4 of the rules on."""
     references: NotRequired[dict[str, Name]]
     """Fields that name records, each with the type of these."""
     states: NotRequired[States]
-
-
-class ListedRecordType(TypedDict):
-    """A record type without its schema, which may be large."""
-
-    checks: NotRequired[list[Check]]
-    indexes: NotRequired[list[str]]
-    keyed: NotRequired[KeyRules]
-    """Left out if its records have no key."""
-    name: Name
-    policy: Policy | None
-    revision: int
-    standing: Standing
-    tally_since: NotRequired[Time]
-    """Since when it has a tally; 0 if it always had. Left out if it has none."""
 
 
 class RecordType(TypedDict):
@@ -2682,7 +2705,7 @@ class RecordType(TypedDict):
     tally_since: NotRequired[Time]
     """Since when it has a tally, so that statements can be made; 0 if it always had. Left out if it has none."""
     terms: NotRequired[int]
-    """With moves: how often the rules that parties consent to have changed."""
+    """Its version: how often the rules that parties consent to have changed. It rises only if the type has moves, or if the checks of such a type depend on it."""
 
 
 class RecordTypeAtHeight(TypedDict):
@@ -2693,10 +2716,6 @@ class RecordTypeAtHeight(TypedDict):
     key: str
     """Its key in the state, such as `user/trader@Org01`."""
     value: RecordType
-
-
-class RecordTypes(TypedDict):
-    record_types: list[ListedRecordType]
 
 
 class SetRecordType(TypedDict):
@@ -2801,6 +2820,12 @@ class ChangeOperation(TypedDict):
     change: Change
     lifetime_s: NotRequired[int]
     """One hour if it is left out. More than a day needs version 3 of the rules."""
+
+
+class EarlierRules(TypedDict):
+    keyed: KeyRules
+    until: int
+    """The last version with these rules."""
 
 
 class Genesis(TypedDict):
@@ -2988,6 +3013,16 @@ class Transaction(TypedDict):
     signature: Signature
 
 
+class TypeVersions(TypedDict):
+    """The versions of a type whose records keep the one that was signed."""
+
+    current: int
+    earlier: list[EarlierRules]
+    """The versions after which `keyed` changed, the oldest first."""
+    first: int
+    """It also applies to records with lower `terms`, which are from version 4 of the rules."""
+
+
 class WaitingProposal(TypedDict):
     """What a proposal does, and who signs it."""
 
@@ -3107,6 +3142,22 @@ class Committed(TypedDict):
     transaction: NotRequired[Transaction]
 
 
+class FindingProof(TypedDict):
+    """Proves that a keeper has accepted a record which it should have refused."""
+
+    contents: list[str]
+    """The encoded private content of the record, and of the revision that it replaces."""
+    definitions: list[Proven]
+    """The entries of the registry that its check reads, before its block."""
+    earlier: list[Receipt]
+    """That of its first revision, which shows the owner, and that of the replaced one, unless they are the same."""
+    minidlt_finding: Literal[1]
+    """The version of the format."""
+    receipt: Receipt
+    record: Hash
+    """The record's private id."""
+
+
 class FoundTransaction(TypedDict):
     created: Time
     """The time of its block."""
@@ -3169,6 +3220,23 @@ class HistoricChange(TypedDict):
     """The value, if it is UTF-8."""
 
 
+class ListedRecordType(TypedDict):
+    """A record type without its schema, which may be large."""
+
+    checks: NotRequired[list[Check]]
+    indexes: NotRequired[list[str]]
+    keyed: NotRequired[KeyRules]
+    """Left out if its records have no key."""
+    name: Name
+    policy: Policy | None
+    revision: int
+    standing: Standing
+    tally_since: NotRequired[Time]
+    """Since when it has a tally; 0 if it always had. Left out if it has none."""
+    versions: NotRequired[TypeVersions]
+    """Left out if a change of the type applies to all its records."""
+
+
 class Pending(TypedDict):
     """It waits for a block."""
 
@@ -3177,6 +3245,10 @@ class Pending(TypedDict):
     """The validators that have not accepted the block under way."""
     status: Literal["pending"]
     transaction: NotRequired[Transaction]
+
+
+class RecordTypes(TypedDict):
+    record_types: list[ListedRecordType]
 
 
 class Blocks(TypedDict):

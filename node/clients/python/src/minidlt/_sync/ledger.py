@@ -338,8 +338,10 @@ class Ledger:
         if moving := next((one for one in private_records_in(draft.operation) if "consent" in one), None):
             task = Task(self, self._table(moving["type"], None).sheet)
             return list(with_decimals(task.run({"payments": question}, []))["payments"])
-        types = {one["name"]: one["keyed"] for one in (self._privacy.types())["record_types"] if one.get("keyed")}
-        question |= {"organisation": self.user.identity.organisation, "types": types}
+        listed = (self._privacy.types())["record_types"]
+        types = {one["name"]: one["keyed"] for one in listed if one.get("keyed")}
+        versions = {one["name"]: one["versions"] for one in listed if "versions" in one}
+        question |= {"organisation": self.user.identity.organisation, "types": types, "versions": versions}
         return list(with_decimals(aside(ask, {"payments": question}, BadDraft))["payments"])
 
     def proposal_lifetime(self) -> float:

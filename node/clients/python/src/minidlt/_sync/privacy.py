@@ -37,7 +37,7 @@ class Privacy:
         self._proven: dict[str, bool] = {}
         self._retry_at = 0.0
         self.with_checks: set[str] = set()
-        self._with_moves: set[str] = set()
+        self._with_consent: set[str] = set()
 
     def types(self, names: Collection[str] = (), *, retries: bool = True) -> Any:
         """Return the list of types, from the user's organisation if it answers. Fail if it denies a private name."""
@@ -58,7 +58,11 @@ class Privacy:
                 raise LedgerError(f"type {name} is private, but the node denies it: use another node")
         self._is_private, self._is_own_list = found, is_own
         self.with_checks = {one["name"] for one in listed["record_types"] if '"checks":' in json.dumps(one)}
-        self._with_moves = {one["name"] for one in listed["record_types"] if (one.get("keyed") or {}).get("moves")}
+        self._with_consent = {
+            one["name"]
+            for one in listed["record_types"]
+            if (one.get("keyed") or {}).get("moves") or ("versions" in one and one["versions"]["current"])
+        }
         return listed
 
     def has_any(self, types: Collection[str]) -> bool:
@@ -75,8 +79,8 @@ class Privacy:
         return [self._user.identity.organisation] if is_private else None
 
     def need_comparing(self, types: Collection[str]) -> bool:
-        """Whether edits of these types need a node's comparison: for their holders, or for the consent to moves."""
-        return self.has_any(types) or not self._with_moves.isdisjoint(types)
+        """Whether edits of these types need a node's comparison: for their holders, version or consent to moves."""
+        return self.has_any(types) or not self._with_consent.isdisjoint(types)
 
     def check_edits(self, edits: Collection[Mapping[str, Any]]) -> None:
         """After `has_any`, have a node run the checks of public edits."""

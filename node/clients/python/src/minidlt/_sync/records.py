@@ -18,7 +18,7 @@ from ..model import RevisionEvent
 from ..parameters import condition, field_names, listed, millis
 from ..proofs import RecordProof
 from ..refusals import NotFound
-from ..sheet import LoadReport, Per, edit_of, keyed_rows, stored_content
+from ..sheet import LoadReport, Per, edit_of, keyed_rows, stored_content, version_of
 from ..statements import Statement
 from ..user import User
 from ..values import Json, plain, text, with_decimals
@@ -77,6 +77,7 @@ class KeyedRecords:
         force: bool = False,
         insist: bool = False,
         accept_keys: bool = False,
+        type_version: int | None = None,
         fields: Iterable[str] | None = None,
         propose: bool = False,
         repeat_declined: bool = False,
@@ -103,6 +104,8 @@ class KeyedRecords:
         `lifetime`, `replaces` and `reason` are those of `Ledger.propose_all`. Rows that wait in the user's earlier
         proposals are not proposed again, and declined ones only with `repeat_declined` or `force`.
 
+        New records get the current version of their type, and others keep theirs, unless `type_version` names one.
+
         `insist` is the former name of `force`. It amends a private record only with `private_to`, or in a private type.
 
         Without any option, rows match the other party's records, breaks are proposed, and equal proposals are signed.
@@ -115,6 +118,7 @@ class KeyedRecords:
         sheet = self._sheet(fields, force=force, insist=insist, accept_keys=accept_keys) | {
             "amend": "all" if amend else "none"
         }
+        sheet["version"] = type_version
         sheet["batch"] = bool(batch)
         sheet["repeat_declined"] = bool(repeat_declined)
         task = Task(self._table.ledger, sheet, endorsers, [*map(Path, attachments)], lifetime, replaces, reason)
@@ -127,7 +131,8 @@ class KeyedRecords:
             vars(report).update(progress)
             on_progress(report)
 
-        vars(report).update(vars(LoadReport()) | task.run({"load": how}, self._rows(rows), update))
+        encoded = self._rows(rows, type_version)
+        vars(report).update(vars(LoadReport()) | task.run({"load": how}, encoded, update))
         if report.declined:
             logging.getLogger("minidlt").warning(_DECLINED, self.record_type, report.declined)
         return report
@@ -139,11 +144,13 @@ class KeyedRecords:
         force: bool = False,
         insist: bool = False,
         accept_keys: bool = False,
+        type_version: int | None = None,
         fields: Iterable[str] | None = None,
     ) -> builtins.list[api.ComparedRow]:
         """Return what `load` would make of each row, and submit nothing."""
         task = Task(self._table.ledger, self._sheet(fields, force=force, insist=insist, accept_keys=accept_keys))
-        verdicts: builtins.list[api.ComparedRow] = task.run({"compare": {}}, self._rows(rows))
+        task.sheet["version"] = type_version
+        verdicts: builtins.list[api.ComparedRow] = task.run({"compare": {}}, self._rows(rows, type_version))
         for verdict in verdicts:
             if current := verdict.get("current"):
                 self._table.mark(current)
@@ -155,16 +162,39 @@ class KeyedRecords:
         *where: tuple[str, str, Json],
         fields: Mapping[str, Json] | None = None,
         check: bool = False,
+        consent: bool = False,
         endorsers: Sequence[User] = (),
     ) -> dict[str, Any]:
         """Take records to a state, the oldest first, as far as balances cover it. It is safe to repeat.
 
         `fields` are those of the step. With `check`, only report. Return the number `stepped`, the `transactions`, the
         `payments`, and in `errors` each skipped record's `name`, `detail` and `kind`, such as ``shortfall``.
+
+        Without `consent`, a record that you have not yet agreed to pay or issue is skipped as ``consent-required``.
         """
         how: Json = {"state": text(state, "state"), "where": [condition(*one) for one in where], "check": bool(check)}
         how |= {"set": (self._rows([fields or {}]))[0], "endorsers": bool(endorsers)}
-        report = Task(self._table.ledger, self._table.sheet, endorsers).run({"step": how}, [])
+        sheet = {**self._table.sheet, "consent": bool(consent)}
+        report = Task(self._table.ledger, sheet, endorsers).run({"step": how}, [])
+        return {**report, "payments": with_decimals(report["payments"])}
+
+    def upgrade(
+        self,
+        *where: tuple[str, str, Json],
+        fields: Mapping[str, Json] | None = None,
+        remove: Iterable[str] = (),
+        check: bool = False,
+        consent: bool = False,
+    ) -> dict[str, Any]:
+        """Take open records to the current version of their type. It is safe to repeat.
+
+        What others must sign is proposed, and their equal proposals are signed. Top-level `fields` get new values, and
+        those in `remove` go. `check` and `consent` are as for `step`. Return the `version`, the numbers `upgraded`,
+        `proposed` and `signed`, the `transactions`, `proposals` and `payments`, and the skipped records in `errors`.
+        """
+        how: Json = {"where": [condition(*one) for one in where], "check": bool(check), "consent": bool(consent)}
+        how |= {"set": (self._rows([fields or {}]))[0], "remove": field_names(remove, "remove")}
+        report = Task(self._table.ledger, self._table.sheet).run({"upgrade": how}, [])
         return {**report, "payments": with_decimals(report["payments"])}
 
     def breaks(self) -> builtins.list[dict[str, Any]]:
@@ -179,7 +209,9 @@ class KeyedRecords:
     ) -> Committed:
         """Change some fields of a record, and wait for the commit. One that was read must not have changed since."""
         found = self._record(record)
-        return self._commit(edit_of(found, {**stored_content(found), **fields}), endorsers)
+        before = stored_content(found)
+        content = self._schemas.record(found["type"], {**before, **fields}, "content", before, version_of(found))
+        return self._commit(edit_of(found, content), endorsers)
 
     def cancel(self, record: str | api.KeyedRecord, *, endorsers: Sequence[User] = ()) -> Committed:
         """Cancel a record for ever, and wait for the commit. One that was read must not have changed since."""
@@ -287,15 +319,16 @@ class KeyedRecords:
         frames = self._table.ledger._frames(query, start, lambda: self._table.is_private(private))
         return _revisions(frames, on_omitted, self._decode)
 
-    def _rows(self, given: Iterable[Json]) -> builtins.list[Json]:
-        return keyed_rows(self._schemas.rows(self.record_type, given))
+    def _rows(self, given: Iterable[Json], version: int | None = None) -> builtins.list[Json]:
+        return keyed_rows(self._schemas.rows(self.record_type, given, version=version))
 
     def _decode(self, content: Json) -> Json:
         return (self._schemas.shape(self.record_type)).decode(content) if self._is_typed else content
 
     def _typed(self, record: Any) -> Any:
         if self._is_typed:
-            record.update(content=self._decode(record["content"]), json_content=record["content"])
+            shape = self._schemas.shape(self.record_type, version_of(record))
+            record.update(content=shape.decode(record["content"]), json_content=record["content"])
         return record
 
     def _sheet(self, fields: Iterable[str] | None, *, force: bool, insist: bool, accept_keys: bool) -> dict[str, Json]:

@@ -24,42 +24,52 @@ class Schemas:
 
     def __init__(self, connection: Connection) -> None:
         self._connection = connection
-        self.cache: dict[str, tuple[Shape, float]] = {}
+        self.cache: dict[tuple[str, int | None], tuple[Shape, float]] = {}
 
-    def shape(self, name: str) -> Shape:
-        """Return the shape of a type's records."""
-        if name not in self.cache or self.cache[name][1] < time.monotonic():
-            schema = self._fetch(name)
-            self.cache[name] = Shape(schema, [schema]), time.monotonic() + _MAX_AGE
-        return self.cache[name][0]
+    def shape(self, name: str, version: int | None = None) -> Shape:
+        """Return the shape of a type's records, by default under its current version."""
+        key = name, version
+        if key not in self.cache or self.cache[key][1] < time.monotonic():
+            schema = self._fetch(name, version)
+            self.cache[key] = Shape(schema, [schema]), time.monotonic() + _MAX_AGE
+        return self.cache[key][0]
 
-    def _fetch(self, name: str) -> Json:
+    def _fetch(self, name: str, version: int | None) -> Json:
         """Wait for the current revision: a node shows a schema only once the next block has certified it."""
         listed: Json = self._connection.json(route("record-types"))
-        revision = next((one["revision"] for one in listed["record_types"] if one["name"] == name), None)
-        if revision is None:
+        found = next((one for one in listed["record_types"] if one["name"] == name), None)
+        if found is None:
             raise ValueError(f"there is no record type {name}: see entries('record-types')")
+        if version is not None and "versions" in found:
+            definition: Json = self._connection.json(route("record-types", name, "versions", str(version)))
+            return definition["schema"]
         deadline = time.monotonic() + self._connection.patience
         while True:
             with suppress(NotFound):
                 entry: Json = self._connection.json(route("record-types", name))
-                if entry["value"]["revision"] >= revision:
+                if entry["value"]["revision"] >= found["revision"]:
                     return entry["value"]["schema"]
             if time.monotonic() > deadline:
                 raise LedgerError(f"type {name} was changed, and no block has been committed since; try again later")
             sleep(0.1)
 
-    def record(self, name: str | None, record: Json, path: str = "", before: Json = None) -> Json:
+    def record(
+        self, name: str | None, record: Json, path: str = "", before: Json = None, version: int | None = None
+    ) -> Json:
         """Convert the amounts and times of a record."""
-        return (self.shape(name)).encode(record, path, before) if name and needs_schema(record) else record
+        if not name or not needs_schema(record):
+            return record
+        return (self.shape(name, version)).encode(record, path, before)
 
-    def rows(self, name: str | None, given: Iterable[Json], path: str = "rows") -> list[Json]:
+    def rows(
+        self, name: str | None, given: Iterable[Json], path: str = "rows", version: int | None = None
+    ) -> list[Json]:
         """Copy records as JSON."""
         check_records(given, path)
         return [
             one.copy()
             if type(one) is dict and is_flat(one)
-            else plain(self.record(name, one, f"{path}[{at}]"), f"{path}[{at}]")
+            else plain(self.record(name, one, f"{path}[{at}]", version=version), f"{path}[{at}]")
             for at, one in enumerate(given)
         ]
 

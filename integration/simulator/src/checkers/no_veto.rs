@@ -21,7 +21,9 @@ pub fn check(name: &RecordName, state: Option<&str>, world: &World, model: &Mode
     let not_promised =
         || Error::refusal("not-promised", "the signed terms do not allow it, or an exception of promise 3 applies");
     let record = model.record(name).filter(|record| is_agreed(record, model)).ok_or_else(not_promised)?;
-    let signers = signers(&after_step(record, state, world, model), model).ok_or_else(not_promised)?;
+    let stepped = after_step(record, state, world, model);
+    let signers =
+        signers(&stepped, model).filter(|_| has_enough_people(&stepped, world, model)).ok_or_else(not_promised)?;
     let author = signers.first().ok_or_else(not_promised)?.member(Role::Admin);
     let change = state.map_or(RowChange::Cancel, |state| RowChange::Set(Fields::default().with("status", state)));
     let mut transaction = Transaction::new(author, Row { record: name.clone(), change }.into());
@@ -64,6 +66,14 @@ fn attempt(
         Err(Error::Refusal(objection)) => Ok(Some(objection)),
         other => other.map(|()| None),
     }
+}
+
+/// An organisation that must sign may have suspended its own people.
+fn has_enough_people(record: &Record, world: &World, model: &Model) -> bool {
+    let registry = &world.network.chain.registry;
+    let mut active = model.everybody();
+    active.retain(|member| member.role == Role::Peer || registry.active_user(&member.identity()).is_some());
+    record.last_transition().policy(model).is_met(&active, &record.current().content)
 }
 
 fn is_agreed(record: &Record, model: &Model) -> bool {

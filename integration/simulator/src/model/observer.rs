@@ -126,10 +126,15 @@ impl Model {
 
     fn observe_private(&mut self, private: &Value, origin: &Arc<Origin>) -> Option<usize> {
         let (kind, keyed) = private["keyed"].as_object()?.iter().next()?;
+        let first_holders = private.get("first_holders").unwrap_or(&private["holders"]);
+        let tag = Some(format!("{} {first_holders} {}", private["type"].as_str()?, keyed["tag"]));
+        // There is only one file, and a join repeats it.
+        let mut earlier = self.records.iter().filter(|record| record.tag == tag).flat_map(|record| &record.revisions);
+        let repeats_file = private["joining"].is_array() && earlier.any(|revision| revision.has_documents);
         let revision = Revision {
             content: read(&private["content"])?,
             is_cancelled: kind == "cancel",
-            has_documents: false,
+            has_documents: private["has_files"] == true && !repeats_file,
             replaces: read(&keyed["replaces"]).unwrap_or_default(),
             consent: read(&private["consent"]["parties"]).unwrap_or_default(),
             version: read(&private["consent"]["terms"]).unwrap_or_default(),
@@ -138,8 +143,6 @@ impl Model {
         };
         let owner = origin.signers.first()?.organisation;
         let name = self.name_of(private["type"].as_str()?, &revision.content, owner)?;
-        let first_holders = private.get("first_holders").unwrap_or(&private["holders"]);
-        let tag = Some(format!("{} {first_holders} {}", name.record_type, keyed["tag"]));
         Some(self.add(Record { name, owner, tag, revisions: vec![revision.into()], is_purged: false }))
     }
 

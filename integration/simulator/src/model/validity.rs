@@ -137,8 +137,11 @@ impl Model {
         let content = &edit["content"];
         content["lines"][0].is_object()
             && self.edited(edit, author).is_some_and(|name| {
-                let references = &self.definitions.types[&name.record_type].keyed.references;
-                references.get("lot") == Some(&name.record_type) && content["lot"] == spell(&name)
+                let version = edit["consent"]["after"]["terms"].as_u64().unwrap_or_default();
+                let rules = &self.definitions.version(&name.record_type, version).keyed;
+                rules.moves.iter().any(|rule| rule.each.is_some())
+                    && rules.references.get("lot") == Some(&name.record_type)
+                    && content["lot"] == spell(&name)
             })
     }
 

@@ -52,7 +52,9 @@ impl World {
     fn with_content(&self, public: &impl Serialize, id: Hash, root: &Hash) -> Value {
         let mut shown = json!(public);
         shown["id"] = json!(id);
-        shown["content"] = json!(self.network.transcript.get(root).map(|content| &content.record));
+        let content = self.network.transcript.get(root);
+        shown["content"] = json!(content.map(|content| &content.record));
+        shown["has_files"] = json!(content.is_some_and(|content| !content.attachments.is_empty()));
         shown
     }
 }

@@ -64,12 +64,9 @@ impl Auditor<'_> {
             let is_valid_mark = extract.root != Root::Mark || self.model.rules > 4;
             extract.is_false() || !is_valid_mark || self.sees(extract).is_none()
         };
-        // False lines may cancel out, and the model sees only their sum.
-        let has_found_lie = |extract: &Extract| {
-            let is_reported =
-                report.difference.iter().any(|found| found.decision.to_string() == extract.original.transaction);
-            is_reported && self.model.dishonest.contains(&extract.keeper)
-        };
+        // False lines may cancel out, and the model sees only their sum. A node reports only its first difference.
+        let has_found_lie =
+            |extract: &Extract| report.difference.is_some() && self.model.dishonest.contains(&extract.keeper);
         let is_gap = |extract: &Extract| is_gap(extract) || has_found_lie(extract);
         for gap in &report.blocked {
             let owner = Org::of(gap.organisation.as_str());

@@ -84,7 +84,9 @@ export async function runTask<Result, Progress>(
     if (!http) return pause(ms, connection.closing).then(() => "");
     if (http.path === TYPES_PATH && !http.only) {
       const { record_types } = await privacy.types([start.sheet.type], { signal });
-      return JSON.stringify({ record_types: record_types.map(({ name, keyed }) => ({ name, keyed })) });
+      return JSON.stringify({
+        record_types: record_types.map(({ name, keyed, versions }) => ({ name, keyed, versions })),
+      });
     }
     const json = http.body !== null && { type: "application/json", body: http.body };
     const answer = textOf(

@@ -87,7 +87,8 @@ impl Withdrawal {
         }
     }
 
-    /// A rule of blocks, so a withdrawal that succeeds has voided the signature that it names.
+    /// A rule of blocks, so a withdrawal that succeeds has voided the signature that it names. That of a colleague
+    /// voids it only on an offer, which validators cannot tell from the id.
     pub(crate) fn permit(&self, author: &Identity, registry: &Registry) -> Result<(), WithdrawalRefused> {
         if registry.rules < SINCE {
             return Err(WithdrawalRefused::Rules(registry.rules));

@@ -238,6 +238,17 @@ impl From<VersionRefusal> for EditRefusal {
     }
 }
 
+/// Some failed checks stand for a refusal of another kind.
+fn kind_of_check(error: &ErrorDetail) -> &'static str {
+    match error.code.as_str() {
+        "other-version" => "stale-revision",
+        "type-inactive" => "record-type-suspended",
+        "state-dropped" => "bad-step",
+        "target-upgraded" | "target-version" | "target-cancelled" => "bad-reference",
+        _ => "record-does-not-fit",
+    }
+}
+
 impl EditRefused {
     /// This error as data. Never empty.
     pub fn details(&self) -> Vec<ErrorDetail> {
@@ -271,13 +282,7 @@ impl EditRefusal {
         match self {
             Self::Key { .. } | Self::OtherKey(_) | Self::Repeated => "bad-record-key",
             Self::OtherOwner(_) => "other-organisation",
-            Self::Schema(SchemaMismatch::Check(error)) => match error.code.as_str() {
-                "other-version" => "stale-revision",
-                "type-inactive" => "record-type-suspended",
-                "state-dropped" => "bad-step",
-                "target-upgraded" | "target-version" | "target-cancelled" => "bad-reference",
-                _ => "record-does-not-fit",
-            },
+            Self::Schema(SchemaMismatch::Check(error)) => kind_of_check(error),
             Self::Misfit(_) | Self::Schema(_) | Self::Shadowed(_) => "record-does-not-fit",
             Self::NotAMember(_) | Self::Stranger { .. } => "unknown-organisation",
             Self::MoveField(_)

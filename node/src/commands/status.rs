@@ -51,7 +51,7 @@ impl StatusCommand {
                 if status.rules.version == RulesVersion::FOURTH
                     && node.books().await.is_ok_and(|all| !all.books.is_empty())
                 {
-                    writeln!(say::out(), "RULES      {UNBOUND_TERMS}")?;
+                    writeln!(say::out(), "rules      {UNBOUND_TERMS}")?;
                 }
                 for book in status.books.iter().filter(|book| book.behind > 0) {
                     // The status must be shown even if the node cannot tell more.

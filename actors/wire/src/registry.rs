@@ -27,12 +27,12 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         .problems([ProblemKind::NothingCertified]);
     let version = Endpoint::new(
         "getRecordTypeVersion",
-        "GET /v1/record-types/{record_type}/versions/{version}",
+        "GET /v1/record-types/{record_type}/versions/{at}",
         "One version of a type",
     )
     .details("Only a replaced version has a proof of its own. For the current one, prove the type.")
     .variable::<Name>(name)
-    .variable::<u64>("A record's `consent.terms`, or 0 if it has no `consent`.")
+    .variable::<u64>("The version: a record's `consent.terms`, or 0 if it has no `consent`.")
     .query::<EntryQuery>()
     .answers::<RecordType>(200, "The definition that applies to such a record.")
     .answers::<StateProof>(200, PROOF)

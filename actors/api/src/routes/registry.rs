@@ -78,7 +78,7 @@ pub async fn type_version(
     Query(query): Query<EntryQuery>,
 ) -> Result<HttpResponse, Problem> {
     let name: Name = part("record_type", &path.0)?;
-    let version: u64 = part("version", &path.1)?;
+    let version: u64 = part("at", &path.1)?;
     if !query.proof {
         return Ok(json_text(encode(version_named(&name, version, &state.api.members.registry())?)?));
     }

@@ -1321,7 +1321,7 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/record-types/{record_type}/versions/{version}": {
+    "/v1/record-types/{record_type}/versions/{at}": {
         parameters: {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
@@ -8092,8 +8092,8 @@ export interface operations {
             path: {
                 /** @description Its name. */
                 record_type: components["schemas"]["Name"];
-                /** @description A record's `consent.terms`, or 0 if it has no `consent`. */
-                version: number;
+                /** @description The version: a record's `consent.terms`, or 0 if it has no `consent`. */
+                at: number;
             };
             cookie?: never;
         };

@@ -139,7 +139,7 @@ impl Model {
             && self.edited(edit, author).is_some_and(|name| {
                 let version = edit["consent"]["after"]["terms"].as_u64().unwrap_or_default();
                 let rules = &self.definitions.version(&name.record_type, version).keyed;
-                rules.moves.iter().any(|rule| rule.each.is_some())
+                rules.moves.iter().any(|rule| rule.asset.as_deref() == Some("/lot"))
                     && rules.references.get("lot") == Some(&name.record_type)
                     && content["lot"] == spell(&name)
             })

@@ -213,12 +213,17 @@ fn check_type(record: &Record, model: &Model) -> Option<Violation> {
     }
     // Changing a schema alone does not change the terms of a type with moves.
     let keeps_consent = transition.terms.keyed.moves.is_empty() || breach == Breach::Schema;
-    let cause =
-        if matches!(breach, Breach::Check(check) if check.reads_link()) && has_unchecked_link(&transition, model) {
-            Some(KnownFault::PrivateReferenceUnchecked)
-        } else {
-            (was_allowed && keeps_consent).then_some(KnownFault::FormerTypeApplies)
-        };
+    let is_outdated =
+        matches!(breach, Breach::Check(check) if check.reads_link()) && has_unchecked_link(&transition, model);
+    // Without moves there is no keeper, so checks are promised only as of their endorsement.
+    if is_outdated && model.definitions.keeps_versions() && transition.terms.keyed.moves.is_empty() {
+        return None;
+    }
+    let cause = if is_outdated {
+        Some(KnownFault::PrivateReferenceUnchecked)
+    } else {
+        (was_allowed && keeps_consent).then_some(KnownFault::FormerTypeApplies)
+    };
     let violation = Consent.violation("a type does not allow an edit", format!("{}: {breach}", record.name));
     Some(violation.caused_by(cause, model.rules))
 }

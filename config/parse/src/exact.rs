@@ -101,6 +101,10 @@ fn is_of_number(byte: u8) -> bool {
 /// Checks that an integer fits 64 bits, and that any other number equals the float that it is stored as.
 pub fn check_number(number: &str) -> Result<(), ExactError> {
     let shown = || number.chars().take(SHOWN_DIGITS).collect::<String>();
+    // A float keeps any 15 digits.
+    if number.len() <= 15 && !number.contains(['e', 'E']) {
+        return Ok(());
+    }
     if !number.contains(['.', 'e', 'E']) {
         let fits = number.parse::<i64>().is_ok() || number.parse::<u64>().is_ok();
         let digits = number.strip_prefix('-').unwrap_or(number);

@@ -261,8 +261,8 @@ impl<'a> Scanner<'a> {
             self.keys += 1;
             self.item(depth + 1)?;
             let key = &self.bytes[start..self.at];
-            // Comparing with an empty slice takes some processors as long as a whole map.
-            ascending &= entry == 0 || last < key;
+            // Most keys differ in their first byte, which a loop finds sooner than a call of `memcmp`.
+            ascending = ascending && last.iter().lt(key);
             let before = usize::try_from(entry).ok().and_then(|entry| few.get(..entry));
             let is_repeated = match before {
                 _ if ascending || !self.unique_keys => false,

@@ -97,6 +97,9 @@ impl Decimal {
     }
 
     pub fn checked_add(self, other: Self) -> Result<Self, DecimalError> {
+        if self == Self::ZERO || other == Self::ZERO {
+            return Ok(if other == Self::ZERO { self } else { other });
+        }
         let (left, right) = (self.magnitude(other.places)?, other.magnitude(self.places)?);
         let units = if self.units ^ other.units < 0 { left.abs_diff(right) } else { left.saturating_add(right) };
         let larger = if left > right { self } else { other };
@@ -200,6 +203,9 @@ impl Neg for Decimal {
 
 impl Ord for Decimal {
     fn cmp(&self, other: &Self) -> Ordering {
+        if self.places == other.places || self.units.signum() != other.units.signum() {
+            return self.units.cmp(&other.units);
+        }
         let aligned =
             |one: &Self| one.to_units(self.places.max(other.places)).unwrap_or(one.units.signum() * i128::MAX);
         aligned(self).cmp(&aligned(other))

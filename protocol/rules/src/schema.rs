@@ -44,7 +44,7 @@ use self::{
     pattern::{Mode, PatternCompiler},
 };
 use minidlt_core::{
-    codec::{self, Profile},
+    codec::{self, Json, Profile},
     content::Content,
     limits::MAX_TRANSACTION_BYTES,
     types::RulesVersion,
@@ -255,23 +255,31 @@ impl Schema {
             Engine::Basic(_) => self.0.as_extended.get_or_init(compile).as_ref()?,
         };
         let ValidationCost { checks, patterns } = self.load();
-        let decoded = |record: &Content| {
-            let reads = patterns.saturating_mul(record.as_bytes().len() as u64);
-            let value = record.to_json().ok().filter(|_| reads <= MAX_PATTERN_READS);
-            value.filter(|value| checks.saturating_mul(cost::values(value)) <= MAX_CHECKS)
+        let is_affordable = |record: &Json<'_>| {
+            patterns.saturating_mul(record.as_bytes().len() as u64) <= MAX_PATTERN_READS
+                && checks.saturating_mul(record.cursor().values() as u64) <= MAX_CHECKS
         };
-        let fits = before.is_some_and(|before| decoded(before).is_none_or(|before| extended.fits(before)));
-        if fits { None } else { Some(extended.check(decoded(content)?, Some(fields))) }
+        if let Some(before) = before
+            && extended.fits(before.in_place().ok().filter(is_affordable)?)
+        {
+            return None;
+        }
+        Some(extended.check(content.in_place().ok().filter(is_affordable)?, Some(fields)))
     }
 
-    fn check_with(&self, exactly: bool, records: &[Content]) -> Result<(), (usize, SchemaMismatch)> {
+    pub(crate) fn check_with<'a>(
+        &self,
+        exactly: bool,
+        records: impl IntoIterator<Item = &'a Content>,
+    ) -> Result<(), (usize, SchemaMismatch)> {
         let ValidationCost { checks, patterns } = self.load();
         // `boon` keeps all misfits of a record in memory.
         let per_record = if matches!(self.0.engine, Engine::Basic(_)) { MAX_CHECKS_PER_RECORD } else { MAX_CHECKS };
         let (mut validation_cost, mut reads) = (0u64, 0u64);
-        for (at, record) in records.iter().enumerate() {
-            let value = record.to_json().map_err(|error| (at, SchemaMismatch::unreadable(error)))?;
-            let takes = checks.saturating_mul(cost::values(&value));
+        for (at, record) in records.into_iter().enumerate() {
+            let unreadable = |error| (at, SchemaMismatch::unreadable(error));
+            let value = record.in_place().map_err(unreadable)?;
+            let takes = checks.saturating_mul(value.cursor().values() as u64);
             validation_cost = validation_cost.saturating_add(takes);
             reads = reads.saturating_add(patterns.saturating_mul(record.as_bytes().len() as u64));
             let over =
@@ -283,7 +291,9 @@ impl Schema {
                 return Err((at, SchemaMismatch::PatternReads));
             }
             let fits = match &self.0.engine {
-                Engine::Basic(basic) => basic.check(record, value, &self.0.content, exactly),
+                Engine::Basic(basic) => {
+                    basic.check(record, value.decode().map_err(unreadable)?, &self.0.content, exactly)
+                }
                 Engine::Extended(extended, _) => extended.check(value, None),
             };
             fits.map_err(|misfit| (at, misfit))?;

@@ -62,3 +62,12 @@ impl<'a> Cursor<'a> {
         values
     }
 }
+
+impl<'de> Reader<'de> {
+    /// The bytes of the next value of JSON, with all that is in it.
+    pub(super) fn skip(&mut self) -> &'de [u8] {
+        let value = Cursor::new(&self.bytes[self.at..]).skip();
+        self.at += value.len();
+        value
+    }
+}

@@ -29,7 +29,7 @@ impl<'a> Json<'a> {
         Self(bytes)
     }
 
-    pub(crate) fn decode(self) -> Result<serde_json::Value, CodecError> {
+    pub fn decode(self) -> Result<serde_json::Value, CodecError> {
         super::reader::read(self.0).map_err(shape)
     }
 
@@ -62,9 +62,8 @@ impl<'a> Json<'a> {
     /// The values of a field. That is the member with this name; if there is none, a name with dots is a path through
     /// objects, and through each item of the lists on its way.
     pub fn at(self, field: &str) -> Vec<Self> {
-        let is_path = field.contains('.') && matches!(Reader::new(self.0).item(), Ok(Item::Map(_)));
         match self.member(field) {
-            None if is_path => self.along(&field.split('.').collect::<Vec<_>>()),
+            None if field.contains('.') && self.cursor().is_map() => self.along(&field.split('.').collect::<Vec<_>>()),
             found => found.into_iter().collect(),
         }
     }
@@ -85,6 +84,11 @@ impl<'a> Json<'a> {
         std::iter::from_fn(|| reader.item().ok()).filter(|item| matches!(item, Item::Map(1..))).count()
     }
 
+    /// `None` unless it is text.
+    pub fn text(self) -> Option<&'a str> {
+        if let Item::Text(text) = self.cursor().item() { Some(text) } else { None }
+    }
+
     /// The value, unless it is a list or an object.
     pub fn scalar(self) -> Option<serde_json::Value> {
         match Reader::new(self.0).item() {
@@ -102,14 +106,14 @@ fn follow<'a>(reader: &mut Reader<'a>, path: &[&str], found: &mut Vec<Json<'a>>)
         (Item::Array(length), _) => (0..length).try_for_each(|_| follow(reader, path, found))?,
         (_, []) => {
             *reader = start;
-            found.push(Json(reader.skip()?));
+            found.push(Json(reader.skip()));
         }
         (Item::Map(length), [step, rest @ ..]) => {
             for _ in 0..length {
                 match reader.item()? {
-                    Item::Text(name) if name == *step && rest.is_empty() => found.push(Json(reader.skip()?)),
+                    Item::Text(name) if name == *step && rest.is_empty() => found.push(Json(reader.skip())),
                     Item::Text(name) if name == *step => follow(reader, rest, found)?,
-                    _ => _ = reader.skip()?,
+                    _ => _ = reader.skip(),
                 }
             }
         }
@@ -120,13 +124,16 @@ fn follow<'a>(reader: &mut Reader<'a>, path: &[&str], found: &mut Vec<Json<'a>>)
 
 fn member<'a>(reader: &mut Reader<'a>) -> Result<(&'a str, Json<'a>), ReadError> {
     match reader.item()? {
-        Item::Text(name) => Ok((name, Json(reader.skip()?))),
+        Item::Text(name) => Ok((name, Json(reader.skip()))),
         _ => Err(reader.unscanned()),
     }
 }
 
 fn members<'a>(reader: &mut Reader<'a>, length: usize) -> Result<Vec<(&'a str, Json<'a>)>, ReadError> {
-    let mut members = (0..length).map(|_| member(reader)).collect::<Result<Vec<_>, _>>()?;
+    let mut members = Vec::with_capacity(length);
+    for _ in 0..length {
+        members.push(member(reader)?);
+    }
     members.sort_unstable_by_key(|(name, _)| *name);
     Ok(members)
 }
@@ -146,7 +153,7 @@ impl Serialize for Json<'_> {
             Item::Array(length) => {
                 let mut list = serializer.serialize_seq(Some(length))?;
                 for _ in 0..length {
-                    list.serialize_element(&Json(reader.skip().map_err(S::Error::custom)?))?;
+                    list.serialize_element(&Json(reader.skip()))?;
                 }
                 list.end()
             }

@@ -11,18 +11,31 @@ use std::fmt;
 
 use serde::{
     Deserialize,
-    de::{self, DeserializeSeed, Deserializer, EnumAccess, MapAccess, SeqAccess, VariantAccess, Visitor},
+    de::{self, DeserializeSeed, Deserializer, EnumAccess, Error as _, MapAccess, SeqAccess, VariantAccess, Visitor},
 };
 
 use super::major;
 
-/// Why a value could not be deserialised, as text.
+/// Why a value could not be deserialised.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct ReadError(String);
+pub(super) struct ReadError(Box<Cause>);
+
+#[derive(Debug, PartialEq, Eq)]
+enum Cause {
+    /// Put into words only when it is shown: each policy is decoded by trying its variants in turn.
+    UnknownField {
+        field: String,
+        expected: &'static [&'static str],
+    },
+    Other(String),
+}
 
 impl fmt::Display for ReadError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
+        match &*self.0 {
+            Cause::UnknownField { field, expected } => de::value::Error::unknown_field(field, expected).fmt(f),
+            Cause::Other(text) => f.write_str(text),
+        }
     }
 }
 
@@ -30,13 +43,17 @@ impl std::error::Error for ReadError {}
 
 impl de::Error for ReadError {
     fn custom<T: fmt::Display>(reason: T) -> Self {
-        Self(reason.to_string())
+        Self(Cause::Other(reason.to_string()).into())
+    }
+
+    fn unknown_field(field: &str, expected: &'static [&'static str]) -> Self {
+        Self(Cause::UnknownField { field: field.into(), expected }.into())
     }
 
     fn invalid_type(found: de::Unexpected<'_>, expected: &dyn de::Expected) -> Self {
         match found {
-            de::Unexpected::Unit => Self(format!("invalid type: null, expected {expected}")),
-            found => Self(format!("invalid type: {found}, expected {expected}")),
+            de::Unexpected::Unit => Self::custom(format!("invalid type: null, expected {expected}")),
+            found => Self::custom(format!("invalid type: {found}, expected {expected}")),
         }
     }
 }
@@ -69,27 +86,13 @@ const NULL: u8 = 0xf6;
 
 #[derive(Clone)]
 pub(super) struct Reader<'de> {
-    bytes: &'de [u8],
-    at: usize,
+    pub(super) bytes: &'de [u8],
+    pub(super) at: usize,
 }
 
 impl<'de> Reader<'de> {
     pub(super) fn new(scanned: &'de [u8]) -> Self {
         Self { bytes: scanned, at: 0 }
-    }
-
-    /// The bytes of the next item, with all that is in it.
-    pub(super) fn skip(&mut self) -> Result<&'de [u8], ReadError> {
-        let (start, mut left) = (self.at, 1);
-        while left > 0 {
-            left -= 1;
-            left += match self.item()? {
-                Item::Array(length) => length,
-                Item::Map(length) => 2 * length,
-                _ => 0,
-            };
-        }
-        Ok(&self.bytes[start..self.at])
     }
 
     pub(super) fn item(&mut self) -> Result<Item<'de>, ReadError> {
@@ -156,8 +159,9 @@ impl<'de> Reader<'de> {
         self.refused("unexpected code")
     }
 
+    #[cold]
     fn refused(&self, what: &str) -> ReadError {
-        ReadError(format!("{what} at offset {}", self.at))
+        ReadError::custom(format!("{what} at offset {}", self.at))
     }
 
     /// Checks that a type has consumed its whole array, map or input.

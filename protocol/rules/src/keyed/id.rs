@@ -3,19 +3,22 @@
 //! A key is text: the value of its field, or the values of several with `/` between them. Unless the type's keys are
 //! common, each organisation has its own, and a record's whole name is `KEY@OWNER`.
 
-use std::fmt;
+use std::{borrow::Cow, fmt};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use thiserror::Error;
 
 use crate::registry::KeyRules;
-use minidlt_core::{codec::Json, types::Name};
+use minidlt_core::{
+    codec::{Item, Json},
+    types::Name,
+};
 use minidlt_state::{RECORDS, REVISIONS};
 
 /// Limit: most bytes of a record's key, with all its fields.
 pub const MAX_RECORD_KEY_BYTES: usize = 200;
+const USUAL_KEY_BYTES: usize = 48;
 
 /// What the keys of private records in the state begin with. They are in the tree of records, and no type has such a name.
 pub(crate) const TAGS: &str = "record/~";
@@ -90,35 +93,49 @@ impl fmt::Display for RecordId {
 pub fn key_of<'a>(rules: &'a KeyRules, content: Json<'_>) -> Result<String, (&'a str, KeyError)> {
     let mut key = String::new();
     for field in &rules.key {
-        let part = match content.at(field).as_slice() {
-            [] => Err(KeyError::Missing),
-            [one] => text_of(*one),
-            _ => Err(KeyError::Kind),
-        };
         let fault = |error| (field.as_str(), error);
-        let part = part.and_then(|part| check_key(&part).map(|()| part)).map_err(fault)?;
+        let part = only_value(content, field).and_then(borrowed_text).map_err(fault)?;
+        check_key(&part).map_err(fault)?;
         if rules.key.len() == 1 {
-            return Ok(part);
+            return Ok(part.into_owned());
         }
-        let between = if key.is_empty() { "" } else { "/" };
-        key = [&key, between, &escaped(&part)].concat();
-        check_key(&key).map_err(fault)?;
+        if key.is_empty() {
+            key.reserve(USUAL_KEY_BYTES);
+        } else {
+            key.push('/');
+        }
+        key.push_str(&escaped(&part));
+        if key.len() > MAX_RECORD_KEY_BYTES {
+            return Err(fault(KeyError::Long(key.len())));
+        }
     }
     Ok(key)
 }
 
+fn only_value<'a>(content: Json<'a>, field: &str) -> Result<Json<'a>, KeyError> {
+    match content.at(field).as_slice() {
+        [] => Err(KeyError::Missing),
+        [only] => Ok(*only),
+        _ => Err(KeyError::Kind),
+    }
+}
+
 /// One of several fields of a key.
-pub(super) fn escaped(part: &str) -> String {
-    part.replace('%', "%25").replace('/', "%2F")
+pub(super) fn escaped(part: &str) -> Cow<'_, str> {
+    if part.contains(['%', '/']) { part.replace('%', "%25").replace('/', "%2F").into() } else { part.into() }
 }
 
 /// A value as a key has it. The number 42 and the text `"42"` are the same: sheets do not keep them apart.
 pub(super) fn text_of(value: Json<'_>) -> Result<String, KeyError> {
-    match value.scalar() {
-        Some(Value::Null) => Err(KeyError::Missing),
-        Some(Value::String(text)) if text.is_empty() => Err(KeyError::Missing),
-        Some(Value::String(text)) => Ok(text),
-        Some(Value::Number(number)) if !number.is_f64() => Ok(number.to_string()),
+    borrowed_text(value).map(Cow::into_owned)
+}
+
+pub(super) fn borrowed_text(value: Json<'_>) -> Result<Cow<'_, str>, KeyError> {
+    match value.cursor().item() {
+        Item::Null | Item::Text("") => Err(KeyError::Missing),
+        Item::Text(text) => Ok(text.into()),
+        Item::Unsigned(number) => Ok(number.to_string().into()),
+        Item::Negative(number) => Ok(number.to_string().into()),
         _ => Err(KeyError::Kind),
     }
 }
@@ -129,6 +146,7 @@ pub fn check_key(key: &str) -> Result<(), KeyError> {
         "" => Err(KeyError::Missing),
         _ if key.len() > MAX_RECORD_KEY_BYTES => Err(KeyError::Long(key.len())),
         "." | ".." => Err(KeyError::Characters),
+        _ if key.bytes().all(|byte| byte.is_ascii_graphic()) => Ok(()),
         _ if key.trim_matches(' ') != key || key.contains(char::is_control) => Err(KeyError::Characters),
         _ => Ok(()),
     }

@@ -24,6 +24,7 @@ mod part;
 mod pattern;
 mod uri;
 
+use minidlt_core::codec::Json;
 use serde_json::Value;
 
 pub use self::{
@@ -55,13 +56,13 @@ impl ExtendedSchema {
         }
     }
 
-    pub fn fits(&self, record: Value) -> bool {
-        check::faults(&self.parts, self.has_unevaluated, &Datum::from(record), None).is_empty()
+    pub fn fits(&self, record: Json<'_>) -> bool {
+        check::faults(&self.parts, self.has_unevaluated, &Datum::read(&mut record.cursor()), None).is_empty()
     }
 
     /// Checks a record, or `only` these members of it.
-    pub fn check(&self, record: Value, only: Option<&[&str]>) -> Result<(), SchemaMismatch> {
-        let record = Datum::from(record);
+    pub fn check(&self, record: Json<'_>, only: Option<&[&str]>) -> Result<(), SchemaMismatch> {
+        let record = Datum::read(&mut record.cursor());
         let faults = check::faults(&self.parts, self.has_unevaluated, &record, only);
         if faults.is_empty() { Ok(()) } else { Err(faults.explain(&self.parts, &record)) }
     }

@@ -13,7 +13,7 @@ pub enum Assertion {
     Type(Vec<&'static str>),
     /// `enum` or `const`. The options are sorted, and the largest consists of `values`.
     Among {
-        options: Vec<Datum>,
+        options: Vec<Datum<'static>>,
         values: u64,
     },
     Minimum(Decimal),
@@ -52,7 +52,7 @@ impl Range {
 }
 
 impl Assertion {
-    pub fn holds(&self, value: &Datum) -> bool {
+    pub fn holds(&self, value: &Datum<'_>) -> bool {
         match (self, value) {
             (Self::Never, _) => false,
             (Self::Type(kinds), Datum::Number(number)) if number.is_integer() && kinds.contains(&"integer") => true,
@@ -75,7 +75,7 @@ impl Assertion {
     }
 
     /// The required members that an object lacks.
-    pub fn missing<'a>(&'a self, object: &'a Datum) -> impl Iterator<Item = &'a str> {
+    pub fn missing<'a>(&'a self, object: &'a Datum<'a>) -> impl Iterator<Item = &'a str> {
         let names = match self {
             Self::Required { when, names } if when.as_ref().is_none_or(|name| object.has(name)) => names.as_slice(),
             _ => &[],
@@ -98,7 +98,7 @@ impl Assertion {
     }
 
     /// Why it does not hold, with the codes that basic schemas use.
-    pub fn detail(&self, value: &Datum, message: &str) -> ErrorDetail {
+    pub fn detail(&self, value: &Datum<'_>, message: &str) -> ErrorDetail {
         let error = |code| ErrorDetail::new(code, &message);
         let counted = |Range { min, max }: &Range, got: usize, few, many| {
             if (got as u64) < *min { error(few).with("limit", min) } else { error(many).with("limit", max) }
@@ -119,7 +119,7 @@ impl Assertion {
     }
 
     /// Why it does not hold, in the words that basic schemas use.
-    pub fn reason(&self, value: &Datum) -> String {
+    pub fn reason(&self, value: &Datum<'_>) -> String {
         let counted = |range: &Range, got, what| format!("{} {what} required, but got {got} {what}", range.missed(got));
         match self {
             Self::Never => "not allowed".into(),

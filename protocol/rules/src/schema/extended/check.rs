@@ -10,7 +10,12 @@ use super::{
 };
 
 /// What is wrong with a record, or with `only` these members of it. Empty if it fits.
-pub fn faults<'a>(parts: &'a [Part], has_unevaluated: bool, record: &'a Datum, only: Option<&[&str]>) -> Faults<'a> {
+pub fn faults<'a>(
+    parts: &'a [Part],
+    has_unevaluated: bool,
+    record: &'a Datum<'a>,
+    only: Option<&[&str]>,
+) -> Faults<'a> {
     let mut check = Check { parts, has_unevaluated, known: BTreeMap::new(), repeats: BTreeMap::new() };
     match only {
         None => check.part(0, record).faults,
@@ -55,7 +60,7 @@ impl Outcome<'_> {
 
 impl<'a> Check<'a> {
     /// Recursion is safe: see [`super::cost::MAX_NESTED_SCHEMAS`].
-    fn part(&mut self, id: PartId, value: &'a Datum) -> Outcome<'a> {
+    fn part(&mut self, id: PartId, value: &'a Datum<'a>) -> Outcome<'a> {
         let (part, key) = (&self.parts[id], (value.address(), id));
         if let Some(known) = part.is_shared.then(|| self.known.get(&key)).flatten() {
             return known.clone();
@@ -79,7 +84,7 @@ impl<'a> Check<'a> {
     fn fields(
         &mut self,
         id: PartId,
-        scope @ (record, names): (&'a Datum, &[&str]),
+        scope @ (record, names): (&'a Datum<'a>, &[&str]),
         known: &mut BTreeMap<PartId, Faults<'a>>,
     ) -> Faults<'a> {
         if let Some(faults) = known.get(&id) {
@@ -111,7 +116,7 @@ impl<'a> Check<'a> {
     }
 
     /// Returns whether the value has the right type.
-    fn assert(&mut self, part: &'a Part, value: &'a Datum, faults: &mut Faults<'a>) -> bool {
+    fn assert(&mut self, part: &'a Part, value: &'a Datum<'a>, faults: &mut Faults<'a>) -> bool {
         for assertion in part.assertions.iter().filter(|assertion| !assertion.holds(value)) {
             faults.add(value, Cause::Assertion(part, assertion));
             if matches!(assertion, Assertion::Type(_)) {
@@ -127,7 +132,7 @@ impl<'a> Check<'a> {
         true
     }
 
-    fn apply(&mut self, applicator: &'a Applicator, value: &'a Datum, outcome: &mut Outcome<'a>) {
+    fn apply(&mut self, applicator: &'a Applicator, value: &'a Datum<'a>, outcome: &mut Outcome<'a>) {
         match applicator {
             Applicator::Reference(part) => self.in_place(*part, value, outcome),
             Applicator::Dependent(name, part) if value.has(name) => self.in_place(*part, value, outcome),
@@ -168,12 +173,12 @@ impl<'a> Check<'a> {
         }
     }
 
-    fn in_place(&mut self, part: PartId, value: &'a Datum, outcome: &mut Outcome<'a>) {
+    fn in_place(&mut self, part: PartId, value: &'a Datum<'a>, outcome: &mut Outcome<'a>) {
         outcome.merge(self.part(part, value));
     }
 
     /// Applies a part to the member or item at this position.
-    fn below(&mut self, part: PartId, position: usize, value: &'a Datum, outcome: &mut Outcome<'a>) {
+    fn below(&mut self, part: PartId, position: usize, value: &'a Datum<'a>, outcome: &mut Outcome<'a>) {
         outcome.faults.append(self.part(part, value).faults);
         self.mark(position, outcome);
     }
@@ -186,7 +191,7 @@ impl<'a> Check<'a> {
     }
 
     /// `anyOf`, or `oneOf` if only one may fit.
-    fn choose(&mut self, parts: &[PartId], only_one: bool, value: &'a Datum, outcome: &mut Outcome<'a>) {
+    fn choose(&mut self, parts: &[PartId], only_one: bool, value: &'a Datum<'a>, outcome: &mut Outcome<'a>) {
         let (mut chosen, mut failed) = (None, Alternatives::default());
         for (position, part) in parts.iter().enumerate() {
             let found = self.part(*part, value);
@@ -208,7 +213,7 @@ impl<'a> Check<'a> {
     fn members(
         &mut self,
         Members { named, matched, others }: &Members,
-        value: &'a Datum,
+        value: &'a Datum<'a>,
         only: Option<&[&str]>,
         outcome: &mut Outcome<'a>,
     ) {
@@ -229,7 +234,7 @@ impl<'a> Check<'a> {
     }
 
     /// How many items fit a part.
-    fn count(&mut self, part: PartId, items: &'a [Datum], outcome: &mut Outcome<'a>) -> usize {
+    fn count(&mut self, part: PartId, items: &'a [Datum<'a>], outcome: &mut Outcome<'a>) -> usize {
         let mut count = 0;
         for (position, item) in items.iter().enumerate() {
             if self.part(part, item).fits() {
@@ -240,7 +245,7 @@ impl<'a> Check<'a> {
         count
     }
 
-    fn unevaluated(&mut self, part: PartId, values: impl Iterator<Item = &'a Datum>, outcome: &mut Outcome<'a>) {
+    fn unevaluated(&mut self, part: PartId, values: impl Iterator<Item = &'a Datum<'a>>, outcome: &mut Outcome<'a>) {
         // After a fault, members would be called unknown only because their schema failed.
         if outcome.fits() {
             for (position, value) in values.enumerate() {
@@ -253,7 +258,7 @@ impl<'a> Check<'a> {
 }
 
 /// The positions of two equal items.
-fn repeat(items: &[Datum]) -> Option<(usize, usize)> {
+fn repeat(items: &[Datum<'_>]) -> Option<(usize, usize)> {
     let mut order: Vec<usize> = (0..items.len()).collect();
     order.sort_by_key(|position| &items[*position]);
     order.windows(2).map(|pair| (pair[0], pair[1])).find(|(first, second)| items[*first] == items[*second])

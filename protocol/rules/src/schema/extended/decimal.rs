@@ -18,6 +18,13 @@ impl From<&Number> for Decimal {
         if let Some(integer) = number.as_i128() {
             return Self::new(integer < 0, integer.unsigned_abs() as u64, 0);
         }
+        // No two decimals of 15 digits read as the same float, so most amounts need no text.
+        if let Some(float) = number.as_f64().filter(|float| float.abs() < 1e11) {
+            let digits = (float.abs() * 1e4 + 0.5) as u64;
+            if digits as f64 / 1e4 == float.abs() {
+                return Self::new(float < 0.0, digits, -4);
+            }
+        }
         // The text of a float is pinned, because contracts read it. It has at most 17 digits, and perhaps ".0".
         let text = number.to_string();
         let (mantissa, exponent) = text.split_once('e').unwrap_or((&text, "0"));

@@ -22,7 +22,7 @@ const MAX_ALTERNATIVES: usize = 3;
 
 #[derive(Clone)]
 pub struct Fault<'a> {
-    value: &'a Datum,
+    value: &'a Datum<'a>,
     cause: Cause<'a>,
     /// What the schema tells people about the value.
     told: Option<&'a str>,
@@ -56,7 +56,7 @@ impl<'a> Faults<'a> {
         self.named.is_empty()
     }
 
-    pub fn add(&mut self, value: &'a Datum, cause: Cause<'a>) {
+    pub fn add(&mut self, value: &'a Datum<'a>, cause: Cause<'a>) {
         if self.named.len() < MAX_NAMED { self.named.push(Fault { value, cause, told: None }) } else { self.more += 1 }
     }
 
@@ -76,11 +76,11 @@ impl<'a> Faults<'a> {
     }
 
     /// Gives the faults of a value the words of a part. Outer parts come later, and know the field better.
-    pub fn tell(&mut self, value: &Datum, told: &'a str) {
+    pub fn tell(&mut self, value: &Datum<'_>, told: &'a str) {
         self.named.iter_mut().filter(|fault| ptr::eq(fault.value, value)).for_each(|fault| fault.told = Some(told));
     }
 
-    pub fn explain(&self, parts: &[Part], record: &Datum) -> SchemaMismatch {
+    pub fn explain(&self, parts: &[Part], record: &Datum<'_>) -> SchemaMismatch {
         let mut misfits = Vec::new();
         for fault in &self.named {
             let misfit = fault.violation(parts, record);
@@ -101,7 +101,7 @@ pub struct Alternatives<'a> {
 }
 
 impl<'a> Alternatives<'a> {
-    pub fn add(&mut self, value: &Datum, faults: &Faults<'a>) {
+    pub fn add(&mut self, value: &Datum<'_>, faults: &Faults<'a>) {
         // Another type, or another constant in a member, shows that the record means another alternative.
         let closeness = |fault: &Fault<'_>| match (&fault.cause, ptr::eq(fault.value, value)) {
             (Cause::Assertion(_, Assertion::Type(_)), true) => 0,
@@ -124,7 +124,7 @@ impl<'a> Alternatives<'a> {
 }
 
 impl Fault<'_> {
-    fn violation(&self, parts: &[Part], record: &Datum) -> Violation {
+    fn violation(&self, parts: &[Part], record: &Datum<'_>) -> Violation {
         let (at, is_name) = record.find(self.value).unwrap_or_default();
         // Of the whole record, a title would say nothing new.
         let told = self.missing(parts).or(self.told.filter(|_| !at.is_empty()).map(clip));
@@ -147,7 +147,7 @@ impl Fault<'_> {
         Violation { at: if at.is_empty() { "/".into() } else { clip(&at) }, error, missing }
     }
 
-    fn reason(&self, parts: &[Part], record: &Datum) -> String {
+    fn reason(&self, parts: &[Part], record: &Datum<'_>) -> String {
         match &self.cause {
             Cause::Assertion(_, assertion) => assertion.reason(self.value),
             Cause::Choice(keyword, alternatives) => {

@@ -170,6 +170,6 @@ fn types(value: &Value) -> Option<Assertion> {
 }
 
 fn among(listed: &[Value]) -> Assertion {
-    let options: BTreeSet<Datum> = listed.iter().cloned().map(Datum::from).collect();
+    let options: BTreeSet<Datum<'static>> = listed.iter().cloned().map(Datum::from).collect();
     Assertion::Among { options: options.into_iter().collect(), values: listed.iter().map(values).max().unwrap_or(0) }
 }

@@ -1,4 +1,4 @@
-//! Reads neighbouring rows of [`Table::Current`] at once. The keys of a sheet mostly follow each other and are new, so
+//! Reads neighbouring rows of [`Table::Current`] at once. The keys of a sheet mostly follow each other, so
 //! one seek replaces a lookup for each.
 
 use std::ops::Range;
@@ -38,7 +38,23 @@ impl<'a, R: StateReader + ?Sized> Prefetch<'a, R> {
     pub fn of(reader: &'a R, keys: &[Vec<u8>]) -> Result<Self, StateError> {
         let ends = keys.iter().min().zip(keys.iter().max());
         let range = ends.map(|(first, last)| first.clone()..[last.as_slice(), &[0]].concat());
-        Self::new(reader, range.unwrap_or_default(), keys.len())
+        let range = range.unwrap_or_default();
+        let mut prefetch = Self::new(reader, range.clone(), keys.len())?;
+        // If most rows so far are wanted, the keys are those of neighbouring records.
+        let wanted = keys.iter().filter(|key| prefetch.row(key).is_some()).count();
+        if prefetch.known.end < range.end && 2 * wanted > prefetch.rows.len() {
+            let rest = Self::new(reader, prefetch.known.end..range.end, keys.len() * LOOKUPS_PER_ROW)?;
+            // The rest begins with this row.
+            prefetch.rows.pop();
+            prefetch.rows.extend(rest.rows);
+            prefetch.known.end = rest.known.end;
+        }
+        Ok(prefetch)
+    }
+
+    fn row(&self, key: &[u8]) -> Option<&Vec<u8>> {
+        let at = self.rows.binary_search_by(|(found, _)| found.as_slice().cmp(key)).ok()?;
+        Some(&self.rows[at].1)
     }
 }
 
@@ -48,7 +64,7 @@ impl<R: StateReader + ?Sized> StateReader for Prefetch<'_, R> {
         if table != Table::Current || end.is_empty() || !(start.as_slice()..end.as_slice()).contains(&key) {
             return self.reader.get(table, key);
         }
-        Ok(self.rows.binary_search_by(|(found, _)| found.as_slice().cmp(key)).ok().map(|at| self.rows[at].1.clone()))
+        Ok(self.row(key).cloned())
     }
 
     fn range(&self, table: Table, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<Entry>, StateError> {
@@ -78,6 +94,17 @@ mod tests {
             for key in 0..60 {
                 prop_assert_eq!(prefetch.get(Table::Current, &[key]), reader.get(Table::Current, &[key]));
             }
+        }
+    }
+
+    #[test]
+    fn existing_neighbours_are_read_together() {
+        let keys = Vec::from_iter((0..20).map(|key| vec![key]));
+        let reader = Memory::of(keys.iter().map(|key| (Table::Current, key.clone(), key.clone())).collect());
+        let Prefetch { known, rows, .. } = Prefetch::of(&reader, &keys).unwrap();
+        let prefetch = Prefetch { reader: &Empty, known, rows };
+        for key in keys {
+            assert_eq!(prefetch.get(Table::Current, &key), Ok(Some(key)));
         }
     }
 

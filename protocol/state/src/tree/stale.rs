@@ -48,7 +48,9 @@ struct Comparison<'a, R: ?Sized> {
 impl<R: StateReader + ?Sized> Comparison<'_, R> {
     /// Compares the old and the new child at the place to which the first `depth` branches of `way` lead.
     fn compare(&mut self, tree: Tree, depth: usize, way: &Hash, sides: [Option<Child>; 2]) -> Result<(), StateError> {
-        if sides[0] == sides[1] {
+        // Of the tree of records, only pages become stale.
+        let may_be_stale = |child: Option<Child>| tree == Tree::Main || child.is_some_and(|child| child.key.is_none());
+        if sides[0] == sides[1] || !may_be_stale(sides[0]) {
             return Ok(());
         }
         let mut pages: [Option<Page>; 2] = [None, None];
@@ -61,7 +63,10 @@ impl<R: StateReader + ?Sized> Comparison<'_, R> {
                     return Err(StateError(format!("the way to {way} does not end")));
                 }
                 Some(Child { key: None, version, .. }) => {
-                    *page = Some(read_page(self.reader, tree, version, depth, way)?);
+                    let page = page.insert(read_page(self.reader, tree, version, depth, way)?);
+                    if !(0..CHILDREN).any(|at| may_be_stale(page.child(at))) {
+                        break;
+                    }
                 }
                 _ => {}
             }

@@ -198,7 +198,6 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
     /// Applies edits of records. Their types and signers are those before the block, as for plain records. So the result
     /// does not depend on which endorsements the transaction has.
     fn revise(&mut self, transaction: &Transaction) -> Result<ExecutionResult, StateError> {
-        let edits = transaction.edits().map_err(|error| StateError(error.to_string()))?;
         let origin = origin(transaction, self.head, self.created, self.before);
         if let Some(keeper) = self.refused.remove(&transaction.id) {
             // A conflict is no secret, and tells its author to compare again.
@@ -207,7 +206,7 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
                 self.failed(conflict.map_or_else(|| EditRefusal::KeeperRefused(keeper).details(), |it| it.details()))
             );
         }
-        Ok(match transaction.revise(&edits, &origin, &**self.reader, (&mut self.writes, &mut self.books))? {
+        Ok(match transaction.execute_edits(&origin, &**self.reader, &mut self.writes, &mut self.books)? {
             Ok(()) => ExecutionResult::Ok,
             Err(conflict) => self.failed(conflict.details()),
         })

@@ -72,7 +72,7 @@ pub use self::{
 use crate::{
     contract::{self, ContractRefused},
     governance::{self, Change, ChangeRefused, JoinRefusal, JoinRequest},
-    keyed::{self, Consent, EditRefused},
+    keyed::{self, Consent, EditRefused, KeptPlan},
     record_type,
     registry::{Ambiguities, Book, Check, EntryKey, Privacy, RecordType, Registry, User},
 };
@@ -119,6 +119,8 @@ pub struct Transaction {
     module: Option<(contract::Module, RulesVersion)>,
     /// What its edits need. `None` before [`Self::verify`], and if it has none.
     consent: Option<Arc<Consent>>,
+    /// It was derived with `consent`, and holds as long as that does.
+    plan: Option<Arc<KeptPlan>>,
     versions: versions::NamedVersions,
     /// Whether the types of its private records are known to have no moves. That never changes.
     moves_nothing: bool,
@@ -168,6 +170,7 @@ impl Transaction {
             ambiguities: None,
             module: None,
             consent: None,
+            plan: None,
         })
     }
 
@@ -376,7 +379,7 @@ impl Transaction {
         self.fits_by = registry.rules;
         self.moves_nothing = self.has_only_types_without_moves(registry);
         self.module = self.check_module(registry.rules)?;
-        self.consent = self.consent(registry)?;
+        self.derive_edits(registry)?;
         #[expect(clippy::disallowed_methods, reason = "its signatures were checked just now")]
         let verified = Verified::new_unchecked(self);
         Ok(verified)
@@ -424,7 +427,16 @@ impl Transaction {
         }
         let (fits, module, consent) = (earlier.fits.clone(), earlier.module.clone(), earlier.consent.clone());
         let Self { fits_by, schema_taken_by, .. } = *earlier;
-        Self { fits, module, consent, fits_by, schema_taken_by, ambiguities: earlier.ambiguities.clone(), ..self }
+        Self {
+            fits,
+            module,
+            consent,
+            plan: earlier.plan.clone(),
+            fits_by,
+            schema_taken_by,
+            ambiguities: earlier.ambiguities.clone(),
+            ..self
+        }
     }
 
     /// Verifies all signatures, and returns the keys. Does not repeat [`Self::check_rules`].

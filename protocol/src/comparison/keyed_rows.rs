@@ -1,4 +1,8 @@
 //! Compares the rows of a type with a key.
+//!
+//! ```text
+//! row ─▶ its record, read once ─▶ verdict and edit ─▶ moves and funds ─▶ private fields ─▶ missing signers
+//! ```
 
 use std::{
     cell::OnceCell,
@@ -13,15 +17,16 @@ use super::{
     verdicts::{objection, private_objection, refused, shown, with_moves},
 };
 use crate::{
+    books::{Balance, BalanceId, BookTable},
     keyed::{
-        self, Comparison, Edit, EditRefusal, Matching, RecordId, Revisions as _, RowToCompare, Sheet, TypeVersion,
-        Verdict, terms_of,
+        self, Comparison, Derivation, Edit, EditRefusal, Preview, RecordId, Revision, RowOutcome, RowToCompare, Sheet,
+        TypeVersion, Verdict, terms_of,
     },
     private::{Attachment, PrivateRefused},
     registry::{KeyRules, RecordType},
-    rows::{ComparedRow, ComparedRows, Objection, Record, SheetRow},
-    state::StateReader,
-    tagged::{HoldingsError, RecordView, Scope, Standing},
+    rows::{ComparedRow, ComparedRows, Objection, SheetRow},
+    state::{StateError, StateReader},
+    tagged::{HoldingsError, PrivateRevision, RecordView, Scope, Standing},
     types::{Hash, Name},
     values::Formats,
 };
@@ -43,7 +48,16 @@ struct Comparer<'a, R: ?Sized> {
     new_keys: Option<NewKeys>,
     /// The rules of each version without their references, if the request skips those.
     unlinked: &'a BTreeMap<u64, OnceCell<KeyRules>>,
+    signers: SignerFinder<'a>,
+    /// Those that were read. Most rows of a sheet move the same few.
+    balances: BTreeMap<BalanceId, Option<Balance>>,
     read_bytes: usize,
+}
+
+struct Judgement {
+    outcome: RowOutcome,
+    /// If the row's record is private.
+    private: Option<PrivateRevision>,
 }
 
 /// `readable` has all records that the caller may read, and the holders of the request with the caller's organisation.
@@ -93,7 +107,17 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
         let is_guarded = !asked.insist && !asked.cancel && readable.holders.is_empty();
         let guarded = if is_guarded { holder_lists(readable, request.record_type, sheet.author)? } else { vec![] };
         let new_keys = request.checks_keys().then(|| NewKeys::new(rules));
-        Ok(Self { request, sheet, readable, guarded, new_keys, unlinked, read_bytes: 0 })
+        Ok(Self {
+            request,
+            sheet,
+            readable,
+            guarded,
+            new_keys,
+            unlinked,
+            signers: SignerFinder::of(request),
+            balances: BTreeMap::new(),
+            read_bytes: 0,
+        })
     }
 
     /// A missing content stops only the rows that need it.
@@ -106,49 +130,107 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
         if matches!(compared, Err(HoldingsError::Refused(PrivateRefused::NotHere)))
             && let Some(cause) = node.explain_missing()?
         {
-            let name = self.id_of(&row).ok().as_ref().map(RecordId::name);
+            let name = self.sheet.id_of(&row).ok().as_ref().map(RecordId::name);
             return Ok(ComparedRow { name, ..refused(objection(&cause.code, &cause.message, vec![cause.clone()])) });
         }
         Ok(compared?)
     }
 
     fn compare(&mut self, row: &mut RowToCompare, node: &impl ComparingNode) -> Result<ComparedRow, HoldingsError> {
-        let Request { caller, record_type, asked, .. } = self.request;
-        let (mut comparison, matching) = match self.verdict(row)? {
-            Ok(verdict) => verdict,
-            Err(objection) => return Ok(refused(objection)),
+        let id = match self.sheet.id_of(row) {
+            Ok(id) => id,
+            Err(refusal) => return Ok(refused(objection(refusal.kind(), &refusal, refusal.details()))),
         };
+        match of_row(self.judge(row, &id, node)) {
+            Ok(Ok(judgement)) => self.answer(row, &id, judgement, node),
+            Ok(Err(objection)) => Ok(refused(objection)),
+            // They may never send the missing revision, so it must not fail the other rows.
+            Err(HoldingsError::Refused(cause)) if self.is_held_by_others(&id)? => Ok(refused(private_objection(cause))),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Reads the row's record, and compares the two.
+    fn judge(
+        &mut self,
+        row: &mut RowToCompare,
+        id: &RecordId,
+        node: &impl ComparingNode,
+    ) -> Result<Judgement, HoldingsError> {
+        let found = self.sheet.table.get(id)?.inspect(|found| node.log_read(found));
+        let (current, private) = found.map(|found| (found.revision, found.private)).unzip();
+        self.select_version(current.as_ref())?;
+        let outcome = match self.request.asked.matching {
+            true => self.sheet.match_with(row, id, current)?,
+            false => self.sheet.compare_with(row, id, current)?,
+        };
+        Ok(Judgement { outcome, private: private.flatten() })
+    }
+
+    /// Adds what a client needs to make and sign the row's edit.
+    fn answer(
+        &mut self,
+        row: &RowToCompare,
+        id: &RecordId,
+        judgement: Judgement,
+        node: &impl ComparingNode,
+    ) -> Result<ComparedRow, HoldingsError> {
+        let Request { caller, record_type, asked, registry, .. } = self.request;
+        let Judgement { outcome: RowOutcome { mut comparison, matching, edit, .. }, private } = judgement;
         let is_upgrade =
             self.request.version.is_some() && !asked.attach && self.sheet.upgrade_legacy(&mut comparison)?;
         if asked.attach {
             self.attach(&mut comparison);
         }
-        let balances = |id: &_| node.private_balance(id);
-        let RecordView { reader, moment, .. } = *self.readable;
-        let preview = self.sheet.preview((&*row, &mut comparison), caller, (reader, moment, &balances))?;
-        let current = self.current_with_holders(&comparison, node)?;
-        let fields = of_row(self.sheet.private_fields_of(row, &comparison, caller, is_upgrade))?;
+
+        let mut preview = Preview::default();
+        let mut fields = Ok(None);
+        if comparison.is_open() {
+            let edit = edit.unwrap_or_else(|| self.sheet.edit_of(row, &comparison));
+            let derivation = Derivation::new(&edit, id, &caller.organisation, registry)?;
+            preview = self.preview(&derivation, &mut comparison, node)?;
+            let held = private.as_ref().map(|private| &private.record);
+            fields = of_row(self.sheet.private_fields_of(&derivation, &comparison, held, caller, is_upgrade))?;
+        }
+
         let held = if matches!(fields, Ok(None)) { self.held_privately(&comparison)? } else { None };
         let objection = held.or(self.suspicious(&comparison)?);
         self.read_bytes += comparison.read + self.guarded.iter().map(Vec::len).sum::<usize>() * TAG_BYTES;
 
-        let signers = SignerFinder::of(self.request);
-        let mut row = shown(comparison, self.new_keys.as_ref(), |demands| match objection.map_or(fields, Err)? {
-            Some(fields) => Ok(signers.private(record_type, fields, true)),
-            None => signers.public(demands),
-        });
-        row.current = row.current.map(|public| current.unwrap_or(public));
+        let row =
+            shown(comparison, private, self.new_keys.as_ref(), |demands| match objection.map_or(fields, Err)? {
+                Some(fields) => Ok(self.signers.private(record_type, fields, true)),
+                None => self.signers.public(demands),
+            });
         Ok(if row.refusal.is_some() { row } else { with_moves(ComparedRow { matching, ..row }, preview) })
     }
 
+    fn preview(
+        &mut self,
+        derivation: &Derivation<'_>,
+        comparison: &mut Comparison,
+        node: &impl ComparingNode,
+    ) -> Result<Preview, StateError> {
+        let RecordView { reader, moment, .. } = *self.readable;
+        let mut balance_of = |id: &BalanceId| {
+            if let Some(known) = self.balances.get(id) {
+                return Ok(*known);
+            }
+            let balance = match self.sheet.record_type.2.private {
+                Some(_) => node.private_balance(id)?,
+                None => Some(BookTable::at(reader, moment).balance(id)?),
+            };
+            self.balances.insert(id.clone(), balance);
+            Ok(balance)
+        };
+        Preview::of(derivation, comparison, self.request.caller, &self.readable.public(), &mut balance_of)
+    }
+
     /// Gives the sheet the version that was asked for, or else that of the row's record.
-    fn select_version(&mut self, row: &RowToCompare) -> Result<(), HoldingsError> {
+    fn select_version(&mut self, current: Option<&Revision>) -> Result<(), HoldingsError> {
         let Request { record_type: name, registry, version, .. } = *self.request;
         let found = registry.record_types.get(name).map_or(0, |current| current.terms);
-        let may_be_earlier = version.is_none() && registry.type_versions(name).any(|number| number < found);
-        let id = may_be_earlier.then(|| self.id_of(row).ok()).flatten();
-        let current = id.map(|id| self.sheet.table.current(&id)).transpose()?.flatten();
-        let named = current.map(|current| terms_of(current.consent.as_deref())).or(version).unwrap_or(found);
+        let named = version.or(current.map(|current| terms_of(current.consent.as_deref()))).unwrap_or(found);
         let TypeVersion { record_type, rules, .. } =
             TypeVersion::new(name, named, registry).ok_or(EditRefusal::StaleTerms { named, found })?;
         if self.sheet.record_type.1.terms != record_type.terms {
@@ -160,26 +242,8 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
         Ok(())
     }
 
-    fn verdict(&mut self, row: &mut RowToCompare) -> RowResult<(Comparison, Option<Matching>)> {
-        let compared = self.select_version(row).and_then(|()| match self.request.asked.matching {
-            true => self.sheet.compare_matching(row),
-            false => self.sheet.compare(row).map(|comparison| (comparison, None)),
-        });
-        match of_row(compared) {
-            // They may never send the missing revision, so it must not fail the other rows.
-            Err(HoldingsError::Refused(refused)) if self.is_held_by_others(row)? => Ok(Err(private_objection(refused))),
-            other => other,
-        }
-    }
-
-    fn id_of(&self, row: &RowToCompare) -> Result<RecordId, EditRefusal> {
-        let (name, _, rules) = self.sheet.record_type;
-        Edit { owner: row.owner.clone(), ..Edit::create(name.clone(), row.content.clone()) }
-            .id(rules, self.sheet.author)
-    }
-
-    fn is_held_by_others(&self, row: &RowToCompare) -> Result<bool, HoldingsError> {
-        Ok(self.sheet.table.held(&self.id_of(row)?)?.is_some_and(|held| !held.holders().contains(self.sheet.author)))
+    fn is_held_by_others(&self, id: &RecordId) -> Result<bool, HoldingsError> {
+        Ok(self.sheet.table.held(id)?.is_some_and(|held| !held.holders().contains(self.sheet.author)))
     }
 
     /// With a file, an unchanged row makes a revision, too.
@@ -191,16 +255,6 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
         let edit = Edit { documents, ..current.edit(name.clone(), Some(current.content.clone())) };
         let demands = keyed::demands(&edit, record_type, rules, self.sheet.author, self.sheet.registry.rules);
         comparison.verdict = demands.map_or_else(Verdict::Refused, Verdict::Changed);
-    }
-
-    fn current_with_holders(
-        &self,
-        row: &Comparison,
-        node: &impl ComparingNode,
-    ) -> Result<Option<Record>, HoldingsError> {
-        let existing = row.id.as_ref().filter(|_| self.request.has_private() && row.current.is_some());
-        let Some(id) = existing else { return Ok(None) };
-        Ok(self.sheet.table.get(id)?.inspect(|found| node.log_read(found)).map(Record::from))
     }
 
     /// Objects to a row whose key a private record has, whichever holder owns that. Most likely its holders were forgotten.

@@ -17,7 +17,7 @@ use crate::{
 
 /// Rows without a key are always new, so only their signers are of interest. `holders` include the caller's organisation.
 pub fn compare_unkeyed(request: &Request<'_>, record_type: &RecordType, holders: &[Name]) -> ComparedRows {
-    let signers = SignerFinder::of(request);
+    let mut signers = SignerFinder::of(request);
     let rows = request.asked.rows.iter();
     let rows = rows.map(|row| signers.without_key(&row.content, (request.record_type, record_type), holders));
     ComparedRows { height: request.height, rows: rows.collect(), secret_missing: false }
@@ -30,21 +30,23 @@ pub(super) struct SignerFinder<'a> {
     now: Timestamp,
     /// Whether the client understands holders for each row.
     tells_holders: bool,
+    /// The last policies that were explained, and who is missing for them. Most rows need the same as the one before.
+    last: (Vec<Policy>, Signers),
 }
 
 impl<'a> SignerFinder<'a> {
     pub fn of(request: &Request<'a>) -> Self {
         let Request { caller, registry, now, .. } = *request;
-        Self { caller, registry, now, tells_holders: request.asked.private }
+        Self { caller, registry, now, tells_holders: request.asked.private, last: Default::default() }
     }
 
-    pub fn public(&self, demands: &[Demand]) -> Signing {
+    pub fn public(&mut self, demands: &[Demand]) -> Signing {
         let meetable = demands.iter().try_for_each(|demand| demand.check_meetable(self.registry));
         meetable.map_err(|refusal| objection(refusal.kind(), &refusal, refusal.details()))?;
         Ok(self.missing(demands.iter().map(|demand| &demand.policy)))
     }
 
-    pub fn private(&self, name: &Name, fields: PrivateFields, is_keyed: bool) -> Signers {
+    pub fn private(&mut self, name: &Name, fields: PrivateFields, is_keyed: bool) -> Signers {
         let mut policies = fields.record(name, Hash::ZERO).policies(self.registry);
         // People are named before the holders' peers.
         policies.rotate_left(1);
@@ -66,14 +68,20 @@ impl<'a> SignerFinder<'a> {
         Signers { private, ..missing }
     }
 
-    fn private_without_key(&self, name: &Name, policy: Option<Policy>, holders: &[Name], until: Timestamp) -> Signing {
+    fn private_without_key(
+        &mut self,
+        name: &Name,
+        policy: Option<Policy>,
+        holders: &[Name],
+        until: Timestamp,
+    ) -> Signing {
         let needs = needs(name, policy, holders, &self.caller.organisation).map_err(private_objection)?;
         let fields = PrivateFields { needs, holders: holders.to_vec(), ..PrivateFields::default() };
         fields.record(name, Hash::ZERO).permit(self.caller, self.registry).map_err(private_objection)?;
         Ok(self.private(name, fields.holding_until(until, self.now), false))
     }
 
-    fn without_key(&self, content: &Content, of: (&Name, &RecordType), holders: &[Name]) -> ComparedRow {
+    fn without_key(&mut self, content: &Content, of: (&Name, &RecordType), holders: &[Name]) -> ComparedRow {
         let (name, record_type) = of;
         let fits = record_type.check_content(None, content, self.now);
         let fits = fits.map_err(|misfit| objection("record-does-not-fit", &misfit, misfit.details()));
@@ -88,7 +96,16 @@ impl<'a> SignerFinder<'a> {
         row_of(RowStatus::New, signing)
     }
 
-    fn missing<'p>(&self, policies: impl Iterator<Item = &'p Policy>) -> Signers {
+    fn missing<'p>(&mut self, policies: impl Iterator<Item = &'p Policy> + Clone) -> Signers {
+        let (explained, _) = &self.last;
+        if !policies.clone().eq(explained) {
+            self.last = (policies.clone().cloned().collect(), self.explain(policies));
+        }
+        let (_, signers) = &self.last;
+        signers.clone()
+    }
+
+    fn explain<'p>(&self, policies: impl Iterator<Item = &'p Policy>) -> Signers {
         let context = PolicyContext::without_content(slice::from_ref(self.caller), self.registry);
         let explained: Vec<Explanation> = policies.map(|policy| policy.explain(&context)).collect();
         let mut missing = BTreeMap::new();

@@ -6,10 +6,11 @@ use crate::{
     keyed::{Comparison, Demand, Preview, RecordId, Verdict},
     private::PrivateRefused,
     rows::{ComparedRow, NeededSigner, Objection, PrivateFields, Record, RowStatus},
+    tagged::{PrivateRevision, ViewedRecord},
 };
 
 /// Who must sign a row besides the caller, and its fields if it is private.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Signers {
     pub needs: Vec<NeededSigner>,
     pub waits_for: String,
@@ -21,6 +22,7 @@ pub(super) type Signing = Result<Signers, Objection>;
 
 pub(super) fn shown(
     Comparison { id, current, changes, kept, verdict, awaits, follows, .. }: Comparison,
+    private: Option<PrivateRevision>,
     new_keys: Option<&NewKeys>,
     sign: impl FnOnce(&[Demand]) -> Signing,
 ) -> ComparedRow {
@@ -40,7 +42,7 @@ pub(super) fn shown(
     ComparedRow {
         name,
         plain_name,
-        current: current.map(|(id, current)| Record::new(id, current)),
+        current: current.map(|(id, revision)| Record::from(ViewedRecord { id, revision, private })),
         changes,
         kept,
         awaits,

@@ -6,7 +6,7 @@
 //! | amends a record | those with `oldSelf`, those without `refs` and `now`, and all that read a changed field |
 //! | takes a *pure step*: only the state and the step's fields change | those with `oldSelf`, and all that read a changed field |
 //!
-//! A step's own checks run whenever it is taken. From version 5 of the rules on, an edit that [counts as new](counts_as_new)
+//! A step's own checks run whenever it is taken. From version 5 of the rules on, an edit that counts as new
 //! passes all of the type's checks, and those with `always` run on each edit, even a cancellation.
 
 use std::{cell::OnceCell, collections::BTreeSet, slice};
@@ -15,25 +15,18 @@ use minidlt_cel::{Failure, FailureKind, Input, Record, Uses};
 use serde_json::Value;
 
 use super::{
-    changes::changes,
-    edit::Edit,
-    id::RecordId,
+    changes::Difference,
+    derivation::Derivation,
     links::{Reference, references},
-    refusal::EditRefusal,
-    signers::counts_as_new,
     targets::{Targets, referenced},
-    transition::step,
-    versions::EditVersions,
+    transition::step_between,
 };
 use crate::{
     detail::pointer,
-    registry::{Check, CompiledCheck, KeyRules, Privacy, RecordType, Records, Registry, Step, VERSIONS_SINCE},
+    registry::{Check, CompiledCheck, KeyRules, Privacy, RecordType, Records, Step, VERSIONS_SINCE},
     schema::SchemaMismatch,
 };
-use minidlt_core::{
-    content::Content,
-    types::{Name, RulesVersion, Timestamp},
-};
+use minidlt_core::{content::Content, types::Timestamp};
 
 /// The deadline of checks that hold at any later time.
 pub const NO_DEADLINE: Timestamp = Timestamp::from_millis(u64::MAX);
@@ -48,8 +41,9 @@ pub(crate) struct Candidate<'a> {
     of: &'a RecordType,
     before: Option<&'a Content>,
     content: &'a Content,
-    changed: BTreeSet<String>,
-    step: Option<String>,
+    /// Sorted.
+    changed: Vec<&'a str>,
+    step: Option<&'a Step>,
     /// The fields that its pure step may change. Empty if it takes none.
     step_fields: Vec<&'a str>,
     step_fit: OnceCell<Option<Result<(), SchemaMismatch>>>,
@@ -67,42 +61,52 @@ enum Scope {
 }
 
 impl<'a> Candidate<'a> {
-    pub fn new(of: &'a RecordType, before: Option<&'a Content>, content: &'a Content, rules: RulesVersion) -> Self {
-        let (changed, step_fields, step_fit) = Default::default();
-        let mut new = Self { of, before, content, changed, step: None, step_fields, step_fit, scope: Scope::Usual };
-        let matters = rules >= Check::SINCE && (of.states().is_some() || !of.checks.is_empty());
-        let Some(before) = before.filter(|_| matters) else { return new };
-        let [before, content] = [before, content].map(|content| content.to_json().unwrap_or_default());
-        new.changed = changes(&before, &content).into_iter().map(|change| change.field).collect();
-        if let Some(states) = of.states()
-            && let Ok(Some(step)) = step(states, &before, &content)
-        {
-            let fields: Vec<_> = step.fields.iter().chain([&states.field]).map(String::as_str).collect();
-            let is_pure = new.changed.iter().all(|field| fields.contains(&field.as_str()));
-            (new.step, new.step_fields) = (Some(step.name()), if is_pure { fields } else { vec![] });
+    /// The content of a new record.
+    pub fn new(of: &'a RecordType, content: &'a Content) -> Self {
+        Self {
+            of,
+            before: None,
+            content,
+            changed: vec![],
+            step: None,
+            step_fields: vec![],
+            step_fit: OnceCell::new(),
+            scope: Scope::Usual,
         }
-        new
+    }
+
+    fn replacing(mut self, before: &'a Content, difference: &Difference<'a>) -> Self {
+        self.before = Some(before);
+        self.changed.clone_from(&difference.changed);
+        if let Some(states) = self.of.states()
+            && let Ok(Some(step)) = step_between(states, before, self.content)
+        {
+            self.step = Some(step);
+            if self.changed.iter().all(|field| states.may_change(step, field)) {
+                self.step_fields = step.fields.iter().chain([&states.field]).map(String::as_str).collect();
+            }
+        }
+        self
     }
 
     /// `None` for a cancellation that no check concerns.
-    pub fn of_edit(edit: &'a Edit, author: &Name, registry: &'a Registry) -> Result<Option<Self>, EditRefusal> {
-        let versions = EditVersions::of(edit, registry)?;
+    pub fn of_edit(derivation: &Derivation<'a>) -> Option<Self> {
+        let Derivation { edit, versions, registry, .. } = *derivation;
         let of = versions.after.record_type;
         let before = edit.before.as_ref();
         let Some(content) = &edit.content else {
-            let last = before.filter(|_| of.checks.iter().any(Check::is_always));
-            return Ok(
-                last.map(|last| Self { scope: Scope::OnlyAlways, ..Self::new(of, before, last, registry.rules) })
-            );
+            let last = before.filter(|_| of.checks.iter().any(Check::is_always))?;
+            return Some(Self { before, scope: Scope::OnlyAlways, ..Self::new(of, last) });
         };
-        let usual = Self::new(of, before, content, registry.rules);
-        let skips_checks = before.is_some() && usual.step_fields.is_empty() && of.has_check(needs_ledger);
-        let is_new = |id: RecordId| counts_as_new(edit, &id, &versions);
-        let needs_all = versions.is_upgrade()
-            || (registry.rules >= VERSIONS_SINCE
-                && skips_checks
-                && edit.id(versions.after.rules, author).is_ok_and(is_new));
-        Ok(Some(if needs_all { Self { scope: Scope::All, step_fields: vec![], ..usual } } else { usual }))
+        let new = Self::new(of, content);
+        let Some(replaced) = before.filter(|_| registry.rules >= Check::SINCE) else {
+            return Some(Self { before, ..new });
+        };
+        let usual = new.replacing(replaced, &derivation.difference);
+        let skips_checks = usual.step_fields.is_empty() && of.has_check(needs_ledger);
+        let needs_all =
+            versions.is_upgrade() || (registry.rules >= VERSIONS_SINCE && skips_checks && derivation.counts_as_new());
+        Some(if needs_all { Self { scope: Scope::All, step_fields: vec![], ..usual } } else { usual })
     }
 
     pub fn record_type(&self) -> &'a RecordType {
@@ -112,7 +116,7 @@ impl<'a> Candidate<'a> {
     /// For a joining holder, which lacks the old content. It counts as new, unless an old record can have got its
     /// holder by a pure step.
     pub fn joining(of: &'a RecordType, content: &'a Content) -> Self {
-        let mut new = Self::new(of, None, content, Check::SINCE);
+        let mut new = Self::new(of, content);
         let Some(states) = of.states().filter(|_| of.revision > 0) else { return new };
         let state = content.in_place().ok().and_then(|json| json.member(&states.field)?.scalar());
         let names_holder =
@@ -121,7 +125,8 @@ impl<'a> Candidate<'a> {
             state.as_ref().and_then(Value::as_str) == Some(step.to.as_str()) && step.fields.iter().any(names_holder)
         };
         if states.steps.iter().any(may_be_taken) {
-            (new.changed, new.step_fields) = ([states.field.clone()].into(), vec![states.field.as_str()]);
+            new.changed = vec![&states.field];
+            new.step_fields = vec![&states.field];
         }
         new
     }
@@ -133,8 +138,8 @@ impl<'a> Candidate<'a> {
     }
 
     pub fn check_schema(&self) -> Result<(), SchemaMismatch> {
-        let whole = || self.of.schema.check_exactly(slice::from_ref(self.content)).map_err(|(_, mismatch)| mismatch);
-        self.step_fit().cloned().unwrap_or_else(whole)
+        let whole = self.of.schema.check_exactly(slice::from_ref(self.content));
+        whole.or_else(|(_, mismatch)| self.step_fit().cloned().unwrap_or(Err(mismatch)))
     }
 
     /// The fuel that it would have in a transaction by itself.
@@ -146,10 +151,11 @@ impl<'a> Candidate<'a> {
     fn due(&self) -> impl Iterator<Item = &'a CompiledCheck> {
         let reads_change = move |uses: &Uses| match uses.all_fields {
             true => !self.changed.is_empty(),
-            false => !uses.fields.is_disjoint(&self.changed),
+            false => uses.fields.iter().any(|field| self.changed.binary_search(&field.as_str()).is_ok()),
         };
+        let step = OnceCell::new();
         self.of.compiled_checks().unwrap_or_default().iter().filter(move |check| match check.rule.uses() {
-            _ if check.step.is_some() => check.step == self.step,
+            _ if check.step.is_some() => check.step == *step.get_or_init(|| self.step.map(Step::name)),
             _ if self.scope == Scope::OnlyAlways => check.check.is_always(),
             uses if uses.old => self.before.is_some(),
             _ if self.scope == Scope::All || check.check.is_always() => true,
@@ -240,7 +246,10 @@ impl RecordType {
         content: &Content,
         now: Timestamp,
     ) -> Result<Timestamp, SchemaMismatch> {
-        let candidate = Candidate::new(self, before, content, RulesVersion::LATEST);
+        let mut candidate = Candidate::new(self, content);
+        if let Some(replaced) = before {
+            candidate = candidate.replacing(replaced, &Difference::between(before, Some(content)));
+        }
         candidate.check_schema()?;
         candidate.run(|uses| uses.refs.is_empty(), &Targets::default(), now, &mut candidate.fuel())
     }

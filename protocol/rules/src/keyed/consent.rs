@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 
 use super::{
     demand::Demand,
-    edit::{Edit, Edits, keyed_type},
+    derivation::Derivation,
+    edit::{Edit, Edits},
+    plan::Plan,
     refusal::{EditRefusal, EditRefused},
-    signers::required_signatures,
 };
 use crate::registry::Registry;
 use minidlt_core::types::{Name, RulesVersion};
@@ -27,21 +28,32 @@ pub struct Consent {
 impl Consent {
     /// Checks edits against their types, which must be there.
     pub fn of(edits: &[Edit], sizes: &Edits, author: &Name, registry: &Registry) -> Result<Self, EditRefused> {
-        let (mut all, mut ids) = (BTreeSet::new(), BTreeSet::new());
-        for (at, edit) in edits.iter().enumerate() {
-            let name = &edit.record_type;
-            let (_, rules) = keyed_type(name, registry)?;
-            let id = edit.id(rules, author).map_err(|error| error.of(at, name))?;
-            let needed = required_signatures(edit, &id, author, registry);
-            all.extend(needed.map_err(|error| error.of(at, &id))?);
-            if all.len() > MAX_DEMANDS {
+        Self::of_plan(&Plan::new(edits.to_vec(), author, registry)?, sizes, author, registry, |_, _| {})
+    }
+
+    /// The same. `each` gets the position and the derivation of each edit, up to the first refused one.
+    pub(super) fn of_plan<'a>(
+        plan: &'a Plan,
+        sizes: &Edits,
+        author: &'a Name,
+        registry: &'a Registry,
+        mut each: impl FnMut(usize, &Derivation<'a>),
+    ) -> Result<Self, EditRefused> {
+        let mut demands = BTreeSet::new();
+        let mut ids = BTreeSet::new();
+        for (at, (edit, id)) in plan.edits().enumerate() {
+            let derivation = Derivation::new(edit, id, author, registry).map_err(|error| error.of(at, id))?;
+            each(at, &derivation);
+            demands.extend(derivation.signatures().map_err(|error| error.of(at, id))?);
+            if demands.len() > MAX_DEMANDS {
                 return Err(EditRefused::TooMany("its records need the consent of too many different parties"));
             }
-            if let Some(id) = ids.replace(id) {
-                return Err(EditRefusal::Repeated.of(at, &id));
+            // Keys differ most often, so they are compared first.
+            if !ids.insert((&id.key, id)) {
+                return Err(EditRefusal::Repeated.of(at, id));
             }
         }
-        Ok(Self { demands: all, revisions: revisions(sizes, registry).collect(), version: registry.rules })
+        Ok(Self { demands, revisions: revisions(sizes, registry).collect(), version: registry.rules })
     }
 
     /// Whether the types and the rules are still the same.

@@ -1,31 +1,21 @@
 //! Matching: each party loads its own rows, and an equal row takes the step marked `match`. Like all comparing, this is
 //! advice, and no rule of blocks.
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::{
     books::Moves,
-    compare::{Comparison, Revisions, RowToCompare, Sheet, Verdict, json},
+    changes::json,
+    compare::RowAndRecord,
     edit::Edit,
     id::RecordId,
     revision::Revision,
+    sheet::{Comparison, Matching, RowOutcome, RowToCompare, Sheet, Verdict},
+    source::Revisions,
     transition::{keeps_terms, step_of},
 };
 use crate::registry::{KeyRules, Step};
 use minidlt_core::content::Content;
-
-/// `match`: the row has the record's terms, and takes the match step. `break`: it has other terms, and takes the step if
-/// the other parties sign. `unmatched`: the record waits for another party's row.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "lowercase")]
-#[schemars(inline)]
-pub enum Matching {
-    Match,
-    Break,
-    Unmatched,
-}
 
 /// `None` unless the edit takes a match step.
 pub fn matching_of(rules: &KeyRules, edit: &Edit) -> Option<Matching> {
@@ -62,25 +52,41 @@ fn match_step<'a>(rules: &'a KeyRules, content: &Value) -> Option<&'a Step> {
 impl<T: Revisions> Sheet<'_, T> {
     /// Compares a row as a party's report, and replaces its content by the [`matching_row`].
     pub fn compare_matching(&self, row: &mut RowToCompare) -> Result<(Comparison, Option<Matching>), T::Error> {
-        let (name, _, rules) = self.record_type;
-        let applies = rules.match_steps().next().is_some() && row.revision.is_none() && !self.cancel;
-        let id = applies.then(|| Edit::create(name.clone(), row.content.clone()).id(rules, self.author));
-        let Some(Ok(id)) = id else { return Ok((self.compare(row)?, None)) };
-        let current = self.table.current(&id)?;
+        let Ok(id) = self.id_of(row) else { return Ok((self.compare(row)?, None)) };
+        let outcome = self.match_with(row, &id, self.table.current(&id)?)?;
+        Ok((outcome.comparison, outcome.matching))
+    }
+
+    /// The same for a caller that has read the row's record.
+    pub fn match_with(
+        &self,
+        row: &mut RowToCompare,
+        id: &RecordId,
+        current: Option<Revision>,
+    ) -> Result<RowOutcome, T::Error> {
+        let (_, _, rules) = self.record_type;
+        if rules.match_steps().next().is_none() || row.revision.is_some() || self.cancel {
+            return self.compare_with(row, id, current);
+        }
         let before = current.as_ref().map(|current| json(&current.content));
-        let takes_step = current.is_some_and(|current| self.may_match(&id, &current));
-        let content = matching_row(rules, before.as_ref(), json(&row.content), takes_step);
-        row.content = Content::from_json(&content);
-        let compared = self.compare(row)?;
-        let matching = match_step(rules, before.as_ref().unwrap_or(&content)).and_then(|step| match compared.verdict {
+        let takes_step = current.as_ref().is_some_and(|current| self.may_match(id, current));
+        let given = &matching_row(rules, before.as_ref(), json(&row.content), takes_step);
+        row.content = Content::from_json(given);
+        let mut outcome = match current.as_ref().zip(before.as_ref()) {
+            Some((current, before)) => self.compare_existing(&RowAndRecord { row, id, current, given, before })?,
+            None => self.compare_new(row, id)?,
+        };
+        outcome.comparison.current = current;
+        let Comparison { verdict, changes, .. } = &outcome.comparison;
+        outcome.matching = match_step(rules, before.as_ref().unwrap_or(given)).and_then(|step| match verdict {
             Verdict::Changed(_) if takes_step => {
-                let differs = compared.changes.iter().any(|change| rules.is_term(&change.field, step));
+                let differs = changes.iter().any(|change| rules.is_term(&change.field, step));
                 Some(if differs { Matching::Break } else { Matching::Match })
             }
             Verdict::New(_) | Verdict::Unchanged => Some(Matching::Unmatched),
             _ => None,
         });
-        Ok((compared, matching))
+        Ok(outcome)
     }
 
     /// Whether the author is a party that has not consented, or all parties have.

@@ -16,15 +16,17 @@
 //! | `edit` | the operation, and its form |
 //! | `versions` | which versions of its type judge it |
 //! | `transition` | how one content may follow another |
+//! | `derivation` | all that follows from one edit and the definitions |
 //! | `signers`, `demand` | who must sign it, and why |
 //! | `consent` | the same for a whole transaction |
+//! | `validation`, `plan` | the rule of blocks, and what it leaves for execution |
 //! | `revision`, `entry`, `table` | records in the state, now or at an earlier moment |
 //! | `links` | the records that references name |
 //! | `signing` | which of these the signers can have seen |
 //! | `targets`, `candidate` | the records that checks read, and which checks a content must pass |
 //! | `books` | the balances that records move |
-//! | `apply` | the execution of edits |
-//! | `compare` | what would become of the rows of a sheet |
+//! | `apply`, `successor`, `writer` | the execution of edits |
+//! | `sheet`, `source`, `compare` | what would become of the rows of a sheet |
 //! | `matching`, `preview` | the same for types with moves |
 //! | `refusal` | why an edit is refused, or fails |
 
@@ -35,54 +37,67 @@ mod changes;
 mod compare;
 mod consent;
 mod demand;
+mod derivation;
 mod edit;
 mod entry;
 mod id;
 mod links;
 mod matching;
+mod plan;
 mod preview;
 mod refusal;
 mod revision;
+mod sheet;
 mod signers;
 mod signing;
+mod source;
 mod spelling;
+mod successor;
 mod table;
 mod targets;
 mod transition;
+mod validation;
 mod versions;
+mod writer;
 
 /// The name in release 0.3.0.
-pub use self::compare::RowToCompare as Row;
-pub(crate) use self::{
-    apply::are_same,
-    candidate::{Candidate, needs_ledger},
-    compare::json,
-    edit::check_size,
-    id::TAGS,
-    links::resolve,
-    refusal::VersionRefusal,
-    signers::{check_joining, requires},
-    targets::{REVISION_BYTES, Target, pay_for_reading},
-};
+pub use self::sheet::RowToCompare as Row;
 pub use self::{
-    apply::{Origin, apply},
+    apply::apply,
     candidate::NO_DEADLINE,
     changes::{FieldChange, changes, is_same, whole},
-    compare::{Comparison, MAX_COMPARED_BYTES, Revisions, RowToCompare, Sheet, Verdict, merged},
+    compare::{MAX_COMPARED_BYTES, merged},
     consent::{Consent, MAX_DEMANDS},
     demand::Demand,
+    derivation::Derivation,
     edit::{Edit, EditConsent, Edits, MAX_KEYED_RECORD_BYTES, RecordConsent, SINCE, keyed_type},
     entry::{digest, entry_of},
     id::{KeyError, MAX_RECORD_KEY_BYTES, RecordId, check_key, key_of},
     links::{EarlierLinks, MAX_LINKS, Reference, references},
-    matching::{Matching, matching_of, matching_row},
+    matching::{matching_of, matching_row},
+    plan::Plan,
     preview::{Preview, PrivateBalances},
     refusal::{EditRefusal, EditRefused},
     revision::{Document, Moment, Revision},
+    sheet::{Comparison, Matching, RowOutcome, RowToCompare, Sheet, Verdict},
     signers::{demands, required_signatures},
+    source::Revisions,
     spelling::{Misspelling, check_spelling},
+    successor::Origin,
     table::{Lookup, RecordTable, split_name},
     targets::Targets,
     transition::check_parties,
     versions::{EditVersions, TypeVersion, terms_of},
+};
+pub(crate) use self::{
+    candidate::{Candidate, needs_ledger},
+    changes::{are_same, json},
+    edit::check_size,
+    id::TAGS,
+    links::resolve,
+    plan::KeptPlan,
+    refusal::VersionRefusal,
+    signers::{check_joining, requires},
+    targets::{REVISION_BYTES, Target, pay_for_reading},
+    validation::Validation,
 };

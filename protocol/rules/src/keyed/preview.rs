@@ -6,23 +6,17 @@ use std::collections::BTreeMap;
 use super::{
     apply::Failure,
     books::{Balance, BalanceId, BookTable, Funds, OUTSTANDING, RecordTransfers, Transfer},
-    compare::{Comparison, RowToCompare, Sheet, Verdict, json},
-    demand::Demand,
-    edit::{Edit, EditConsent, keyed_type},
+    derivation::Derivation,
+    edit::{EditConsent, keyed_type},
     id::RecordId,
     links::{EarlierLinks, references, resolve},
     refusal::EditRefusal,
     revision::{Moment, Revision},
-    signers::Case,
+    sheet::{Comparison, RowToCompare, Sheet, Verdict},
     table::{RecordTable, split_name},
-    versions::EditVersions,
 };
-use crate::registry::{KeyRules, Registry};
-use minidlt_core::{
-    content::Content,
-    decimal::Decimal,
-    types::{Identity, Name},
-};
+use crate::registry::Registry;
+use minidlt_core::{decimal::Decimal, types::Identity};
 use minidlt_state::{StateError, StateReader};
 
 /// About what a transfer and its funds add to an answer.
@@ -30,6 +24,9 @@ const TRANSFER_BYTES: usize = 512;
 
 /// The balances in private books. `None` for one that the caller may not see.
 pub type PrivateBalances<'a> = dyn Fn(&BalanceId) -> Result<Option<Balance>, StateError> + 'a;
+
+/// The same for any book.
+type BalanceReader<'a> = dyn FnMut(&BalanceId) -> Result<Option<Balance>, StateError> + 'a;
 
 /// Empty unless a row is new or changed, and its type has moves or several versions.
 #[derive(Debug, Default)]
@@ -46,16 +43,17 @@ impl Preview {
         Some(short.id().shortfall(short.available, -short.change))
     }
 
-    /// Also adds to `demands` what the moves need.
-    fn of<R: StateReader + ?Sized>(
-        (edit, id): (&Edit, &RecordId),
-        current: Option<&Revision>,
-        (author, demands): (&Identity, &mut Vec<Demand>),
-        (reader, moment, private): (&R, Moment, &PrivateBalances<'_>),
-        registry: &Registry,
-    ) -> Result<Self, Failure<EditRefusal>> {
-        let rules = EditVersions::of(edit, registry)?.after.rules;
-        if rules.moves.is_empty() {
+    /// That of a new or changed row. Adds to the verdict what its moves need, or refuses it.
+    pub fn of<R: StateReader + ?Sized>(
+        derivation: &Derivation<'_>,
+        compared: &mut Comparison,
+        author: &Identity,
+        records: &RecordTable<'_, R>,
+        balance_of: &mut BalanceReader<'_>,
+    ) -> Result<Self, StateError> {
+        let Derivation { edit, registry, .. } = *derivation;
+        if !derivation.has_moves() {
+            compared.consent = derivation.versions.after.bare_consent();
             // Libraries of 0.4.0 take a consent for a sign of moves, and the current version needs none.
             let current = registry.record_types.get(&edit.record_type).map(|current| [current.terms; 2]);
             return Ok(Self {
@@ -63,27 +61,37 @@ impl Preview {
                 ..Self::default()
             });
         }
-        let before = current.and_then(|current| current.consent.as_deref().cloned());
-        let after = Case::new(edit, id, &author.organisation, registry)?.propose_consent(author, demands)?;
+        match Self::of_moves(derivation, compared, author, records, balance_of) {
+            Ok(preview) => Ok(preview),
+            Err(Failure::State(error)) => Err(error),
+            Err(Failure::Edit(refusal)) => {
+                compared.verdict = Verdict::Refused(refusal);
+                Ok(Self::default())
+            }
+        }
+    }
 
-        let old = current.map(|current| current.links.clone()).unwrap_or_default();
-        let new = links(
-            &RecordTable::at(reader, moment),
-            (edit, rules),
-            (edit.owner(&author.organisation), old.as_slice()),
-            registry,
-        )?;
-        let transfers = RecordTransfers::of((0, edit), (id, rules), &[old, new], registry)?.transfers;
+    fn of_moves<R: StateReader + ?Sized>(
+        derivation: &Derivation<'_>,
+        compared: &mut Comparison,
+        author: &Identity,
+        records: &RecordTable<'_, R>,
+        balance_of: &mut BalanceReader<'_>,
+    ) -> Result<Self, Failure<EditRefusal>> {
+        let (Verdict::New(demands) | Verdict::Changed(demands)) = &mut compared.verdict else {
+            return Ok(Self::default());
+        };
+        let after = derivation.propose_consent(author, demands)?;
+        let transfers = linked_transfers(derivation, compared.current.as_ref(), records)?;
         let mut funds = Vec::new();
-        for (id, change) in available_changes(&transfers, registry)? {
-            let balance = match rules.private {
-                Some(_) => private(&id)?,
-                None => Some(BookTable::at(reader, moment).balance(&id)?),
-            };
-            let Some(available) = balance.map(|balance| balance.available()) else { continue };
+        for (id, change) in available_changes(&transfers, derivation.registry)? {
+            let Some(available) = balance_of(&id)?.map(|balance| balance.available()) else { continue };
             funds.push(Funds { book: id.book, account: id.account, asset: id.asset, available, change });
         }
-        Ok(Self { consent: Some(EditConsent { before, after }.into()), transfers, funds })
+        compared.read += transfers.len() * TRANSFER_BYTES;
+        compared.consent = Some(after.clone());
+        let consent = EditConsent { before: derivation.former_consent().cloned(), after };
+        Ok(Self { consent: Some(consent.into()), transfers, funds })
     }
 }
 
@@ -93,39 +101,34 @@ impl<T> Sheet<'_, T> {
         &self,
         (row, compared): (&RowToCompare, &mut Comparison),
         author: &Identity,
-        state: (&R, Moment, &PrivateBalances<'_>),
+        (reader, moment, private): (&R, Moment, &PrivateBalances<'_>),
     ) -> Result<Preview, StateError> {
-        let (name, _, rules) = self.record_type;
-        let has_moves = !rules.moves.is_empty();
-        let id =
-            compared.id.as_ref().filter(|_| has_moves || self.registry.type_versions(name).any(|number| number > 0));
-        let (Some(id), Verdict::New(demands) | Verdict::Changed(demands)) = (id, &mut compared.verdict) else {
+        let Some(id) = compared.id.clone().filter(|_| compared.is_open()) else { return Ok(Preview::default()) };
+        let edit = self.edit_of(row, compared);
+        let Ok(derivation) = Derivation::new(&edit, &id, &author.organisation, self.registry) else {
             return Ok(Preview::default());
         };
-        let mut edit = Edit::create(name.clone(), row.content.clone());
-        if let Some(current) = &compared.current {
-            let mut content = json(&current.content).as_object().cloned().unwrap_or_default();
-            for change in &compared.changes {
-                content.remove(&change.field);
-                content.extend(change.to.clone().map(|to| (change.field.clone(), to)));
-            }
-            edit = current.edit(name.clone(), (!self.cancel).then(|| Content::from_json(&content.into())));
-        }
-        let edit = self.with_versions(edit, compared.current.as_ref());
-        match Preview::of((&edit, id), compared.current.as_ref(), (author, demands), state, self.registry) {
-            Ok(preview) => {
-                compared.read += preview.transfers.len() * TRANSFER_BYTES;
-                let after = preview.consent.as_ref().or(edit.consent.as_ref()).map(|consent| consent.after.clone());
-                compared.consent = after.filter(|after| has_moves || after.terms > 0);
-                Ok(preview)
-            }
-            Err(Failure::State(error)) => Err(error),
-            Err(Failure::Edit(refusal)) => {
-                compared.verdict = Verdict::Refused(refusal);
-                Ok(Preview::default())
-            }
-        }
+        let mut balance_of = |id: &BalanceId| match self.record_type.2.private {
+            Some(_) => private(id),
+            None => BookTable::at(reader, moment).balance(id).map(Some),
+        };
+        Preview::of(&derivation, compared, author, &RecordTable::at(reader, moment), &mut balance_of)
     }
+}
+
+fn linked_transfers<R: StateReader + ?Sized>(
+    derivation: &Derivation<'_>,
+    current: Option<&Revision>,
+    records: &RecordTable<'_, R>,
+) -> Result<Vec<Transfer>, Failure<EditRefusal>> {
+    if let Some(known) = derivation.record_transfers(0)? {
+        return Ok(known.transfers);
+    }
+    let Derivation { edit, id, versions, registry, .. } = *derivation;
+    let old = current.map(|current| current.links.clone()).unwrap_or_default();
+    let new = links(derivation, &old, records)?;
+    let moves = derivation.moves()?.clone();
+    Ok(RecordTransfers::between(moves, (0, edit), (id, versions.after.rules), &[old, new], registry)?.transfers)
 }
 
 impl From<EditRefusal> for Failure<EditRefusal> {
@@ -164,12 +167,15 @@ fn available_changes(transfers: &[Transfer], registry: &Registry) -> Result<Vec<
 
 /// The links after an edit. A record that is not there yet is taken to be the owner's: another row may bring it.
 fn links<R: StateReader + ?Sized>(
+    derivation: &Derivation<'_>,
+    old: &[RecordId],
     table: &RecordTable<'_, R>,
-    (edit, rules): (&Edit, &KeyRules),
-    (owner, old): (&Name, &[RecordId]),
-    registry: &Registry,
 ) -> Result<Vec<RecordId>, StateError> {
-    let (kept, mut links) = (EarlierLinks::before(edit, old, registry), Vec::new());
+    let Derivation { edit, author, registry, .. } = *derivation;
+    let rules = derivation.versions.after.rules;
+    let owner = edit.owner(author);
+    let kept = EarlierLinks::before(edit, old, registry);
+    let mut links = Vec::new();
     for (field, target, name) in edit.content.iter().flat_map(|content| references(rules, content).unwrap_or_default())
     {
         let Ok((_, of_target)) = keyed_type(target, registry) else { continue };

@@ -6,12 +6,7 @@
 
 use std::{cell::OnceCell, collections::BTreeSet};
 
-use super::{
-    demand::Demand,
-    edit::{Edit, keyed_type},
-    id::RecordId,
-    signers::required_signatures,
-};
+use super::{demand::Demand, id::RecordId, plan::Plan, signers::required_signatures};
 use crate::registry::Registry;
 use minidlt_core::{
     limits::CLOCK_WINDOW_MILLIS,
@@ -23,18 +18,18 @@ const MARGIN_MILLIS: u64 = 2 * CLOCK_WINDOW_MILLIS;
 
 /// The signing of a transaction's edits.
 pub struct Signing<'a> {
-    edits: &'a [Edit],
+    plan: &'a Plan,
     author: &'a Identity,
     created: Timestamp,
     registry: &'a Registry,
     /// Few transactions need these.
-    edited: OnceCell<BTreeSet<RecordId>>,
+    edited: OnceCell<BTreeSet<&'a RecordId>>,
     is_by_author_alone: OnceCell<bool>,
 }
 
 impl<'a> Signing<'a> {
-    pub fn new(edits: &'a [Edit], author: &'a Identity, created: Timestamp, registry: &'a Registry) -> Self {
-        Self { edits, author, created, registry, edited: OnceCell::new(), is_by_author_alone: OnceCell::new() }
+    pub fn new(plan: &'a Plan, author: &'a Identity, created: Timestamp, registry: &'a Registry) -> Self {
+        Self { plan, author, created, registry, edited: OnceCell::new(), is_by_author_alone: OnceCell::new() }
     }
 
     /// Whether a signer may not have known a record whose current revision has this time. All know the records in the
@@ -43,23 +38,13 @@ impl<'a> Signing<'a> {
         let is_own = id.owner.as_ref() == Some(&self.author.organisation);
         time.plus_millis(MARGIN_MILLIS) >= self.created
             && !(is_own && *self.is_by_author_alone.get_or_init(|| self.needs_no_other_user()))
-            && !self.edited.get_or_init(|| self.ids()).contains(id)
-    }
-
-    fn ids(&self) -> BTreeSet<RecordId> {
-        let id =
-            |edit: &Edit| edit.id(keyed_type(&edit.record_type, self.registry).ok()?.1, &self.author.organisation).ok();
-        self.edits.iter().filter_map(id).collect()
+            && !self.edited.get_or_init(|| self.plan.ids.iter().collect()).contains(id)
     }
 
     /// By the policies, and not by the endorsements: anybody could add one to make the transaction fail.
     fn needs_no_other_user(&self) -> bool {
-        let of_edit = |edit: &Edit| {
-            let (_, rules) = keyed_type(&edit.record_type, self.registry).ok()?;
-            let author = &self.author.organisation;
-            required_signatures(edit, &edit.id(rules, author).ok()?, author, self.registry).ok()
-        };
-        let all: BTreeSet<Demand> = self.edits.iter().filter_map(of_edit).flatten().collect();
+        let of_edit = |(edit, id)| required_signatures(edit, id, &self.author.organisation, self.registry).ok();
+        let all: BTreeSet<Demand> = self.plan.edits().filter_map(of_edit).flatten().collect();
         let nodes = self.registry.nodes.keys().filter(|_| !all.is_empty());
         let signers: Vec<Identity> = [self.author].into_iter().chain(nodes).cloned().collect();
         all.iter().all(|demand| demand.is_met(&signers, self.registry))

@@ -1,11 +1,13 @@
 //! How a type lets one content follow another: its key, its fixed fields and its states.
 
+use std::borrow::Cow;
+
 use serde_json::{Value, json};
 
 use super::{
-    changes::{changes, is_same},
+    changes::{Difference, is_same},
     edit::{Edit, in_place, key},
-    id::text_of,
+    id::borrowed_text,
     refusal::{EditRefusal, VersionRefusal},
 };
 use crate::registry::{KeyRules, Policy, Registry, States, Step, party_at};
@@ -15,31 +17,27 @@ use minidlt_core::{
 };
 
 /// Empty if it has none.
-pub(super) fn state_of(record: Json<'_>, field: &str) -> String {
-    record.member(field).and_then(|state| text_of(state).ok()).unwrap_or_default()
+pub(super) fn state_of<'a>(record: Json<'a>, field: &str) -> Cow<'a, str> {
+    record.member(field).and_then(|state| borrowed_text(state).ok()).unwrap_or_default()
 }
 
 /// The step that an edit takes.
 pub fn step_of<'a>(rules: &'a KeyRules, edit: &Edit) -> Option<&'a Step> {
-    let state = |content: &Content| Some(state_of(in_place(content).ok()?, &rules.states.as_ref()?.field));
-    let (from, to) = (state(edit.before.as_ref()?)?, state(edit.content.as_ref()?)?);
+    let state = |content| Some(state_of(in_place(content).ok()?, &rules.states.as_ref()?.field));
+    let from = state(edit.before.as_ref()?)?;
+    let to = state(edit.content.as_ref()?)?;
     rules.steps().find(|step| step.from == from && step.to == to)
 }
 
 /// Whether a step changes nothing that parties consent to.
 pub fn keeps_terms(rules: &KeyRules, step: &Step, edit: &Edit) -> bool {
-    changes_only(edit, |field| !rules.is_term(field, step))
+    let Difference { changed, .. } = Difference::between(edit.before.as_ref(), edit.content.as_ref());
+    !changed.iter().any(|field| rules.is_term(field, step))
 }
 
-/// Whether an edit changes only the state and the fields of its step.
-pub(super) fn is_pure_step(rules: &KeyRules, edit: &Edit) -> bool {
-    let Some((states, step)) = rules.states.as_ref().zip(step_of(rules, edit)) else { return false };
-    changes_only(edit, |field| states.may_change(step, field))
-}
-
-fn changes_only(edit: &Edit, may_change: impl Fn(&str) -> bool) -> bool {
-    let [before, after] = [&edit.before, &edit.content].map(|content| content.as_ref()?.to_json().ok());
-    before.zip(after).is_some_and(|(before, after)| changes(&before, &after).iter().all(|it| may_change(&it.field)))
+/// The value in a content's field for states.
+pub(super) fn state_value(states: &States, content: &Content) -> Option<Value> {
+    content.in_place().ok()?.member(&states.field)?.decode().ok()
 }
 
 /// The steps behind a record whose policies name other organisations in its new content, each with that policy. None if
@@ -50,7 +48,7 @@ pub(super) fn steps_with_other_parties(
     content: &Value,
     has_moves: bool,
 ) -> Vec<(String, Policy)> {
-    if check_first(states, content).is_ok() {
+    if check_first(states, content.get(&states.field)).is_ok() {
         return vec![];
     }
     let state = before.get(&states.field).and_then(Value::as_str).unwrap_or_default();
@@ -99,8 +97,8 @@ pub(super) fn check_fixed(rules: &KeyRules, before: &Content, content: &Content)
     rules.fixed.iter().find(differs).map_or(Ok(()), |field| Err(EditRefusal::Fixed(field.clone())))
 }
 
-pub(super) fn check_first(States { field, first, .. }: &States, content: &Value) -> Result<(), EditRefusal> {
-    match content.get(field) {
+pub(super) fn check_first(States { field, first, .. }: &States, state: Option<&Value>) -> Result<(), EditRefusal> {
+    match state {
         Some(Value::String(state)) if first.contains(state) => Ok(()),
         found => {
             Err(EditRefusal::FirstState { field: field.clone(), found: shown(found), allowed: list(first.iter()) })
@@ -108,22 +106,25 @@ pub(super) fn check_first(States { field, first, .. }: &States, content: &Value)
     }
 }
 
-pub(super) fn check_known_state(states: &States, content: &Value) -> Result<(), EditRefusal> {
-    match content.get(&states.field) {
+pub(super) fn check_known_state(states: &States, content: &Content) -> Result<(), EditRefusal> {
+    match state_value(states, content).as_ref() {
         Some(Value::String(state)) if states.names().any(|known| known == state) => Ok(()),
         found => Err(VersionRefusal::UnknownState { field: states.field.clone(), found: shown(found) }.into()),
     }
 }
 
-/// The step from one content to the other. `None` if the state stays.
-pub(super) fn step<'a>(states: &'a States, before: &Value, content: &Value) -> Result<Option<&'a Step>, EditRefusal> {
-    let (from, to) = (before.get(&states.field), content.get(&states.field));
+/// The step from one state to the other. `None` if the state stays.
+pub(super) fn step<'a>(
+    states: &'a States,
+    from: Option<&Value>,
+    to: Option<&Value>,
+) -> Result<Option<&'a Step>, EditRefusal> {
     if is_same(from.unwrap_or_default(), to.unwrap_or_default()) {
         return Ok(None);
     }
     let is = |value: Option<&Value>, state: &str| value.and_then(Value::as_str) == Some(state);
     // A record from before the type had states begins as a new one does.
-    if from.is_none() && check_first(states, content).is_ok() {
+    if from.is_none() && check_first(states, to).is_ok() {
         return Ok(None);
     }
     let onward = || states.steps.iter().filter(|step| is(from, &step.from));
@@ -133,6 +134,14 @@ pub(super) fn step<'a>(states: &'a States, before: &Value, content: &Value) -> R
         to: shown(to),
         allowed: if from.is_none() { list(states.first.iter()) } else { list(onward().map(|step| &step.to)) },
     })
+}
+
+pub(super) fn step_between<'a>(
+    states: &'a States,
+    before: &Content,
+    content: &Content,
+) -> Result<Option<&'a Step>, EditRefusal> {
+    step(states, state_value(states, before).as_ref(), state_value(states, content).as_ref())
 }
 
 fn shown(value: Option<&Value>) -> String {

@@ -1,6 +1,6 @@
 //! What a record type says about the amounts that its records move.
 
-use std::borrow::Cow;
+use std::{borrow::Cow, iter};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
@@ -53,7 +53,12 @@ impl Move {
 
     /// Whether it may read this top-level field.
     pub fn reads(&self, field: &str) -> bool {
-        self.values().into_iter().flatten().chain(self.each.as_deref()).any(|value| points_into(value, field))
+        self.read_fields().any(|read| read == field)
+    }
+
+    pub(crate) fn read_fields(&self) -> impl Iterator<Item = Cow<'_, str>> {
+        let values = self.values().into_iter().flatten().chain(self.each.as_deref());
+        values.filter_map(|value| pointer_steps(value).next())
     }
 
     /// The fields that one of its values may be read from, as `lot` and `lines.lot`. Empty for a constant.
@@ -65,9 +70,13 @@ impl Move {
 
 /// The names in a JSON pointer. None in a constant.
 pub(crate) fn pointer_steps(value: &str) -> impl Iterator<Item = Cow<'_, str>> {
-    let steps = value.strip_prefix('/').into_iter().flat_map(|rest| rest.split('/'));
-    steps.map(|step| {
-        if step.contains('~') { Cow::Owned(step.replace("~1", "/").replace("~0", "~")) } else { Cow::Borrowed(step) }
+    let mut rest = value;
+    iter::from_fn(move || {
+        let steps = rest.strip_prefix('/')?;
+        let step;
+        (step, rest) = steps.split_at(steps.bytes().take_while(|byte| *byte != b'/').count());
+        let is_escaped = step.bytes().any(|byte| byte == b'~');
+        Some(if is_escaped { step.replace("~1", "/").replace("~0", "~").into() } else { step.into() })
     })
 }
 

@@ -102,6 +102,14 @@ impl Policy {
         }
     }
 
+    /// The organisation that a leaf names.
+    pub(crate) fn organisation(&self) -> Option<&Name> {
+        match self {
+            Self::Leaf { organisation, .. } | Self::Several { organisation, .. } => Some(organisation),
+            _ => None,
+        }
+    }
+
     /// How many members of one organisation a leaf asks for.
     pub(crate) fn count(&self) -> usize {
         match self {

@@ -4,9 +4,9 @@
 use std::{collections::BTreeMap, ops::RangeInclusive};
 
 use super::{
+    content_checks::{ContentChecks, check_lifetime},
     endorsers::names_due_endorsers,
     holdings::{HeldRecord, Holdings, HoldingsError, Occasion},
-    kept_targets::KeptTargets,
     needs::needs,
     parties::{holders_after, privacy_of},
     table::{Scope, TagEntry},
@@ -14,13 +14,11 @@ use super::{
 };
 use crate::{
     keyed::{
-        Candidate, Demand, Edit, EditRefusal, EditVersions, RecordId, Targets, TypeVersion, are_same,
-        books::ExtractSizes, check_joining, check_size, json, keyed_type, needs_ledger, references,
-        required_signatures,
+        Candidate, Demand, Derivation, Edit, EditRefusal, RecordId, Targets, TypeVersion, are_same,
+        books::ExtractSizes, check_joining, check_size, json, keyed_type,
     },
     private::{PrivateEdit, PrivateRecord, PrivateRefused},
-    registry::{KeyRules, MAX_CHECK_FUEL, Policy, VERSIONS_SINCE, without_values},
-    schema::SchemaMismatch,
+    registry::{KeyRules, MAX_CHECK_FUEL, Policy, VERSIONS_SINCE},
 };
 use minidlt_core::{
     private::PrivateContent,
@@ -30,13 +28,18 @@ use minidlt_state::StateReader;
 
 const OTHER_KEY: PrivateRefused = PrivateRefused::Claim("its tag is not that of its key");
 
-/// A root does not fix the width of floats, so the keeper's copy of a content may be so many times larger or smaller than
-/// an auditor's. An audit therefore has more fuel, and ignores the limit of size.
-const FLOAT_GROWTH: u64 = 3;
-
 type Row<'a> = (&'a PrivateRecord, &'a PrivateContent);
-/// The record of a row, its edit, and what that amends.
-type Revised = (RecordId, Edit, Option<HeldRecord>);
+
+/// A private record with a key, as the edit that it makes.
+struct RowEdit<'a> {
+    /// Among the private records.
+    position: usize,
+    row: Row<'a>,
+    id: RecordId,
+    edit: Edit,
+    /// The record that it amends.
+    held: Option<HeldRecord>,
+}
 
 /// What a check has found, short of a refusal.
 #[derive(Debug, Default)]
@@ -79,59 +82,96 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
             }
             other => other,
         };
-        let (mut batch, mut revised, mut fuel) = (BTreeMap::new(), Vec::new(), MAX_CHECK_FUEL);
-        let mut sizes = ExtractSizes::default();
-        for (at, row) in rows.iter().enumerate() {
-            let checked = self.check_row(*row, author, lifetime).map_err(|error| in_row(at, error))?;
-            let Some((id, edit, held)) = checked else { continue };
-            self.check_signers((at, *row), (&id, &edit), author, &mut report).map_err(|error| in_row(at, error))?;
-            self.check_moves(row.0, (&id, &edit), &mut sizes).map_err(|refused| in_row(at, refused.into()))?;
-            revised.push((at, id, edit, held));
+        let mut revisions = Vec::with_capacity(rows.len());
+        for (position, row) in rows.iter().enumerate() {
+            revisions
+                .extend(self.check_row(position, *row, author, lifetime).map_err(|error| in_row(position, error))?);
         }
+
+        let mut sizes = ExtractSizes::default();
+        let mut candidates = Vec::with_capacity(revisions.len());
+        for revision in &revisions {
+            let checked = self.check_terms(revision, author, &mut sizes, &mut report);
+            candidates.push(checked.map_err(|error| in_row(revision.position, error))?);
+        }
+
+        // References come last, so the order of the rows does not matter.
+        let batch = self
+            .batch(edits, &revisions, author)
+            .map_err(|position| in_row(position, PrivateRefused::Duplicate.into()))?;
+        let mut checks = ContentChecks { holdings: self, lifetime, pool: MAX_CHECK_FUEL, is_partial: false };
+        for (RowEdit { position, row: (private, _), id, edit, held }, candidate) in revisions.iter().zip(candidates) {
+            let from = Referrer {
+                edit,
+                held: held.as_ref(),
+                author,
+                holders: &private.holders,
+                batch: &batch,
+                moment: self.moment,
+                sources: Default::default(),
+            };
+            checks.run(private, id, &from, candidate).map_err(|error| in_row(*position, error))?;
+        }
+        report.is_partial |= checks.is_partial;
+        Ok(report)
+    }
+
+    /// The edits of a transaction that its references can name, or the position of a row whose record comes twice.
+    fn batch<'e>(
+        &self,
+        public: &'e [Edit],
+        private: &'e [RowEdit<'_>],
+        author: &Name,
+    ) -> Result<BTreeMap<RecordId, &'e Edit>, usize> {
         let counts = |edit: &Edit| edit.content.is_some() || self.registry.rules >= VERSIONS_SINCE;
-        for (at, id, edit, _) in &revised {
+        let mut batch = BTreeMap::new();
+        for RowEdit { position, id, edit, .. } in private {
             if counts(edit) && batch.insert(id.clone(), edit).is_some() {
-                return Err(in_row(*at, PrivateRefused::Duplicate.into()));
+                return Err(*position);
             }
         }
         let rules_of = |edit: &Edit| keyed_type(&edit.record_type, self.registry).ok().map(|(_, rules)| rules);
-        let public = edits.iter().filter(|edit| counts(edit));
+        let public = public.iter().filter(|edit| counts(edit));
         batch.extend(public.filter_map(|edit| Some((edit.id(rules_of(edit)?, author).ok()?, edit))));
-        // References come last, so the order of the rows does not matter.
-        revised.iter().try_for_each(|(at, _, edit, held)| {
-            let (held, holders) = (held.as_ref(), &rows[*at].0.holders);
-            let implied = edit.implied_cancellation(self.registry);
-            [edit].into_iter().chain(&implied).try_for_each(|edit| {
-                let from = Referrer {
-                    edit,
-                    held,
-                    author,
-                    holders,
-                    batch: &batch,
-                    moment: self.moment,
-                    sources: Default::default(),
-                };
-                self.check_content(rows[*at].0, &from, lifetime, &mut fuel, &mut report)
-                    .map_err(|error| in_row(*at, error))
-            })
-        })?;
-        Ok(report)
+        Ok(batch)
+    }
+
+    /// Checks a revision's holders, signers and moves. Returns its content, unless no check concerns that.
+    fn check_terms<'e>(
+        &'e self,
+        revision: &'e RowEdit<'_>,
+        author: &'e Name,
+        sizes: &mut ExtractSizes,
+        report: &mut CheckReport,
+    ) -> Result<Option<Candidate<'e>>, HoldingsError> {
+        let (private, content) = revision.row;
+        let derivation = Derivation::new(&revision.edit, &revision.id, author, self.registry)?;
+        let TypeVersion { name, record_type, rules } = derivation.versions.after;
+        if private.joining.contains(self.own) {
+            report.is_partial = true;
+            self.check_moves(private, &derivation, sizes)?;
+            return Ok(Some(Candidate::joining(record_type, &content.record)));
+        }
+        if let Some(privacy) = privacy_of(name, rules, self.registry)
+            && holders_after(&privacy, &derivation, &private.holders_before())? != private.holders_after()
+        {
+            return Err(PrivateRefused::OtherHolders.into());
+        }
+        self.check_signers(revision, &derivation, report)?;
+        self.check_moves(private, &derivation, sizes)?;
+        Ok(Candidate::of_edit(&derivation))
     }
 
     /// Checks that a revision's `needs` are the signatures that it requires.
     fn check_signers(
         &self,
-        (at, row): (usize, Row<'_>),
-        (id, edit): (&RecordId, &Edit),
-        author: &Name,
+        &RowEdit { position, row, .. }: &RowEdit<'_>,
+        derivation: &Derivation<'_>,
         report: &mut CheckReport,
     ) -> Result<(), HoldingsError> {
-        if row.0.joining.contains(self.own) {
-            report.is_partial = true;
-            return Ok(());
-        }
-        let demands = required_signatures(edit, id, author, self.registry)?;
-        let checked = if names_due_endorsers(row.0, edit, &demands, author, self.registry) {
+        let Derivation { edit, id, author, .. } = *derivation;
+        let demands = derivation.signatures()?;
+        let checked = if names_due_endorsers(row.0, derivation, &demands) {
             Ok(())
         } else {
             check_needs(row, &id.record_type, demands.iter().map(|demand| demand.policy.clone()), author)
@@ -144,7 +184,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
             && self.reads_as_keeper(&id.record_type)
             && self.sees_duplicate(id, author)?;
         report.has_other_needs |= checked.is_err();
-        report.demands.extend(demands.into_iter().map(|demand| (at, demand)));
+        report.demands.extend(demands.into_iter().map(|demand| (position, demand)));
         Ok(())
     }
 
@@ -152,82 +192,28 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
     fn check_moves(
         &self,
         private: &PrivateRecord,
-        (id, edit): (&RecordId, &Edit),
+        derivation: &Derivation<'_>,
         sizes: &mut ExtractSizes,
     ) -> Result<(), PrivateRefused> {
         let Some(consent) = &private.consent else {
             return Ok(());
         };
-        let [before, after] = EditVersions::of(edit, self.registry)?.moves(id, edit)?;
-        after.check_private(id, &private.holders_after(), self.registry)?;
+        let [_, after] = derivation.moves()?;
+        after.check_private(derivation.id, &private.holders_after(), self.registry)?;
         if private.joining.contains(self.own) {
-            check_joining(self.own, &after, (consent, private.needs.as_ref()), self.registry)?;
+            check_joining(self.own, after, (consent, private.needs.as_ref()), self.registry)?;
         }
-        sizes.add(&after.since(&before)?).then_some(()).ok_or(PrivateRefused::ManyMoves)
+        sizes.add(derivation.transfers()?).then_some(()).ok_or(PrivateRefused::ManyMoves)
     }
 
-    /// Checks the references of a revision, and runs its type's checks on fuel from the `pool`.
-    fn check_content(
+    /// Returns a revision, whose holders, signers, moves and content are still to be checked. Other rows are checked in full.
+    fn check_row<'r>(
         &self,
-        private: &PrivateRecord,
-        from: &Referrer<'_>,
-        lifetime: &RangeInclusive<Timestamp>,
-        pool: &mut u64,
-        report: &mut CheckReport,
-    ) -> Result<(), HoldingsError> {
-        let TypeVersion { record_type: of, rules, .. } = EditVersions::of(from.edit, self.registry)?.after;
-        let record = from.edit.content.as_ref().or(from.edit.before.as_ref()).ok_or(EditRefusal::Nothing)?;
-        let (is_joining, now) = (private.joining.contains(self.own), *lifetime.start());
-        let candidate = match is_joining {
-            true => Some(Candidate::joining(of, record)),
-            false => Candidate::of_edit(from.edit, from.author, self.registry)?,
-        };
-        let Some(candidate) = candidate else { return Ok(()) };
-        if from.edit.content.is_some() && private.may_be_step(of, self.registry.rules) {
-            candidate.check_schema().map_err(EditRefusal::Schema)?;
-        }
-        let allowance = if self.occasion == Occasion::Audit { FLOAT_GROWTH } else { 1 };
-        let mut fuel = (candidate.fuel() * allowance).min(*pool);
-        *pool -= fuel;
-        if is_joining {
-            // It cannot tell which references are new, or which fields have changed.
-            candidate
-                .run(|uses| !needs_ledger(uses), &Targets::default(), now, &mut fuel)
-                .map_err(EditRefusal::Schema)?;
-        } else if !self.is_isolated && self.reads_as_keeper(&from.edit.record_type) {
-            self.check_targets(&Vec::from_iter(references(rules, record)?), from)??;
-            let named = candidate.named(rules);
-            let KeptTargets { targets, has_hidden } = self.kept_targets(&named, from, &mut fuel)?;
-            let held = candidate.run(|_| true, &targets, now, &mut fuel);
-            check_lifetime(if has_hidden { held.map_err(without_values) } else { held }, lifetime)?;
-            match targets.require(&named) {
-                Err(_) if self.occasion == Occasion::Audit => report.is_partial = true,
-                found => found?,
-            }
-        } else if self.occasion == Occasion::Audit {
-            // Up to rules 4, nothing tells when the holders have read the targets.
-            check_lifetime(candidate.run(|uses| uses.refs.is_empty(), &Targets::default(), now, &mut fuel), lifetime)?;
-            report.is_partial |= !candidate.named(rules).is_empty();
-        } else {
-            self.check_targets(&Vec::from_iter(references(rules, record)?), from)??;
-            let named = candidate.named(rules);
-            let targets = self.targets(&named, from, &mut fuel)?;
-            check_lifetime(candidate.run(|_| true, &targets, now, &mut fuel), lifetime)?;
-            if self.own == from.author {
-                targets.require(&named)?;
-            }
-        }
-        *pool += fuel;
-        Ok(())
-    }
-
-    /// Returns a revision, whose signers, moves and content are still to be checked. Other rows are checked in full.
-    fn check_row(
-        &self,
-        row @ (private, content): Row<'_>,
+        position: usize,
+        row @ (private, content): Row<'r>,
         author: &Name,
         lifetime: &RangeInclusive<Timestamp>,
-    ) -> Result<Option<Revised>, HoldingsError> {
+    ) -> Result<Option<RowEdit<'r>>, HoldingsError> {
         let types = &self.registry.record_types;
         let Some((name, record_type)) = private.record_type.as_ref().and_then(|it| types.get_key_value(it)) else {
             return Ok(None);
@@ -236,10 +222,10 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         let tag = private.keyed.as_ref().and_then(PrivateEdit::tag);
         match (Scope::of(private).zip(tag), &record_type.keyed) {
             (Some((scope, tag)), Some(rules)) => {
-                return self.check_revision(row, (scope, *tag), rules, author).map(Some);
+                return self.check_revision(position, row, (scope, *tag), rules, author).map(Some);
             }
             _ if !private.is_secret() => {
-                let candidate = Candidate::new(record_type, None, &content.record, self.registry.rules);
+                let candidate = Candidate::new(record_type, &content.record);
                 let held = candidate.run(|_| true, &Targets::default(), *lifetime.start(), &mut candidate.fuel());
                 check_lifetime(held, lifetime)?;
                 check_needs(row, name, record_type.policy_for_private(&content.record), author)?
@@ -250,14 +236,16 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         Ok(None)
     }
 
-    fn check_revision(
+    fn check_revision<'r>(
         &self,
-        row @ (private, content): Row<'_>,
+        position: usize,
+        row @ (private, content): Row<'r>,
         (scope, tag): (Scope, Hash),
         rules: &KeyRules,
         author: &Name,
-    ) -> Result<Revised, HoldingsError> {
-        let (registry, before, replaced) = (self.registry, private.holders_before(), self.replaced(private, &scope)?);
+    ) -> Result<RowEdit<'r>, HoldingsError> {
+        let registry = self.registry;
+        let replaced = self.replaced(private, &scope)?;
         let owner = replaced.as_ref().map(|entry| entry.owner.clone());
         let mut edit = Edit { owner, ..Edit::create(scope.record_type.clone(), content.record.clone()) };
         edit.state_consent(
@@ -273,11 +261,18 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         }
         if private.joining.contains(self.own) {
             // It has neither the secret nor the old content, and relies on the other holders for the rest.
-            let named = privacy.map(|privacy| privacy.named(&json(&content.record), &before, registry));
+            let named =
+                privacy.map(|privacy| privacy.named(&json(&content.record), &private.holders_before(), registry));
             if named.is_none_or(|named| !named.contains(self.own)) {
                 return Err(PrivateRefused::OtherHolders.into());
             }
-            return self.check_unique(&id, &scope, Some(&tag), author).map(|()| (id, edit, None));
+            return self.check_unique(&id, &scope, Some(&tag), author).map(|()| RowEdit {
+                position,
+                row,
+                id,
+                edit,
+                held: None,
+            });
         }
         if registry.rules >= RulesVersion::FOURTH {
             edit.documents.clone_from(&content.attachments);
@@ -290,17 +285,10 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
             None => {}
         }
         // This is now the key of the replaced content.
-        if edit.id(rules, author)? != id {
+        if held.is_some() && edit.id(rules, author)? != id {
             return Err(OTHER_KEY.into());
         }
-        if let Some(privacy) = privacy {
-            let (old, new) = (edit.before.as_ref().map(json), json(&content.record));
-            let before = old.as_ref().map(|old| (&before[..], old));
-            if holders_after(privacy, before, &new, author, registry)? != private.holders_after() {
-                return Err(PrivateRefused::OtherHolders.into());
-            }
-        }
-        Ok((id, edit, held))
+        Ok(RowEdit { position, row, id, edit, held })
     }
 
     /// After the endorsement, a tag counts as right without its secret, which readers never get.
@@ -349,13 +337,6 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         (edit.replaces, edit.before) = (Some(entry.revision), Some(before.record));
         Ok(())
     }
-}
-
-fn check_lifetime(
-    held: Result<Timestamp, SchemaMismatch>,
-    lifetime: &RangeInclusive<Timestamp>,
-) -> Result<(), PrivateRefused> {
-    if held.map_err(EditRefusal::Schema)? < *lifetime.end() { Err(PrivateRefused::Lifetime) } else { Ok(()) }
 }
 
 fn check_needs(

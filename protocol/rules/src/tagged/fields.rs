@@ -4,10 +4,9 @@ use std::collections::BTreeSet;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
 use super::{
-    endorsers::LaterRevision,
+    endorsers::needs_with_endorsers,
     holdings::{HeldRecord, Holdings, HoldingsError},
     needs::needs,
     parties::{holders_after, privacy_of},
@@ -15,15 +14,11 @@ use super::{
     view::RecordView,
 };
 use crate::{
-    keyed::{
-        Comparison, Demand, EditRefusal, RecordConsent, RecordId, RowToCompare, Sheet, Verdict, books::Moves, json,
-        merged,
-    },
+    keyed::{Comparison, Derivation, EditRefusal, RecordConsent, RowToCompare, Sheet, Verdict, json},
     private::{PrivateEdit, PrivateRecord, PrivateRefused, without},
     registry::Policy,
 };
 use minidlt_core::{
-    content::Content,
     limits::{MAX_HOLDERS, MAX_LIFETIME_MILLIS, PROPOSAL_LIFETIME_MILLIS},
     private::Attachment,
     types::{Hash, Identity, Name, Timestamp},
@@ -103,34 +98,36 @@ impl<R: StateReader + ?Sized> Sheet<'_, RecordView<'_, R>> {
         compared: &Comparison,
         author: &Identity,
     ) -> Result<Option<PrivateFields>, HoldingsError> {
-        self.private_fields_of(row, compared, author, false)
+        let Some(id) = compared.id.as_ref().filter(|_| compared.is_open()) else { return Ok(None) };
+        let edit = self.edit_of(row, compared);
+        let derivation = Derivation::new(&edit, id, self.author, self.registry)?;
+        self.private_fields_of(&derivation, compared, self.table.held(id)?.as_ref(), author, false)
     }
 
-    /// The same. `is_upgrade` is the result of [`Self::upgrade_legacy`].
+    /// The same. `held` is the row's record, if that is private, and `is_upgrade` the result of [`Self::upgrade_legacy`].
     pub fn private_fields_of(
         &self,
-        row: &RowToCompare,
+        derivation: &Derivation<'_>,
         compared: &Comparison,
+        held: Option<&HeldRecord>,
         author: &Identity,
         is_upgrade: bool,
     ) -> Result<Option<PrivateFields>, HoldingsError> {
-        let (Some(holdings), Some(id), Verdict::New(demands) | Verdict::Changed(demands)) =
-            (self.table.private, &compared.id, &compared.verdict)
+        let (Some(holdings), Verdict::New(demands) | Verdict::Changed(demands)) =
+            (self.table.private, &compared.verdict)
         else {
             return Ok(None);
         };
-        let (name, _, rules) = self.record_type;
+        let (name, ..) = self.record_type;
         let privacy = self.registry.privacy(name);
-        let mut fields = match &compared.current {
-            None if privacy.is_none() && self.table.holders.is_empty() => return Ok(None),
-            None => self.of_creation(holdings, id, row)?,
-            Some(current) => match self.table.held(id)? {
-                None => return Ok(None),
-                Some(held) if !held.holders().contains(self.author) => {
-                    return Err(PrivateRefused::Author(author.clone()).into());
-                }
-                Some(held) => self.of_revision(holdings, &held, &json(&current.content), row)?,
-            },
+        let mut fields = match (&compared.current, held) {
+            (None, _) if privacy.is_none() && self.table.holders.is_empty() => return Ok(None),
+            (None, _) => self.of_creation(holdings, derivation)?,
+            (Some(_), None) => return Ok(None),
+            (Some(_), Some(held)) if held.holders().contains(self.author) => {
+                self.of_revision(holdings, held, derivation)?
+            }
+            (Some(_), Some(_)) => return Err(PrivateRefused::Author(author.clone()).into()),
         };
         if !fields.holders.contains(self.author) {
             return Err(PrivateRefused::Author(author.clone()).into());
@@ -142,37 +139,20 @@ impl<R: StateReader + ?Sized> Sheet<'_, RecordView<'_, R>> {
         fields.needs = needs(name, demands.iter().map(|demand| demand.policy.clone()), &fields.holders, self.author)?;
         fields.consent.clone_from(&compared.consent);
         let mut record = fields.record(name, Hash::ZERO);
-        if let Some(needs) = self.needs_with_endorsers(holdings, &record, compared, demands, is_upgrade)? {
+        // A legacy record names its endorsers only in its upgrade, and any other record only in its steps.
+        if let Some(HeldRecord { scope, tag, last, .. }) = held
+            && let Some(needs) = needs_with_endorsers(&record, derivation, demands)
+            && (is_upgrade
+                || !(derivation.repeats_content()
+                    || holdings.table().is_legacy(scope, tag, last.revision, self.registry)?))
+        {
             record.needs = Some(needs.clone());
             fields.needs = Some(needs);
         }
         record.permit(author, self.registry)?;
-        if !rules.moves.is_empty() && !self.cancel {
-            let old = compared.current.as_ref().map(|current| json(&current.content));
-            let new = old.map(|old| Content::from_json(&merged(self.fields.as_ref(), &old, &json(&row.content))));
-            let moves = Moves::of(rules, id, new.as_ref().unwrap_or(&row.content))?;
-            moves.check_private(id, &record.holders_after(), self.registry)?;
-        }
+        let [_, moves] = derivation.moves()?;
+        moves.check_private(derivation.id, &record.holders_after(), self.registry)?;
         Ok(Some(fields.holding_until(compared.deadline, self.now)))
-    }
-
-    /// A legacy record names its endorsers only in its upgrade, and any other record only in its steps.
-    fn needs_with_endorsers(
-        &self,
-        holdings: &Holdings<'_, R>,
-        private: &PrivateRecord,
-        Comparison { current, changes, .. }: &Comparison,
-        demands: &[Demand],
-        is_upgrade: bool,
-    ) -> Result<Option<Policy>, HoldingsError> {
-        let tag = private.keyed.as_ref().and_then(PrivateEdit::tag);
-        let (Some(current), Some(scope), Some(tag)) = (current, Scope::of(private), tag) else { return Ok(None) };
-        let only_attaches = changes.is_empty() && !self.cancel;
-        if !is_upgrade && (only_attaches || holdings.table().is_legacy(&scope, tag, current.revision, self.registry)?) {
-            return Ok(None);
-        }
-        let consent = current.consent.as_deref();
-        Ok(LaterRevision { private, author: self.author, consent, changes, demands }.needs(self.registry))
     }
 
     /// Turns an unchanged row into the upgrade of its record, if that is a legacy record. Returns whether it did.
@@ -192,12 +172,12 @@ impl<R: StateReader + ?Sized> Sheet<'_, RecordView<'_, R>> {
     fn of_creation(
         &self,
         holdings: &Holdings<'_, R>,
-        id: &RecordId,
-        row: &RowToCompare,
+        derivation: &Derivation<'_>,
     ) -> Result<PrivateFields, HoldingsError> {
-        let (given, privacy) = (self.table.holders, privacy_of(self.record_type.0, self.record_type.2, self.registry));
-        let named =
-            privacy.as_deref().map(|it| holders_after(it, None, &json(&row.content), self.author, self.registry));
+        let id = derivation.id;
+        let given = self.table.holders;
+        let privacy = privacy_of(self.record_type.0, self.record_type.2, self.registry);
+        let named = privacy.as_deref().map(|privacy| holders_after(privacy, derivation, &[]));
         let holders = named.transpose()?.unwrap_or_else(|| given.to_vec());
         if !given.is_empty() && given != holders {
             return Err(PrivateRefused::OtherHolders.into());
@@ -233,13 +213,11 @@ impl<R: StateReader + ?Sized> Sheet<'_, RecordView<'_, R>> {
         &self,
         holdings: &Holdings<'_, R>,
         held: &HeldRecord,
-        old: &Value,
-        row: &RowToCompare,
+        derivation: &Derivation<'_>,
     ) -> Result<PrivateFields, HoldingsError> {
         let (before, tag, replaces) = (held.holders(), held.tag, held.last.revision);
-        let new = merged(self.fields.as_ref(), old, &json(&row.content));
-        let after = match privacy_of(self.record_type.0, self.record_type.2, self.registry).filter(|_| !self.cancel) {
-            Some(privacy) => holders_after(&privacy, Some((before, old)), &new, self.author, self.registry)?,
+        let after = match privacy_of(self.record_type.0, self.record_type.2, self.registry) {
+            Some(privacy) => holders_after(&privacy, derivation, before)?,
             None => before.to_vec(),
         };
         let holders = Vec::from_iter(before.iter().chain(&after).cloned().collect::<BTreeSet<_>>());
@@ -248,7 +226,10 @@ impl<R: StateReader + ?Sized> Sheet<'_, RecordView<'_, R>> {
         Ok(PrivateFields {
             keyed: Some(keyed),
             first_holders: if holders == held.scope.holders { vec![] } else { held.scope.holders.clone() },
-            attachments: if holders == before { vec![] } else { holdings.attachments(held, &new)? },
+            attachments: match &derivation.edit.content {
+                Some(content) if holders != before => holdings.attachments(held, &json(content))?,
+                _ => vec![],
+            },
             joining: without(&after, before),
             leaving: without(before, &after),
             holders,

@@ -19,7 +19,7 @@
 //! | `parties` | who holds a revision, and what a new holder gets |
 //! | `targets` | which records a private one may name |
 //! | `kept_targets`, `bought` | the same for a keeper, and for the buyer of an asset |
-//! | `check` | what a holder checks before it endorses, and a keeper and its auditors again |
+//! | `check`, `content_checks` | what a holder checks before it endorses, and a keeper and its auditors again |
 //! | `purge` | the same for a purge |
 //! | `view` | public and private records together |
 //! | `fields` | what a compared row needs to become a private record |
@@ -27,6 +27,7 @@
 mod absence;
 mod bought;
 mod check;
+mod content_checks;
 mod endorsers;
 mod fields;
 mod holdings;

@@ -10,9 +10,9 @@ use super::{
 };
 use crate::{
     decision::Basis,
-    keyed::{EditRefusal, Moment, RecordId, RecordTable},
+    keyed::{Derivation, EditRefusal, Moment, RecordId, RecordTable, json},
     private::{PrivateEdit, PrivateRecord, PrivateRefused, without},
-    registry::{KeyRules, Privacy, Registry},
+    registry::{KeyRules, Privacy, Registry, pointer_steps},
 };
 use minidlt_core::{
     codec::clip,
@@ -36,22 +36,26 @@ pub(super) fn privacy_of<'a>(name: &Name, version: &'a KeyRules, registry: &'a R
     Some(privacy)
 }
 
-/// The holders after a revision, in order. `before` has the holders and the content that it replaces. Only what changes
-/// in the content moves a record, and never a change of its type.
+/// The holders after an edit, in order. `holders` are those of the revision that it replaces. Only what changes in the
+/// content moves a record, and never a change of its type.
 pub(super) fn holders_after(
     privacy: &Privacy,
-    before: Option<(&[Name], &Value)>,
-    content: &Value,
-    author: &Name,
-    registry: &Registry,
+    derivation: &Derivation<'_>,
+    holders: &[Name],
 ) -> Result<Vec<Name>, EditRefusal> {
-    if let Some((pointer, value)) = privacy.stranger(before.map_or(&Value::Null, |(_, old)| old), content, registry) {
+    let Derivation { edit, author, registry, .. } = *derivation;
+    let mut fields = privacy.pointers().filter_map(|pointer| pointer_steps(pointer).next());
+    if edit.before.is_some() && fields.all(|field| derivation.difference.keeps(&field)) {
+        return Ok(holders.to_vec());
+    }
+    let [old, content] = &[&edit.before, &edit.content].map(|content| content.as_ref().map_or(Value::Null, json));
+    if let Some((pointer, value)) = privacy.stranger(old, content, registry) {
         let name = value.as_str().map_or_else(|| clip(&value.to_string()), clip);
         return Err(EditRefusal::Stranger { pointer: pointer.into(), name });
     }
-    let Some((holders, old)) = before else {
+    if edit.before.is_none() {
         return Ok(Vec::from_iter(privacy.named(content, std::slice::from_ref(author), registry)));
-    };
+    }
     // Otherwise a majority could keep a holder from leaving, with another entry that names it.
     let [agreed_old, agreed_new] = [old, content].map(|content| privacy.agreed(content, holders, registry));
     let [old, new] = [old, content].map(|content| privacy.named(content, holders, registry));

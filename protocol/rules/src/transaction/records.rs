@@ -35,8 +35,7 @@ impl Transaction {
         let fit = if rules.is_first() { schema.check(&contents) } else { schema.check_exactly(&contents) };
         fit.map_err(misfit)?;
         for (at, content) in contents.iter().enumerate().filter(|_| revision.is_some()) {
-            let held =
-                Candidate::new(of, None, content, rules).run(|_| true, &Targets::default(), self.created, &mut fuel);
+            let held = Candidate::new(of, content).run(|_| true, &Targets::default(), self.created, &mut fuel);
             deadline = deadline.min(held.map_err(|reason| misfit((at, reason)))?);
         }
         Ok(Some(KnownFit { schema, revision, deadline }))

@@ -1,6 +1,6 @@
 //! Transactions that create, amend or cancel records with a key.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{borrow::Cow, sync::Arc};
 
 use super::{
     Content, Operation, Refusal, Transaction,
@@ -8,14 +8,14 @@ use super::{
 };
 use crate::{
     keyed::{
-        self, Candidate, Consent, Edit, EditRefusal, EditRefused, EditVersions, Edits, Moment, Origin, Targets,
-        books::Journal, needs_ledger,
+        self, Consent, Edit, EditRefusal, EditRefused, EditVersions, Edits, KeptPlan, Moment, Origin, Plan, Validation,
+        books::Journal,
     },
-    record_type::{self, MAX_BLOCK_CHECK_COST, SchemaMismatch},
+    record_type::{self, MAX_BLOCK_CHECK_COST},
     registry::{RecordType, Registry},
     tagged::TagTable,
 };
-use minidlt_core::types::{Name, Timestamp};
+use minidlt_core::{limits::MAX_LIFETIME_MILLIS, types::Timestamp};
 use minidlt_state::{StateError, StateReader, StateRow, Writes};
 
 impl Transaction {
@@ -58,57 +58,50 @@ impl Transaction {
     /// done again only if a type has changed. `None` for other operations.
     pub(super) fn consent(&self, registry: &Registry) -> Result<Option<Arc<Consent>>, Refusal> {
         let Some(sizes) = self.effect.edits() else { return Ok(None) };
-        if let Some(known) = self.consent.as_ref().filter(|known| known.holds_for(sizes, registry)) {
-            return Ok(Some(known.clone()));
+        if self.is_derived_by(registry) {
+            return Ok(self.consent.clone());
         }
-        self.permit_edits(sizes, registry)?;
-        let (edits, author) = (self.edits()?, &self.author.organisation);
-        check_public(&edits, registry)?;
-        self.check_edited(&edits, registry)?;
-        Ok(Some(Consent::of(&edits, sizes, author, registry)?.into()))
+        let (consent, _) = self.validate_edits(sizes, registry)?;
+        Ok(Some(consent.into()))
     }
 
-    /// Checks each new content against its schema, and runs the checks that need no ledger. What it replaces may be of an
-    /// earlier schema.
-    fn check_edited(&self, edits: &[Edit], registry: &Registry) -> Result<(), Refusal> {
-        let refused = |at: usize, mismatch| {
-            let (name, author) = (&edits[at].record_type, &self.author.organisation);
-            let id = keyed::keyed_type(name, registry).ok().and_then(|(_, rules)| edits[at].id(rules, author).ok());
-            EditRefusal::Schema(mismatch).of(at, &id.map_or_else(|| name.to_string(), |id| id.to_string()))
-        };
-        let implied =
-            edits.iter().enumerate().filter_map(|(at, edit)| Some((at, edit.implied_cancellation(registry)?)));
-        let implied = Vec::from_iter(implied);
-        let mut by_version: BTreeMap<(&Name, u64), (&RecordType, Vec<usize>)> = BTreeMap::new();
-        let (mut candidates, mut fuel) = (Vec::new(), self.check_fuel(registry));
-        for (at, edit) in edits.iter().enumerate().chain(implied.iter().map(|(at, edit)| (*at, edit))) {
-            if edit.before.is_none() {
-                record_type::active(&edit.record_type, registry)?;
-            }
-            let candidate = Candidate::of_edit(edit, &self.author.organisation, registry);
-            let Some(candidate) = candidate.map_err(|error| error.of(at, &edit.record_type))? else { continue };
-            let of = candidate.record_type();
-            let step_fit = candidate.step_fit().cloned().transpose().map_err(|mismatch| refused(at, mismatch))?;
-            if step_fit.is_none() && edit.content.is_some() {
-                let (_, places) = by_version.entry((&edit.record_type, of.terms)).or_insert((of, Vec::new()));
-                places.push(at);
-            }
-            candidates.extend(of.has_checks().then_some((at, candidate)));
-        }
-        for (of, places) in by_version.into_values() {
-            let contents = Vec::from_iter(places.iter().filter_map(|at| edits[*at].content.clone()));
-            of.schema.check_exactly(&contents).map_err(|(nth, mismatch)| {
-                if nth > 0 && !matches!(mismatch, SchemaMismatch::Value { .. }) {
-                    return EditRefused::TooMany("checking its records against their schema takes too long");
-                }
-                refused(places[nth], mismatch)
-            })?;
-        }
-        for (at, candidate) in candidates {
-            let held = candidate.run(|uses| !needs_ledger(uses), &Targets::default(), self.created, &mut fuel);
-            held.map_err(|mismatch| refused(at, mismatch))?;
-        }
+    /// The same, and keeps the result with the plan for execution.
+    pub(super) fn derive_edits(&mut self, registry: &Registry) -> Result<(), Refusal> {
+        let Some(sizes) = self.effect.edits().filter(|_| !self.is_derived_by(registry)) else { return Ok(()) };
+        let (consent, plan) = self.validate_edits(sizes, registry)?;
+        self.consent = Some(consent.into());
+        // Proposals would take up the memory for plans for weeks.
+        let may_wait_long = self.expires > self.created.plus_millis(MAX_LIFETIME_MILLIS);
+        self.plan = if may_wait_long { None } else { KeptPlan::new(plan, self.size()).map(Arc::new) };
         Ok(())
+    }
+
+    fn is_derived_by(&self, registry: &Registry) -> bool {
+        self.consent.as_ref().zip(self.effect.edits()).is_some_and(|(known, sizes)| known.holds_for(sizes, registry))
+    }
+
+    /// The plan that [`Self::verify`] has kept, if any, and if the definitions are still the same.
+    pub fn plan(&self, registry: &Registry) -> Option<&Plan> {
+        self.plan.as_deref().filter(|_| self.is_derived_by(registry)).map(|kept| &kept.plan)
+    }
+
+    fn validate_edits(&self, sizes: &Edits, registry: &Registry) -> Result<(Consent, Plan), Refusal> {
+        self.permit_edits(sizes, registry)?;
+        let edits = self.edits()?;
+        check_public(&edits, registry)?;
+        for creation in edits.iter().filter(|edit| edit.before.is_none()) {
+            record_type::active(&creation.record_type, registry)?;
+        }
+        let author = &self.author.organisation;
+        let fuel = self.check_fuel(registry);
+        Ok(Validation { sizes, author, created: self.created, fuel, registry }.run(edits)?)
+    }
+
+    fn kept_or_new_plan(&self, registry: &Registry) -> Result<Cow<'_, Plan>, Refusal> {
+        Ok(match self.plan(registry) {
+            Some(kept) => Cow::Borrowed(kept),
+            None => Cow::Owned(Plan::new(self.edits()?, &self.author.organisation, registry)?),
+        })
     }
 
     /// Why its edits, or its private record, would fail if they were executed now, so that the submitter learns of it at once.
@@ -121,13 +114,29 @@ impl Transaction {
         let (head, block) = (Moment::LATEST, Moment::after(now));
         let origin =
             Origin { author: &self.author, transaction: self.id, created: self.created, head, block, registry };
-        match self.edits().and_then(|edits| check_parties(&edits, registry).map(|()| edits)) {
-            Ok(edits) => Ok(self.revise(&edits, &origin, reader, (&mut Writes::new(), &mut Journal::default()))?.err()),
+        match self.kept_or_new_plan(registry).and_then(|plan| check_parties(&plan.edits, registry).map(|()| plan)) {
+            Ok(plan) => {
+                Ok(self.execute_plan(&plan, &origin, reader, &mut Writes::new(), &mut Journal::default())?.err())
+            }
             Err(refusal) => Ok(Some(refusal)),
         }
     }
 
-    /// Executes its [edits](Self::edits) and its private records. If one of them fails, nothing changes.
+    /// Executes its edits and its private records. If one of them fails, nothing changes.
+    pub fn execute_edits(
+        &self,
+        origin: &Origin<'_>,
+        reader: &(impl StateReader + ?Sized),
+        writes: &mut Writes,
+        books: &mut Journal,
+    ) -> Result<Result<(), Refusal>, StateError> {
+        match self.kept_or_new_plan(origin.registry) {
+            Ok(plan) => self.execute_plan(&plan, origin, reader, writes, books),
+            Err(refusal) => Ok(Err(refusal)),
+        }
+    }
+
+    /// The same for a caller that has its [edits](Self::edits).
     pub fn revise(
         &self,
         edits: &[Edit],
@@ -135,11 +144,25 @@ impl Transaction {
         reader: &(impl StateReader + ?Sized),
         (writes, books): (&mut Writes, &mut Journal),
     ) -> Result<Result<(), Refusal>, StateError> {
+        match Plan::new(edits.to_vec(), &origin.author.organisation, origin.registry) {
+            Ok(plan) => self.execute_plan(&plan, origin, reader, writes, books),
+            Err(refused) => Ok(Err(refused.into())),
+        }
+    }
+
+    fn execute_plan(
+        &self,
+        plan: &Plan,
+        origin: &Origin<'_>,
+        reader: &(impl StateReader + ?Sized),
+        writes: &mut Writes,
+        books: &mut Journal,
+    ) -> Result<Result<(), Refusal>, StateError> {
         let rows = match self.private_rows(origin, reader, writes)? {
             Ok(rows) => rows,
             Err(conflict) => return Ok(Err(conflict)),
         };
-        let applied = keyed::apply(edits, self.check_fuel(origin.registry), origin, reader, (&mut *writes, books))?;
+        let applied = plan.execute(self.check_fuel(origin.registry), origin, reader, writes, books)?;
         Ok(applied.map(|()| writes.extend(rows)).map_err(Refusal::from))
     }
 

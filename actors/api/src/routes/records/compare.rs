@@ -1,4 +1,5 @@
-//! Compares the rows of a sheet with the records on the ledger.
+//! Compares the rows of a sheet with the records on the ledger. The route only decides what the caller may read:
+//! the comparison itself is in [`minidlt_protocol::comparison`].
 
 use std::collections::BTreeMap;
 
@@ -7,7 +8,7 @@ use minidlt_protocol::{
     books::{Balance, BalanceId},
     comparison::{ComparingNode, Request, compare_keyed, compare_unkeyed},
     detail::ErrorDetail,
-    keyed::PrivateBalances,
+    keyed::{Moment, PrivateBalances},
     record_type,
     registry::RecordType,
     state::StateError,
@@ -55,58 +56,74 @@ pub async fn post(
         Some(keeper) => private_books::caught_up(&state, &keeper).await.is_ok(),
         None => false,
     };
-    let (node, author, bytes) = (state.clone(), caller.identity.clone(), body.bytes.clone());
-    let text = state.preparations.run(&caller.identity, move || {
-        let looks = node.api.members.registry().record_types.get(&name).map_or(1, RecordType::looks_per_value);
-        with_json(&node, &author, &bytes, looks, |asked| {
-            encode(&compare(&node, &author, (&name, has_books), &query, member("", &asked)?)?)
-        })
-    });
+    let question =
+        Question { state: state.clone(), caller: caller.identity.clone(), record_type: name, query, has_books };
+    let bytes = body.bytes.clone();
+    let text = state.preparations.run(&caller.identity, move || question.answer(&bytes));
     Ok(json_text(text.await?))
 }
 
-fn compare(
-    state: &State,
-    caller: &Identity,
-    (name, has_books): (&Name, bool),
-    query: &CompareQuery,
-    asked: Rows,
-) -> Result<ComparedRows, Problem> {
-    let count = asked.rows.len();
-    if count > COMPARED_ROWS {
-        return Err(Problem::payload_too_large(format!("{count} rows; at most {COMPARED_ROWS} are compared")));
+/// A request without its body, on its way to a thread that may block.
+struct Question {
+    state: web::Data<State>,
+    caller: Identity,
+    record_type: Name,
+    query: CompareQuery,
+    /// Whether the type moves private books, and this node has followed their keeper up to now.
+    has_books: bool,
+}
+
+impl Question {
+    fn answer(&self, body: &[u8]) -> Result<String, Problem> {
+        let registry = self.state.api.members.registry();
+        let looks = registry.record_types.get(&self.record_type).map_or(1, RecordType::looks_per_value);
+        with_json(&self.state, &self.caller, body, looks, |asked| encode(&self.compare(member("", &asked)?)?))
     }
-    let registry = &*state.api.members.registry();
-    let (moment, height) = moment(state, RecordQuery::default())?;
-    let now = state.api.members.ledger_clock().now;
-    let holders = asked.holders.clone();
-    let is_unkeyed = registry.record_types.get(name).is_some_and(|found| found.keyed.is_none() && !asked.cancel);
-    let request = Request {
-        caller,
-        record_type: name,
-        asked,
-        check_keys: query.check_keys,
-        version: query.version,
-        registry,
-        height,
-        now,
-    };
-    // This tells nothing of what is held, so whoever submits may ask.
-    if is_unkeyed {
-        let found = record_type::active(name, registry).map_err(|refused| Problem::refused(&Refusal::from(refused)))?;
-        return Ok(compare_unkeyed(&request, found, &with_own(caller, holders)?));
+
+    fn compare(&self, asked: Rows) -> Result<ComparedRows, Problem> {
+        let count = asked.rows.len();
+        if count > COMPARED_ROWS {
+            return Err(Problem::payload_too_large(format!("{count} rows; at most {COMPARED_ROWS} are compared")));
+        }
+        let registry = &*self.state.api.members.registry();
+        let (moment, height) = moment(&self.state, RecordQuery::default())?;
+        let request = Request {
+            caller: &self.caller,
+            record_type: &self.record_type,
+            asked,
+            check_keys: self.query.check_keys,
+            version: self.query.version,
+            registry,
+            height,
+            now: self.state.api.members.ledger_clock().now,
+        };
+        let has_no_key = registry.record_types.get(&self.record_type).is_some_and(|found| found.keyed.is_none());
+        if has_no_key && !request.asked.cancel { self.without_key(&request) } else { self.with_key(request, moment) }
     }
-    let mut selection = Selection::new(state, caller, name, holders, Some(request.has_private()))?;
-    // Only those who may read private records learn which keys are held.
-    selection.access = selection.access.or_else(|| state.private.access(caller).ok());
-    let definition = type_named(name, registry)?;
-    let own = &caller.organisation;
-    let known = private_books::balances(state, own, moment);
-    let balances = (has_books && selection.access.is_some()).then_some(&known as &PrivateBalances<'_>);
-    selection.read(state, moment, |view, contents| {
-        let mut node = LocalNode { state, own, selection: &selection, contents, balances, causes: BTreeMap::new() };
-        compare_keyed(request, definition, view, &mut node)
-    })
+
+    /// This tells nothing of what is held, so whoever submits may ask.
+    fn without_key(&self, request: &Request<'_>) -> Result<ComparedRows, Problem> {
+        let found = record_type::active(&self.record_type, request.registry);
+        let found = found.map_err(|refused| Problem::refused(&Refusal::from(refused)))?;
+        let holders = with_own(&self.caller, request.asked.holders.clone())?;
+        Ok(compare_unkeyed(request, found, &holders))
+    }
+
+    fn with_key(&self, request: Request<'_>, moment: Moment) -> Result<ComparedRows, Problem> {
+        let Self { state, caller, record_type, .. } = self;
+        let holders = request.asked.holders.clone();
+        let mut selection = Selection::new(state, caller, record_type, holders, Some(request.has_private()))?;
+        // Only those who may read private records learn which keys are held.
+        selection.access = selection.access.or_else(|| state.private.access(caller).ok());
+        let definition = type_named(record_type, request.registry)?;
+        let own = &caller.organisation;
+        let known = private_books::balances(state, own, moment);
+        let balances = (self.has_books && selection.access.is_some()).then_some(&known as &PrivateBalances<'_>);
+        selection.read(state, moment, |view, contents| {
+            let mut node = LocalNode { state, own, selection: &selection, contents, balances, causes: BTreeMap::new() };
+            compare_keyed(request, definition, view, &mut node)
+        })
+    }
 }
 
 struct LocalNode<'a, 'v> {

@@ -137,6 +137,11 @@ impl Moves {
         Ok(())
     }
 
+    /// Whether an asset is another record than `id`.
+    pub(crate) fn need_links(&self, id: &RecordId, registry: &Registry) -> bool {
+        self.transfers.iter().any(|transfer| referenced_type(transfer, id, registry).is_some())
+    }
+
     /// Gives the assets that are records their whole names, by the links of the record `id`.
     pub(super) fn linked(
         mut self,
@@ -185,7 +190,9 @@ impl Moves {
     /// What changes if these replace `before`, once for each book, asset, payer and receiver.
     pub fn since(&self, before: &Self) -> Result<Vec<Transfer>, EditRefusal> {
         let mut sums = BTreeMap::new();
-        for (moves, is_old) in [(before, true), (self, false)] {
+        for (moves, is_old) in
+            [(before, true), (self, false)].into_iter().filter(|(moves, _)| moves.phase != Phase::Idle)
+        {
             for Transfer { book, asset, from, to, amount, .. } in &moves.transfers {
                 let (posted, reserved) = sums.entry((book, asset, from, to)).or_insert((Decimal::ZERO, Decimal::ZERO));
                 let sum = match moves.phase {
@@ -222,7 +229,8 @@ impl Moves {
             let own = moves.transfers.iter().filter(|it| it.book == *book && it.from.is_none());
             own.map(|it| it.amount).reduce(|sum, amount| sum.checked_add(amount).unwrap_or(sum))
         };
-        let books = BTreeSet::from_iter(before.transfers.iter().map(|it| &it.book));
+        let issues = before.transfers.iter().filter(|transfer| transfer.from.is_none());
+        let books = BTreeSet::from_iter(issues.map(|transfer| &transfer.book));
         books.into_iter().any(|name| {
             let book = registry.books.get(name).filter(|book| book.issue.is_none());
             book.is_some_and(|book| book.assets.as_ref() == Some(&id.record_type))

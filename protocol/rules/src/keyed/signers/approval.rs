@@ -112,10 +112,7 @@ pub fn check_joining(
 
 /// Whether a policy cannot be met without this signature.
 pub fn requires(policy: &Policy, party: &Name, role: SignerRole) -> bool {
-    match policy.role() {
-        Some(asked) => asked == role && policy.organisations().any(|it| it == party),
-        None => policy.parts().iter().filter(|part| !requires(part, party, role)).count() < policy.least(),
-    }
+    !policy.is_met_by_leaves(&|leaf| leaf.role() != Some(role) || leaf.organisation() != Some(party))
 }
 
 pub fn member(organisation: &Name, role: Role) -> Policy {

@@ -16,12 +16,11 @@ mod policies;
 mod rules_4;
 
 use self::approval::Approval;
-pub(crate) use self::{
-    admission::counts_as_new,
-    approval::{check_joining, requires},
-};
+pub(crate) use self::approval::{check_joining, requires};
 use super::{
+    changes::Difference,
     demand::Demand,
+    derivation::Derivation,
     edit::{Edit, EditConsent, RecordConsent},
     id::RecordId,
     refusal::EditRefusal,
@@ -38,12 +37,7 @@ pub fn required_signatures(
     author: &Name,
     registry: &Registry,
 ) -> Result<Vec<Demand>, EditRefusal> {
-    let case = Case::new(edit, id, author, registry)?;
-    let mut demands = case.by_policies()?;
-    if let Some(consent) = case.stated_consent()? {
-        demands.extend(case.by_moves()?.demands(edit, consent)?);
-    }
-    Ok(demands)
+    Derivation::new(edit, id, author, registry)?.signatures()
 }
 
 /// The part of [`required_signatures`] that needs no registry: one definition's policies, without its moves.
@@ -58,36 +52,27 @@ pub fn demands(
         return rules_4::demands(edit, of, rules, author, version);
     }
     let only = TypeVersion { name: &edit.record_type, record_type: of, rules };
-    policies::demands(edit, &EditVersions { before: only, after: only }, author)
+    let difference = Difference::between(edit.before.as_ref(), edit.content.as_ref());
+    policies::demands(edit, &difference, &EditVersions { before: only, after: only }, author)
 }
 
-/// An edit whose signers are wanted.
-#[derive(Clone, Copy)]
-pub(super) struct Case<'a> {
-    edit: &'a Edit,
-    id: &'a RecordId,
-    author: &'a Name,
-    versions: EditVersions<'a>,
-    registry: &'a Registry,
-}
-
-impl<'a> Case<'a> {
-    pub fn new(
-        edit: &'a Edit,
-        id: &'a RecordId,
-        author: &'a Name,
-        registry: &'a Registry,
-    ) -> Result<Self, EditRefusal> {
-        Ok(Self { edit, id, author, versions: EditVersions::of(edit, registry)?, registry })
+impl<'a> Derivation<'a> {
+    /// See [`required_signatures`].
+    pub fn signatures(&self) -> Result<Vec<Demand>, EditRefusal> {
+        let mut demands = self.by_policies()?;
+        if let Some(consent) = self.stated_consent()? {
+            demands.extend(self.by_moves()?.demands(self.edit, consent)?);
+        }
+        Ok(demands)
     }
 
-    pub fn by_policies(&self) -> Result<Vec<Demand>, EditRefusal> {
+    pub(super) fn by_policies(&self) -> Result<Vec<Demand>, EditRefusal> {
         let Self { edit, author, versions, registry, .. } = *self;
         if registry.rules < VERSIONS_SINCE {
             return rules_4::demands(edit, versions.after.record_type, versions.after.rules, author, registry.rules);
         }
         admission::check(self)?;
-        let mut demands = policies::demands(edit, &versions, author)?;
+        let mut demands = policies::demands(edit, &self.difference, &versions, author)?;
         parties::replace_removed(self, &mut demands)?;
         Ok(demands)
     }
@@ -97,20 +82,20 @@ impl<'a> Case<'a> {
     }
 
     /// The consent that an edit with moves should state. What that needs is added to the `demands` of its policies.
-    pub fn propose_consent(&self, author: &Identity, demands: &mut Vec<Demand>) -> Result<RecordConsent, EditRefusal> {
+    pub(super) fn propose_consent(
+        &self,
+        author: &Identity,
+        demands: &mut Vec<Demand>,
+    ) -> Result<RecordConsent, EditRefusal> {
         let approval = self.by_moves()?;
         let consent = approval.proposed_consent(author, demands, self.registry);
         demands.extend(approval.demands(self.edit, &consent)?);
         Ok(consent)
     }
 
-    fn former_consent(&self) -> Option<&'a RecordConsent> {
-        self.edit.consent.as_ref()?.before.as_ref()
-    }
-
     /// Checks the form of the edit's `consent`. `None` in a type without moves, where it only names versions.
     fn stated_consent(&self) -> Result<Option<&'a RecordConsent>, EditRefusal> {
-        let has_moves = !self.versions.after.rules.moves.is_empty();
+        let has_moves = self.has_moves();
         let Some(EditConsent { before, after }) = self.edit.consent.as_deref() else {
             return if has_moves { Err(EditRefusal::ConsentForm) } else { Ok(None) };
         };

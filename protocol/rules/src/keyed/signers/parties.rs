@@ -11,46 +11,42 @@
 
 use std::slice;
 
-use super::{
-    Case,
-    approval::{Approval, CONSENT, member, roles, signatures},
-};
+use super::approval::{Approval, CONSENT, member, roles, signatures};
 use crate::{
     keyed::{
         books::{Moves, Transfer, check_lines, check_members, check_moves},
         demand::Demand,
+        derivation::Derivation,
         refusal::EditRefusal,
-        transition::{keeps_terms, step_of},
     },
     registry::{Phase, Policy, Registry, Role, Step, organisation_of},
 };
 use minidlt_core::{decimal::Decimal, types::Name};
 
 /// Also checks the new moves against their books.
-pub(super) fn approval(case: &Case<'_>) -> Result<Approval, EditRefusal> {
-    let Case { edit, id, author, versions, registry } = *case;
+pub(super) fn approval(derivation: &Derivation<'_>) -> Result<Approval, EditRefusal> {
+    let Derivation { edit, id, author, versions, registry, step, .. } = *derivation;
     let rules = versions.after.rules;
-    let [before, after] = versions.moves(id, edit)?;
-    let step = step_of(rules, edit);
-    let is_agreed_step = !versions.is_upgrade() && step.is_some_and(|step| keeps_terms(rules, step, edit));
+    let [before, after] = derivation.moves()?;
+    let is_agreed_step = derivation.is_agreed_step();
     if let Some(content) = &edit.content {
-        check_moves(&after, (id, content), rules, registry)?;
+        check_moves(after, (id, content), rules, registry)?;
         if !is_agreed_step {
             check_lines(versions.after.record_type, content)?;
         }
     }
     check_members(&after.transfers, |name| registry.is_active(name) || before.parties().contains(name))?;
 
-    let mut approval = Approval::new(roles(&after, registry), versions.after.number());
-    add_consenting(&mut approval, case, &before, is_agreed_step)?;
+    let mut approval = Approval::new(roles(after, registry), versions.after.number());
+    add_consenting(&mut approval, derivation, before, is_agreed_step)?;
     if !is_agreed_step {
-        add_past_issuers(&mut approval, &before, registry);
+        add_past_issuers(&mut approval, before, registry);
     }
-    for change in after.since(&before)? {
-        add_losers(&mut approval, &change, registry)?;
+    for change in derivation.transfers()? {
+        add_losers(&mut approval, change, registry)?;
     }
     let is_asset = || registry.books.values().any(|book| book.assets.as_ref() == Some(&id.record_type));
-    if (versions.is_upgrade() && is_asset()) || after.raises_own_issue(&before, id, registry) {
+    if (versions.is_upgrade() && is_asset()) || after.raises_own_issue(before, id, registry) {
         approval.ask("issue of the record", member(edit.owner(author), Role::Submitter));
     }
     if step.is_some_and(Step::is_match) {
@@ -63,20 +59,20 @@ pub(super) fn approval(case: &Case<'_>) -> Result<Approval, EditRefusal> {
 
 fn add_consenting(
     approval: &mut Approval,
-    case: &Case<'_>,
+    derivation: &Derivation<'_>,
     before: &Moves,
     is_agreed_step: bool,
 ) -> Result<(), EditRefusal> {
-    let Some(consent) = case.former_consent() else { return Ok(()) };
+    let Some(consent) = derivation.former_consent() else { return Ok(()) };
     // A removed organisation cannot sign, and must not keep the others' amounts reserved.
-    let parties = consent.parties.iter().filter(|party| case.registry.is_active(party));
+    let parties = consent.parties.iter().filter(|party| derivation.registry.is_active(party));
     approval.required.extend(parties.clone().filter(|party| approval.parties.contains_key(*party)).cloned());
     // Consent from rules 4 may be to a definition that is gone.
-    if is_agreed_step && consent.terms == case.versions.after.number() {
+    if is_agreed_step && consent.terms == derivation.versions.after.number() {
         approval.carried.extend(parties.cloned());
         return Ok(());
     }
-    let roles = roles(before, case.registry);
+    let roles = roles(before, derivation.registry);
     for party in parties {
         let roles = roles.get(party).ok_or(EditRefusal::ConsentForm)?;
         signatures(party, roles).for_each(|policy| approval.ask(CONSENT, policy));
@@ -118,10 +114,10 @@ fn issuer(book: &Name, registry: &Registry) -> Option<Policy> {
 
 /// To cancel an unposted record, all remaining parties sign in place of a removed organisation. A version never changes,
 /// so it would otherwise reserve their amounts for ever.
-pub(super) fn replace_removed(case: &Case<'_>, demands: &mut [Demand]) -> Result<(), EditRefusal> {
-    let Case { edit, id, versions, registry, .. } = *case;
+pub(super) fn replace_removed(derivation: &Derivation<'_>, demands: &mut [Demand]) -> Result<(), EditRefusal> {
+    let Derivation { edit, registry, .. } = *derivation;
     for demand in demands.iter_mut().filter(|demand| edit.content.is_none() && demand.policy.needs_removed(registry)) {
-        let [before, _] = versions.moves(id, edit)?;
+        let [before, _] = derivation.moves()?;
         let remaining = before.parties().into_iter().filter(|party| registry.is_active(party));
         let all = Vec::from_iter(remaining.map(|party| member(&party, Role::Submitter)));
         if before.phase != Phase::Posted && !all.is_empty() {

@@ -12,15 +12,20 @@
 //! Documents are a change like any other. A policy that looks into records must be met for the old content and for the
 //! new one.
 
+use std::cell::OnceCell;
+
 use serde_json::Value;
 
 use crate::{
     keyed::{
-        changes::changes,
+        changes::Difference,
         demand::Demand,
         edit::Edit,
         refusal::EditRefusal,
-        transition::{check_first, check_fixed, check_known_state, check_paths, step, steps_with_other_parties},
+        transition::{
+            check_first, check_fixed, check_known_state, check_paths, state_value, step_between,
+            steps_with_other_parties,
+        },
         versions::{EditVersions, TypeVersion},
     },
     registry::{Policy, Role},
@@ -30,15 +35,24 @@ use minidlt_core::{content::Content, types::Name};
 const AMEND: &str = "amend";
 const CANCEL: &str = "cancel";
 
-pub(super) fn demands(edit: &Edit, versions: &EditVersions<'_>, author: &Name) -> Result<Vec<Demand>, EditRefusal> {
+pub(super) fn demands(
+    edit: &Edit,
+    difference: &Difference<'_>,
+    versions: &EditVersions<'_>,
+    author: &Name,
+) -> Result<Vec<Demand>, EditRefusal> {
     edit.content.iter().try_for_each(|content| check_paths(versions.after.rules, content))?;
     let Some(before) = &edit.before else { return of_creation(edit, versions.after, author) };
-    edit.content.iter().try_for_each(|content| check_fixed(versions.before.rules, before, content))?;
-    let content = edit.content.as_ref().map(decoded).transpose()?;
+    let rules = versions.before.rules;
+    if rules.key.iter().chain(&rules.fixed).any(|field| field.contains('.') || !difference.keeps(field)) {
+        edit.content.iter().try_for_each(|content| check_fixed(rules, before, content))?;
+    }
+    let content = edit.content.as_ref().map(LazyValue::new);
     let change = Change {
         edit,
         version: versions.before,
-        before: &decoded(before)?,
+        changed: &difference.changed,
+        before: &LazyValue::new(before),
         content: content.as_ref(),
         owner: &Policy::Leaf { organisation: edit.owner(author).clone(), role: Role::Submitter.into() },
         is_upgrade: versions.is_upgrade(),
@@ -46,7 +60,7 @@ pub(super) fn demands(edit: &Edit, versions: &EditVersions<'_>, author: &Name) -
     let Some(content) = &content else { return Ok(change.of_cancellation()) };
     let mut demands = change.of_amendment(content)?;
     if versions.is_upgrade() {
-        versions.after.rules.states.iter().try_for_each(|states| check_known_state(states, content))?;
+        versions.after.rules.states.iter().try_for_each(|states| check_known_state(states, content.encoded))?;
         demands.extend(Change { version: versions.after, ..change }.of_amendment(content)?);
         if versions.before.rules.cancel.is_some() {
             demands.extend(Change { content: None, ..change }.of_cancellation());
@@ -60,13 +74,10 @@ fn of_creation(edit: &Edit, version: TypeVersion<'_>, author: &Name) -> Result<V
     if edit.owner(author) != author {
         return Err(EditRefusal::OtherOwner(edit.owner(author).clone()));
     }
-    // The usual case is decided without decoding the record.
-    if record_type.policy.is_none() && rules.states.is_none() {
-        return Ok(vec![]);
-    }
-    let content = decoded(edit.content.as_ref().ok_or(EditRefusal::Nothing)?)?;
-    rules.states.iter().try_for_each(|states| check_first(states, &content))?;
-    let policy = record_type.policy.iter().map(|policy| policy.with_parties(&content, !rules.moves.is_empty()));
+    let content = edit.content.as_ref().ok_or(EditRefusal::Nothing)?;
+    rules.states.iter().try_for_each(|states| check_first(states, state_value(states, content).as_ref()))?;
+    let policy =
+        record_type.policy.iter().map(|policy| LazyValue::new(content).fill_in(policy, !rules.moves.is_empty()));
     Ok(policy.map(|policy| Demand::new(edit, "", policy)).collect())
 }
 
@@ -75,8 +86,9 @@ fn of_creation(edit: &Edit, version: TypeVersion<'_>, author: &Name) -> Result<V
 struct Change<'a> {
     edit: &'a Edit,
     version: TypeVersion<'a>,
-    before: &'a Value,
-    content: Option<&'a Value>,
+    changed: &'a [&'a str],
+    before: &'a LazyValue<'a>,
+    content: Option<&'a LazyValue<'a>>,
     /// A submitter of the record's owner.
     owner: &'a Policy,
     is_upgrade: bool,
@@ -92,31 +104,32 @@ impl Change<'_> {
         demands
     }
 
-    fn of_amendment(&self, content: &Value) -> Result<Vec<Demand>, EditRefusal> {
+    fn of_amendment(&self, content: &LazyValue<'_>) -> Result<Vec<Demand>, EditRefusal> {
         let rules = self.version.rules;
-        let changed = changes(self.before, content);
         let adds_documents = !self.edit.documents.is_empty();
         // This is how the parties take a private record from rules 4 to rules 5.
         let may_be_renewal = rules.private.is_some() && self.has_moves();
-        if changed.is_empty() && !adds_documents && !self.is_upgrade && !may_be_renewal {
+        if self.changed.is_empty() && !adds_documents && !self.is_upgrade && !may_be_renewal {
             return Err(EditRefusal::Nothing);
         }
         let Some(states) = &rules.states else { return Ok(self.as_amendment(AMEND)) };
         let mut demands = Vec::new();
         let mut is_amendment = true;
-        if let Some(step) = step(states, self.before, content)?.filter(|step| step.policy.is_some() || step.is_match())
-        {
+        let step = step_between(states, self.before.encoded, content.encoded)?;
+        if let Some(step) = step.filter(|step| step.policy.is_some() || step.is_match()) {
             demands.extend(step.policy.iter().flat_map(|policy| self.with_parties(&step.name(), policy)));
             is_amendment = self.is_upgrade
-                || changed.iter().any(|change| !states.may_change(step, &change.field))
+                || self.changed.iter().any(|field| !states.may_change(step, field))
                 || (adds_documents && step.documents != Some(true));
         }
         if is_amendment {
             demands.extend(self.as_amendment(AMEND));
         }
         // Otherwise one could take a step as oneself, and then put in another's name.
-        for (rule, policy) in steps_with_other_parties(states, self.before, content, self.has_moves()) {
-            demands.push(Demand::new(self.edit, rule, policy.with_substitute(self.owner)));
+        if states.steps.iter().flat_map(|step| &step.policy).any(Policy::looks_into_records) {
+            for (rule, policy) in steps_with_other_parties(states, self.before.get(), content.get(), self.has_moves()) {
+                demands.push(Demand::new(self.edit, rule, policy.with_substitute(self.owner)));
+            }
         }
         Ok(demands)
     }
@@ -132,9 +145,9 @@ impl Change<'_> {
     /// A policy for each content. The owner signs for a party that the old one does not name. In a private type, where
     /// a party can leave, that also holds for the new one; but a step needs its party in one of them.
     fn with_parties(&self, rule: &str, policy: &Policy) -> Vec<Demand> {
-        let old = policy.with_parties(self.before, self.has_moves());
+        let old = self.before.fill_in(policy, self.has_moves());
         let may_leave = self.version.rules.private.is_some() && (rule == AMEND || !old.looks_into_records());
-        let new = self.content.map(|content| policy.with_parties(content, self.has_moves()));
+        let new = self.content.map(|content| content.fill_in(policy, self.has_moves()));
         let new = new.map(|new| if may_leave { new.with_substitute(self.owner) } else { new });
         let both = [old.with_substitute(self.owner)].into_iter().chain(new);
         both.map(|policy| Demand::new(self.edit, rule, policy)).collect()
@@ -145,6 +158,23 @@ impl Change<'_> {
     }
 }
 
-fn decoded(content: &Content) -> Result<Value, EditRefusal> {
-    content.to_json().map_err(|error| EditRefusal::Misfit(error.to_string()))
+/// A content that is decoded only if a policy looks into it.
+struct LazyValue<'a> {
+    encoded: &'a Content,
+    decoded: OnceCell<Value>,
+}
+
+impl<'a> LazyValue<'a> {
+    fn new(encoded: &'a Content) -> Self {
+        Self { encoded, decoded: OnceCell::new() }
+    }
+
+    fn get(&self) -> &Value {
+        self.decoded.get_or_init(|| self.encoded.to_json().unwrap_or_default())
+    }
+
+    /// A policy with the organisations that this content names.
+    fn fill_in(&self, policy: &Policy, has_moves: bool) -> Policy {
+        if policy.looks_into_records() { policy.with_parties(self.get(), has_moves) } else { policy.clone() }
+    }
 }

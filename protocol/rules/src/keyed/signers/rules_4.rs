@@ -3,15 +3,13 @@
 
 use serde_json::Value;
 
-use super::{
-    Case,
-    approval::{Approval, CONSENT, member, roles, signatures},
-};
+use super::approval::{Approval, CONSENT, member, roles, signatures};
 use crate::{
     keyed::{
         books::{Moves, Transfer, check_members, check_moves},
         changes::changes,
         demand::Demand,
+        derivation::Derivation,
         edit::Edit,
         refusal::EditRefusal,
         transition::{check_first, check_fixed, check_paths, keeps_terms, step, step_of, steps_with_other_parties},
@@ -59,7 +57,12 @@ pub fn demands(
     let policies = match contents.as_slice() {
         [before, content] => {
             let changed = changes(before, content);
-            let step = rules.states.as_ref().map(|states| step(states, before, content)).transpose()?.flatten();
+            let step = rules
+                .states
+                .as_ref()
+                .map(|states| step(states, before.get(&states.field), content.get(&states.field)))
+                .transpose()?
+                .flatten();
             let is_of_step = |field: &String, step: &Step| {
                 step.fields.contains(field) || rules.states.as_ref().is_some_and(|states| states.field == *field)
             };
@@ -77,7 +80,7 @@ pub fn demands(
             }
         }
         [content] if edit.before.is_none() => {
-            rules.states.as_ref().map_or(Ok(()), |states| check_first(states, content))?;
+            rules.states.as_ref().map_or(Ok(()), |states| check_first(states, content.get(&states.field)))?;
             of.policy.iter().map(|policy| (String::new(), policy)).collect()
         }
         _ => match &rules.cancel {
@@ -106,10 +109,10 @@ pub fn demands(
 }
 
 /// What an edit needs because of its moves.
-pub(super) fn approval(case: &Case<'_>) -> Result<Approval, EditRefusal> {
-    let Case { edit, id, author, versions, registry } = *case;
+pub(super) fn approval(derivation: &Derivation<'_>) -> Result<Approval, EditRefusal> {
+    let Derivation { edit, id, author, versions, registry, .. } = *derivation;
     let TypeVersion { record_type: of, rules, .. } = versions.after;
-    let old = case.former_consent();
+    let old = derivation.former_consent();
     let [before, after] = Moves::around(rules, id, edit)?;
     let (former, step) = (roles(&before, registry), step_of(rules, edit));
     edit.content.iter().try_for_each(|content| check_moves(&after, (id, content), rules, registry))?;

@@ -10,14 +10,14 @@ use minidlt_protocol::{
     contract::SharedReader,
     keyed::{Edit, MAX_LINKS, Moment, RecordId, RecordTable, Revision},
     registry::Registry,
-    transaction::{Body, Kind},
+    transaction::{Body, Content, Kind, Operation, Transaction},
     types::{Height, Identity, Name},
 };
 use minidlt_wire::conditions::{Scalar, values_of};
 use thiserror::Error;
 
 use super::{
-    query::{contents, traits},
+    query::traits,
     scalar::{IndexKey as _, MANY},
     subject::{ALWAYS, Subject, may_link},
     table::{
@@ -110,30 +110,60 @@ impl<'a> Entries<'a> {
 
     /// Adds a transaction by the values in its records, and keyed records by their values and links.
     pub fn add_records(&mut self, place: TransactionPosition, body: &Body) -> Result<(), FollowError> {
-        let edits = body.operation.edits();
-        for (at, (record_type, content)) in contents(body).into_iter().enumerate() {
-            // A cancellation keeps the content and the links of a revision that has its entries.
-            let edit = edits.get(at).filter(|edit| edit.content.is_some());
-            let id = edit.and_then(|edit| self.id(edit, &body.author));
-            // A record that cannot be decoded cannot be found by its content.
-            let Some(Ok(content)) = content.map(|content| content.in_place()) else { continue };
-            for index in self.fields_for(record_type) {
-                let (subject, standing) = &mut self.indexes[index];
-                let values = keys(content, &subject.field);
-                values.iter().for_each(|value| self.pending.add_value(standing, value, place));
-                if let Some(id) = id.as_ref().filter(|_| subject.record_type.is_some()) {
-                    self.pending.add_record(standing, &values, id);
-                }
-                self.pending.write_if_large()?;
+        if let Operation::Record { record_type, contents, .. } = &body.operation {
+            return contents
+                .iter()
+                .try_for_each(|content| self.add_content(place, record_type.as_ref(), content, None));
+        }
+        for edit in body.operation.edits() {
+            self.add_edit(place, edit, self.id(edit, &body.author).as_ref())?;
+        }
+        Ok(())
+    }
+
+    /// The same for a verified transaction, which may still have its edits decoded.
+    pub fn add_verified(&mut self, place: TransactionPosition, transaction: &Transaction) -> Result<(), FollowError> {
+        if let Some(plan) = transaction.plan(self.registry) {
+            return plan.edits().try_for_each(|(edit, id)| self.add_edit(place, edit, Some(id)));
+        }
+        let body = transaction.body().map_err(|error| FollowError::Block(place.height, error.to_string()))?;
+        self.add_records(place, &body)
+    }
+
+    fn add_edit(&mut self, place: TransactionPosition, edit: &Edit, id: Option<&RecordId>) -> Result<(), FollowError> {
+        let Some(content) = edit.content.as_ref().or(edit.before.as_ref()) else { return Ok(()) };
+        // A cancellation keeps the content and the links of a revision that has its entries.
+        let id = id.filter(|_| edit.content.is_some());
+        self.add_content(place, Some(&edit.record_type), content, id.map(|id| (id, edit)))?;
+        if let Some(id) = id.filter(|_| self.wants_links(&edit.record_type)) {
+            // The content has only names. Which records they meant, the state says.
+            let made = self.revision(id, edit.replaces.unwrap_or_default().saturating_add(1))?;
+            made.iter().filter(|made| made.height == place.height).for_each(|made| self.pending.add_links(id, made));
+            self.pending.write_if_large()?;
+        }
+        Ok(())
+    }
+
+    fn add_content(
+        &mut self,
+        place: TransactionPosition,
+        record_type: Option<&Name>,
+        content: &Content,
+        record: Option<(&RecordId, &Edit)>,
+    ) -> Result<(), FollowError> {
+        // A record that cannot be decoded cannot be found by its content.
+        let Ok(content) = content.in_place() else { return Ok(()) };
+        for index in self.fields_for(record_type) {
+            let (subject, standing) = &mut self.indexes[index];
+            let values = keys(content, &subject.field);
+            values.iter().for_each(|value| self.pending.add_value(standing, value, place));
+            if let Some((id, edit)) = record
+                && subject.record_type.is_some()
+                && !keeps_text(edit, &subject.field)
+            {
+                self.pending.add_record(standing, &values, id);
             }
-            if let Some((edit, id)) = edit.zip(id).filter(|(edit, _)| self.wants_links(&edit.record_type)) {
-                // The content has only names. Which records they meant, the state says.
-                let made = self.revision(&id, edit.replaces.unwrap_or_default().saturating_add(1))?;
-                made.iter()
-                    .filter(|made| made.height == place.height)
-                    .for_each(|made| self.pending.add_links(&id, made));
-                self.pending.write_if_large()?;
-            }
+            self.pending.write_if_large()?;
         }
         Ok(())
     }
@@ -149,6 +179,13 @@ impl<'a> Entries<'a> {
             latest => latest.filter(|latest| latest.revision == number),
         })
     }
+}
+
+/// Whether the replaced revision had the same text in a field, so that the record has its entry already.
+fn keeps_text(edit: &Edit, field: &str) -> bool {
+    let [before, after] =
+        [&edit.before, &edit.content].map(|content| content.as_ref()?.in_place().ok()?.member(field)?.text());
+    before.is_some() && before == after
 }
 
 /// The keys under which a record is found by a field.

@@ -355,7 +355,7 @@ fn add_recent(block: &DecidedBlock, entries: &mut Entries<'_>, has_private: &mut
         let kind = transaction.effect.kind();
         *has_private |= matches!(kind, Kind::Private(_) | Kind::Batch { .. });
         if entries.wants_records(&kind) {
-            entries.add_records(place, &transaction.body().map_err(|error| broken(place.height, &error))?)?;
+            entries.add_verified(place, transaction)?;
         }
         entries.add_traits(place, &transaction.author, kind)?;
         bytes += transaction.size();

@@ -26,10 +26,17 @@ use crate::{
     registry::{Check, CompiledCheck, KeyRules, Privacy, RecordType, Records, Step, VERSIONS_SINCE},
     schema::SchemaMismatch,
 };
-use minidlt_core::{content::Content, types::Timestamp};
+use minidlt_core::{
+    content::Content,
+    types::{RulesVersion, Timestamp},
+};
 
 /// The deadline of checks that hold at any later time.
 pub const NO_DEADLINE: Timestamp = Timestamp::from_millis(u64::MAX);
+
+/// From these rules on, a content that fits its whole schema needs no look at the one that it replaces. Earlier rules ask
+/// [`Candidate::step_fit`] first, whose engine differs from that of basic schemas for numbers above 2^53.
+pub(super) const WHOLE_FIT_SINCE: RulesVersion = RulesVersion::FIFTH;
 
 /// Whether a check needs more than the edit itself.
 pub(crate) fn needs_ledger(uses: &Uses) -> bool {
@@ -137,9 +144,12 @@ impl<'a> Candidate<'a> {
         self.step_fit.get_or_init(|| self.of.schema.check_outdated(self.before, self.content, fields)).as_ref()
     }
 
-    pub fn check_schema(&self) -> Result<(), SchemaMismatch> {
+    pub fn check_schema(&self, rules: RulesVersion) -> Result<(), SchemaMismatch> {
         let whole = self.of.schema.check_exactly(slice::from_ref(self.content));
-        whole.or_else(|(_, mismatch)| self.step_fit().cloned().unwrap_or(Err(mismatch)))
+        if whole.is_ok() && rules >= WHOLE_FIT_SINCE {
+            return Ok(());
+        }
+        self.step_fit().cloned().unwrap_or(whole.map_err(|(_, mismatch)| mismatch))
     }
 
     /// The fuel that it would have in a transaction by itself.
@@ -250,7 +260,7 @@ impl RecordType {
         if let Some(replaced) = before {
             candidate = candidate.replacing(replaced, &Difference::between(before, Some(content)));
         }
-        candidate.check_schema()?;
+        candidate.check_schema(RulesVersion::LATEST)?;
         candidate.run(|uses| uses.refs.is_empty(), &Targets::default(), now, &mut candidate.fuel())
     }
 }

@@ -60,7 +60,7 @@ impl<'a> Difference<'a> {
         difference
     }
 
-    /// Whether a top-level field surely has the same bytes in both.
+    /// Whether a top-level field surely has the same bytes in both contents. Always true without two contents.
     pub fn keeps(&self, field: &str) -> bool {
         !self.is_recoded && self.changed.binary_search(&field).is_err()
     }

@@ -241,7 +241,7 @@ impl<T: Revisions> Sheet<'_, T> {
         let candidate = Candidate::of_edit(&derivation);
         if let Some((content, candidate)) = edit.content.as_ref().zip(candidate.as_ref()) {
             check_size(content)?;
-            candidate.check_schema().map_err(EditRefusal::Schema)?;
+            candidate.check_schema(self.registry.rules).map_err(EditRefusal::Schema)?;
             check_parties(self.record_type.2, content, self.registry)?;
         }
         Ok((derivation.by_policies()?, candidate))

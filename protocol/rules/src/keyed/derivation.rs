@@ -89,7 +89,7 @@ impl<'a> Derivation<'a> {
             || (self.has_moves() && !self.is_pure_step() && moves_more())
     }
 
-    /// Those before and after it.
+    /// The moves before and after it.
     pub fn moves(&self) -> Result<&[Moves; 2], EditRefusal> {
         self.moves.get_or_init(|| self.read_moves()).as_ref().map_err(Clone::clone)
     }

@@ -117,7 +117,7 @@ pub fn keyed_type<'a>(name: &Name, registry: &'a Registry) -> Result<(&'a Record
     found.ok_or_else(|| EditRefused::NoKey(name.clone()))
 }
 
-/// The size of a transaction's edits, by type. The edits themselves are kept only as bytes.
+/// The size of a transaction's edits, by type.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Edits(pub Vec<(Name, Records)>);
 

@@ -30,7 +30,7 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// Without the transfers.
+    /// A plan that leaves the transfers to execution.
     pub(crate) fn new(edits: Vec<Edit>, author: &Name, registry: &Registry) -> Result<Self, EditRefused> {
         let mut ids = Vec::with_capacity(edits.len());
         for (at, edit) in edits.iter().enumerate() {

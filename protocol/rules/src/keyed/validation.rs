@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 use super::{
     books::RecordTransfers,
-    candidate::{Candidate, needs_ledger},
+    candidate::{Candidate, WHOLE_FIT_SINCE, needs_ledger},
     consent::Consent,
     derivation::Derivation,
     edit::{Edit, Edits},
@@ -22,7 +22,10 @@ use crate::{
     registry::{RecordType, Registry},
     schema::SchemaMismatch,
 };
-use minidlt_core::types::{Name, RulesVersion, Timestamp};
+use minidlt_core::types::{Name, Timestamp};
+
+/// A plan has at most one transfer for each edit and for so many bytes, so that its memory is in proportion to its size.
+const CONTENT_BYTES_PER_TRANSFER: usize = 64;
 
 /// What the edits of one transaction are judged by.
 #[derive(Clone, Copy)]
@@ -36,27 +39,24 @@ pub(crate) struct Validation<'a> {
 }
 
 /// A content, and the position of its edit.
-type Row<'a> = (usize, Candidate<'a>);
+type EditContent<'a> = (usize, Candidate<'a>);
 
 impl Validation<'_> {
     pub fn run(&self, edits: Vec<Edit>) -> Result<(Consent, Plan), EditRefused> {
         let Self { sizes, author, registry, .. } = *self;
         let plan = Plan::new(edits, author, registry)?;
-        let mut candidates = Vec::with_capacity(plan.edits.len());
-        let mut transfers = Some(Vec::new());
-        let consent = Consent::of_plan(&plan, sizes, author, registry, |at, derivation| {
-            candidates.extend(Candidate::of_edit(derivation).map(|candidate| (at, candidate)));
-            transfers = transfers.take().and_then(|earlier| with_transfers(earlier, at, derivation));
-        });
-        // Their refusals tell more than what follows from a wrong field.
+        let mut collector = Collector::new(sizes);
+        let consent = Consent::of_plan(&plan, sizes, author, registry, |at, derivation| collector.add(at, derivation));
+        let Collector { candidates, transfers, .. } = collector;
+        // A wrong field may also fail the consent, but the schema and the checks describe it better.
         self.check_schemas(&plan, &candidates)?;
         self.run_checks(&plan, &candidates)?;
         Ok((consent?, Plan { transfers, ..plan }))
     }
 
     /// Of a record that no longer fits its schema, a pure step needs only its own fields to fit.
-    fn check_schemas(&self, plan: &Plan, candidates: &[Row<'_>]) -> Result<(), EditRefused> {
-        if self.registry.rules >= RulesVersion::FIFTH && check_whole(plan, candidates).is_ok() {
+    fn check_schemas(&self, plan: &Plan, candidates: &[EditContent<'_>]) -> Result<(), EditRefused> {
+        if self.registry.rules >= WHOLE_FIT_SINCE && check_whole(plan, candidates).is_ok() {
             return Ok(());
         }
         for (at, candidate) in candidates {
@@ -66,7 +66,7 @@ impl Validation<'_> {
     }
 
     /// Runs the checks that need no ledger, and then those of the cancellations that upgrades imply.
-    fn run_checks(&self, plan: &Plan, candidates: &[Row<'_>]) -> Result<(), EditRefused> {
+    fn run_checks(&self, plan: &Plan, candidates: &[EditContent<'_>]) -> Result<(), EditRefused> {
         let Self { author, created, mut fuel, registry, .. } = *self;
         let mut run = |at: usize, candidate: &Candidate<'_>| {
             let held = candidate.run(|uses| !needs_ledger(uses), &Targets::default(), created, &mut fuel);
@@ -84,19 +84,37 @@ impl Validation<'_> {
     }
 }
 
-fn with_transfers(
-    mut earlier: Vec<RecordTransfers>,
-    at: usize,
-    derivation: &Derivation<'_>,
-) -> Option<Vec<RecordTransfers>> {
-    if derivation.has_moves() {
-        earlier.push(derivation.record_transfers(at).ok()??);
+/// Takes from each derivation what later stages need.
+struct Collector<'a> {
+    candidates: Vec<EditContent<'a>>,
+    /// As in a [`Plan`].
+    transfers: Option<Vec<RecordTransfers>>,
+    /// For so many further transfers.
+    room: usize,
+}
+
+impl<'a> Collector<'a> {
+    fn new(sizes: &Edits) -> Self {
+        let bytes: usize = sizes.0.iter().map(|(_, size)| size.bytes).sum();
+        let room = sizes.count() + bytes / CONTENT_BYTES_PER_TRANSFER;
+        Self { candidates: Vec::with_capacity(sizes.count()), transfers: Some(Vec::new()), room }
     }
-    Some(earlier)
+
+    fn add(&mut self, at: usize, derivation: &Derivation<'a>) {
+        self.candidates.extend(Candidate::of_edit(derivation).map(|candidate| (at, candidate)));
+        let Some(transfers) = self.transfers.as_mut().filter(|_| derivation.has_moves()) else { return };
+        match derivation.record_transfers(at) {
+            Ok(Some(record)) if record.transfers.len() <= self.room => {
+                self.room -= record.transfers.len();
+                transfers.push(record);
+            }
+            _ => self.transfers = None,
+        }
+    }
 }
 
 /// The new contents of one version of a type share the limits of its schema.
-fn check_whole<'a>(plan: &Plan, candidates: impl IntoIterator<Item = &'a Row<'a>>) -> Result<(), EditRefused> {
+fn check_whole<'a>(plan: &Plan, candidates: impl IntoIterator<Item = &'a EditContent<'a>>) -> Result<(), EditRefused> {
     let mut by_version: BTreeMap<(&Name, u64), (&RecordType, Vec<usize>)> = BTreeMap::new();
     for (at, candidate) in candidates.into_iter().filter(|(at, _)| plan.edits[*at].content.is_some()) {
         let version = candidate.record_type();

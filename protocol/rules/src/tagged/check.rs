@@ -83,10 +83,10 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
             other => other,
         };
         let mut revisions = Vec::with_capacity(rows.len());
-        for (position, row) in rows.iter().enumerate() {
-            revisions
-                .extend(self.check_row(position, *row, author, lifetime).map_err(|error| in_row(position, error))?);
-        }
+        let reading = rows.iter().enumerate().try_for_each(|(position, row)| {
+            let revision = self.check_row(position, *row, author, lifetime);
+            revision.map(|revision| revisions.extend(revision)).map_err(|error| in_row(position, error))
+        });
 
         let mut sizes = ExtractSizes::default();
         let mut candidates = Vec::with_capacity(revisions.len());
@@ -94,6 +94,8 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
             let checked = self.check_terms(revision, author, &mut sizes, &mut report);
             candidates.push(checked.map_err(|error| in_row(revision.position, error))?);
         }
+        // A missing content must not hide what is wrong with an earlier row.
+        reading?;
 
         // References come last, so the order of the rows does not matter.
         let batch = self

@@ -20,7 +20,7 @@ use minidlt_state::StateReader;
 /// an auditor's. An audit therefore has more fuel, and ignores the limit of size.
 const FLOAT_GROWTH: u64 = 3;
 
-/// Those of one transaction.
+/// The checks of one transaction.
 pub(super) struct ContentChecks<'a, 'h, R: ?Sized> {
     pub holdings: &'a Holdings<'h, R>,
     /// They must hold throughout.
@@ -57,7 +57,7 @@ impl<R: StateReader + ?Sized> ContentChecks<'_, '_, R> {
         let holdings = self.holdings;
         let version = candidate.record_type();
         if from.edit.content.is_some() && private.may_be_step(version, holdings.registry.rules) {
-            candidate.check_schema().map_err(EditRefusal::Schema)?;
+            candidate.check_schema(holdings.registry.rules).map_err(EditRefusal::Schema)?;
         }
         let allowance = if holdings.occasion == Occasion::Audit { FLOAT_GROWTH } else { 1 };
         let mut fuel = (candidate.fuel() * allowance).min(self.pool);

@@ -140,12 +140,10 @@ impl<R: StateReader + ?Sized> Sheet<'_, RecordView<'_, R>> {
         fields.consent.clone_from(&compared.consent);
         let mut record = fields.record(name, Hash::ZERO);
         // A legacy record names its endorsers only in its upgrade, and any other record only in its steps.
-        if let Some(HeldRecord { scope, tag, last, .. }) = held
-            && let Some(needs) = needs_with_endorsers(&record, derivation, demands)
-            && (is_upgrade
-                || !(derivation.repeats_content()
-                    || holdings.table().is_legacy(scope, tag, last.revision, self.registry)?))
-        {
+        let is_legacy =
+            |held: &HeldRecord| holdings.table().is_legacy(&held.scope, &held.tag, held.last.revision, self.registry);
+        let may_name_endorsers = is_upgrade || (!derivation.repeats_content() && !held.map_or(Ok(false), is_legacy)?);
+        if may_name_endorsers && let Some(needs) = needs_with_endorsers(&record, derivation, demands) {
             record.needs = Some(needs.clone());
             fields.needs = Some(needs);
         }

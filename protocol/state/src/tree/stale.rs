@@ -64,6 +64,7 @@ impl<R: StateReader + ?Sized> Comparison<'_, R> {
                 }
                 Some(Child { key: None, version, .. }) => {
                     let page = page.insert(read_page(self.reader, tree, version, depth, way)?);
+                    // If nothing below the old page can be stale, the new one need not be read.
                     if !(0..CHILDREN).any(|at| may_be_stale(page.child(at))) {
                         break;
                     }

@@ -6,18 +6,23 @@ use serde::Deserialize as _;
 use serde_json::Value;
 
 use super::{
-    definitions::{Definitions, Privacy},
+    definitions::{Definitions, Privacy, RecordType},
     fields::Fields,
     members::{Member, Org, Role},
     policy::Policy,
 };
 
+/// The holders and readers that were added to a type later, each with who has accepted it.
+type Additions = BTreeMap<String, BTreeSet<Org>>;
+
 #[derive(Debug, Clone, Default)]
 pub struct Agreements {
     /// The members, each with the organisation that serves it.
     pub hosts: BTreeMap<Org, Org>,
-    /// By type, the holders and readers that were added later, each with who has accepted it.
-    pub(super) additions: BTreeMap<String, BTreeMap<String, BTreeSet<Org>>>,
+    /// By type.
+    pub(super) additions: BTreeMap<String, Additions>,
+    /// By type and version, as they were when that was last changed.
+    pub(super) earlier_additions: BTreeMap<String, BTreeMap<u64, Additions>>,
     pub purge_policy: Option<Policy>,
     pub(super) purge_revision: u64,
     /// The roles of each user whose roles have changed.
@@ -25,6 +30,18 @@ pub struct Agreements {
 }
 
 impl Agreements {
+    /// Those for the holders that a version names. One that a later version drops and adds again is no addition here.
+    pub fn under(&self, record_type: &str, version: &RecordType) -> Self {
+        let mut agreements = self.clone();
+        let versions = self.earlier_additions.get(record_type).filter(|_| version.keyed.private.is_some());
+        if let Some((_, earlier)) = versions.and_then(|versions| versions.range(version.version..).next()) {
+            let additions = agreements.additions.entry(record_type.into()).or_default();
+            additions.retain(|entry, _| earlier.contains_key(entry));
+            additions.iter_mut().for_each(|(entry, accepted)| accepted.extend(&earlier[entry]));
+        }
+        agreements
+    }
+
     pub fn is_addition(&self, record_type: &str, entry: &str) -> bool {
         self.additions.get(record_type).is_some_and(|added| added.contains_key(entry))
     }
@@ -57,7 +74,12 @@ impl Agreements {
         match kind.as_str() {
             "set_record_type" => {
                 let after = Privacy::deserialize(&change["keyed"]["private"]).ok()?;
-                self.note_additions(name, definitions.types.get(name)?.keyed.private.as_ref(), &after);
+                let before = definitions.types.get(name)?;
+                if definitions.is_versioned(name) {
+                    let additions = self.additions.get(name).cloned().unwrap_or_default();
+                    self.earlier_additions.entry(name.into()).or_default().insert(before.version, additions);
+                }
+                self.note_additions(name, before.keyed.private.as_ref(), &after);
             }
             "accept_record_type" => {
                 let organisation = Org::of(change["organisation"].as_str()?).filter(is_signed_by)?;

@@ -60,7 +60,11 @@ pub struct Model {
 }
 
 impl Model {
-    pub fn new(rules: u32, definitions: Definitions, dishonest: BTreeSet<Org>) -> Self {
+    pub fn new(rules: u32, mut definitions: Definitions, dishonest: BTreeSet<Org>) -> Self {
+        // Shrinking can empty a type's `private`, which the ledger then does not get.
+        for record_type in definitions.types.values_mut() {
+            record_type.keyed.private.take_if(|privacy| privacy.holders.is_empty());
+        }
         Self {
             rules,
             issuers: definitions.books.iter().map(|(name, book)| (name.clone(), vec![book.issue.clone()])).collect(),

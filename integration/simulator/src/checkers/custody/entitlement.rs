@@ -62,10 +62,10 @@ impl Lists<'_> {
     /// What only holders can see. An honest one must have endorsed it.
     fn private_flaw(&self) -> Option<&'static str> {
         let Custody { holders, joining, leaving, .. } = self.custody;
-        let agreed = &self.model.inventory.before;
         let record_type = &self.record.name.record_type;
         let present = without(holders, joining);
         let revision = self.record.current();
+        let agreed = self.model.inventory.before.under(record_type, self.record.type_of(revision));
         let vouches = |host: &Org| {
             !self.model.dishonest.contains(host) && host.member(Role::Peer).is_among(&revision.origin.signers)
         };

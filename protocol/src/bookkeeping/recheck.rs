@@ -220,6 +220,10 @@ impl Contents for Recheck<'_> {
         self.contents.awaits_any(record_type)
     }
 
+    fn late_revisions(&self, record_type: &Name, limit: usize) -> Result<Vec<ContentId>, HoldingsError> {
+        self.contents.late_revisions(record_type, limit)
+    }
+
     fn purged_scopes(&self, record_type: &Name) -> Result<Vec<Scope>, HoldingsError> {
         self.contents.purged_scopes(record_type)
     }

@@ -143,8 +143,9 @@ fn signers(record: &Record, model: &Model) -> Option<BTreeSet<Org>> {
     let are_members = involved.iter().all(|member| model.hosts.get(member).is_some_and(|host| model.is_member(*host)));
     let can_read =
         |record: &Record| record.tag.is_none() || signers.iter().all(|signer| record.holders().contains(signer));
-    let is_usable = |target: &Record| target.is_open() || (!target.is_purged && transition.is_freed_of_link(model));
+    let is_usable = |target: &Record| target.is_open() || transition.is_freed_of_link(model);
     let target = match transition.targets("link", model)[..] {
+        [(target, _)] if transition.has_purged_link(model) => Some(target),
         _ if model.rules >= 5 && record.tag.is_some() => transition.kept_target("link", *signers.first()?, model),
         [(target, _)] => Some(target).filter(|target| can_read(target)),
         _ => None,

@@ -8,7 +8,7 @@ use super::{
 use crate::{
     feature::Feature,
     history::{Action, Forgery, Request, Row, RowChange, TypeChange},
-    model::{Fields, Member, Model, Move, Org, Record, Step},
+    model::{Check, Fields, Member, Model, Move, Org, Record, Role, Step},
     world::World,
 };
 
@@ -100,10 +100,24 @@ impl Generator {
         Some(self.submit(author, row.into()))
     }
 
-    /// Cancels or voids a record that the checks of another one read.
+    /// Cancels, voids or purges a record that the checks of another one read. After a purge, it tries to cancel that one.
     pub(super) fn end_target(&mut self, _: &World, model: &Model) -> Option<Action> {
         let reader = self.record(model, |record| record.type_in(&model.definitions).read_type().is_some())?;
         let (target, _) = reader.last_transition().targets("link", model).pop()?;
+        if reader.last_transition().terms.checks.contains(&Check::LinkIsNotVoid { always: true }) {
+            if target.is_purged && self.chance(60) {
+                return Some(Action::Probe { record: reader.name.clone(), state: None });
+            }
+            if target.is_purged {
+                let row = Row { record: reader.name.clone(), change: RowChange::Cancel };
+                let author = self.editor(&row, model);
+                return Some(self.submit(author, row.into()));
+            }
+            if target.tag.is_some() && self.sometimes(Feature::Purges, 60) {
+                let author = self.pick(target.holders())?.member(Role::Admin);
+                return Some(self.submit(author, Request::Purge(target.name.clone())));
+            }
+        }
         let change = match target.current().content.state() {
             "held" if self.chance(30) => RowChange::Set(Fields::default().with("status", "void")),
             "done" if target.is_open() => RowChange::Cancel,

@@ -39,6 +39,12 @@ impl Transition<'_> {
         self.terms.checks.iter().chain(of_steps).any(|check| check.reads_link())
     }
 
+    /// Whether a keeper would read its link, but the target has been purged.
+    pub fn has_purged_link(&self, model: &Model) -> bool {
+        let is_kept = model.rules >= 5 && self.record.tag.is_some();
+        is_kept && self.targets("link", model).iter().any(|(target, _)| target.is_purged)
+    }
+
     /// Whether the keeper must read its link, and cannot.
     pub fn has_unreadable_link(&self, author: Org, model: &Model) -> bool {
         let is_needed = self.reads_link() || (self.writes("link") && self.has_link_check());

@@ -211,7 +211,7 @@ impl<'a> Transition<'a> {
         self.after.is_cancelled
             && !self.terms.keyed.moves.is_empty()
             && !self.terms.keyed.states.as_ref().is_none_or(is_posted)
-            && self.linked_states(model).len() < self.targets("link", model).len()
+            && (self.linked_states(model).len() < self.targets("link", model).len() || self.has_purged_link(model))
     }
 
     /// Those of the targets that a check may read.

@@ -98,6 +98,6 @@ pub(crate) use self::{
     plan::KeptPlan,
     refusal::VersionRefusal,
     signers::{check_joining, requires},
-    targets::{REVISION_BYTES, Target, pay_for_reading},
+    targets::{REVISION_BYTES, Target, cancels_unposted, pay_for_reading},
     validation::Validation,
 };

@@ -160,7 +160,7 @@ impl Targets {
         self.found.contains_key(&key) || self.skipped.contains(&key)
     }
 
-    pub(crate) fn leave_to_keeper(&mut self, (field, _, name): &Reference<'_>) {
+    pub(crate) fn skip(&mut self, (field, _, name): &Reference<'_>) {
         self.skipped.insert(((*field).clone(), name.clone()));
     }
 
@@ -184,7 +184,7 @@ impl Targets {
     }
 }
 
-fn cancels_unposted(edit: &Edit, rules: &KeyRules) -> bool {
+pub(crate) fn cancels_unposted(edit: &Edit, rules: &KeyRules) -> bool {
     let last = edit.before.as_ref().filter(|_| edit.content.is_none() && !rules.moves.is_empty());
     last.is_some_and(|last| Moves::phase_of(rules, last).is_ok_and(|phase| phase != Phase::Posted))
 }

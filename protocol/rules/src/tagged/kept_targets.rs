@@ -14,8 +14,8 @@ use super::{
 use crate::{
     decision::Basis,
     keyed::{
-        EditRefusal, EditVersions, Lookup, Moment, RecordId, RecordTable, Reference, Target, Targets, keyed_type,
-        split_name,
+        EditRefusal, EditVersions, Lookup, Moment, RecordId, RecordTable, Reference, Target, Targets, cancels_unposted,
+        keyed_type, split_name,
     },
     private::PrivateRefused,
 };
@@ -92,12 +92,15 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
     ) -> Result<KeptTargets, HoldingsError> {
         let origins = self.origins(named, from, fuel)?;
         let has_hidden = Cell::new(false);
-        let targets = Targets::read(from.edit, named, self.registry, fuel, |at| {
+        let is_release = cancels_unposted(from.edit, EditVersions::of(from.edit, self.registry)?.after.rules);
+        let mut targets = Targets::read(from.edit, named, self.registry, fuel, |at| {
             match self.meaning(&named[at], origins.get(&at), from)? {
                 Meaning::InBatch(id) => self.target(id, from),
                 Meaning::Public(id) => {
                     Ok(Target::public(&RecordTable::at(self.reader, from.moment), &id, self.registry)?)
                 }
+                // The keeper may have erased it already, although the purge came after the block that it names.
+                Meaning::Private(held) if is_release && self.is_purged(&held)? => Ok(None),
                 Meaning::Private(held) => {
                     has_hidden.set(has_hidden.get() || !self.may_name(from.author, &held));
                     match self.private_target(*held) {
@@ -111,7 +114,45 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
                 Meaning::Nothing => Ok(None),
             }
         })?;
+        // Otherwise whoever purges the target would keep the amount reserved. An auditor may never have had it.
+        if is_release && self.occasion != Occasion::Audit {
+            for (at, origin) in &origins {
+                if !targets.has(&named[*at]) && self.has_purged_target(&named[*at], origin, from)? {
+                    targets.skip(&named[*at]);
+                }
+            }
+        }
         Ok(KeptTargets { targets, has_hidden: has_hidden.get() })
+    }
+
+    /// A purge erases the key, so this is concluded: the keeper has read the target for each earlier revision, has lost
+    /// nothing, and has no record left that the name could have meant. To be unreadable is not enough, because a payer
+    /// could bring that about with a namesake, or by changing the target's holders.
+    fn has_purged_target(
+        &self,
+        (_, target, name): &Reference<'_>,
+        origin: &LinkOrigin,
+        from: &Referrer<'_>,
+    ) -> Result<bool, HoldingsError> {
+        let Ok((_, rules)) = keyed_type(target, self.registry) else { return Ok(false) };
+        let owner = from.edit.owner(from.author);
+        let public = RecordTable::at(self.reader, origin.moment).find((target, rules), name, owner, self.registry)?;
+        if public != Lookup::Missing || !self.contents.late_revisions(target, 1)?.is_empty() {
+            return Ok(false);
+        }
+        let (key, named_owner) = split_name(name, rules, self.registry);
+        for held in self.namesakes((target, key), &[], origin.moment)? {
+            let is_of_other = named_owner.as_ref().zip(held.id.owner.as_ref()).is_some_and(|(named, own)| named != own);
+            if !is_of_other && !self.is_purged(&held)? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    /// By now, at whichever moment it was read.
+    fn is_purged(&self, held: &HeldRecord) -> Result<bool, StateError> {
+        Ok(self.table().last(&held.scope, Some(&held.tag))?.is_some_and(|last| last.standing == Standing::Purged))
     }
 
     /// `origin` is `None` for a new reference.

@@ -171,7 +171,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
                 if !targets.has(reference)
                     && (origins.contains_key(&at) || self.has_bought(from.author, reference, from)?)
                 {
-                    targets.leave_to_keeper(reference);
+                    targets.skip(reference);
                 }
             }
         }

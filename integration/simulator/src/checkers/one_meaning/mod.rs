@@ -134,7 +134,7 @@ fn revised_by<'a>(id: &str, model: &'a Model) -> Vec<(&'a Record, &'a Revision)>
 }
 
 /// A keeper trusts the author for a private target that it cannot read, if no check needs it. And it does not know what
-/// another keeper decides for the same block.
+/// another keeper decides for the same block. Only a private record can end because its target was purged.
 fn has_loose_link(record: &Record, revision: &Revision, model: &Model) -> bool {
     let Origin { definitions, signers, .. } = &*revision.origin;
     let transition = record.transition_in(revision.replaces, definitions);
@@ -145,7 +145,9 @@ fn has_loose_link(record: &Record, revision: &Revision, model: &Model) -> bool {
         && !transition.has_link_check()
         && transition.kept_target("link", signers[0].organisation, model).is_none();
     let has_raced = |target: &Record| target.revisions.iter().any(|other| transition.is_concurrent(target, other));
-    is_trusted || transition.targets("link", model).iter().any(|(target, _)| has_raced(target))
+    let outlives_target = (revision.is_cancelled || transition.is_upgrade())
+        && record.transition_in(revision.replaces - 1, definitions).has_purged_link(model);
+    is_trusted || outlives_target || transition.targets("link", model).iter().any(|(target, _)| has_raced(target))
 }
 
 /// Up to rules 4, holders check an edit when they endorse it, and only against the records that they share with its author.

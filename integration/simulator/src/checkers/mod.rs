@@ -70,6 +70,7 @@ impl Checkers {
     /// Runs when the model has read a transaction, which has revised the records at these positions.
     pub fn after_commit(&mut self, commit: &Commit, revised: &[usize], model: &Model) {
         self.violations.extend(validity::check_commit(commit, model));
+        self.violations.extend(versions::check_awaited_type(commit, model));
         self.violations.extend(consent::check_issuer_change(commit, model));
         self.violations.extend(self.accountability.after_commit(commit, model));
         self.violations.extend(self.custody.after_commit(commit, revised, model));

@@ -5,7 +5,7 @@ use minidlt_protocol::rows::Objection;
 use super::one_meaning::edited;
 use crate::{
     history::{Action, Request},
-    model::{Model, Record},
+    model::{Commit, Model, Record},
     violation::{Promise, Violation},
     world::World,
 };
@@ -17,6 +17,18 @@ pub fn check_numbers(world: &World, model: &Model) -> Option<Violation> {
         let detail = || format!("{name} has version {} instead of {expected}", found.terms);
         (found.terms != expected).then(|| Promise::Consent.violation("a type has the wrong version", detail()))
     })
+}
+
+/// A step that may still link a record of a type relies on being able to create one that it can read.
+pub fn check_awaited_type(commit: &Commit, model: &Model) -> Option<Violation> {
+    let name = commit.operation["change"]["set_record_type"]["name"].as_str()?;
+    let definitions = Some(&commit.origin.definitions).filter(|definitions| definitions.keeps_versions())?;
+    let before = definitions.types.get(name)?;
+    let after = model.definitions.types.get(name)?;
+    let is_closed = (after.is_suspended() && !before.is_suspended())
+        || (after.keyed.private.is_some() && before.keyed.private.is_none());
+    let is_awaited = definitions.versions(name).any(|kept| definitions.is_awaited(name, kept.version));
+    (is_closed && is_awaited).then(|| Promise::NoVeto.violation("a majority stops the target of a later link", name))
 }
 
 /// Validators see the version of each revision, so this holds even if all its holders are dishonest.

@@ -1,9 +1,9 @@
-//! What a member's name, key, CA, gateways and address must be.
+//! What a member's name, key, CA, gateways and address must be, and which types must stay open.
 
 use std::collections::BTreeSet;
 
 use super::{ChangeRefused, JoinRefusal, ca};
-use crate::registry::{EntryKey, Registry, Role};
+use crate::registry::{CheckError, EntryKey, RecordType, Registry, Role};
 use minidlt_core::{
     crypto::PublicKey,
     limits::MAX_GATEWAYS,
@@ -75,6 +75,24 @@ pub fn check_address(address: &str, registry: &Registry) -> Result<(), ChangeRef
         Some(owner) => Err(ChangeRefused::AddressTaken { address: address.to_owned(), owner: owner.clone() }),
         None => Ok(()),
     }
+}
+
+/// Standing and privacy apply to all versions of a type. So changing them could stop an agreed step whose target does not
+/// exist yet.
+pub fn check_stays_open(name: &Name, after: &RecordType, registry: &Registry) -> Result<(), ChangeRefused> {
+    let Some(before) = registry.record_types.get(name) else { return Ok(()) };
+    let advice = if after.standing != before.standing && !after.standing.is_active() {
+        "active; to stop its other new records, give it the check `false`"
+    } else if after.privacy().is_some() && before.privacy().is_none() {
+        "public; make a private type with another name"
+    } else {
+        return Ok(());
+    };
+    let Some(reader) = registry.awaiting_type(name) else { return Ok(()) };
+    Err(ChangeRefused::BadCheck(CheckError {
+        name: format!("of type '{reader}'"),
+        reason: format!("an agreed step may still need a new record of type '{name}', which must stay {advice}"),
+    }))
 }
 
 /// The longest host name (RFC 1035, 2.3.4), a colon and a port.

@@ -5,7 +5,8 @@ use super::{
     AcceptRecordType, AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeRefused, ChangeUser, EnrolNode,
     EnrolUser, RemoveOrganisation, ReplaceAdmin, RevokeCertificates, SetBook, SetPolicy, SetRecordType, SetVote,
     checks::{
-        check_address, check_ca, check_gateways, check_key_is_free, check_new_member, check_not_hosted, check_user,
+        check_address, check_ca, check_gateways, check_key_is_free, check_new_member, check_not_hosted,
+        check_stays_open, check_user,
     },
     invariants, joining,
 };
@@ -314,6 +315,7 @@ fn set_record_type(set: &SetRecordType, registry: &Registry, created: Timestamp)
     }
     let checked = after.check_definition(&set.name, registry);
     checked.map_err(|reason| ChangeRefused::BadType { name: set.name.clone(), reason })?;
+    check_stays_open(&set.name, &after, registry)?;
     let dependents = if is_new_version { next_versions_of_dependents(&set.name, registry) } else { vec![] };
     Ok([Entry::RecordType(set.name.clone(), after)].into_iter().chain(dependents).collect())
 }

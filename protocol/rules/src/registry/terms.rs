@@ -50,6 +50,11 @@ impl RecordType {
         references.filter(|(field, _)| self.has_check(|uses| uses.refs.contains(*field)))
     }
 
+    /// The types that its checks read through a reference that a step can set.
+    pub(super) fn later_links(&self) -> impl Iterator<Item = &Name> {
+        self.checked_references().filter(|(field, _)| self.is_set_by_step(field)).map(|(_, target)| target)
+    }
+
     pub(super) fn reads_type(&self, name: &Name) -> bool {
         let mut references = self.keyed.iter().flat_map(|rules| &rules.references);
         references.any(|(field, target)| target == name && self.has_check(|uses| uses.refs.contains(field)))

@@ -64,12 +64,11 @@ impl Eq for EarlierVersion {}
 impl EarlierVersion {
     fn of(record_type: &RecordType, registry: &Registry) -> Self {
         let with_version = |(_, target): (_, &Name)| Some((target.clone(), registry.record_types.get(target)?.terms));
-        let later_links = record_type.checked_references().filter(|(field, _)| record_type.is_set_by_step(field));
         Self {
             definition: codec::encode(record_type),
             books: record_type.moves().iter().map(|one| one.book.clone()).collect(),
             reads: record_type.checked_references().filter_map(with_version).collect(),
-            later_links: later_links.map(|(_, target)| target.clone()).collect(),
+            later_links: record_type.later_links().cloned().collect(),
             compiled: OnceLock::new(),
             key_rules: OnceLock::new(),
         }
@@ -188,6 +187,15 @@ impl Registry {
             |reader: &EarlierVersion| reader.later_links.contains(name) && reader.reads.get(name) == Some(&terms);
         self.record_types.get(name).is_some_and(|current| current.terms == terms)
             || self.earlier_versions.0.values().any(|reader| awaits(reader))
+    }
+
+    /// A type whose records, under any of its versions, may still have to link a new record of this one.
+    pub(crate) fn awaiting_type(&self, name: &Name) -> Option<&Name> {
+        let earlier = self.earlier_versions.0.iter().filter(|(_, version)| version.later_links.contains(name));
+        let current =
+            self.record_types.iter().filter(|(_, version)| version.later_links().any(|target| target == name));
+        let mut readers = current.map(|(reader, _)| reader).chain(earlier.map(|((reader, _), _)| reader));
+        readers.find(|reader| self.is_versioned(reader))
     }
 
     /// The books that a revision with these `terms` may change. An upgrade also takes back an earlier version's moves.

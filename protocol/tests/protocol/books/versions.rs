@@ -10,7 +10,7 @@ use super::*;
 
 impl Market {
     /// A trade was matched under rules 4, and rules 5 are in force.
-    fn adopted() -> Self {
+    pub(super) fn adopted() -> Self {
         Self::matched().with_rules_5()
     }
 
@@ -47,7 +47,7 @@ impl Market {
     }
 
     #[track_caller]
-    fn redefine(&mut self, of: &str, pointer: &str, fields: Value) {
+    pub(super) fn redefine(&mut self, of: &str, pointer: &str, fields: Value) {
         assert_eq!(self.change_type(of, pointer, fields), "ok");
     }
 
@@ -312,4 +312,44 @@ fn cancelled_target_keeps_nothing_reserved() {
     assert_eq!(market.submit(&[BUYER], vec![market.0.cancel("delivery", "L")]), "ok");
     market.must(&[SELLER], market.0.cancel("escrow", "E"), &[]);
     assert_eq!(market.bonds(), ["600/0", "0/0", "600/0"]);
+}
+
+#[test]
+fn type_that_a_later_link_awaits_stays_active_and_public() {
+    let suspension = ("", json!({"standing": "suspended"}));
+    let privacy = ("/keyed", json!({"private": {"holders": ["Org03"]}}));
+    for (pointer, fields) in [suspension, privacy] {
+        Market::with_escrow(&[]).redefine("delivery", pointer, fields.clone());
+        let mut older = Market::with_escrow(&["delivery"]);
+        Arc::make_mut(&mut older.0.ledger.registry).rules = RulesVersion::FOURTH;
+        older.redefine("delivery", pointer, fields.clone());
+
+        let mut market = Market::with_escrow(&["delivery"]);
+        let refusal = "check of type 'escrow': an agreed step may still need a new record of type 'delivery'";
+        says(market.change_type("delivery", pointer, fields.clone()), refusal);
+        market.redefine("escrow", "/keyed/states/steps/0", json!({"fields": []}));
+        says(market.change_type("delivery", pointer, fields), refusal);
+
+        market.redefine("delivery", "", json!({"checks": [{"rule": "false"}]}));
+        assert_eq!(market.submit(&[BUYER], vec![delivery("M")]), "check-failed");
+        assert_eq!(market.under(0, &[BUYER], delivery("M"), &[]), "ok");
+        assert_eq!(market.under(0, &[SELLER], market.confirmation("M"), &[]), "ok");
+        assert_eq!(market.collect("M"), "ok");
+    }
+}
+
+#[test]
+fn transaction_names_at_most_16_earlier_versions() {
+    let mut market = Market::adopted();
+    let mut cancellations = Vec::new();
+    for version in 0..=17 {
+        let key = format!("A{version}");
+        market.redefine("transfer", "/keyed/moves/0", json!({"amount": version + 1}));
+        market.must(&[SELLER], transfer(&key, ("Org01", "Org02"), 1, "held"), &[SELLER]);
+        cancellations.push(market.consented(market.0.cancel("transfer", &key), &[]));
+    }
+    let refusal = market.0.check(&[SELLER], Operation::Revise(cancellations.clone())).unwrap_err();
+    says(refusal.to_string(), "too many different versions");
+    assert_eq!(market.submit(&[SELLER], cancellations.split_off(1)), "ok");
+    assert_eq!(market.bonds(), ["600/1", "0/0", "600/0"]);
 }

@@ -1,17 +1,37 @@
-//! Warns of a type whose checks read records that its keeper may not have.
+//! Warns of a private type with moves whose checks read records that others can withhold or stop.
 
 use std::collections::BTreeSet;
 
 use minidlt_client::{ClientError, Session};
-use minidlt_protocol::{registry::RecordType, types::Name};
+use minidlt_protocol::{
+    registry::{KeyRules, RecordType},
+    types::Name,
+};
 
 use crate::say;
 
 /// The other types that the checks of a private type with moves read.
 fn read_by<'a>(name: &Name, record_type: &'a RecordType) -> BTreeSet<&'a Name> {
-    let kept = record_type.keyed.as_ref().filter(|rules| rules.private.is_some() && !rules.moves.is_empty());
-    let fields = record_type.compiled_checks().unwrap_or_default().iter().flat_map(|check| &check.rule.uses().refs);
-    fields.filter_map(|field| kept?.references.get(field)).filter(|target| *target != name).collect()
+    let is_kept = record_type.privacy().is_some() && !record_type.moves().is_empty();
+    let targets = record_type.checked_references().map(|(_, target)| target);
+    targets.filter(|target| is_kept && *target != name).collect()
+}
+
+/// The warning for a target whose revisions need the nodes of all holders, if a payment can wait for one of them.
+pub fn veto_warning(reader: &RecordType, target: &Name, rules: &KeyRules) -> Option<String> {
+    let references = &reader.keyed.as_ref()?.references;
+    let checks = reader.compiled_checks().ok()?.iter().enumerate();
+    // Those of steps follow the type's own.
+    let later = checks.filter(|(at, compiled)| *at >= reader.checks.len() || compiled.check.is_always());
+    let mut fields = later.flat_map(|(_, compiled)| &compiled.rule.uses().refs);
+    let waits = !reader.moves().is_empty() && fields.any(|field| references.get(field) == Some(target));
+    (waits && rules.private.is_some() && rules.moves.is_empty()).then(|| {
+        format!(
+            "its steps depend on records of type {target}, which is private and has no moves. Any holder of such a \
+             record can stop its changes, and so the payment, by switching off its node; refer to a public type, or \
+             to one with a move in a book of the same keeper"
+        )
+    })
 }
 
 /// A field of such a record may name the keeper, so this is no refusal.
@@ -27,14 +47,47 @@ pub async fn warn(
     let book = node.books().await?.books.into_iter().find(|book| book.name == first.book);
     let Some(keeper) = book.and_then(|book| book.entry.keeper) else { return Ok(()) };
     for target in node.record_types().await?.iter().filter(|listed| targets.contains(&listed.name)) {
-        let Some(privacy) = target.keyed.as_ref().and_then(|rules| rules.private.as_ref()) else { continue };
+        let Some(rules @ KeyRules { private: Some(privacy), .. }) = &target.keyed else { continue };
+        if let Some(warning) = veto_warning(record_type, &target.name, rules) {
+            say::warn(format_args!("record type {name}: {warning}"));
+        }
         if !privacy.holders.contains(&keeper.to_string()) && !privacy.readers.contains(&keeper) {
             say::warn(format_args!(
                 "record type {name}: its checks read records of type {}, which its keeper may not have. From version 5 \
-                 of the rules on, it refuses such edits; add {keeper} to that type's holders or readers",
+                 of the rules on, it refuses such edits; add {keeper} to that type's holders",
                 target.name
             ));
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use minidlt_protocol::governance::SetRecordType;
+    use serde_json::{Value, from_value, json};
+
+    use super::*;
+
+    #[test]
+    fn only_a_step_that_waits_for_a_private_record_without_a_keeper_gets_a_warning() {
+        let private = json!({"holders": ["Bank"]});
+        let moves = json!([{"book": "cash", "asset": "EUR", "from": "Shop", "to": "Farm", "amount": 1}]);
+        let warns = |step_rule: &str, target: &Value| {
+            let step = json!({"from": "held", "to": "paid", "checks": [{"rule": step_rule}]});
+            let keyed = json!({
+                "key": ["id"], "private": private, "moves": moves, "references": {"delivery": "delivery"},
+                "states": {"field": "status", "first": ["held"], "posted": ["paid"], "steps": [step]},
+            });
+            let checks = json!([{"rule": "refs.delivery.ordered"}]);
+            let escrow = json!({"name": "escrow", "schema": true, "keyed": keyed, "checks": checks});
+            let escrow = from_value::<SetRecordType>(escrow).unwrap().compile().unwrap();
+            veto_warning(&escrow, &"delivery".parse().unwrap(), &from_value(target.clone()).unwrap()).is_some()
+        };
+        let unkept = json!({"key": ["id"], "private": private});
+        assert!(warns("refs.delivery.done", &unkept));
+        assert!(!warns("self.done", &unkept));
+        assert!(!warns("refs.delivery.done", &json!({"key": ["id"]})));
+        assert!(!warns("refs.delivery.done", &json!({"key": ["id"], "private": private, "moves": moves})));
+    }
 }

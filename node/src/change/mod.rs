@@ -5,7 +5,7 @@ pub mod author;
 pub mod commit;
 pub mod comparison;
 pub mod impact;
-mod keeper_targets;
+pub mod keeper_targets;
 pub mod lifetime;
 pub mod member;
 pub mod revocation;

@@ -23,6 +23,7 @@ use minidlt_protocol::{
 };
 
 use crate::{
+    change::keeper_targets::veto_warning,
     failure::Failure,
     flags::{
         input::{InputFlags, look},
@@ -58,10 +59,13 @@ impl TypeCheck {
         // It stands for the type and for the author's organisation, whose names decide nothing here.
         let (path, name) = (&self.definition, "unnamed".parse::<Name>().map_err(Failure::usage)?);
         let of = load(path)?;
-        of.validate_new_checks(&name, &targets(path, &of)?, self.rules.unwrap_or(RulesVersion::LATEST))
+        let targets = targets(path, &of)?;
+        of.validate_new_checks(&name, &targets, self.rules.unwrap_or(RulesVersion::LATEST))
             .map_err(|error| invalid(path, error))?;
         of.ambiguous_checks().for_each(|error| say::warn(format_args!("{}: {error}", path.display())));
         check_moves(path, &of, &name)?;
+        let vetoes = targets.iter().filter_map(|(name, target)| veto_warning(&of, name, target.keyed.as_ref()?));
+        vetoes.for_each(|warning| say::warn(format_args!("{}: {warning}", path.display())));
         writeln!(say::out(), "{} is a valid record type", path.display()).map_err(Failure::failed)?;
         let Some(file) = &self.file else { return Ok(()) };
         for (at, one) in of.compiled_checks().map_err(|error| invalid(path, error))?.iter().enumerate() {

@@ -119,6 +119,9 @@ pub struct CompareQuery {
     /// The version of the type under which new rows are created, and to which existing records are upgraded. By default
     /// new rows get the current one, and records keep theirs.
     pub version: Option<u64>,
+    /// Whether the client shows payments by each record's own version. Without this or `version`, a change is refused if
+    /// its record pays otherwise than the current version of the type says.
+    pub knows_versions: Option<bool>,
 }
 
 /// A page of a record's history.

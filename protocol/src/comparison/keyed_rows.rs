@@ -12,6 +12,7 @@ use std::{
 
 use super::{
     new_keys::NewKeys,
+    old_clients::misread_version,
     request::{ComparingNode, Request},
     signers::SignerFinder,
     verdicts::{objection, private_objection, refused, shown, with_moves},
@@ -195,6 +196,7 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
 
         let held = if matches!(fields, Ok(None)) { self.held_privately(&comparison)? } else { None };
         let objection = held.or(self.suspicious(&comparison)?);
+        let objection = objection.or_else(|| misread_version(self.request, self.sheet.record_type.1));
         self.read_bytes += comparison.read + self.guarded.iter().map(Vec::len).sum::<usize>() * TAG_BYTES;
 
         let row =

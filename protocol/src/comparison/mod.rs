@@ -3,6 +3,7 @@
 
 mod keyed_rows;
 mod new_keys;
+mod old_clients;
 mod request;
 mod signers;
 mod verdicts;

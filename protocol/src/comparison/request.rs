@@ -18,6 +18,8 @@ pub struct Request<'a> {
     pub check_keys: Option<bool>,
     /// New records get this version of their type, and existing ones are upgraded to it. Without it, they keep theirs.
     pub version: Option<u64>,
+    /// Whether the client shows payments by the version of each record.
+    pub knows_versions: bool,
     pub registry: &'a Registry,
     /// The last block that counts.
     pub height: Height,

@@ -43,7 +43,7 @@ pub type KeyedTypes = BTreeMap<Name, KeyRules>;
 
 /// Where rows are compared. Under version 3 of the rules, nodes look for suspicious keys only if asked.
 pub fn compare_path(record_type: &Name, checks_keys: bool) -> String {
-    let query = if checks_keys { "?check_keys=true" } else { "" };
+    let query = if checks_keys { "?check_keys=true&knows_versions=true" } else { "" };
     format!("/v1/record-types/{record_type}/compare{query}")
 }
 

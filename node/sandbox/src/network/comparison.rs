@@ -53,8 +53,17 @@ impl Network {
             others => minidlt_client_core::private::holders(member, others),
         };
         let height = self.chain.head.height;
-        let request =
-            Request { caller, record_type: name, asked, check_keys: None, version, registry, height, now: self.now };
+        let request = Request {
+            caller,
+            record_type: name,
+            asked,
+            check_keys: None,
+            version,
+            knows_versions: true,
+            registry,
+            height,
+            now: self.now,
+        };
         if registry.record_types.get(name).is_some_and(|found| found.keyed.is_none()) && !request.asked.cancel {
             return Ok(compare_unkeyed(
                 &request,

@@ -6,6 +6,7 @@ mod definitions;
 mod matching;
 mod model;
 mod offers;
+mod old_clients;
 mod self_transfers;
 mod versions;
 

@@ -93,6 +93,7 @@ impl Question {
             asked,
             check_keys: self.query.check_keys,
             version: self.query.version,
+            knows_versions: self.query.knows_versions.unwrap_or(self.query.version.is_some()),
             registry,
             height,
             now: self.state.api.members.ledger_clock().now,

@@ -147,7 +147,8 @@ function Condition(choice: Choice) {
 async function compare({ type, revision, owner, holders }: KeyedRecord, contents: readonly Fields[], cancel = false) {
   const rows = contents.map((content) => ({ content, revision, owner }));
   const asked = { rows, cancel, insist: true, ...(holders && { holders, private: true }) };
-  const all = rows[0] ? (await send<api.ComparedRows>("POST", `/v1/record-types/${type}/compare`, asked)).rows : [];
+  const path = `/v1/record-types/${type}/compare?knows_versions=true`;
+  const all = rows[0] ? (await send<api.ComparedRows>("POST", path, asked)).rows : [];
   // Each is signed alone, so no other row can fund it.
   return all.map((row): api.ComparedRow =>
     row.shortfall ? { ...row, status: "refused", refusal: row.shortfall } : row,

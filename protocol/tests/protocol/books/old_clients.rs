@@ -1,0 +1,65 @@
+//! What a comparison tells a client that knows no versions of types.
+
+use minidlt_protocol::{
+    books::Balance,
+    comparison::{ComparingNode, Request, compare_keyed},
+    detail::ErrorDetail,
+    keyed::keyed_type,
+    state::StateError,
+    tagged::{HoldingsError, RecordView},
+};
+
+use super::*;
+
+struct PublicNode;
+
+impl ComparingNode for PublicNode {
+    type Error = HoldingsError;
+    const MAX_READ_BYTES: usize = usize::MAX;
+
+    fn private_balance(&self, _: &BalanceId) -> Result<Option<Balance>, StateError> {
+        Ok(None)
+    }
+
+    fn explain_missing(&mut self) -> Result<Option<ErrorDetail>, HoldingsError> {
+        Ok(None)
+    }
+}
+
+/// The verdict on a row that gives the matched trade this status.
+fn verdict(market: &Market, status: &str, knows_versions: bool) -> String {
+    let ledger = &market.0.ledger;
+    let registry = &*ledger.registry;
+    let content = with(report(), json!({"status": status}));
+    let request = Request {
+        caller: &"admin@Org04".parse().unwrap(),
+        record_type: &name("trade"),
+        asked: serde_json::from_value(json!({"rows": [{"content": content}]})).unwrap(),
+        check_keys: None,
+        version: None,
+        knows_versions,
+        registry,
+        height: ledger.head.height,
+        now: NOW,
+    };
+    let view = RecordView { reader: &*ledger.state, registry, moment: Moment::LATEST, private: None, holders: &[] };
+    let definition = keyed_type(request.record_type, registry).unwrap();
+    let row = compare_keyed(request, definition, &view, &mut PublicNode).unwrap().rows.remove(0);
+    row.refusal.map_or(format!("{:?}", row.status), |refusal| refusal.detail)
+}
+
+#[test]
+fn old_client_changes_only_records_whose_payments_it_shows_rightly() {
+    let other_moves = ("/keyed/moves/0", json!({"amount": 1}));
+    let other_states = ("/keyed/states", json!({"pending": ["matched"]}));
+    for (pointer, fields) in [other_moves, other_states] {
+        let mut market = Market::adopted();
+        market.redefine("trade", "/keyed/states/steps/1", json!({"policy": admin_of(OTHER)}));
+        assert_eq!(verdict(&market, "settled", false), "Changed");
+
+        market.redefine("trade", pointer, fields);
+        says(verdict(&market, "settled", false), "upgrade the library");
+        assert_eq!(verdict(&market, "matched", false), "Unchanged");
+        assert_eq!(verdict(&market, "settled", true), "Changed");
+    }
+}

@@ -40,7 +40,9 @@ impl Model {
             add(&mut balances, &edit["before"], -1);
             add(&mut balances, &edit["content"], 1);
         }
-        if balances.values().all(|[balance, reserved]| balance >= reserved) { Ok(balances) } else { Err("shortfall") }
+        let is_covered = balances.values().all(|[balance, reserved]| balance >= reserved)
+            && covers_self_transfers(&self.balances(height), transaction);
+        if is_covered { Ok(balances) } else { Err("shortfall") }
     }
 
     /// Each transaction must have the result that the model expects.
@@ -89,6 +91,49 @@ pub fn cents(amount: &Value) -> i64 {
     let (whole, fraction) = text(amount).split_once('.').unwrap_or((text(amount), ""));
     assert!(fraction.len() <= 2, "{amount}");
     format!("{whole}{fraction:0<2}").parse().expect("an amount")
+}
+
+/// The asset, the payer and the receiver.
+type Route<'a> = (&'a str, Option<&'a str>, Option<&'a str>);
+
+/// What an edit posts and reserves in addition, on each route.
+fn flows(edit: &Value) -> BTreeMap<Route<'_>, [i64; 2]> {
+    let mut flows = BTreeMap::<_, [i64; 2]>::new();
+    for (content, sign) in [(&edit["before"], -1), (&edit["content"], 1)] {
+        let Some(column) = ["paid", "held"].iter().position(|status| content["status"] == *status) else { continue };
+        for line in lines(content) {
+            let route = (text(&line["asset"]), line["from"].as_str(), line["to"].as_str());
+            flows.entry(route).or_default()[column] += sign * cents(&line["amount"]);
+        }
+    }
+    flows
+}
+
+/// A payment to the same account needs cover after the credits of its transaction, and before the debits.
+fn covers_self_transfers(before: &Balances, transaction: &Value) -> bool {
+    let mut available = BTreeMap::new();
+    for ((account, asset), [balance, reserved]) in before {
+        available.insert((Some(account.as_str()), asset.as_str()), balance - reserved);
+    }
+    let mut self_transfers = Vec::new();
+    for edit in items(&transaction["operation"]["revise"]) {
+        for ((asset, from, to), [posted, reserved]) in flows(edit) {
+            let mut credit = |account, amount: i64| *available.entry((account, asset)).or_default() += amount.max(0);
+            if from != to {
+                credit(from, -posted - reserved);
+                credit(to, posted);
+            } else if posted > 0.max(-reserved) {
+                self_transfers.push(((from, asset), posted, reserved));
+            } else {
+                credit(from, -reserved);
+            }
+        }
+    }
+    self_transfers.into_iter().all(|(account, posted, reserved)| {
+        let left = available.entry(account).or_default();
+        *left -= reserved;
+        *left >= posted
+    })
 }
 
 fn key(edit: &Value) -> &str {

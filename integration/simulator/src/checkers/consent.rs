@@ -207,16 +207,12 @@ fn check_type(record: &Record, model: &Model) -> Option<Violation> {
             && record.transition_in(record.revisions.len() - 1, former).check(model).is_ok()
     };
     let was_allowed = record.tag.is_some() && model.definitions_since(&transition.after.origin).any(allows);
-    // Holders check an edit when they endorse it. A version never changes, and no payment reads a type without versions.
-    if was_allowed && model.definitions.keeps_versions() {
-        return None;
-    }
     // Changing a schema alone does not change the terms of a type with moves.
     let keeps_consent = transition.terms.keyed.moves.is_empty() || breach == Breach::Schema;
     let is_outdated =
         matches!(breach, Breach::Check(check) if check.reads_link()) && has_unchecked_link(&transition, model);
-    // Without moves there is no keeper, so checks are promised only as of their endorsement.
-    if is_outdated && model.definitions.keeps_versions() && transition.terms.keyed.moves.is_empty() {
+    // Without moves there is no keeper, so an edit is judged only as of its endorsement.
+    if (was_allowed || is_outdated) && model.definitions.keeps_versions() && transition.terms.keyed.moves.is_empty() {
         return None;
     }
     let cause = if is_outdated {

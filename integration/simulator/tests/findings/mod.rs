@@ -4,7 +4,11 @@ use minidlt_protocol::{
     bookkeeping::{BookView, Finding, FindingError, FindingProof, SkipReason, Unprovable},
     types::Hash,
 };
-use minidlt_simulator::{model::Org, simulation::Simulation};
+use minidlt_simulator::{
+    history::Transaction,
+    model::{Org, Role},
+    simulation::Simulation,
+};
 use serde_json::{Value, json};
 
 struct Market(Simulation);
@@ -124,6 +128,30 @@ fn keeper_that_spends_for_its_hosted_member_is_found_and_no_proof_can_be_bent() 
         slander.record = agreed;
         assert!(matches!(market.prove(&slander), Err(Unprovable::Invalid(FindingError::NoBreach))));
     }
+}
+
+#[test]
+fn finding_beyond_the_first_100_can_be_looked_up_and_is_listed_for_a_new_holder() {
+    let mut market = Market::new(5, &["Bank", "Farm"]);
+    // The checkers expect each finding in the list, so these issues go straight to the network.
+    let mut forge = |number: usize, to: &str| {
+        let change = json!({"Create": {"to": to, "amount": 0}});
+        let request = edit("deposit", &format!("D{number}"), change, json!([{"Content": {"amount": 1}}]));
+        let transaction = Transaction::new(Org::Bank.member(Role::Admin), serde_json::from_value(request).unwrap());
+        market.0.world.submit(&transaction, &market.0.model).unwrap();
+        market.0.world.last_commit.unwrap()
+    };
+    let mut listed = Vec::from_iter((0..100).map(|number| forge(number, "Bank")));
+    let unlisted = forge(100, "Bank");
+    listed.push(forge(101, "Farm"));
+
+    let network = &market.0.world.network;
+    let book = "cash".parse().unwrap();
+    network.nodes[&Org::Mill.name()].bookkeeping(&network.chain, |books| {
+        let findings = books.findings_in(&book, &BookView::Whole).unwrap();
+        assert_eq!(Vec::from_iter(findings.iter().map(|finding| finding.transaction)), listed);
+        assert_eq!(books.finding_on(&unlisted, &book, &BookView::Whole).unwrap().unwrap().code, "missing-signature");
+    });
 }
 
 #[test]

@@ -14,6 +14,7 @@ use minidlt_protocol::{
 
 use crate::{
     error::{Error, Result},
+    meter::{self, Stage},
     state::MemoryState,
 };
 
@@ -117,6 +118,7 @@ impl Chain {
     }
 
     fn validate(&self, header: &Header, transactions: &[SharedTransaction]) -> Result<()> {
+        let _stage = meter::enter(Stage::Verification);
         if transactions.iter().any(|transaction| self.transaction(&transaction.id).is_some()) {
             return Err(Error::refusal("invalid-block", "it repeats a committed transaction"));
         }
@@ -126,6 +128,7 @@ impl Chain {
     }
 
     fn execute(&mut self, header: Header, transactions: Vec<SharedTransaction>) -> Result<()> {
+        let _stage = meter::enter(Stage::Execution);
         let parsed = transactions.iter().map(|shared| &***shared);
         let execution = state::execute(&self.state, &self.registry, &self.head, &header, parsed, &ENGINE)?;
         let validators = self.registry.validators_at(header.height).clone();
@@ -144,12 +147,14 @@ impl Chain {
             ..self.head.clone()
         };
         if !execution.writes.is_empty() {
+            let _stage = meter::enter(Stage::State);
             self.head.state_version += 1;
             let update = state::update(&self.state, self.head.state_version, &execution.writes)?;
             self.head.state_root = update.root;
             Arc::make_mut(&mut self.state).apply(update);
         }
         for ((transaction, result), position) in transactions.iter().zip(&execution.outcomes).zip(0..) {
+            meter::count_written(transaction.size());
             let committed = CommittedTransaction {
                 height: header.height,
                 position,

@@ -16,6 +16,7 @@ mod client;
 mod error;
 mod inventory;
 mod keyring;
+pub mod meter;
 mod network;
 mod node;
 mod prover;

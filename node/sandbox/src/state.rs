@@ -7,6 +7,8 @@ use minidlt_protocol::{
     types::Hash,
 };
 
+use crate::meter::{self, Stage};
+
 #[derive(Clone, Default, PartialEq)]
 pub struct MemoryState {
     /// Copies share the values.
@@ -16,16 +18,20 @@ pub struct MemoryState {
 
 impl MemoryState {
     pub(crate) fn apply(&mut self, update: StateUpdate) {
+        meter::count_written(update.entries.iter().map(|(_, key, value)| key.len() + value.len()).sum());
+        let _stage = meter::enter(Stage::Sandbox);
         self.rows.extend(update.entries.into_iter().map(|(table, key, value)| ((table, key), value.into())));
     }
 }
 
 impl StateReader for MemoryState {
     fn get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, StateError> {
+        meter::count(|counts| counts.state_reads += 1);
         Ok(self.rows.get(&(table, key.to_vec())).map(|value| value.to_vec()))
     }
 
     fn range(&self, table: Table, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<Entry>, StateError> {
+        meter::count(|counts| counts.state_reads += 1);
         let rows = self.rows.range((table, from.to_vec())..(table, to.to_vec()));
         Ok(rows.take(limit).map(|((_, key), value)| (key.clone(), value.to_vec())).collect())
     }
@@ -33,6 +39,7 @@ impl StateReader for MemoryState {
 
 impl RecordReader for MemoryState {
     fn committed(&self, id: &Hash) -> Result<Option<CommittedTransaction>, StateError> {
+        meter::count(|counts| counts.state_reads += 1);
         Ok(self.transactions.get(id).cloned())
     }
 

@@ -24,6 +24,7 @@ use serde_json::{Value, json};
 
 use crate::{
     error::{Error, Result},
+    meter::{self, Stage},
     network::{Draft, Network},
 };
 
@@ -87,7 +88,7 @@ impl<'a> Client<'a> {
         let start = json!({"task": task, "sheet": sheet, "rows": rows, "seed": seed, "now": self.network.now.millis()});
         let start: Start = serde_json::from_value(start).map_err(|error| Error::refusal("bad-request", error))?;
         let mut machine = start.machine();
-        let mut step = machine.step();
+        let mut step = meter::within(Stage::Client, || machine.step());
         loop {
             let replies = match serde_json::from_value(step).map_err(Error::fault)? {
                 Step { done: Some(report), .. } => return Ok(report),
@@ -96,7 +97,8 @@ impl<'a> Client<'a> {
                 Step { requests, .. } => self.answer(requests)?,
             };
             let replies = json!({"replies": replies, "now": self.network.now.millis()});
-            step = machine.resume(serde_json::from_value(replies).map_err(Error::fault)?);
+            let replies = serde_json::from_value(replies).map_err(Error::fault)?;
+            step = meter::within(Stage::Client, || machine.resume(replies));
         }
     }
 

@@ -18,6 +18,7 @@ use super::Network;
 use crate::{
     chain::Chain,
     error::{Error, Result},
+    meter::{self, Stage},
     node::Node,
     state::MemoryState,
 };
@@ -45,6 +46,8 @@ impl Network {
         version: Option<u64>,
         cover: Cover,
     ) -> Result<ComparedRows> {
+        let _stage = meter::enter(Stage::Comparison);
+        meter::count(|counts| counts.compared_rows += asked.rows.len() as u64);
         let registry = &*self.chain.registry;
         let member = &caller.organisation;
         let mut node = ServingNode { node: self.node_of(member)?, chain: &self.chain, member, cover };

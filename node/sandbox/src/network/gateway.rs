@@ -10,11 +10,15 @@ use minidlt_protocol::{
 };
 
 use super::{Network, signing::Submission};
-use crate::error::{Error, Result};
+use crate::{
+    error::{Error, Result},
+    meter::{self, Stage},
+};
 
 impl Network {
     /// Submits it at the node of its author, which collects the endorsements of peers.
     pub fn submit(&mut self, submission: &Submission) -> Result<()> {
+        let _stage = meter::enter(Stage::Gateway);
         self.submitted.insert(submission.id, (&submission.transaction).into());
         let registry = self.chain.registry.clone();
         let transaction = without_withdrawn(self.verify(submission)?, &*self.chain.state, &registry)?;
@@ -35,6 +39,7 @@ impl Network {
 
     /// The checks that every node makes on arrival.
     pub fn verify(&self, submission: &Submission) -> Result<SharedTransaction> {
+        let _stage = meter::enter(Stage::Verification);
         if self.chain.transaction(&submission.id).is_some() {
             return Err(Refusal::AlreadyCommitted.into());
         }
@@ -89,6 +94,7 @@ impl Network {
     }
 
     fn ask(&mut self, peer: &Identity, transaction: &Transaction, contents: &[PrivateContent]) -> Result<Verdict> {
+        let _stage = meter::enter(Stage::Holder);
         let node = self.nodes.get_mut(&peer.organisation).ok_or_else(|| Error::fault(format!("there is no {peer}")))?;
         match node.hold(transaction, contents, &self.chain) {
             Ok(()) => {

@@ -14,7 +14,10 @@ use super::{
     Network,
     signing::{Draft, Submission},
 };
-use crate::error::{Error, Result};
+use crate::{
+    error::{Error, Result},
+    meter::{self, Stage},
+};
 
 impl Network {
     pub(super) fn decide_all(&mut self) -> Result<()> {
@@ -31,6 +34,7 @@ impl Network {
 
     /// What an honest keeper would decide now.
     pub fn draft_decision(&self, keeper: &Name) -> Result<Option<DecisionDraft>> {
+        let _stage = meter::enter(Stage::Keeper);
         let Ok(node) = self.node_of(keeper) else { return Ok(None) };
         let waiting = self.mempool.undecided().map(|shared| &***shared);
         let waiting = Vec::from_iter(waiting.filter(|transaction| transaction.check_time(self.now).is_ok()));
@@ -61,6 +65,7 @@ impl Network {
         let keeper = &author.organisation;
         let draft = Draft { contents: extracts, ..Operation::Decide(decision.clone().into()).into() };
         let submission = self.sign(author, draft)?;
+        let _stage = meter::enter(Stage::Keeper);
         if let Some(node) = self.nodes.get_mut(keeper) {
             for ((record, private), extract) in decision.records(submission.id, keeper).zip(submission.contents.clone())
             {

@@ -18,7 +18,10 @@ use minidlt_protocol::{
 };
 
 use super::Node;
-use crate::chain::Chain;
+use crate::{
+    chain::Chain,
+    meter::{self, Stage},
+};
 
 #[derive(Clone, Default)]
 pub(super) struct Books {
@@ -57,10 +60,12 @@ impl AuditStore for NodeStore<'_> {
 
 impl StateReader for Books {
     fn get(&self, _: Table, key: &[u8]) -> Result<Option<Vec<u8>>, StateError> {
+        meter::count(|counts| counts.state_reads += 1);
         Ok(self.rows.get(key).cloned())
     }
 
     fn range(&self, _: Table, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<Entry>, StateError> {
+        meter::count(|counts| counts.state_reads += 1);
         let rows = self.rows.range(from.to_vec()..to.to_vec()).take(limit);
         Ok(rows.map(|(key, row)| (key.clone(), row.clone())).collect())
     }
@@ -77,12 +82,13 @@ impl Node {
             ledger: &*chain.state,
             registry: &chain.registry,
             books: &self.books,
-            contents: &|id: &ContentId| Ok(self.vault.get(id).cloned()),
+            contents: &|id: &ContentId| Ok(self.vault.read(id)),
         })
     }
 
     /// Posts and checks the decisions that are new, or whose contents have arrived.
     pub(crate) fn audit(&mut self, chain: &Chain) -> Result<(), StateError> {
+        let _stage = meter::enter(Stage::Audit);
         for keeper in BTreeSet::from_iter(chain.registry.books.values().flat_map(|book| &book.keeper)) {
             match self.bookkeeping(chain, |books| books.course(keeper, self.books.followed.contains(keeper)))? {
                 Course::Ignore => {}
@@ -164,6 +170,7 @@ impl Node {
 
     fn store(&mut self, update: BookUpdate) {
         for (key, value) in update.writes {
+            meter::count_written(key.len() + value.as_ref().map_or(0, Vec::len));
             match value {
                 Some(value) => self.books.rows.insert(key.clone(), encode_row(&key, 0, Some(&value))),
                 None => self.books.rows.remove(&key),

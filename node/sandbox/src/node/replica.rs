@@ -10,6 +10,7 @@ use super::Node;
 use crate::{
     chain::Chain,
     error::{Error, Result},
+    meter::{self, Stage},
 };
 
 impl Node {
@@ -22,6 +23,7 @@ impl Node {
 
     /// Keeps a content if it is lacking, and has its root on the chain.
     pub fn receive(&mut self, record: Hash, content: &PrivateContent, chain: &Chain) -> Result<()> {
+        let _stage = meter::enter(Stage::Custody);
         if let Some(private) = chain.private_record(&record)?
             && check_root(&private.root, content).is_ok()
         {

@@ -15,7 +15,10 @@ use minidlt_protocol::{
 };
 
 use super::index::Index;
-use crate::chain::Chain;
+use crate::{
+    chain::Chain,
+    meter::{self, Stage},
+};
 
 #[derive(Clone)]
 pub struct Vault {
@@ -56,6 +59,12 @@ impl Vault {
         self.contents.get(id).map(Arc::as_ref)
     }
 
+    /// A copy for the rules.
+    pub(super) fn read(&self, id: &ContentId) -> Option<PrivateContent> {
+        meter::count(|counts| counts.vault_reads += 1);
+        self.get(id).cloned()
+    }
+
     /// All that is here, committed or not.
     pub fn stored(&self) -> Vec<ContentId> {
         self.contents.keys().copied().collect()
@@ -87,7 +96,10 @@ impl Vault {
             self.held.insert(id);
         }
         if !self.purged.contains(&id.record) {
-            self.contents.entry(id).or_insert_with(|| content.into());
+            self.contents.entry(id).or_insert_with(|| {
+                meter::count_written(content.record.as_bytes().len());
+                content.into()
+            });
         }
     }
 
@@ -124,6 +136,7 @@ impl Vault {
 
     /// Follows the chain to its head, and forgets what has expired.
     pub(crate) fn search(&mut self, chain: &Chain, now: Timestamp) -> Result<(), StateError> {
+        let _stage = meter::enter(Stage::Custody);
         let tenants = chain.registry.tenants(&self.own);
         if std::mem::replace(&mut self.arrivals, tenants.arrivals()) != tenants.arrivals() {
             self.searched = Height::GENESIS;
@@ -143,7 +156,7 @@ impl Vault {
             for (transaction, result) in block.transactions.iter().zip(&block.results) {
                 for change in InventoryChange::of_transaction(transaction, result.is_ok()) {
                     events.extend(search.events(&transaction.id, &change)?);
-                    self.index.apply(&change, tenants, chain)?;
+                    meter::within(Stage::Sandbox, || self.index.apply(&change, tenants, chain))?;
                 }
             }
         }

@@ -46,7 +46,7 @@ impl VaultView<'_> {
 
 impl Contents for VaultView<'_> {
     fn content(&self, id: &ContentId) -> Result<Option<PrivateContent>, StateError> {
-        Ok(self.vault.get(id).cloned())
+        Ok(self.vault.read(id))
     }
 
     fn is_shared(&self, id: &ContentId) -> Result<bool, StateError> {

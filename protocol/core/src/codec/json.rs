@@ -30,6 +30,7 @@ impl<'a> Json<'a> {
     }
 
     pub fn decode(self) -> Result<serde_json::Value, CodecError> {
+        super::decodings::add_if_content(self.0);
         super::reader::read(self.0).map_err(shape)
     }
 

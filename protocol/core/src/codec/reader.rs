@@ -60,6 +60,7 @@ impl de::Error for ReadError {
 
 /// Deserialises a value from scanned bytes.
 pub(super) fn read<'de, T: Deserialize<'de>>(scanned: &'de [u8]) -> Result<T, ReadError> {
+    super::decodings::add_bytes(scanned.len());
     let mut reader = Reader::new(scanned);
     let value = T::deserialize(&mut reader)?;
     reader.left_nothing(reader.bytes.len() - reader.at)?;

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Prints the tables of speed: each load on the nodes of two programs in turn, with the medians of some rounds. The first
-# program makes the load for both, but each submits its own sheet. Let nothing else run meanwhile.
+# program makes the load for both, but each runs its own day and sheet. Let nothing else run meanwhile.
 #
-#   integration/speed.sh PROGRAM EARLIER [ROUNDS]    EARLIER is an optimised build; 3 rounds take 15 minutes
+#   integration/speed.sh PROGRAM EARLIER [ROUNDS]    EARLIER is an optimised build; 3 rounds take an hour
 #
 # SPEED_ROWS is how the names of the rows to measure begin, SPEED_DURATION the time of each run, and SPEED_SHEET the
 # number of rows in the sheet.
@@ -37,17 +37,29 @@ table() {
         "| \($name) | '"$2"' |"'
 }
 
-# row NAME FLAG…
-row() {
+# measure NAME FLAG…: runs all rounds of `bench`.
+measure() {
     local round side
-    [[ "$1" == "${SPEED_ROWS:-}"* ]] || return 0
-    [[ "$*" != *--contract* ]] || "$root/integration/contracts/build.sh" "$work/modules" >&2
     for round in $(seq "$rounds"); do
         for side in earlier now; do
-            "${programs[now]}" bench --program "${programs[$side]}" --duration "${SPEED_DURATION:-10s}" "${@:2}" \
+            "${programs[now]}" bench --program "${programs[$side]}" "${@:2}" \
                 --json "$work/$side-$round.json" >/dev/null 2>"$work/errors" || die "$1: $(cat "$work/errors")"
         done
     done
+}
+
+# day NAME FLAG…
+day() {
+    [[ "$1" == "${SPEED_ROWS:-}"* ]] || return 0
+    measure "$@" --day --keys ed25519
+    table "$1" '\(both(.report_s)) | \(both(.match_s)) | \(both(.settle_s)) | \(both(.trades_per_s)) | \(both(.cpu_seconds)) | \(both(.peak_memory_mib))'
+}
+
+# row NAME FLAG…
+row() {
+    [[ "$1" == "${SPEED_ROWS:-}"* ]] || return 0
+    [[ "$*" != *--contract* ]] || "$root/integration/contracts/build.sh" "$work/modules" >&2
+    measure "$@" --duration "${SPEED_DURATION:-10s}"
     table "$1" '\(both(rate)) | \(both(cpu)) | \(both(.latency_p50_ms)) | \(both(of_nodes("peak_memory_mib") | max))'
 }
 
@@ -86,6 +98,14 @@ END
     table "sheet of $rows keyed rows" "\\(both($rows * 1000 / .)) | | |"
 }
 
+echo "| day | report, s | match, s | settle, s | trades a second | CPU, s | MiB of a process |"
+echo "|---|---:|---:|---:|---:|---:|---:|"
+day "day, two firms, public"
+day "day, two firms, private" --private
+day "day, seven firms, public" --firms 7
+day "day, seven firms, private" --firms 7 --private
+
+echo
 echo "| load | records or calls a second | CPU, µs for each on a node | latency, median, ms | MiB of a node |"
 echo "|---|---:|---:|---:|---:|"
 row "P-256" --keys p256

@@ -5,6 +5,7 @@ mod addresses;
 mod archive;
 mod balances;
 mod bench;
+mod bench_day;
 mod book_findings;
 mod book_losses;
 mod byzantine;

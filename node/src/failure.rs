@@ -295,6 +295,9 @@ impl From<BenchError> for Failure {
             | BenchError::Start(_)
             | BenchError::Ended { .. }
             | BenchError::NotReady { .. }
+            | BenchError::Stalled { .. }
+            | BenchError::Command { .. }
+            | BenchError::WrongOutcome { .. }
             | BenchError::NoPorts { .. }
             | BenchError::Preparing { .. }
             | BenchError::Unread { .. }

@@ -7,7 +7,10 @@ use std::{
 };
 
 use minidlt_client::{block_on, time::parse_duration};
-use minidlt_networks::bench::{self, Contract, Keyed, Plan};
+use minidlt_networks::bench::{
+    self, Contract, Keyed, Plan, Report,
+    day::{DayPlan, Market},
+};
 use minidlt_protocol::{crypto::KeyKind, limits::MAX_VALIDATORS, types::Name, vote::ConsensusMode};
 use thiserror::Error;
 
@@ -22,7 +25,19 @@ use crate::{
 ///
 /// Starts a temporary cluster on this machine, unless --network is given.
 #[derive(Debug, clap::Args)]
+#[command(group(clap::ArgGroup::new("market").multiple(true).conflicts_with_all(NOT_FOR_A_DAY)))]
 pub struct Bench {
+    /// Measure a settlement day through the real commands: firms report and match trades, and a depository settles them
+    #[arg(long, groups = ["series", "market"], help_heading = "Settlement day")]
+    day: bool,
+    /// Number of trades, at most 1000000
+    #[arg(long, value_name = "N", default_value_t = 20_000, value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
+    #[arg(group = "market", requires = "day", help_heading = "Settlement day")]
+    trades: u32,
+    /// Number of firms, from 2 to 30; each has a node, as have the depository and a regulator
+    #[arg(long, value_name = "N", default_value_t = 2, value_parser = clap::value_parser!(u8).range(2..=30))]
+    #[arg(group = "market", requires = "day", help_heading = "Settlement day")]
+    firms: u8,
     /// Number of nodes
     #[arg(long, value_name = "N", default_value_t = 4, value_parser = node_count, help_heading = "Temporary cluster")]
     nodes: usize,
@@ -38,7 +53,7 @@ pub struct Bench {
     /// Round-trip delay to add between nodes, in milliseconds
     #[arg(long, value_name = "MS", value_parser = clap::value_parser!(u64).range(1..=1_000), help_heading = "Temporary cluster")]
     delay: Option<u64>,
-    /// Run the nodes with this executable, such as an earlier release
+    /// Run the nodes, and the commands of --day, with this executable, such as an earlier release
     #[arg(long, value_name = "FILE", help_heading = "Temporary cluster")]
     program: Option<PathBuf>,
     /// Time to measure after a 2 s warm-up, such as 15s or 5m; at most 24h
@@ -75,7 +90,7 @@ pub struct Bench {
     /// Give the record type five ordinary checks
     #[arg(long, requires = "series", help_heading = "Workload")]
     checks: bool,
-    /// With --keyed or --moves: make the records private to two organisations
+    /// With --day, --keyed or --moves: make the records and books private
     #[arg(long, requires = "series", help_heading = "Workload")]
     private: bool,
     /// Also measure the latency of single records that another user submits during the load
@@ -94,6 +109,26 @@ pub struct Bench {
     #[arg(long, value_name = "DIR", conflicts_with_all = ["nodes", "down", "consensus", "keys", "delay", "program"])]
     network: Option<PathBuf>,
 }
+
+const NOT_FOR_A_DAY: [&str; 17] = [
+    "nodes",
+    "down",
+    "duration",
+    "rate",
+    "records_per_transaction",
+    "keyed",
+    "moves",
+    "accounts",
+    "busy_account",
+    "fill",
+    "random_keys",
+    "tally",
+    "checks",
+    "probe",
+    "contract",
+    "modules",
+    "network",
+];
 
 const LONGEST: Duration = Duration::from_secs(24 * 3600);
 
@@ -147,24 +182,50 @@ fn check_writable(file: &Path) -> Result<(), Failure> {
 impl Bench {
     pub fn run(self) -> Result<(), Failure> {
         self.json.as_deref().map_or(Ok(()), check_writable)?;
-        let (nodes, down, mode) = (self.nodes, self.down, ConsensusMode::from(self.consensus));
+        let report = if self.day { self.measure_day()? } else { self.measure_load()? };
+        // The result took long to measure, so it is printed even if the file cannot be written.
+        let printed = write!(say::lines(), "{report}");
+        if let Some(path) = &self.json {
+            write_file(path, report.to_json())?;
+        }
+        printed.map_err(Failure::from)
+    }
+
+    fn program(&self) -> Option<PathBuf> {
+        // A bare name would be searched in PATH.
+        self.program.as_ref().map(|program| Path::new(".").join(program))
+    }
+
+    fn measure_day(&self) -> Result<Report, Failure> {
+        let plan = DayPlan {
+            market: Market { trades: self.trades as usize, firms: self.firms.into(), private: self.private },
+            consensus: self.consensus.into(),
+            keys: self.keys,
+            delay: self.delay.map(Duration::from_millis),
+            program: self.program(),
+        };
+        Ok(block_on(bench::run_day(plan, &say::notices()))?)
+    }
+
+    fn measure_load(&self) -> Result<Report, Failure> {
+        let &Self { nodes, down, .. } = self;
+        let mode = ConsensusMode::from(self.consensus);
         let most = nodes - mode.quorum(nodes);
         if down > most {
             return Err(Failure::usage(TooManyDown { down, nodes, most }));
         }
-        let contract = self.contract.map(|name| Contract::read(name, &self.modules)).transpose()?;
+        let contract = self.contract.clone().map(|name| Contract::read(name, &self.modules)).transpose()?;
         let plan = Plan {
             nodes,
             down,
             consensus: mode,
             keys: self.keys,
             delay: self.delay.map(Duration::from_millis),
-            // A bare name would be searched in PATH.
-            program: self.program.map(|program| PathBuf::from(".").join(program)),
+            program: self.program(),
             duration: self.duration,
             rate_per_s: self.rate,
             records_per_transaction: self.records_per_transaction,
-            network: self.network,
+            network: self.network.clone(),
             probe: self.probe,
             contract,
             keyed: (self.keyed || self.moves).then_some(Keyed {
@@ -177,12 +238,6 @@ impl Bench {
                 busy_account: self.busy_account,
             }),
         };
-        let report = block_on(bench::run(plan, &say::notices()))?;
-        // The result took long to measure, so it is printed even if the file cannot be written.
-        let printed = write!(say::lines(), "{report}");
-        if let Some(path) = &self.json {
-            write_file(path, report.to_json())?;
-        }
-        printed.map_err(Failure::from)
+        Ok(block_on(bench::run(plan, &say::notices()))?)
     }
 }

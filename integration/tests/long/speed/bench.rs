@@ -13,13 +13,13 @@ use serde_json::Value;
 use crate::one_of_three;
 
 pub fn bench(name: &str, duration: &str, extra: &[&str]) -> Value {
+    figures_of(name, &[&["--duration", duration], extra].concat())
+}
+
+pub fn figures_of(name: &str, flags: &[&str]) -> Value {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let file = directory.path().join("bench.json");
-    run(Command::new(binary())
-        .args(["bench", "--duration", duration, "--json"])
-        .arg(&file)
-        .args(extra)
-        .current_dir(directory.path()));
+    run(Command::new(binary()).args(["bench", "--json"]).arg(&file).args(flags).current_dir(directory.path()));
     let json = fs::read_to_string(&file).expect("the bench writes its figures");
     println!("{name}: {json}");
     serde_json::from_str(&json).expect("JSON")

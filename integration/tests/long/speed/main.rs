@@ -6,6 +6,7 @@
 
 mod absence;
 mod bench;
+mod day;
 mod fairness;
 mod hosted;
 mod inbox;

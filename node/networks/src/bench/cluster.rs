@@ -15,7 +15,7 @@ use std::{
 
 use minidlt_client_base::{ClientError, Notices};
 use minidlt_config::network::{Local, Network, NetworkNode, PORT_STRIDE};
-use minidlt_protocol::genesis::Timeouts;
+use minidlt_protocol::{crypto::KeyKind, genesis::Timeouts, vote::ConsensusMode};
 
 use super::{delay::relay, error::BenchError, plan::Plan};
 use crate::{
@@ -51,33 +51,48 @@ impl Cluster {
         let base_port = free_ports(count)?;
         let local = Local { nodes: count, consensus, base_port };
         let network = Network { keys, ..Network::local(local).map_err(ClientError::from)? };
+        let mut cluster = Self::empty(notices)?;
+        let directory = cluster.directory.clone();
+        match &plan.program {
+            Some(program) => init_by(program, plan, base_port, &directory)?,
+            None => drop(lay_out(&network, &directory, &Stop::default())?),
+        }
+        cluster.launch(&network, &directory, plan.program.as_deref(), plan.delay)?;
+        Ok(cluster)
+    }
+
+    /// Only makes the directory.
+    pub fn empty(notices: Notices) -> Result<Self, BenchError> {
         let directory = env::temp_dir().join(format!("minidlt-bench-{}", std::process::id()));
         // The directory must be new: on drop it is removed, and one that exists may belong to somebody else.
         let made = DirBuilder::new().mode(PRIVATE_DIRECTORY).create(&directory);
         made.map_err(|reason| BenchError::File { path: directory.clone(), action: "be made", reason })?;
-        let mut cluster = Self { directory, nodes: Vec::new(), notices };
-        match &plan.program {
-            Some(program) => init_by(program, plan, base_port, &cluster.directory)?,
-            None => drop(lay_out(&network, &cluster.directory, &Stop::default())?),
-        }
-        let genesis = cluster.directory.join("genesis.yaml");
+        Ok(Self { directory, nodes: Vec::new(), notices })
+    }
+
+    /// Starts the nodes of a network that is laid out in `root`.
+    pub fn launch(
+        &mut self,
+        network: &Network,
+        root: &Path,
+        program: Option<&Path>,
+        delay: Option<Duration>,
+    ) -> Result<(), BenchError> {
+        let count = network.nodes.len();
+        let cores = thread::available_parallelism().map_or(1, usize::from);
+        let genesis = root.join("genesis.yaml");
         fs::read_to_string(&genesis)
-            .and_then(|text| {
-                fs::write(
-                    &genesis,
-                    scale_timeouts(&text, count, thread::available_parallelism().map_or(1, usize::from)),
-                )
-            })
+            .and_then(|text| fs::write(&genesis, scale_timeouts(&text, count, cores)))
             .map_err(|reason| BenchError::File { path: genesis, action: "be changed", reason })?;
         for node in &network.nodes {
-            let taken = |_| BenchError::NoPorts { wanted: count * usize::from(PORT_STRIDE), from: base_port };
-            let behind = plan.delay.map(|delay| relay_for(node, delay)).transpose().map_err(taken)?;
+            let taken = |_| BenchError::NoPorts { wanted: usize::from(PORTS_USED), from: node.port };
+            let behind = delay.map(|delay| relay_for(node, delay)).transpose().map_err(taken)?;
             let settings = behind.map(|address| ("MINIDLT_PEERS_LISTEN", address));
-            let (directory, health) = (cluster.directory.join(node.name.as_str()), loopback(node.health_port()));
-            let started = Node::start(plan.program.as_deref(), &directory, health, settings, CtrlC::ReachesNodes)?;
-            cluster.nodes.push(started);
+            let directory = root.join(node.name.as_str());
+            let health = loopback(node.health_port());
+            self.nodes.push(Node::start(program, &directory, health, settings, CtrlC::ReachesNodes)?);
         }
-        Ok(cluster)
+        Ok(())
     }
 
     pub fn directory(&self) -> &Path {
@@ -121,7 +136,7 @@ impl Cluster {
     }
 
     /// A node's name, and the end of its log.
-    fn told_by(&self, at: usize) -> (String, String) {
+    pub fn told_by(&self, at: usize) -> (String, String) {
         (self.nodes[at].name(), tail(&self.nodes[at].log()))
     }
 }
@@ -159,9 +174,7 @@ fn loopback(port: u16) -> SocketAddr {
 /// An earlier program cannot run a network with today's rules.
 fn init_by(program: &Path, plan: &Plan, base_port: u16, directory: &Path) -> Result<(), BenchError> {
     let failed = |reason| BenchError::File { path: program.into(), action: "lay out a network", reason };
-    let (Plan { nodes, keys, .. }, consensus) = (plan, serde_json::json!(plan.consensus));
-    let consensus = consensus.as_str().unwrap_or_default();
-    let flags = format!("init --nodes {nodes} --consensus {consensus} --keys {keys} --base-port {base_port} --dir");
+    let flags = format!("init --nodes {} {} --dir", plan.nodes, init_flags(plan.consensus, plan.keys, base_port));
     let ended = Command::new(program).args(flags.split(' ')).arg(directory).output().map_err(failed)?;
     if ended.status.success() && directory.join("genesis.yaml").exists() {
         return Ok(());
@@ -171,7 +184,13 @@ fn init_by(program: &Path, plan: &Plan, base_port: u16, directory: &Path) -> Res
     Err(failed(io::Error::other(reason)))
 }
 
-fn tail(log: &Path) -> String {
+pub fn init_flags(consensus: ConsensusMode, keys: KeyKind, base_port: u16) -> String {
+    let consensus = serde_json::json!(consensus);
+    format!("--consensus {} --keys {keys} --base-port {base_port}", consensus.as_str().unwrap_or_default())
+}
+
+/// The last lines of a log.
+pub fn tail(log: &Path) -> String {
     let text = fs::read(log).unwrap_or_default();
     let text = String::from_utf8_lossy(&text);
     let lines: Vec<&str> = text.lines().collect();
@@ -179,7 +198,7 @@ fn tail(log: &Path) -> String {
 }
 
 /// The first port of a range that has free ports for all nodes.
-fn free_ports(nodes: usize) -> Result<u16, BenchError> {
+pub fn free_ports(nodes: usize) -> Result<u16, BenchError> {
     let none = BenchError::NoPorts { wanted: nodes.saturating_mul(usize::from(PORT_STRIDE)), from: FIRST_PORT };
     let Some(row) = u16::try_from(nodes).ok().and_then(|nodes| nodes.checked_mul(PORT_STRIDE)) else {
         return Err(none);

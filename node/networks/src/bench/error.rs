@@ -23,6 +23,12 @@ pub enum BenchError {
     Ended { node: String, status: String, log: String },
     #[error("{node} was not ready within {seconds} s ({answer}); the end of its log:\n{log}")]
     NotReady { node: String, seconds: u64, answer: String, log: String },
+    #[error("{node} did not {goal} within {seconds} s; the end of its log:\n{log}")]
+    Stalled { node: String, goal: &'static str, seconds: u64, log: String },
+    #[error("`minidlt {arguments}` failed ({status}); the end of its output:\n{output}")]
+    Command { arguments: String, status: String, output: String },
+    #[error("all commands succeeded, but the result on {node} is wrong: {what}; report this as a bug")]
+    WrongOutcome { node: String, what: String },
     #[error("no range of {wanted} free ports was found starting at {from}")]
     NoPorts { wanted: usize, from: u16 },
     #[error("a transaction of the load would not be accepted: {0}; try fewer --records-per-transaction")]

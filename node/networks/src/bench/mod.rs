@@ -6,6 +6,7 @@
 //!
 //! | module | holds |
 //! |---|---|
+//! | [`day`] | a settlement day through the real commands, in place of a signed load |
 //! | `verify` | the time that one signature check takes |
 //! | `cluster` | a throwaway cluster of real node processes, which never outlives the bench |
 //! | `delay` | relays that put its nodes far apart |
@@ -18,6 +19,7 @@
 //! | `load` | sends what is due, and notes when it was committed |
 //! | `process`, `counters` | CPU time and memory of the nodes and of the bench itself; the nodes' own counters |
 //! | `progress` | the progress of the bench, reported if it is interrupted |
+//! | `throughput` | the rate, also of a run that is too short for its queue |
 //! | `report` | the result: flat keys with units |
 //!
 //! With a rate, transactions are scheduled beforehand, and latency counts from the scheduled moment. So the time that
@@ -28,6 +30,7 @@ mod calls;
 mod cluster;
 mod commit;
 mod counters;
+pub mod day;
 mod delay;
 mod error;
 mod keyed;
@@ -40,6 +43,7 @@ mod progress;
 mod report;
 mod sample;
 mod statistics;
+mod throughput;
 mod trade;
 mod users;
 mod verify;
@@ -59,11 +63,13 @@ pub use self::{
 };
 use self::{
     cluster::Cluster,
+    day::DayPlan,
     keyed::Series,
     pace::Pace,
     plan::{PROBER, TRADER, WARM_UP},
     progress::{Stage, Tracker},
     sample::Outcome,
+    throughput::Throughput,
     users::Users,
     workload::{Work, Workload},
 };
@@ -71,6 +77,8 @@ use crate::interrupt::Interrupts;
 
 /// Transactions that are kept under way if no rate is given.
 const MAX_UNDER_WAY: usize = 4_000;
+/// Records that are kept under way: about three full blocks. More would only wait, and delay the first blocks.
+const MAX_RECORDS_UNDER_WAY: usize = 100_000;
 /// Keyed records that are kept under way. Gateways execute each on arrival, so more would only delay the first block.
 const MAX_KEYED_UNDER_WAY: usize = 6_000;
 /// Private transactions that are kept under way. More would not be endorsed in time.
@@ -81,15 +89,28 @@ const PROBES_PER_S: f64 = 20.0;
 
 /// Runs the bench. Ctrl-C, SIGTERM and SIGHUP end it and the cluster.
 pub async fn run(plan: Plan, notices: &Notices) -> Result<Report, BenchError> {
+    let throwaway = plan.network.is_none();
+    until_signal(throwaway, async |tracker| measure(plan, tracker, notices).await).await
+}
+
+/// The same for a settlement day.
+pub async fn run_day(plan: DayPlan, notices: &Notices) -> Result<Report, BenchError> {
+    until_signal(true, async |tracker| day::measure(plan, &tracker, notices).await).await
+}
+
+async fn until_signal(
+    throwaway: bool,
+    bench: impl AsyncFnOnce(Tracker) -> Result<Report, BenchError>,
+) -> Result<Report, BenchError> {
     let mut interrupts = Interrupts::listen().map_err(BenchError::Signals)?;
-    let (tracker, throwaway) = (Tracker::default(), plan.network.is_none());
+    let tracker = Tracker::default();
     tokio::select! {
         // The signal comes first: Ctrl-C also ends the nodes, and the error must name the signal, not an ended node.
         biased;
         signal = interrupts.next() => {
             Err(BenchError::Interrupted { signal, reached: tracker.reached(), throwaway })
         }
-        report = measure(plan, tracker.clone(), notices) => report,
+        report = bench(tracker.clone()) => report,
     }
 }
 
@@ -135,8 +156,8 @@ async fn measure(mut plan: Plan, tracker: Tracker, notices: &Notices) -> Result<
     let bound_per_s = cores as f64 / (running.len() as f64 * signatures * verify_time.as_secs_f64());
 
     let most = if is_private { MAX_PRIVATE_UNDER_WAY } else { MAX_UNDER_WAY };
-    let of_keyed = MAX_KEYED_UNDER_WAY.div_ceil(plan.records_per_transaction).min(most);
-    let under_way = if plan.keyed.is_some() { of_keyed } else { most };
+    let most_records = if plan.keyed.is_some() { MAX_KEYED_UNDER_WAY } else { MAX_RECORDS_UNDER_WAY };
+    let under_way = most_records.div_ceil(plan.records_per_transaction).min(most);
     let pace = plan.rate_per_s.map_or(Pace::Closed { under_way }, |per_s| Pace::Open { per_s });
     let seconds = (WARM_UP + plan.duration).as_secs_f64();
     let by_records = cores as f64 / (running.len() as f64 * work.least_time().as_secs_f64());
@@ -188,6 +209,9 @@ async fn measure(mut plan: Plan, tracker: Tracker, notices: &Notices) -> Result<
     }
     if let Some(complaint) = &measured.complaint {
         notices.note(format_args!("not all were accepted, in the warm-up or later: {complaint}"));
+    }
+    if let Some(warning) = Throughput::of(&measured, plan.rate_per_s).warning() {
+        notices.warn(warning);
     }
     if measured.ran_out {
         let sent = measured.sent.len();

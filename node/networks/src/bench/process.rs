@@ -13,6 +13,9 @@ pub struct Usage {
 /// Clock ticks a second in `/proc`. Linux always shows 100 there.
 const TICKS_PER_S: f64 = 100.0;
 const KIB_PER_MIB: f64 = 1024.0;
+/// Fields of `/proc/PID/stat`, counted from 1: the user time of a process, and of its children. The system time follows each.
+const UTIME: usize = 14;
+const CUTIME: usize = 16;
 
 impl Usage {
     /// What a process has used; zero if it has ended.
@@ -27,20 +30,29 @@ impl Usage {
 
     /// Parses `/proc/PID/stat` and `/proc/PID/status`: see proc_pid_stat(5) and proc_pid_status(5).
     fn parse(stat: &str, status: &str) -> Option<Self> {
-        // The second field is the program's name in parentheses, which may hold any character. So fields are counted
-        // after the last parenthesis: utime and stime, fields 14 and 15, are at index 11 and 12 there.
-        let fields: Vec<&str> = stat.rsplit_once(')')?.1.split_whitespace().collect();
-        let ticks = |at: usize| fields.get(at)?.parse::<f64>().ok();
         let kib = |name: &str| {
             let line = status.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))?;
             line.split_whitespace().next()?.parse::<f64>().ok()
         };
         Some(Self {
-            cpu_seconds: (ticks(11)? + ticks(12)?) / TICKS_PER_S,
+            cpu_seconds: cpu_seconds(stat, UTIME)?,
             rss_mib: kib("VmRSS")? / KIB_PER_MIB,
             peak_mib: kib("VmHWM")? / KIB_PER_MIB,
         })
     }
+}
+
+/// The CPU time of all child processes that have ended and were waited for.
+pub fn children_cpu_seconds() -> f64 {
+    cpu_seconds(&fs::read_to_string("/proc/self/stat").unwrap_or_default(), CUTIME).unwrap_or_default()
+}
+
+fn cpu_seconds(stat: &str, field: usize) -> Option<f64> {
+    // The second field is the program's name in parentheses, which may hold any character. The third follows the last one.
+    let mut fields = stat.rsplit_once(')')?.1.split_whitespace().skip(field - 3);
+    let user: f64 = fields.next()?.parse().ok()?;
+    let system: f64 = fields.next()?.parse().ok()?;
+    Some((user + system) / TICKS_PER_S)
 }
 
 #[cfg(test)]

@@ -9,6 +9,7 @@ pub enum Stage {
     Filling,
     Signing,
     Loading,
+    Trading,
 }
 
 /// The stage of the bench, and the transactions since the start of the load.
@@ -27,6 +28,7 @@ impl fmt::Display for Position {
             Stage::Starting => f.write_str("starting: nothing was submitted"),
             Stage::Filling => f.write_str("filling the ledger: nothing was measured"),
             Stage::Signing => f.write_str("signing beforehand: nothing was submitted"),
+            Stage::Trading => f.write_str("running the day: there is no result"),
             Stage::Loading => {
                 let unknown = submitted.saturating_sub(committed + refused);
                 write!(f, "loading: {submitted} transactions submitted, {committed} committed, {refused} refused")?;

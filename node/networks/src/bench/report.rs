@@ -1,6 +1,6 @@
 //! The result of a bench, as flat keys with their units in their names.
 
-use std::{fmt, time::Duration};
+use std::{fmt, path::Path, time::Duration};
 
 use minidlt_protocol::vote::ConsensusMode;
 use serde_json::{Value, json};
@@ -11,7 +11,11 @@ use super::{
     plan::Plan,
     sample::Outcome,
     statistics::{percentile, ratio},
+    throughput::Throughput,
 };
+
+/// Longer keys widen their column.
+const KEY_WIDTH: usize = 28;
 
 /// What is known before the load.
 pub struct Facts<'a> {
@@ -31,12 +35,18 @@ pub struct Facts<'a> {
 pub struct Report(Vec<(String, Value)>);
 
 impl Report {
-    pub fn new(facts: &Facts<'_>, measured: &Measurement) -> Self {
+    /// The keys with which every report begins.
+    pub(super) fn begin(program: Option<&Path>) -> Self {
         let mut report = Self(Vec::new());
         report.add("version", json!(env!("CARGO_PKG_VERSION")));
-        if let Some(program) = &facts.plan.program {
+        if let Some(program) = program {
             report.add("program_of_nodes", json!(program.to_string_lossy()));
         }
+        report
+    }
+
+    pub fn new(facts: &Facts<'_>, measured: &Measurement) -> Self {
+        let mut report = Self::begin(facts.plan.program.as_deref());
         report.add("nodes", json!(facts.nodes));
         report.add("down", json!(facts.down));
         report.add("consensus", json!(facts.consensus));
@@ -68,11 +78,11 @@ impl Report {
         report
     }
 
-    fn add(&mut self, key: impl Into<String>, value: Value) {
+    pub(super) fn add(&mut self, key: impl Into<String>, value: Value) {
         self.0.push((key.into(), value));
     }
 
-    /// Counts are of the transactions scheduled in the measured time; rates are of the commits seen in it.
+    /// Counts are of the transactions scheduled in the measured time. For rates, see [`Throughput`].
     fn add_counts(&mut self, facts: &Facts<'_>, measured: &Measurement) {
         let scheduled = || measured.sent.iter().filter(|sent| measured.includes(sent.from));
         let count_of = |outcome: fn(Outcome) -> bool| scheduled().filter(|sent| outcome(sent.outcome)).count();
@@ -81,11 +91,13 @@ impl Report {
         self.add("refused", json!(count_of(|outcome| outcome == Outcome::Refused)));
         self.add("unanswered", json!(count_of(|outcome| outcome == Outcome::Unanswered)));
         self.add("pending_at_end", json!(count_of(|outcome| outcome == Outcome::UnderWay)));
-        let committed_per_s = measured.commits() as f64 / (measured.to - measured.from).as_secs_f64();
+        let throughput = Throughput::of(measured, facts.plan.rate_per_s);
+        let committed_per_s = throughput.per_s;
         self.add("committed_per_s", rounded(committed_per_s));
         let records = if facts.plan.contract.is_some() { 0 } else { facts.plan.records_per_transaction };
         self.add("records_per_s", rounded(committed_per_s * records as f64));
         self.add("ratio", rounded(ratio(committed_per_s, facts.bound_per_s)));
+        self.add("too_short", json!(throughput.needed_duration.is_some()));
         self.add("ran_out_of_transactions", json!(measured.ran_out));
         measured.why_idle().iter().for_each(|why| self.add("nothing_committed", json!(why)));
     }
@@ -149,12 +161,13 @@ impl Report {
 
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.iter().try_for_each(|(key, value)| writeln!(f, "{key:<28} {value}"))
+        let width = self.0.iter().map(|(key, _)| key.len()).fold(KEY_WIDTH, usize::max);
+        self.0.iter().try_for_each(|(key, value)| writeln!(f, "{key:<width$} {value}"))
     }
 }
 
 /// Rounds to three decimal places: none of these numbers is more precise.
-fn rounded(value: f64) -> Value {
+pub fn rounded(value: f64) -> Value {
     json!((value * 1e3).round() / 1e3)
 }
 

@@ -13,6 +13,7 @@ const AT_LEAST: usize = 256 << 10;
 
 thread_local! {
     static LIVE: Cell<usize> = const { Cell::new(0) };
+    static ALLOCATIONS: Cell<u64> = const { Cell::new(0) };
     static PEAK: Cell<usize> = const { Cell::new(0) };
 }
 
@@ -20,7 +21,13 @@ thread_local! {
 /// that set it as their global allocator.
 pub struct CountingAllocator;
 
+/// How often this thread has allocated or reallocated.
+pub fn allocations() -> u64 {
+    ALLOCATIONS.get()
+}
+
 fn taken(bytes: usize) {
+    ALLOCATIONS.set(ALLOCATIONS.get() + 1);
     let live = LIVE.get().saturating_add(bytes);
     LIVE.set(live);
     PEAK.set(PEAK.get().max(live));

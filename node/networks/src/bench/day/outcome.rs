@@ -21,8 +21,7 @@ pub async fn check(market: &Market, node: &NodeClient) -> Result<(), BenchError>
     for (book, expected) in market.closing_balances() {
         let query = BalancesQuery { limit: Some(PAGE_BALANCES), ..BalancesQuery::default() };
         let page = node.balances(&name(book), &query).await?;
-        compare(&page.balances, page.decimals.into(), expected)
-            .map_err(|what| wrong(format!("book {book}: {what}")))?;
+        compare(&page.balances, page.decimals, expected).map_err(|what| wrong(format!("book {book}: {what}")))?;
     }
     match status.books.iter().find(|book| book.difference.is_some()) {
         Some(book) => Err(wrong(format!("book {} differs from its records", book.name))),

@@ -62,7 +62,7 @@ pub use self::{
     gaps::{BlockedAccounts, MAX_LISTED_GAPS, UncheckedDecision},
     keeper::{DecisionDraft, KeeperChecks, Round},
     passed::PassedChecks,
-    recheck::{Recheck, Rechecked},
+    recheck::{CheckOutcome, Recheck},
     restating::{RestatedAccounts, SkippedRoots},
     review::RestatementError,
     view::{BookAudit, BookView, Bookkeeping, Difference, DifferenceKind, Position},

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, fmt};
 
-use super::recheck::Rechecked;
+use super::recheck::CheckOutcome;
 use crate::{
     keyed::Demand,
     private::{PrivateRecord, PrivateRefused},
@@ -25,13 +25,13 @@ impl Breach {
     pub(super) fn of(
         transaction: &Transaction,
         private: &PrivateRecord,
-        checked: &Rechecked,
+        checked: &CheckOutcome,
         registry: &Registry,
     ) -> Option<Self> {
         match checked {
-            Rechecked::Passed(report) => Self::of_signatures(transaction, private, report, registry),
-            Rechecked::Refused(refusal) => Some(Self::Rule(refusal.clone())),
-            Rechecked::Missing | Rechecked::Purged => None,
+            CheckOutcome::Passed(report) => Self::of_signatures(transaction, private, report, registry),
+            CheckOutcome::Refused(refusal) => Some(Self::Rule(refusal.clone())),
+            CheckOutcome::Missing | CheckOutcome::Purged => None,
         }
     }
 

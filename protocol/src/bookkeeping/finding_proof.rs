@@ -147,7 +147,7 @@ impl FindingProof {
         let rows = replaced
             .map(|(key, entry)| (Table::Current, key.clone(), encode_row(&key, 0, Some(&codec::encode(&entry)))));
         let ledger = Memory::of(Vec::from_iter(rows));
-        let disclosed = Disclosed(ids.into_iter().zip(&contents).collect());
+        let disclosed = Disclosure(ids.into_iter().zip(&contents).collect());
         let checked = Recheck::check_isolated(&transaction, position, &keeper, &ledger, &registry, &disclosed)?;
         let breach = Breach::of(&transaction, private, &checked, &registry);
         let breach = breach.filter(Breach::is_provable).ok_or(FindingError::NoBreach)?;
@@ -226,9 +226,9 @@ fn accepted(receipt: &Receipt, genesis: &Genesis) -> Result<Transaction, Finding
     }
 }
 
-struct Disclosed<'a>(BTreeMap<ContentId, &'a PrivateContent>);
+struct Disclosure<'a>(BTreeMap<ContentId, &'a PrivateContent>);
 
-impl Contents for Disclosed<'_> {
+impl Contents for Disclosure<'_> {
     fn content(&self, id: &ContentId) -> Result<Option<PrivateContent>, StateError> {
         Ok(self.0.get(id).copied().cloned())
     }

@@ -88,7 +88,7 @@ pub struct SkippedChecks {
 
 /// One transaction among [`SkippedChecks`].
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
-pub(super) struct Skipped {
+pub(super) struct SkippedTransaction {
     pub transaction: Hash,
     pub reason: SkipReason,
     pub books: BTreeSet<Name>,
@@ -123,11 +123,16 @@ pub(super) fn note_finding(rows: &mut Rows<'_>, book: &Name, finding: &Finding) 
 }
 
 /// Replaces what an earlier visit of this decision has noted.
-pub(super) fn note_skipped(rows: &mut Rows<'_>, keeper: &Name, number: u64, new: &[Skipped]) -> Result<(), StateError> {
+pub(super) fn note_skipped(
+    rows: &mut Rows<'_>,
+    keeper: &Name,
+    number: u64,
+    new: &[SkippedTransaction],
+) -> Result<(), StateError> {
     let old = rows.change(skipped_key(keeper, number), |known| std::mem::replace(known, new.to_vec()))?;
     for (all, is_listed) in [(old.as_slice(), false), (new, true)] {
         let mut lists = BTreeSet::new();
-        for Skipped { reason, books, holders, .. } in all {
+        for SkippedTransaction { reason, books, holders, .. } in all {
             for viewer in holders.iter().map(Some).chain([None]) {
                 lists.extend(books.iter().map(|book| reason.decisions(book, viewer)));
             }
@@ -167,7 +172,7 @@ impl Bookkeeping<'_> {
             while transactions.len() < MAX_LISTED_GAPS
                 && let Some(number) = numbers.after(&rows, last)?
             {
-                let mut noted: Vec<Skipped> = rows.get(&skipped_key(self.keeper_of(book)?, number))?;
+                let mut noted: Vec<SkippedTransaction> = rows.get(&skipped_key(self.keeper_of(book)?, number))?;
                 noted.retain(|skipped| {
                     skipped.reason == reason && skipped.books.contains(book) && view.includes_any(&skipped.holders)
                 });

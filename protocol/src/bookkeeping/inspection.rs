@@ -17,8 +17,8 @@ use super::{
     audited_contents::AuditedContents,
     breach::Breach,
     definitions::{definition_keys, has_references, versions_for},
-    findings::{Finding, SkipReason, Skipped},
-    recheck::{Recheck, Rechecked},
+    findings::{Finding, SkipReason, SkippedTransaction},
+    recheck::{CheckOutcome, Recheck},
     registries::RegistryHistory,
     view::Bookkeeping,
     visit::{AuditStore, CommittedDecision},
@@ -41,7 +41,7 @@ const AWAITED_TARGETS: usize = 16;
 pub(super) struct Inspection {
     /// Each with the books of its transaction.
     pub findings: Vec<(BTreeSet<Name>, Finding)>,
-    pub skipped: Vec<Skipped>,
+    pub skipped: Vec<SkippedTransaction>,
     /// With these, more could be checked.
     pub awaited: BTreeSet<ContentId>,
     /// Whether the node's index was not ready, so that all must be repeated.
@@ -91,9 +91,9 @@ impl<'i, 'a> Inspector<'i, 'a> {
             }
             let whole = recheck.check(transaction)?;
             let is_partial = match &whole {
-                Rechecked::Passed(report) => report.is_partial,
-                Rechecked::Missing | Rechecked::Purged => !search.1.is_empty(),
-                Rechecked::Refused(_) => false,
+                CheckOutcome::Passed(report) => report.is_partial,
+                CheckOutcome::Missing | CheckOutcome::Purged => !search.1.is_empty(),
+                CheckOutcome::Refused(_) => false,
             };
             if is_partial {
                 self.skip(transaction, SkipReason::References);
@@ -142,15 +142,15 @@ impl<'i, 'a> Inspector<'i, 'a> {
     }
 
     /// Notes the first breach in a transaction. `whole` is the result of checking all its records together.
-    fn judge(&mut self, transaction: &Transaction, whole: Rechecked) -> Result<(), StateError> {
-        if matches!(&whole, Rechecked::Passed(report) if !report.has_other_needs) {
+    fn judge(&mut self, transaction: &Transaction, whole: CheckOutcome) -> Result<(), StateError> {
+        if matches!(&whole, CheckOutcome::Passed(report) if !report.has_other_needs) {
             return Ok(());
         }
         for (position, private) in transaction.private_records().iter().enumerate() {
             let mut holder = self.keeper;
             let mut checked = self.check_alone(transaction, position, holder, self.registry)?;
             let joined = private.joining.iter().find(|name| self.books.tenants().contains(name));
-            if let (Rechecked::Missing, Some(joined)) = (&checked, joined) {
+            if let (CheckOutcome::Missing, Some(joined)) = (&checked, joined) {
                 self.skip(transaction, SkipReason::Joined);
                 holder = joined;
                 checked = self.check_alone(transaction, position, holder, self.registry)?;
@@ -163,7 +163,7 @@ impl<'i, 'a> Inspector<'i, 'a> {
             self.report(transaction, position, &breach, holder == self.keeper && breach.is_provable());
             return Ok(());
         }
-        if let Rechecked::Refused(refusal) = whole
+        if let CheckOutcome::Refused(refusal) = whole
             && self.keeper_rechecks()
         {
             let position = refusal.details().remove(0).index.unwrap_or_default();
@@ -178,7 +178,7 @@ impl<'i, 'a> Inspector<'i, 'a> {
         position: usize,
         holder: &Name,
         registry: &Registry,
-    ) -> Result<Rechecked, StateError> {
+    ) -> Result<CheckOutcome, StateError> {
         Recheck::check_isolated(transaction, position, holder, self.books.ledger, registry, self.contents)
     }
 
@@ -216,7 +216,7 @@ impl<'i, 'a> Inspector<'i, 'a> {
         let mut holders = transaction.holders().unwrap_or_default().to_vec();
         holders.retain(|holder| self.books.tenants().contains(holder));
         let books = self.books_of(transaction);
-        self.found.skipped.push(Skipped { transaction: transaction.id, reason, books, holders });
+        self.found.skipped.push(SkippedTransaction { transaction: transaction.id, reason, books, holders });
     }
 
     fn report(&mut self, transaction: &Transaction, position: usize, breach: &Breach, provable: bool) {

@@ -9,7 +9,7 @@ use super::{
     definitions::has_references,
     entry::{Entry, Obstacle},
     extract::Drafts,
-    recheck::{Recheck, Rechecked},
+    recheck::{CheckOutcome, Recheck},
     view::Bookkeeping,
 };
 use crate::{
@@ -185,12 +185,12 @@ impl<'a> Bookkeeping<'a> {
         }
         let created = Vec::from_iter(entries.iter().filter_map(|entry| Some((entry.private, entry.new_id.clone()?))));
         match so_far.scrutiny.as_ref().map(|scrutiny| self.recheck(transaction, &created, scrutiny)).transpose()? {
-            None | Some(Rechecked::Passed(_)) => {}
-            Some(Rechecked::Missing) => {
+            None | Some(CheckOutcome::Passed(_)) => {}
+            Some(CheckOutcome::Missing) => {
                 so_far.unsettled.extend(balances());
                 return Ok(Verdict::Wait);
             }
-            Some(Rechecked::Purged | Rechecked::Refused(_)) => return Ok(Verdict::Refuse),
+            Some(CheckOutcome::Purged | CheckOutcome::Refused(_)) => return Ok(Verdict::Refuse),
         }
         let (mut sizes, mut extracts) = (so_far.sizes.clone(), ExtractReaders::new());
         transaction.add_extracts(&mut extracts, registry);
@@ -231,7 +231,7 @@ impl<'a> Bookkeeping<'a> {
         transaction: &Transaction,
         created: &[(&PrivateRecord, RecordId)],
         Scrutiny { recheck, has_passed }: &Scrutiny<'_>,
-    ) -> Result<Rechecked, StateError> {
+    ) -> Result<CheckOutcome, StateError> {
         if has_passed(&transaction.id) && !has_references(transaction, self.registry) {
             recheck.check_keys(created, &transaction.author.organisation)
         } else {

@@ -17,7 +17,7 @@ use crate::{
 
 #[derive(Debug)]
 #[non_exhaustive]
-pub enum Rechecked {
+pub enum CheckOutcome {
     Passed(CheckReport),
     /// A content that the organisation should have, or its index, is not here.
     Missing,
@@ -26,7 +26,7 @@ pub enum Rechecked {
     Refused(Refusal),
 }
 
-impl Rechecked {
+impl CheckOutcome {
     fn of(checked: Result<CheckReport, HoldingsError>) -> Result<Self, StateError> {
         match checked {
             Ok(report) => Ok(Self::Passed(report)),
@@ -99,7 +99,7 @@ impl<'a> Recheck<'a> {
     }
 
     /// Checks the next transaction of the decision.
-    pub fn check(&self, transaction: &Transaction) -> Result<Rechecked, StateError> {
+    pub fn check(&self, transaction: &Transaction) -> Result<CheckOutcome, StateError> {
         self.check_records(transaction, transaction.private_ids(), &self.holdings())
     }
 
@@ -111,7 +111,7 @@ impl<'a> Recheck<'a> {
         ledger: &'a dyn StateReader,
         registry: &'a Registry,
         contents: &'a dyn Contents,
-    ) -> Result<Rechecked, StateError> {
+    ) -> Result<CheckOutcome, StateError> {
         let recheck = Self::new(ledger, registry, contents, own, Moment::LATEST);
         recheck.check_records(transaction, transaction.private_ids().nth(position), &recheck.holdings().isolated())
     }
@@ -121,24 +121,24 @@ impl<'a> Recheck<'a> {
         transaction: &Transaction,
         records: impl IntoIterator<Item = (Hash, &'t PrivateRecord)>,
         holdings: &Holdings<'_, Self>,
-    ) -> Result<Rechecked, StateError> {
+    ) -> Result<CheckOutcome, StateError> {
         let mut rows = Vec::new();
         for (record, private) in records {
             // A content is found by its root, so that needs no check.
             let Some(content) = self.contents.content(&ContentId { record, root: private.root })? else {
-                return Ok(if self.is_purged(private)? { Rechecked::Purged } else { Rechecked::Missing });
+                return Ok(if self.is_purged(private)? { CheckOutcome::Purged } else { CheckOutcome::Missing });
             };
             if content.author != transaction.author {
-                return Ok(Rechecked::Refused(PrivateRefused::ContentAuthor(content.author).into()));
+                return Ok(CheckOutcome::Refused(PrivateRefused::ContentAuthor(content.author).into()));
             }
             if let Err(refused) = private.check_type(&content, self.registry) {
-                return Ok(Rechecked::Refused(refused.into()));
+                return Ok(CheckOutcome::Refused(refused.into()));
             }
             rows.push((private, content));
         }
         let rows = Vec::from_iter(rows.iter().map(|(private, content)| (*private, content)));
         let lifetime = transaction.created..=transaction.expires;
-        Rechecked::of(holdings.report(&[], &rows, &transaction.author.organisation, &lifetime))
+        CheckOutcome::of(holdings.report(&[], &rows, &transaction.author.organisation, &lifetime))
     }
 
     /// Checks only that the keys of these new records are still free.
@@ -146,10 +146,10 @@ impl<'a> Recheck<'a> {
         &self,
         created: &[(&PrivateRecord, RecordId)],
         author: &Name,
-    ) -> Result<Rechecked, StateError> {
+    ) -> Result<CheckOutcome, StateError> {
         let holdings = self.holdings();
         let checked = created.iter().try_for_each(|(private, id)| holdings.check_new_key(id, private, author));
-        Rechecked::of(checked.map(|()| CheckReport::default()))
+        CheckOutcome::of(checked.map(|()| CheckReport::default()))
     }
 
     fn is_purged(&self, private: &PrivateRecord) -> Result<bool, StateError> {

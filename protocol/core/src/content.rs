@@ -38,6 +38,12 @@ impl Content {
         Self::new(codec::encode(part))
     }
 
+    /// Equals [`Self::from_json`] for a value that writes the members of objects in order, and no byte strings.
+    #[doc(hidden)]
+    pub fn from_sorted(value: &impl Serialize) -> Self {
+        Self::new(codec::encode(value))
+    }
+
     pub fn to_json(&self) -> Result<serde_json::Value, CodecError> {
         self.in_place()?.decode()
     }

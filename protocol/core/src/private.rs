@@ -10,15 +10,18 @@
 //! The author is hashed together with the root of this tree. Otherwise, anybody could submit the root that he finds on the
 //! ledger as his own record, and prove its fields once they are disclosed.
 
+mod canonical;
 mod contents;
 
 use std::fmt;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_bytes::Bytes;
 use serde_json::json;
 use thiserror::Error;
 
+use self::canonical::canonical_bytes;
 pub use self::contents::PrivateContents;
 use crate::{
     codec::{self, CodecError, Json, clip},
@@ -78,6 +81,16 @@ pub struct SaltedField {
     /// Whether it is a file that is attached to the record, and not one of the record's own fields.
     #[serde(default, skip_serializing_if = "is_false")]
     pub attachment: bool,
+}
+
+/// A [`SaltedField`] that borrows its parts.
+#[derive(Serialize)]
+struct Leaf<'a> {
+    name: &'a str,
+    value: &'a Bytes,
+    salt: Hash,
+    #[serde(skip_serializing_if = "is_false")]
+    attachment: bool,
 }
 
 /// For fields that are left out if they are `false`.
@@ -140,10 +153,17 @@ impl PrivateContent {
 
     /// The leaves of the tree.
     pub fn leaves(&self) -> Result<Vec<Hash>, PrivateError> {
-        let fields = self.fields()?;
-        let count = fields.len().next_power_of_two().max(LEAST_LEAVES);
-        let others = (fields.len()..count).map(|at| merkle::leaf_hash(self.salt(at as u64).as_bytes()));
-        let mut leaves: Vec<Hash> = fields.iter().map(SaltedField::leaf).chain(others).collect();
+        let fields = fields_of(&self.record, &self.attachments)?;
+        let count = (fields.len() + self.attachments.len()).next_power_of_two().max(LEAST_LEAVES);
+        let mut leaves = Vec::with_capacity(count);
+        let mut add = |name: &str, value: &[u8], attachment| {
+            let leaf = Leaf { name, value: Bytes::new(value), salt: self.salt(leaves.len() as u64), attachment };
+            leaves.push(merkle::leaf_hash(&codec::encode(&leaf)));
+        };
+        fields.iter().for_each(|(name, value)| add(name, &canonical_bytes(*value), false));
+        self.attachments.iter().for_each(|file| add(&file.name, file.value().as_bytes(), true));
+        let unused = leaves.len()..count;
+        leaves.extend(unused.map(|at| merkle::leaf_hash(self.salt(at as u64).as_bytes())));
         leaves.sort_unstable();
         Ok(leaves)
     }

@@ -6,7 +6,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use serde_json::json;
 
 use super::{entry::Entry, view::Bookkeeping};
 use crate::{
@@ -44,6 +43,52 @@ impl Extract {
     pub fn of(content: &PrivateContent) -> Option<Self> {
         serde_json::from_value(content.record.to_json().ok()?).ok()
     }
+
+    /// Its JSON. It has thousands of lines, so no tree of values is built for that.
+    #[doc(hidden)]
+    pub fn to_content(&self) -> Content {
+        let lines = self.lines.iter().map(SortedLine::of).collect();
+        Content::from_sorted(&SortedExtract { assets: &self.assets, lines })
+    }
+}
+
+/// This and its parts have their fields in the order of their names.
+#[derive(Serialize)]
+struct SortedExtract<'a> {
+    assets: &'a [String],
+    lines: Vec<SortedLine<'a>>,
+}
+
+#[derive(Serialize)]
+struct SortedLine<'a> {
+    account: &'a str,
+    asset: &'a str,
+    movement: SortedMovement<'a>,
+}
+
+#[derive(Serialize)]
+struct SortedMovement<'a> {
+    amount: &'a Decimal,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    counterparty: &'a Option<String>,
+    key: &'a str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    owner: &'a Option<Name>,
+    reserved: &'a Decimal,
+    revision: &'a u64,
+    transaction: String,
+    #[serde(rename = "type")]
+    record_type: &'a Name,
+}
+
+impl<'a> SortedLine<'a> {
+    fn of(ExtractLine { account, asset, movement }: &'a ExtractLine) -> Self {
+        let Movement { record_type, key, owner, revision, transaction, counterparty, amount, reserved } = movement;
+        let transaction = transaction.to_string();
+        let movement =
+            SortedMovement { amount, counterparty, key, owner, reserved, revision, transaction, record_type };
+        Self { account, asset, movement }
+    }
 }
 
 /// An extract while it is gathered.
@@ -62,7 +107,7 @@ impl Draft {
     /// `author` is that of the decision.
     pub fn content(&self, author: &Identity, (book, organisation): (&Name, &Name)) -> PrivateContent {
         let seed = inner_hash(&self.seed, &crate::keyed::digest(&codec::encode(&(book, organisation))));
-        PrivateContent::new(author.clone(), *seed.as_bytes(), Content::from_json(&json!(self.extract)))
+        PrivateContent::new(author.clone(), *seed.as_bytes(), self.extract.to_content())
     }
 }
 
@@ -88,12 +133,22 @@ impl Bookkeeping<'_> {
         rules: RulesVersion,
         entries: Vec<Entry<'_>>,
     ) {
-        for entry @ Entry { private, books, secret, .. } in &entries {
-            for (book, holder) in books.iter().flat_map(|book| private.holders.iter().map(move |it| (*book, it))) {
-                let key = (book.clone(), holder.clone());
-                let draft = drafts.0.entry(key).or_default();
-                draft.seed = inner_hash(&draft.seed, secret);
-                draft.extract.assets.extend(self.asset(book, entry).filter(|_| holder == keeper).map(String::from));
+        for alike in
+            entries.chunk_by(|entry, next| entry.books == next.books && entry.private.holders == next.private.holders)
+        {
+            let Entry { private, books, .. } = &alike[0];
+            // Extracts with the same records so far have the same seed, which is hashed once.
+            let mut seeds = BTreeMap::new();
+            let extend = |seed: &Hash| alike.iter().fold(*seed, |seed, entry| inner_hash(&seed, &entry.secret));
+            for (book, holder) in
+                books.iter().flat_map(|book| private.holders.iter().map(move |holder| (*book, holder)))
+            {
+                let draft = drafts.0.entry((book.clone(), holder.clone())).or_default();
+                draft.seed = *seeds.entry(draft.seed).or_insert_with_key(extend);
+                if holder == keeper {
+                    let assets = alike.iter().filter_map(|entry| self.asset(book, entry));
+                    draft.extract.assets.extend(assets.map(String::from));
+                }
             }
         }
         let records = Vec::from_iter(entries.into_iter().map(|entry| entry.moved));

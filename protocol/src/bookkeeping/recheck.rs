@@ -1,7 +1,7 @@
 //! Repeats the holders' check for the transactions of a decision. Its keeper and its auditors see the same ledger: that
 //! of the block which the decision names, with the transactions that it has accepted so far.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, rc::Rc};
 
 use super::{view::Bookkeeping, visit::CommittedDecision};
 use crate::{
@@ -224,7 +224,7 @@ impl Contents for Recheck<'_> {
         self.contents.late_revisions(record_type, limit)
     }
 
-    fn purged_scopes(&self, record_type: &Name) -> Result<Vec<Scope>, HoldingsError> {
+    fn purged_scopes(&self, record_type: &Name) -> Result<Rc<[Scope]>, HoldingsError> {
         self.contents.purged_scopes(record_type)
     }
 }

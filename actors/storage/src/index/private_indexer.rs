@@ -21,7 +21,7 @@ use minidlt_protocol::{
     private::{ContentId, PrivateRecord, Purge},
     registry::{RecordType, Registry},
     state::StateError,
-    tagged::{Location, Scope, TagTable},
+    tagged::{Location, Scope, Standing, TagTable},
     transaction::Content,
     types::{Hash, Height, Name},
 };
@@ -326,17 +326,21 @@ impl<'a> Writer<'a> {
     fn add_committed(&mut self, id: &Hash, private: &PrivateRecord, to: &Name) -> Result<(), Failure> {
         let Some((scope, keyed)) = Scope::of(private).zip(private.keyed) else { return Ok(()) };
         let (Some(tag), table) = (keyed.tag(), TagTable::at(&self.state, Moment::LATEST)) else { return Ok(()) };
+        let Some(last) = table.last_near(&scope, Some(tag), keyed.revision())? else { return Ok(()) };
+        let is_purged = last.standing == Standing::Purged;
+        let made = if last.revision == keyed.revision() {
+            Some(last)
+        } else {
+            table.get(&scope, Some(tag), keyed.revision())?
+        };
         // The loser of a race has the tag of the winner.
-        let made = table.get(&scope, Some(tag), keyed.revision())?.filter(|made| made.content().record == *id);
-        let Some(made) = made else { return Ok(()) };
+        let Some(made) = made.filter(|made| made.content().record == *id) else { return Ok(()) };
+        let partition = self.vault.partition(&scope.record_type, to);
         let location = Location { owner: made.owner.clone(), first_holders: scope.holders, tag: *tag };
-        self.add(
-            &self.vault.partition(&scope.record_type, to),
-            &location,
-            &made.content(),
-            awaited_as(to, &made.readers),
-        )
-        .map(drop)
+        if !(is_purged && self.is_erased(&partition, &location, &made.content())?) {
+            self.add_kept(&partition, &location, &made.content(), awaited_as(to, &made.readers))?;
+        }
+        Ok(())
     }
 
     /// Adds the entries of a revision. Returns `false` if its content is awaited.
@@ -348,9 +352,17 @@ impl<'a> Writer<'a> {
         awaited: &[u8],
     ) -> Result<bool, Failure> {
         // The vault may not have seen the purge yet, and a sweep would miss new entries.
-        if self.is_erased(partition, location, id)? {
-            return Ok(true);
-        }
+        Ok(self.is_erased(partition, location, id)? || self.add_kept(partition, location, id, awaited)?)
+    }
+
+    /// The same for a revision that no purge erases.
+    fn add_kept(
+        &mut self,
+        partition: &Partition,
+        location: &Location,
+        id: &ContentId,
+        awaited: &[u8],
+    ) -> Result<bool, Failure> {
         let content = self.vault.get(id)?.map(|content| content.record);
         if content.is_none() && self.vault.is_purged(&id.record)? {
             return Ok(true);

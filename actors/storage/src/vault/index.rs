@@ -22,6 +22,7 @@ use std::{
     collections::BTreeMap,
     iter,
     path::Path,
+    rc::Rc,
     sync::{Condvar, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
@@ -73,7 +74,11 @@ pub struct Partition {
 impl Partition {
     pub fn prefix(&self, parts: &[&[u8]]) -> Vec<u8> {
         let hosted = self.hosted.as_ref().map_or(["", ""], |name| ["@", name.as_str()]).map(str::as_bytes);
-        [self.record_type.as_str().as_bytes(), hosted[0], hosted[1], &[0], &parts.concat()].concat()
+        let own = [self.record_type.as_str().as_bytes(), hosted[0], hosted[1], &[0]];
+        let parts = own.iter().chain(parts);
+        let mut prefix = Vec::with_capacity(parts.clone().map(|part| part.len()).sum());
+        parts.for_each(|part| prefix.extend_from_slice(part));
+        prefix
     }
 
     pub fn of_entry(entry: &[u8]) -> Option<Self> {
@@ -206,7 +211,7 @@ pub struct IndexedContents<'a> {
     pub(super) missed: Cell<Option<Hash>>,
     unknown_keys: RefCell<BTreeMap<TypeAndOwner, Option<Hash>>>,
     /// A keeper asks for these with each new record.
-    purged_scopes: RefCell<BTreeMap<Name, Vec<Scope>>>,
+    purged_scopes: RefCell<BTreeMap<Name, Rc<[Scope]>>>,
 }
 
 type TypeAndOwner = (Name, Option<Name>);
@@ -347,7 +352,7 @@ impl Contents for IndexedContents<'_> {
         Ok(self.gaps.borrow().values().any(|gap| gap.record_type.as_ref() == Some(record_type) && !gap.written_off))
     }
 
-    fn purged_scopes(&self, record_type: &Name) -> Result<Vec<Scope>, HoldingsError> {
+    fn purged_scopes(&self, record_type: &Name) -> Result<Rc<[Scope]>, HoldingsError> {
         if let Some(known) = self.purged_scopes.borrow().get(record_type) {
             return Ok(known.clone());
         }
@@ -359,6 +364,7 @@ impl Contents for IndexedContents<'_> {
             let holders = codec::decode(&entry?[prefix.len()..], MAX_ENTRY_BYTES).ok();
             scopes.extend(holders.map(|holders| Scope { record_type: record_type.clone(), holders }));
         }
+        let scopes = Rc::<[Scope]>::from(scopes);
         self.purged_scopes.borrow_mut().insert(record_type.clone(), scopes.clone());
         Ok(scopes)
     }

@@ -1,6 +1,6 @@
 //! A vault as one organisation reads it.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{collections::BTreeSet, rc::Rc, sync::Arc};
 
 use minidlt_protocol::{
     custody::VaultNotes as _,
@@ -68,7 +68,7 @@ impl Contents for VaultView<'_> {
         Ok(awaited.any(|revision| !self.vault.is_written_off(&revision.id.record, self.organisation)))
     }
 
-    fn purged_scopes(&self, record_type: &Name) -> Result<Vec<Scope>, HoldingsError> {
+    fn purged_scopes(&self, record_type: &Name) -> Result<Rc<[Scope]>, HoldingsError> {
         Ok(self.vault.index.purged_scopes.iter().filter(|scope| scope.record_type == *record_type).cloned().collect())
     }
 

@@ -30,10 +30,18 @@ fn upgrade_key(scope: &Scope, tag: &Hash) -> Vec<u8> {
 }
 
 impl<R: StateReader + ?Sized> TagTable<'_, R> {
+    fn adoption(&self) -> Result<Option<Moment>, StateError> {
+        if let Some(known) = self.adoption.get() {
+            return Ok(*known);
+        }
+        let adoption = self.permanent(LEGACY_UNTIL)?.map(|(created, height)| Moment { created, height });
+        Ok(*self.adoption.get_or_init(|| adoption))
+    }
+
     /// The rules under which books were posted at this moment. The registry may be older or newer than that.
     pub fn rules_of_books(&self, moment: Moment, registry: &Registry) -> Result<RulesVersion, StateError> {
-        Ok(match self.permanent(LEGACY_UNTIL)? {
-            Some((created, height)) if moment < (Moment { created, height }) => RulesVersion::FOURTH,
+        Ok(match self.adoption()? {
+            Some(adoption) if moment < adoption => RulesVersion::FOURTH,
             Some(_) => RulesVersion::FIFTH,
             None => registry.rules,
         })
@@ -50,8 +58,8 @@ impl<R: StateReader + ?Sized> TagTable<'_, R> {
         if registry.rules < RulesVersion::FIFTH || registry.keeper_of(&scope.record_type).is_none() {
             return Ok(false);
         }
-        let Some((created, height)) = self.permanent(LEGACY_UNTIL)? else { return Ok(false) };
-        if self.get(scope, Some(tag), 1)?.is_some_and(|first| first.moment() > Moment { created, height }) {
+        let Some(adoption) = self.adoption()? else { return Ok(false) };
+        if self.get(scope, Some(tag), 1)?.is_some_and(|first| first.moment() > adoption) {
             return Ok(false);
         }
         // When a ledger is checked, the state also has later upgrades.

@@ -1,14 +1,15 @@
 //! The private records that one organisation has: where they are in the state, and their revisions.
 
-use std::{cell::RefCell, collections::BTreeMap, rc::Rc};
+use std::{cell::RefCell, collections::BTreeMap};
 
 use hmac::{Hmac, Mac as _};
 use sha2::Sha256;
 
+pub use super::contents::{Contents, HoldingsError, Location};
 use super::table::{Scope, Standing, TagEntry, TagTable};
 use crate::{
     keyed::{EditRefusal, Lookup, Moment, RecordId, keyed_type, split_name},
-    private::{ContentId, PrivateRefused, Purges, without},
+    private::{PrivateRefused, Purges, without},
     registry::Registry,
 };
 use minidlt_core::{
@@ -20,83 +21,6 @@ use minidlt_state::{StateError, StateReader};
 
 /// Limit: revisions of a private record that are read for its links and documents, or for a join.
 pub const MAX_LOOKBACK: u64 = 1_000;
-
-/// The private contents that a node has.
-pub trait Contents {
-    fn content(&self, id: &ContentId) -> Result<Option<PrivateContent>, StateError>;
-    /// Whether the organisation got by a share a content that is here, and that does not name it. A host has contents of
-    /// several organisations.
-    fn is_shared(&self, _: &ContentId) -> Result<bool, StateError> {
-        Ok(true)
-    }
-
-    /// Whether it got by a share a content that is missing.
-    fn lacks_share(&self, _: &ContentId) -> Result<bool, StateError> {
-        Ok(false)
-    }
-
-    /// The records with this key, of any owner, of which the node has a committed revision. An index that is not ready
-    /// answers [`PrivateRefused::NotHere`].
-    fn locate(&self, record_type: &Name, key: &str) -> Result<Vec<Location>, HoldingsError>;
-
-    /// Whether the organisation should have a record of this type, and cannot tell its key because all its revisions are
-    /// missing. `owner` is `None` where keys are common.
-    fn has_unknown_key(&self, _record_type: &Name, _owner: Option<&Name>) -> Result<bool, HoldingsError> {
-        Ok(false)
-    }
-
-    /// Whether a revision of this type is missing, and not written off.
-    fn awaits_any(&self, _record_type: &Name) -> Result<bool, HoldingsError> {
-        Ok(false)
-    }
-
-    /// The scopes of a type in which a record was purged: at least those that this organisation is in.
-    fn purged_scopes(&self, _record_type: &Name) -> Result<Vec<Scope>, HoldingsError> {
-        Ok(vec![])
-    }
-
-    /// The first revisions of a type that the organisation should have, and that have not arrived.
-    fn late_revisions(&self, _record_type: &Name, _limit: usize) -> Result<Vec<ContentId>, HoldingsError> {
-        Ok(vec![])
-    }
-
-    /// Whether the organisation has accepted the loss of a content.
-    fn is_written_off(&self, _: &ContentId) -> Result<bool, StateError> {
-        Ok(false)
-    }
-}
-
-/// What leads from a key to a record's entries in the state.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Location {
-    pub owner: Name,
-    pub first_holders: Vec<Name>,
-    pub tag: Hash,
-}
-
-#[derive(Debug)]
-pub enum HoldingsError {
-    State(StateError),
-    Refused(PrivateRefused),
-}
-
-impl From<StateError> for HoldingsError {
-    fn from(error: StateError) -> Self {
-        Self::State(error)
-    }
-}
-
-impl From<PrivateRefused> for HoldingsError {
-    fn from(refused: PrivateRefused) -> Self {
-        Self::Refused(refused)
-    }
-}
-
-impl From<EditRefusal> for HoldingsError {
-    fn from(refusal: EditRefusal) -> Self {
-        Self::Refused(refusal.into())
-    }
-}
 
 /// A private record, without its contents.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -139,7 +63,6 @@ pub struct Holdings<'a, R: ?Sized> {
     pub(super) are_books_behind: bool,
     /// See [`Self::isolated`].
     pub(super) is_isolated: bool,
-    pub(super) purged_scopes: RefCell<BTreeMap<Name, Rc<[Scope]>>>,
     secrets: RefCell<BTreeMap<Scope, Option<Hmac<Sha256>>>>,
 }
 
@@ -155,7 +78,6 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
             books: None,
             are_books_behind: false,
             is_isolated: false,
-            purged_scopes: RefCell::default(),
             secrets: RefCell::default(),
         }
     }
@@ -236,7 +158,8 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
         let needs_index = rules.private.is_some() || !holders.contains(self.own);
         let mut locations = if needs_index { self.contents.locate(record_type, key)? } else { vec![] };
         let scope = Scope { record_type: record_type.clone(), holders: holders.to_vec() };
-        for owner in holders {
+        // A common key has the same tag for all owners.
+        for owner in holders.iter().take(if rules.common { 1 } else { holders.len() }) {
             let tag = match self.tag(&scope, &RecordId::new(record_type, rules, key.into(), owner)) {
                 // Without the secret, the records that are here can still be read and amended.
                 Err(HoldingsError::Refused(PrivateRefused::NotHere)) => {
@@ -255,15 +178,21 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
             [] => Ok::<_, StateError>(held.last.standing != Standing::Purged || self.keeps_some(held)?),
             _ => Ok([&held.scope.holders, held.holders()].into_iter().any(|these| these == holders || these == others)),
         };
-        let mut all = BTreeMap::new();
+        // The index and the secret mostly lead to the same record, which is read once.
+        let identity = |location: &Location| {
+            ((!rules.common).then(|| location.owner.clone()), location.first_holders.clone(), location.tag)
+        };
+        locations.sort_by_cached_key(identity);
+        locations.dedup_by_key(|location| identity(location));
+        let mut all = Vec::new();
         for location in locations {
             if let Some(held) = self.located((record_type, key), location, moment)?
                 && is_wanted(&held)?
             {
-                all.insert((held.id.clone(), held.scope.clone(), held.tag), held);
+                all.push(held);
             }
         }
-        Ok(all.into_values().collect())
+        Ok(all)
     }
 
     fn partial_purges(&self, held: &HeldRecord) -> Result<Option<Purges>, StateError> {

@@ -11,11 +11,11 @@
 //!
 //! | module | holds |
 //! |---|---|
-//! | `table` | what the state has of them, and their execution |
+//! | `scope`, `table` | what the state has of them, and their execution |
 //! | `endorsers` | the `needs` of a step that no holder can veto |
 //! | `absence` | when execution lets a revision do without some of its holders |
 //! | `needs` | the signatures that a content asks for, as others may see them |
-//! | `holdings` | the records that one organisation has |
+//! | `contents`, `holdings` | the records that one organisation has |
 //! | `parties` | who holds a revision, and what a new holder gets |
 //! | `targets` | which records a private one may name |
 //! | `kept_targets`, `bought` | the same for a keeper, and for the buyer of an asset |
@@ -28,6 +28,7 @@ mod absence;
 mod bought;
 mod check;
 mod content_checks;
+mod contents;
 mod endorsers;
 mod fields;
 mod holdings;
@@ -35,6 +36,7 @@ mod kept_targets;
 mod needs;
 mod parties;
 mod purge;
+mod scope;
 mod table;
 mod targets;
 mod view;

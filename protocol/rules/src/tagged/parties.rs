@@ -1,6 +1,6 @@
 //! Who holds a revision, and what a new holder gets. The author's node derives this, and each holder again.
 
-use std::{borrow::Cow, collections::BTreeSet, rc::Rc};
+use std::{borrow::Cow, collections::BTreeSet};
 
 use serde_json::Value;
 
@@ -94,7 +94,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         if self.registry.rules < Basis::SINCE || self.occasion == Occasion::Audit {
             return Ok(());
         }
-        let scopes = self.purged_scopes_of(&id.record_type)?;
+        let scopes = self.contents.purged_scopes(&id.record_type)?;
         for scope in scopes.iter().filter(|scope| id.owner.iter().all(|owner| scope.holders.contains(owner))) {
             let tag = match self.tag(scope, id) {
                 Err(HoldingsError::Refused(PrivateRefused::NotHere)) if !self.awaits_secret(scope, author)? => None,
@@ -108,15 +108,6 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
             }
         }
         Ok(())
-    }
-
-    fn purged_scopes_of(&self, record_type: &Name) -> Result<Rc<[Scope]>, HoldingsError> {
-        if let Some(known) = self.purged_scopes.borrow().get(record_type) {
-            return Ok(known.clone());
-        }
-        let scopes = Rc::<[Scope]>::from(self.contents.purged_scopes(record_type)?);
-        self.purged_scopes.borrow_mut().insert(record_type.clone(), scopes.clone());
-        Ok(scopes)
     }
 
     /// Whether a missing secret stops the author. The gaps of others do not, if it has that secret itself.

@@ -1,13 +1,14 @@
 //! What the state has of private records with a key: one entry for each revision, which never changes. The current
 //! revision is the last one. So an earlier moment needs no earlier version of the tree.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, sync::OnceLock};
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
-use sha2::{Digest as _, Sha256};
 
+use super::scope::RevisionKeys;
+pub use super::scope::{MAX_SCOPES, Scope};
 use crate::{
-    keyed::{EditRefusal, Moment, Origin, RecordConsent, TAGS, VersionRefusal, terms_of},
+    keyed::{EditRefusal, Moment, Origin, RecordConsent, VersionRefusal, terms_of},
     private::{ContentId, CustodyChange, PrivateEdit, PrivateRecord, PrivateRefused, Purge, Purges, private_id},
     registry::Registry,
 };
@@ -18,77 +19,10 @@ use minidlt_core::{
 };
 use minidlt_state::{self as state, StateError, StateReader, StateRow, Writes};
 
-/// Limit: most lists of holders of one type in which a node looks for the key of a row that is to be public. It does not
-/// look in further ones.
-pub const MAX_SCOPES: usize = 4_096;
+/// Where a search begins. From here, a record with one or two revisions takes two reads.
+const USUAL_LAST: u64 = 2;
 
 pub(super) const NOT_CURRENT: &str = "a record with moves is purged by naming its current revision";
-
-/// The records among which a key is unique, and which have one secret.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Scope {
-    pub record_type: Name,
-    /// Those of a record's first revision, in order.
-    pub holders: Vec<Name>,
-}
-
-impl Scope {
-    /// `None` if the record has no key.
-    pub fn of(private: &PrivateRecord) -> Option<Self> {
-        let record_type = private.keyed.and(private.record_type.clone())?;
-        let first = if private.first_holders.is_empty() { &private.holders } else { &private.first_holders };
-        Some(Self { record_type, holders: first.clone() })
-    }
-
-    /// What tells the record with this tag from all others. It covers the holders, so others cannot take a tag that they
-    /// see on its way.
-    pub fn record(&self, tag: &Hash) -> Hash {
-        Hash::from_bytes(Sha256::digest(codec::encode(&(&self.record_type, &self.holders, tag))).into())
-    }
-
-    /// The same for a revision. `None` if it has no key.
-    pub fn record_of(private: &PrivateRecord) -> Option<Hash> {
-        Some(Self::of(private)?.record(private.keyed?.tag()?))
-    }
-
-    /// The key of a revision in the state; without a tag, that of the secret. This names the holders, so the scopes of a
-    /// type can be listed.
-    pub fn state_key(&self, tag: Option<&Hash>, revision: u64) -> Vec<u8> {
-        let Self { record_type, holders } = self;
-        let key = match tag {
-            Some(tag) => format!("{TAGS}{}", self.record(tag)),
-            None => secrets_of(record_type) + &holders.iter().map(Name::as_str).collect::<Vec<_>>().join(","),
-        };
-        format!("{key}/{revision}\0").into_bytes()
-    }
-
-    /// Whether any holders have a secret for a type. Otherwise it has no private records.
-    pub fn exists_for(reader: &(impl StateReader + ?Sized), record_type: &Name) -> Result<bool, StateError> {
-        let from = secrets_of(record_type).into_bytes();
-        Ok(!state::range(reader, u64::MAX, &from, &[from.as_slice(), &[u8::MAX]].concat(), 1)?.is_empty())
-    }
-
-    /// Those of a type that have a secret, and among whose holders an organisation is.
-    pub fn all(
-        reader: &(impl StateReader + ?Sized),
-        record_type: &Name,
-        holder: &Name,
-    ) -> Result<Vec<Self>, StateError> {
-        let from = secrets_of(record_type).into_bytes();
-        let rows = state::range(reader, u64::MAX, &from, &[from.as_slice(), &[u8::MAX]].concat(), MAX_SCOPES)?;
-        let scope = |(key, _): &StateRow| {
-            let (holders, _) = std::str::from_utf8(key.get(from.len()..)?).ok()?.split_once('/')?;
-            let holders: Vec<Name> = holders.split(',').map(|name| name.parse().ok()).collect::<Option<_>>()?;
-            holders.contains(holder).then(|| Self { record_type: record_type.clone(), holders })
-        };
-        Ok(rows.iter().filter_map(scope).collect())
-    }
-}
-
-/// What the keys of a type's secrets begin with.
-fn secrets_of(record_type: &Name) -> String {
-    format!("{TAGS}~{record_type}/")
-}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -175,11 +109,13 @@ pub struct TagTable<'a, R: ?Sized> {
     pending: Option<&'a Writes>,
     /// The version of the state in which the signers of purges are read.
     version: u64,
+    /// When the network adopted version 5 of the rules. Each row of a batch asks for it.
+    pub(super) adoption: OnceLock<Option<Moment>>,
 }
 
 impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
     pub fn at(reader: &'a R, moment: Moment) -> Self {
-        Self { reader, moment, pending: None, version: u64::MAX }
+        Self { reader, moment, pending: None, version: u64::MAX, adoption: OnceLock::new() }
     }
 
     /// Without the signers of purges after this version of the state.
@@ -189,39 +125,53 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
 
     /// With these writes on top.
     pub fn with(self, pending: &'a Writes) -> Self {
-        Self { pending: Some(pending), ..self }
+        Self { pending: Some(pending), adoption: OnceLock::new(), ..self }
     }
 
     /// One revision of the record with this tag. Without a tag, the first is the secret.
     pub fn get(&self, scope: &Scope, tag: Option<&Hash>, revision: u64) -> Result<Option<TagEntry>, StateError> {
-        let key = scope.state_key(tag, revision);
-        if let Some(written) = self.pending.and_then(|pending| pending.get(&key)) {
-            return written.as_deref().map(TagEntry::decode).transpose();
+        self.entry(&scope.state_key(tag, revision))
+    }
+
+    fn entry(&self, key: &[u8]) -> Result<Option<TagEntry>, StateError> {
+        let entry = self.value(key)?.as_deref().map(TagEntry::decode).transpose()?;
+        let is_pending = || self.pending.is_some_and(|pending| pending.contains_key(key));
+        Ok(entry.filter(|entry| entry.moment() <= self.moment || is_pending()))
+    }
+
+    /// At any moment.
+    fn value(&self, key: &[u8]) -> Result<Option<Vec<u8>>, StateError> {
+        match self.pending.and_then(|pending| pending.get(key)) {
+            Some(written) => Ok(written.clone()),
+            None => state::value(self.reader, u64::MAX, key),
         }
-        let stored = state::value(self.reader, u64::MAX, &key)?.as_deref().map(TagEntry::decode).transpose()?;
-        Ok(stored.filter(|entry| entry.moment() <= self.moment))
     }
 
     /// The value of a key that is written only once, at any moment.
     pub(super) fn permanent<T: DeserializeOwned>(&self, key: &[u8]) -> Result<Option<T>, StateError> {
-        let value = match self.pending.and_then(|pending| pending.get(key)) {
-            Some(written) => written.clone(),
-            None => state::value(self.reader, u64::MAX, key)?,
-        };
-        let decoded = value.map(|bytes| codec::decode(&bytes, bytes.len())).transpose();
+        let decoded = self.value(key)?.map(|bytes| codec::decode(&bytes, bytes.len())).transpose();
         decoded.map_err(|error| StateError(format!("{}: {error}", key.escape_ascii())))
     }
 
-    /// The last entry of the record with this tag. The steps double until they overshoot, and then halve.
+    /// The last entry of the record with this tag.
     pub fn last(&self, scope: &Scope, tag: Option<&Hash>) -> Result<Option<TagEntry>, StateError> {
-        let (mut last, mut step, mut grows) = (None::<TagEntry>, 1_u64, true);
-        while step > 0 {
-            let found = self.get(scope, tag, last.as_ref().map_or(0, |last| last.revision).saturating_add(step))?;
-            grows &= found.is_some();
-            step = if grows { step.saturating_mul(2) } else { step / 2 };
-            last = found.or(last);
+        self.last_near(scope, tag, USUAL_LAST)
+    }
+
+    /// The same. It takes only two reads if it has the expected number.
+    pub fn last_near(&self, scope: &Scope, tag: Option<&Hash>, expected: u64) -> Result<Option<TagEntry>, StateError> {
+        self.last_of(&scope.keys(tag), expected)
+    }
+
+    fn last_of(&self, keys: &RevisionKeys, expected: u64) -> Result<Option<TagEntry>, StateError> {
+        let newest = find_last(expected, |revision| self.value(&keys.of(revision)))?;
+        match newest.as_deref().map(TagEntry::decode).transpose()? {
+            // Only a look into the past must decode the entries on its way.
+            Some(newest) if newest.moment() > self.moment => {
+                find_last(expected, |revision| self.entry(&keys.of(revision)))
+            }
+            newest => Ok(newest),
         }
-        Ok(last)
     }
 
     /// The current holders of the record that this is a revision of.
@@ -314,7 +264,8 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
         origin: &Origin<'_>,
     ) -> Result<Result<Option<StateRow>, PrivateRefused>, StateError> {
         let Some((scope, keyed)) = Scope::of(private).zip(private.keyed) else { return Ok(Ok(None)) };
-        let last = self.last(&scope, keyed.tag())?;
+        let keys = scope.keys(keyed.tag());
+        let last = self.last_of(&keys, keyed.replaces().unwrap_or(1))?;
         let conflict = match (&last, keyed.replaces()) {
             (Some(_), _) if keyed == PrivateEdit::Secret => return Ok(Err(PrivateRefused::SecretTaken)),
             (None, None) => None,
@@ -343,7 +294,7 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
         let (readers, consent) = (private.readers.clone(), private.consent.clone());
         let entry =
             TagEntry { holders, readers, index, consent, ..TagEntry::after(last, standing, private.root, origin) };
-        Ok(Ok(Some(write(&scope, keyed.tag(), &entry))))
+        Ok(Ok(Some(write(&keys, &entry))))
     }
 
     /// What the purge of the private record `id` writes, or why it fails. Nothing if that has no key.
@@ -365,7 +316,7 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
             return Ok(Err(NOT_CURRENT));
         }
         let end = last.map(|last| TagEntry::after(Some(last), Standing::Purged, Hash::ZERO, origin));
-        Ok(Ok(end.map(|end| write(&scope, keyed.tag(), &end))))
+        Ok(Ok(end.map(|end| write(&scope.keys(keyed.tag()), &end))))
     }
 
     /// The ids of all revisions of the record that this is one of. Empty if it has no key.
@@ -390,6 +341,29 @@ fn version_conflict(private: &PrivateRecord, last: &TagEntry, registry: &Registr
     (named != own).then_some(EditRefusal::StaleTerms { named, found })
 }
 
-fn write(scope: &Scope, tag: Option<&Hash>, entry: &TagEntry) -> StateRow {
-    (scope.state_key(tag, entry.revision), Some(codec::encode(entry)))
+fn write(keys: &RevisionKeys, entry: &TagEntry) -> StateRow {
+    (keys.of(entry.revision), Some(codec::encode(entry)))
+}
+
+/// The last of items that are numbered from 1 without gaps. The steps double until they overshoot, and then halve.
+fn find_last<T>(expected: u64, read: impl Fn(u64) -> Result<Option<T>, StateError>) -> Result<Option<T>, StateError> {
+    let start = expected.max(1);
+    let mut last = None;
+    let mut highest_found = 0;
+    let mut lowest_absent = None;
+    let mut next = start;
+    while next > highest_found {
+        match read(next)? {
+            Some(item) => {
+                last = Some(item);
+                highest_found = next;
+            }
+            None => lowest_absent = Some(next),
+        }
+        next = match lowest_absent {
+            Some(absent) => u64::midpoint(highest_found, absent),
+            None => next.saturating_add((next - start).max(1)),
+        };
+    }
+    Ok(last)
 }

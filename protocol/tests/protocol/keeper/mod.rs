@@ -6,6 +6,7 @@ mod depot;
 mod losses;
 mod lossy;
 mod self_transfers;
+mod shortcuts;
 
 use minidlt_protocol::{
     block::{CertifiedBlock, SharedTransaction},

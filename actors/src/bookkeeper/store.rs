@@ -11,17 +11,21 @@ use minidlt_protocol::{
     tagged::Contents,
     types::{Hash, Height, Name},
 };
-use minidlt_storage::{ledger::reader::Reader, vault::Vault};
+use minidlt_storage::{
+    ledger::reader::Reader,
+    vault::{BulkReader, Vault},
+};
 
 pub struct NodeStore<'a> {
     reader: &'a Reader,
     vault: &'a Vault,
+    notes: BulkReader<'a>,
     state: SharedReader,
 }
 
 impl<'a> NodeStore<'a> {
     pub fn new(reader: &'a Reader, vault: &'a Vault) -> Self {
-        Self { reader, vault, state: reader.state() }
+        Self { reader, vault, notes: vault.bulk_reader(), state: reader.state() }
     }
 }
 
@@ -39,7 +43,7 @@ impl AuditStore for NodeStore<'_> {
     }
 
     fn is_erased(&self, record: &Hash) -> Result<bool, StateError> {
-        self.vault.is_purged_for_any(record).map_err(|error| StateError(error.to_string()))
+        self.notes.is_purged_for_any(record).map_err(|error| StateError(error.to_string()))
     }
 
     fn has_passed(&self, transaction: &Hash, registry: &Arc<Registry>) -> bool {

@@ -13,7 +13,7 @@ use minidlt_services::{blocking, members::Members, private_records::Sources};
 use minidlt_storage::{
     fatal,
     ledger::reader::{CommittedPrivate, ReadError, Reader},
-    vault::{FetchedContent, MissingAttachment, Vault, VaultError},
+    vault::{BulkReader, FetchedContent, MissingAttachment, Vault, VaultError},
 };
 use thiserror::Error;
 
@@ -105,13 +105,14 @@ impl Worker {
     pub fn needs(&self, ids: &[ContentId], connected: &BTreeSet<Identity>) -> Result<Vec<Need>, DiskError> {
         let mut sources = Sources::new(&self.reader, self.reader.registry());
         let has_room = ids.is_empty() || self.vault.has_room()?;
+        let notes = self.vault.bulk_reader();
         let mut needs = Vec::new();
         for &id in ids {
-            if !self.vault.is_lacking(&id)? {
+            if !notes.is_lacking(&id)? {
                 continue;
             }
             let Some(CommittedRecord { private, is_public, .. }) = self.committed(&id.record)? else { continue };
-            let recipients = self.vault.recipients(&id.record, &private)?;
+            let recipients = notes.recipients(&id.record, &private)?;
             if !is_public
                 && !self.vault.is_wanted(&id.record, &recipients, self.reader.registry().tenants(&self.organisation))?
             {
@@ -161,21 +162,29 @@ impl Worker {
     /// Whether this node lacks a committed attachment, and may tell that to nodes of this organisation.
     pub fn admits_lack(&self, organisation: &Name, id: &ContentId) -> Result<bool, DiskError> {
         let Some(committed) = self.committed(&id.record)? else { return Ok(false) };
-        Ok(self.may_have(organisation, &id.record, &committed)? && !self.vault.holds(id)?)
+        Ok(self.may_have(&self.vault.bulk_reader(), organisation, &id.record, &committed)? && !self.vault.holds(id)?)
     }
 
     /// Whether nodes of this organisation may have what belongs to a record on the ledger.
-    fn may_have(&self, organisation: &Name, record: &Hash, committed: &CommittedRecord) -> Result<bool, DiskError> {
+    fn may_have(
+        &self,
+        notes: &BulkReader<'_>,
+        organisation: &Name,
+        record: &Hash,
+        committed: &CommittedRecord,
+    ) -> Result<bool, DiskError> {
         let registry = self.reader.registry();
-        Ok(committed.is_public || self.vault.may_send(record, &committed.private, registry.tenants(organisation))?)
+        Ok(committed.is_public || notes.may_send(record, &committed.private, registry.tenants(organisation))?)
     }
 
     /// The contents that nodes of this organisation may have, as many as fit into a message.
     pub fn find_for(&self, organisation: &Name, ids: &[Hash]) -> Result<Vec<(Hash, PrivateContent)>, DiskError> {
-        let (mut found, mut bytes) = (Vec::new(), 0);
+        let notes = self.vault.bulk_reader();
+        let mut found = Vec::new();
+        let mut bytes = 0;
         for id in ids {
             let Some(committed) = self.committed(id)? else { continue };
-            let content = match self.may_have(organisation, id, &committed)? {
+            let content = match self.may_have(&notes, organisation, id, &committed)? {
                 true => self.vault.get(&ContentId { record: *id, root: committed.private.root })?,
                 false => None,
             };
@@ -193,7 +202,7 @@ impl Worker {
     /// says so, or because they are asked to endorse the record.
     pub fn pieces_for(&self, organisation: &Name, id: &ContentId, from: u64) -> Result<Vec<(u64, Vec<u8>)>, DiskError> {
         let may_have = match self.committed(&id.record)? {
-            Some(committed) => self.may_have(organisation, &id.record, &committed)?,
+            Some(committed) => self.may_have(&self.vault.bulk_reader(), organisation, &id.record, &committed)?,
             None => *organisation == self.organisation || self.vault.is_document(id)?,
         };
         let registry = self.reader.registry();

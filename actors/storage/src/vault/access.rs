@@ -56,6 +56,11 @@ impl MemberView<'_> {
 impl Vault {
     /// The content, if it is here. A damaged one is taken for a lost one.
     pub fn get(&self, id: &ContentId) -> Result<Option<PrivateContent>, VaultError> {
+        self.keys.decrypted(id).map_or_else(|| self.load(id), |decrypted| Ok(Some(decrypted.content.clone())))
+    }
+
+    /// The same from the disk, even if it is in memory.
+    pub(super) fn load(&self, id: &ContentId) -> Result<Option<PrivateContent>, VaultError> {
         if let Ok(content) = self.open_content(id)?.transpose() {
             return Ok(content);
         }
@@ -93,17 +98,18 @@ impl Vault {
 
     /// Decrypts a content. `None` if it is not here, and a reason if it is damaged.
     pub(super) fn open_content(&self, id: &ContentId) -> Result<Option<Result<PrivateContent, String>>, VaultError> {
-        let Some(Entry { slot, .. }) = self.read(ENTRY, id)? else { return Ok(None) };
+        let epoch = self.keys.epoch();
+        let Some(entry) = self.read::<Entry>(ENTRY, id)? else { return Ok(None) };
         let sealed = self.db.get_pinned(rows::key(SEALED, id)).map_err(|error| self.failed(error))?;
         let Some(sealed) = sealed else { return Ok(Some(Err("its bytes are gone".into()))) };
-        let key = self.keys.get(slot).map_err(|error| self.failed(error))?;
-        Ok(Some(key.ok_or_else(|| "it has no key".into()).and_then(|key| cipher::open(id, &key, &sealed))))
+        let key = self.keys.get(entry.slot).map_err(|error| self.failed(error))?;
+        let content = key.ok_or_else(|| "it has no key".into()).and_then(|key| cipher::open(id, &key, &sealed));
+        Ok(Some(content.inspect(|content| self.keys.remember(id, entry, content, epoch))))
     }
 
     /// The attachments of a content that is here.
     pub(super) fn attached(&self, id: &ContentId) -> Result<Vec<ContentId>, VaultError> {
-        let entry: Option<Entry> = self.read(ENTRY, id)?;
-        if entry.is_none_or(|entry| entry.form != Form::RecordWithAttachments) {
+        if self.entry(id)?.is_none_or(|entry| entry.form != Form::RecordWithAttachments) {
             return Ok(Vec::new());
         }
         // If it is damaged, they become lacking when it is fetched again.

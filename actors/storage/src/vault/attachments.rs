@@ -99,7 +99,7 @@ pub struct StoredFile {
 impl Vault {
     /// The attachments that are not here of a content that is.
     pub fn missing(&self, id: &ContentId) -> Result<Vec<MissingAttachment>, VaultError> {
-        let Some(Entry { by, form: Form::RecordWithAttachments, .. }) = self.read(ENTRY, id)? else {
+        let Some(Entry { by, form: Form::RecordWithAttachments, .. }) = self.entry(id)? else {
             return Ok(Vec::new());
         };
         let Some(content) = self.get(id)? else { return Ok(Vec::new()) };
@@ -209,7 +209,7 @@ impl Vault {
 
     /// Whether a content or an attachment is here, and can be decrypted to its end. A damaged one becomes lacking.
     pub fn is_intact(self: &Arc<Self>, id: &ContentId) -> Result<bool, VaultError> {
-        let Some(file) = self.open_attachment(id)? else { return Ok(self.get(id)?.is_some()) };
+        let Some(file) = self.open_attachment(id)? else { return Ok(self.load(id)?.is_some()) };
         for number in 0..file.pieces() {
             if file.piece(number)?.is_none() {
                 return Ok(false);

@@ -34,7 +34,7 @@ const ROWS: &str = "rows";
 const KEY_FILE: &str = "key";
 
 /// Limit: the cache of the database of private books.
-const BOOKS_CACHE_BYTES: usize = 16 << 20;
+const BOOKS_CACHE_BYTES: usize = 8 << 20;
 const OPEN_FILES: usize = 32;
 pub const MAX_OPEN_FILES: usize = OPEN_FILES + sorted_set::MAX_OPEN_FILES;
 /// The row with the number of balances. Both stores have it, so a lost end of the set's log is noticed.

@@ -18,6 +18,12 @@ pub fn new_key() -> Result<Key, ErrorStack> {
     rand_bytes(&mut key).map(|()| key)
 }
 
+/// One call to the generator costs more than encrypting a small record.
+pub fn new_keys(count: usize) -> Result<Vec<Key>, ErrorStack> {
+    let mut keys = vec![[0; KEY_BYTES]; count];
+    rand_bytes(keys.as_flattened_mut()).map(|()| keys)
+}
+
 /// Encrypts a part. The tag, which proves it unchanged, stands at its end. No two parts with one key may have the same
 /// number.
 pub fn seal_part(id: &ContentId, key: &Key, number: u64, plain: &[u8]) -> Result<Vec<u8>, ErrorStack> {
@@ -75,10 +81,9 @@ fn nonce(number: u64) -> [u8; 12] {
     nonce
 }
 
-/// Encrypts a content with a new key.
-pub fn seal(id: &ContentId, content: &PrivateContent) -> Result<(Vec<u8>, Key), ErrorStack> {
-    let key = new_key()?;
-    Ok((seal_part(id, &key, 0, &codec::encode(content))?, key))
+/// Encrypts a content. The key must be new.
+pub fn seal_with(id: &ContentId, key: &Key, content: &PrivateContent) -> Result<Vec<u8>, ErrorStack> {
+    seal_part(id, key, 0, &codec::encode(content))
 }
 
 pub fn open(id: &ContentId, key: &Key, sealed: &[u8]) -> Result<PrivateContent, String> {
@@ -92,6 +97,11 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    fn seal(id: &ContentId, content: &PrivateContent) -> Result<(Vec<u8>, Key), ErrorStack> {
+        let key = new_key()?;
+        Ok((seal_with(id, &key, content)?, key))
+    }
 
     #[test]
     fn reused_context_encrypts_as_a_new_one_does() {

@@ -15,6 +15,7 @@
 mod access;
 mod attachments;
 pub mod books;
+mod bulk;
 mod check;
 mod cipher;
 mod completion;
@@ -23,7 +24,10 @@ mod disk_space;
 mod extracts;
 mod gaps;
 pub(crate) mod index;
+mod keyring;
 mod keys;
+#[cfg(test)]
+mod memory_tests;
 mod notes;
 mod purges;
 mod rewrap;
@@ -44,11 +48,10 @@ use std::{
 };
 
 use minidlt_config::WrappingKeys;
-#[cfg(test)]
-use minidlt_protocol::custody::VaultNotes as _;
 use minidlt_protocol::{
     bookkeeping::CONTENT_OVERHEAD_BYTES as OVERHEAD_BYTES,
     bookkeeping::PassedChecks,
+    custody::VaultNotes as _,
     private::{ContentId, PrivateContent, PrivateContents, PrivateRefused},
     transaction::Transaction,
     types::{Hash, Height, Name, Timestamp},
@@ -59,6 +62,7 @@ use tokio::sync::watch;
 
 use self::{
     disk_space::DiskSpace,
+    keyring::Keyring,
     keys::{Keys, Slot},
     rewrap::KeyFile,
     rows::{ENTRY, Entry, Form, HELD, LACKING, PROPOSED, REACHED, Rows as _, SEALED, WAITING},
@@ -73,6 +77,7 @@ pub use minidlt_protocol::custody::Event;
 pub use self::{
     access::{MemberView, Visibility},
     attachments::{AttachmentError, IncomingAttachment, MissingAttachment, PIECE_BYTES, StoredFile},
+    bulk::BulkReader,
     disk_space::Limits,
     gaps::ARRIVAL_MILLIS,
     index::IndexedContents,
@@ -85,7 +90,7 @@ const ATTACHMENTS: &str = "private.attachments";
 const KEYS_FILE: &str = "private.keys";
 
 /// Limit: the cache of the database of private records.
-const CACHE_BYTES: usize = 32 << 20;
+const CACHE_BYTES: usize = 16 << 20;
 /// Limit: its open files.
 pub const MAX_OPEN_FILES: usize = 64;
 /// What an attachment takes in the content of its record, besides its name.
@@ -137,7 +142,7 @@ pub struct Vault {
     passed: Mutex<PassedChecks>,
     pub books: books::BookStore,
     db: DB,
-    keys: Keys,
+    keys: Keyring,
     network: Hash,
     limits: Limits,
     /// Who changes the vault has locked this, so that two changes of one content cannot meet.
@@ -206,7 +211,7 @@ impl Vault {
         let key_file = KeyFile { directory: data_dir, name: KEYS_FILE, keys: wrapping };
         let (path, attachments) = (data_dir.join(DIRECTORY), data_dir.join(ATTACHMENTS));
         let failed = |reason: String| VaultError { path: path.clone(), reason };
-        let keys = open_keys(&key_file).map_err(|error| failed(format!("its keys: {error}")))?;
+        let keys = open_keys(&key_file).and_then(Keyring::new).map_err(|error| failed(format!("its keys: {error}")))?;
         let options = database::options(MAX_OPEN_FILES, CACHE_BYTES);
         check_list_of_files(&path).map_err(|trouble| match trouble {
             ManifestError::Io(reason) => failed(reason),
@@ -361,22 +366,23 @@ impl Vault {
         let has_disk = new.is_empty() || self.has_disk(&mut room, 0)?;
         let (mut fresh, mut batch, mut seen, mut full) =
             (vec![], WriteBatch::default(), BTreeSet::new(), BTreeSet::new());
+        let stored = self.bulk_reader();
         for New { id, by, expires, content } in new {
             // A second key for one content would outlive the first.
-            if !seen.insert(*id) || self.is_purged(&id.record)? {
+            if !seen.insert(*id) || stored.is_purged(&id.record)? {
                 continue;
             }
-            if self.holds(id)? {
-                let is_plain = self.read::<Entry>(ENTRY, id)?.is_some_and(|entry| entry.form == Form::Record);
+            if let Some(entry) = stored.read::<Entry>(ENTRY, id)? {
+                let is_plain = entry.form == Form::Record;
                 let parts = if is_plain { BTreeSet::from([*id]) } else { self.all_of(&id.record)? };
                 self.wait_longer(&mut room, &mut batch, parts, *expires)?;
-                if proposed.is_none() && self.has(PROPOSED, id)? {
+                if proposed.is_none() && stored.has(PROPOSED, id)? {
                     batch.delete_row(PROPOSED, id);
                 }
                 continue;
             }
             let one = NewContent { id: *id, by, content };
-            if let Some(until) = self.read(LACKING, id)? {
+            if let Some(until) = stored.read(LACKING, id)? {
                 self.put_held(&mut room, &mut batch, &one, until)?;
             } else if has_disk && room.has(by, one.bytes(), proposed.is_some()) {
                 room.take(by, one.bytes(), true);
@@ -439,33 +445,37 @@ impl Vault {
         batch.delete_row(LACKING, &one.id);
         batch.put_term(&mut room.next_expiry, HELD, &one.id, until);
         for (leaf, _) in one.content.attached().unwrap_or_default() {
-            self.put_committed(room, batch, &ContentId { root: leaf, ..one.id }, until)?;
+            self.put_committed(room, batch, &self.bulk_reader(), &ContentId { root: leaf, ..one.id }, until)?;
         }
         Ok(())
     }
 
-    /// Adds to a batch what follows for a content or an attachment when the ledger says that it is held.
+    /// Adds to a batch what follows for a content and its attachments when the ledger says that it is held.
     fn put_committed(
         &self,
         room: &mut DiskSpace,
         batch: &mut WriteBatch,
+        stored: &BulkReader<'_>,
         id: &ContentId,
         until: Option<Timestamp>,
     ) -> Result<(), VaultError> {
-        let Some(entry) = self.read::<Entry>(ENTRY, id)? else {
+        let Some(entry) = stored.entry(id)? else {
             batch.put_term(&mut room.next_expiry, LACKING, id, until);
             return Ok(());
         };
-        if let Some(expires) = self.read(WAITING, id)? {
+        if let Some(expires) = stored.read(WAITING, id)? {
             room.committed(&entry);
             batch.delete_row(WAITING, id);
             batch.delete(rows::expiry(expires, &id.to_bytes()));
         }
-        if self.has(PROPOSED, id)? {
+        if stored.has(PROPOSED, id)? {
             batch.delete_row(PROPOSED, id);
         }
         if entry.form == Form::RecordWithAttachments {
             self.take_back(batch, &id.record)?;
+            for attachment in self.attached(id)? {
+                self.put_committed(room, batch, stored, &attachment, until)?;
+            }
         }
         batch.put_term(&mut room.next_expiry, HELD, id, until);
         Ok(())
@@ -476,19 +486,25 @@ impl Vault {
         if batch.is_empty() {
             return Ok(());
         }
+        let new_keys = cipher::new_keys(fresh.len()).map_err(|error| self.failed(error))?;
         let mut keys = Vec::new();
-        for one in fresh {
+        let mut entries = Vec::new();
+        for (new, key) in fresh.iter().zip(new_keys) {
             let slot = room.free.take().map_err(|error| self.failed(error))?;
-            let (sealed, key) = cipher::seal(&one.id, one.content).map_err(|error| self.failed(error))?;
+            let sealed = cipher::seal_with(&new.id, &key, new.content).map_err(|error| self.failed(error))?;
+            let form = if new.content.attachments.is_empty() { Form::Record } else { Form::RecordWithAttachments };
             keys.push((slot, key));
-            let form = if one.content.attachments.is_empty() { Form::Record } else { Form::RecordWithAttachments };
-            batch.put_row(ENTRY, &one.id, &Entry { slot, by: one.by.clone(), bytes: one.bytes(), form });
-            batch.put(rows::key(SEALED, &one.id), sealed);
+            entries.push(Entry { slot, by: new.by.clone(), bytes: new.bytes(), form });
+            batch.put(rows::key(SEALED, &new.id), sealed);
         }
+        // RocksDB inserts a row fastest beside the one before.
+        fresh.iter().zip(&entries).for_each(|(new, entry)| batch.put_row(ENTRY, &new.id, entry));
         if !keys.is_empty() {
             self.keys.put(&keys).map_err(|error| self.failed(error))?;
         }
         self.write(batch, true)?;
+        let epoch = self.keys.epoch();
+        fresh.iter().zip(entries).for_each(|(new, entry)| self.keys.remember(&new.id, entry, new.content, epoch));
         self.index.arrived(fresh.iter().map(|one| one.id));
         self.searched.send_modify(|_| ());
         Ok(())
@@ -496,7 +512,7 @@ impl Vault {
 
     /// Whether a content or an attachment is here.
     pub fn holds(&self, id: &ContentId) -> Result<bool, VaultError> {
-        self.has(ENTRY, id)
+        Ok(self.keys.decrypted(id).is_some() || self.has(ENTRY, id)?)
     }
 
     /// Whether the ledger says that this organisation holds it, and it is here.
@@ -531,17 +547,13 @@ impl Vault {
         self.purge(&mut room, events)?;
         let destroyed = self.purge_for_signers(&mut room, events)?;
         let (mut batch, mut seen) = (WriteBatch::default(), BTreeSet::new());
+        let stored = self.bulk_reader();
         for event in events {
             match event {
                 // Its blocks are searched again.
-                Event::Held { id, .. } if !seen.insert(*id) || self.is_purged(&id.record)? => {}
+                Event::Held { id, .. } if !seen.insert(*id) || stored.is_purged(&id.record)? => {}
                 Event::Held { id, .. } if destroyed.contains(&id.record) => {}
-                Event::Held { id, until } => {
-                    self.put_committed(&mut room, &mut batch, id, *until)?;
-                    for attachment in self.attached(id)? {
-                        self.put_committed(&mut room, &mut batch, &attachment, *until)?;
-                    }
-                }
+                Event::Held { id, until } => self.put_committed(&mut room, &mut batch, &stored, id, *until)?,
                 Event::Shared { record, with } => batch.put(rows::shared(record, with.as_str()), []),
                 Event::Claimed { record, by } => batch.put(rows::claimed(record, by.as_str()), []),
                 Event::Granted { record, to } => batch.put(rows::granted(record, to.as_str()), []),
@@ -576,7 +588,7 @@ impl Vault {
     }
 
     pub fn is_lacking(&self, id: &ContentId) -> Result<bool, VaultError> {
-        self.has(LACKING, id)
+        Ok(self.keys.decrypted(id).is_none() && self.has(LACKING, id)?)
     }
 
     /// How many contents and attachments are lacking, counted up to `limit`.

@@ -33,7 +33,7 @@ impl VaultNotes for Vault {
     }
 }
 
-fn key(record: &Hash, note: Note, organisation: &str) -> Vec<u8> {
+pub(super) fn key(record: &Hash, note: Note, organisation: &str) -> Vec<u8> {
     match note {
         Note::Granted => rows::granted(record, organisation),
         Note::Shared => rows::shared(record, organisation),

@@ -120,6 +120,11 @@ pub fn expiry(time: Timestamp, id: &[u8]) -> Vec<u8> {
     [&[EXPIRY], time.millis().to_be_bytes().as_slice(), id].concat()
 }
 
+/// The organisation that follows `start` in a key.
+pub fn name_after(start: &[u8], key: &[u8]) -> Option<Name> {
+    std::str::from_utf8(key.strip_prefix(start)?).ok()?.parse().ok()
+}
+
 /// Writes rows about contents. `next` is lowered to any expiry that is written.
 pub trait Rows {
     fn put_row<T: Serialize>(&mut self, kind: u8, id: &ContentId, value: &T);
@@ -166,6 +171,10 @@ impl Vault {
     pub(super) fn read<T: DeserializeOwned>(&self, kind: u8, id: &ContentId) -> Result<Option<T>, VaultError> {
         let found = self.db.get_pinned(key(kind, id)).map_err(|error| self.failed(error))?;
         found.map(|bytes| self.decode(&bytes)).transpose()
+    }
+
+    pub(super) fn entry(&self, id: &ContentId) -> Result<Option<Entry>, VaultError> {
+        self.keys.decrypted(id).map_or_else(|| self.read(ENTRY, id), |decrypted| Ok(Some(decrypted.entry.clone())))
     }
 
     pub(super) fn decode<T: DeserializeOwned>(&self, bytes: &[u8]) -> Result<T, VaultError> {
@@ -223,14 +232,12 @@ impl Vault {
     /// The names that follow `from` in keys.
     pub(super) fn organisations_in(&self, from: Vec<u8>) -> Result<Vec<Name>, VaultError> {
         let names = self.rows_in(PrefixRange(from.clone())).map(|row| row.map(|(key, _)| key));
-        let name = |key: &[u8]| std::str::from_utf8(key.get(from.len()..)?).ok()?.parse().ok();
-        names.filter_map(|key| key.map(|key| name(&key)).transpose()).collect()
+        names.filter_map(|key| key.map(|key| name_after(&from, &key)).transpose()).collect()
     }
 
     /// Lets organisations fetch the attachments of a record, although the ledger does not say yet that they hold it.
     pub fn offer_attachments(&self, id: &ContentId, to: &[Name], until: Timestamp) -> Result<(), VaultError> {
-        let entry: Option<Entry> = self.read(ENTRY, id)?;
-        if entry.is_none_or(|entry| entry.form != Form::RecordWithAttachments) {
+        if self.entry(id)?.is_none_or(|entry| entry.form != Form::RecordWithAttachments) {
             return Ok(());
         }
         let mut batch = WriteBatch::default();

@@ -10,6 +10,7 @@ use std::{
 use minidlt_protocol::{
     bookkeeping::{Advance, AuditStore as _, BookUpdate, BookView, Bookkeeping, Course, RegistryHistory},
     decision::{DecisionEntry, KeeperEntry},
+    private::ContentId,
     state::StateError,
     types::{Hash, Height, Name},
 };
@@ -63,6 +64,8 @@ pub struct Follower {
     /// The missing extracts that were logged.
     logged: BTreeSet<Hash>,
     waits: BTreeMap<Name, ContentsWait>,
+    /// For each keeper, a content that its next decision lacked. Until that is here, the decision is not even read.
+    awaited: BTreeMap<Name, ContentId>,
     sweeps: BTreeMap<Name, Sweep>,
     reported: Instant,
 }
@@ -93,6 +96,7 @@ impl Follower {
             has_charges: false,
             logged: BTreeSet::new(),
             waits: BTreeMap::new(),
+            awaited: BTreeMap::new(),
             sweeps: BTreeMap::new(),
             reported: Instant::now(),
         }
@@ -176,9 +180,22 @@ impl Follower {
             }
             let entry = DecisionEntry::read(books.ledger, keeper, number)?.filter(|entry| entry.height <= searched);
             let Some(entry) = entry else { return Ok(false) };
+            let awaited = self.awaited.remove(keeper);
+            if self.waits_for_any(awaited.as_slice(), keeper, number, last)? {
+                break;
+            }
             let stored = self.decisions().read(entry, books)?;
-            let store = NodeStore::new(&self.reader, &self.vault);
-            match books.visit_next(&stored.committed(), number, &store, &mut self.registries)? {
+            let committed = stored.committed();
+            if self.waits_for_any(&books.needed_contents(&committed)?, keeper, number, last)? {
+                break;
+            }
+            let advance = books.visit_next(
+                &committed,
+                number,
+                &NodeStore::new(&self.reader, &self.vault),
+                &mut self.registries,
+            )?;
+            match advance {
                 Advance::Visit(visit) if visit.lacks_contents && self.waits_for(keeper, number, last) => break,
                 Advance::Visit(visit) => self.store(books, &stored, visit.update)?,
                 Advance::Reset(update) => {
@@ -190,6 +207,19 @@ impl Follower {
             }
         }
         self.sweep(books, keeper)
+    }
+
+    /// Whether a decision waits because one of these contents is being fetched.
+    fn waits_for_any(&mut self, needed: &[ContentId], keeper: &Name, number: u64, last: u64) -> Result<bool, Failure> {
+        // They arrive roughly in order.
+        for id in needed.iter().rev() {
+            if self.vault.is_lacking(id)? {
+                let waits = self.waits_for(keeper, number, last);
+                self.awaited.extend(waits.then(|| (keeper.clone(), *id)));
+                return Ok(waits);
+            }
+        }
+        Ok(false)
     }
 
     /// Contents usually arrive in a moment, and a second visit would double the work.

@@ -20,7 +20,9 @@ use super::{
 };
 use crate::{
     decision::{Decision, ExtractRoots, KeeperEntry},
+    private::ContentId,
     state::StateError,
+    tagged::Contents as _,
     types::Name,
 };
 
@@ -43,6 +45,23 @@ impl<'a> Bookkeeping<'a> {
             Ok((book, BookAudit { is_partial, ..audit }))
         });
         books.collect()
+    }
+
+    /// The contents of the decision's records that this node posts, in their order.
+    #[doc(hidden)]
+    pub fn needed_contents(&self, committed: &CommittedDecision<'a>) -> Result<Vec<ContentId>, StateError> {
+        let audits = self.audits(committed.decision)?;
+        let is_whole = |book: &Name| audits.get(book).is_some_and(|audit| !audit.is_partial);
+        let mut needed = Vec::new();
+        for transaction in &committed.accepted {
+            let is_held = self.tenants().contains_any(transaction.holders().unwrap_or_default());
+            for (record, private) in transaction.private_ids() {
+                if is_held || self.books_of(private).into_iter().any(is_whole) {
+                    needed.push(ContentId { record, root: private.root });
+                }
+            }
+        }
+        Ok(needed)
     }
 
     /// [Visits](Self::visit) the next decision of its keeper. `None` while a content is missing.
@@ -82,7 +101,7 @@ impl<'a> Bookkeeping<'a> {
             };
             inspection = inspector.run(committed, number)?;
         }
-        let books = Bookkeeping { contents: &|id| contents.take(id), ..*self };
+        let books = Bookkeeping { contents: &|id| contents.content(id), ..*self };
         books.post_inspected(committed, number, &|id| store.is_erased(id), &inspection)
     }
 

@@ -13,16 +13,11 @@ use crate::{
     types::Name,
 };
 
-/// Posting needs the contents again, and each read decrypts. Those beyond this size are read twice.
-const CACHE_BYTES: usize = 16 << 20;
-
 type Found = Result<Option<PrivateContent>, StateError>;
 
 pub(super) struct AuditedContents<'a> {
     vault: &'a dyn Fn(&ContentId) -> Found,
     store: &'a dyn AuditStore,
-    cached: RefCell<BTreeMap<ContentId, PrivateContent>>,
-    cached_bytes: Cell<usize>,
     /// They stay missing for this visit. Otherwise one that arrives meanwhile would be posted unchecked.
     missed: RefCell<BTreeSet<ContentId>>,
     indexes: RefCell<BTreeMap<&'a Name, Box<dyn Contents + 'a>>>,
@@ -37,8 +32,6 @@ impl<'a> AuditedContents<'a> {
         Self {
             vault,
             store,
-            cached: RefCell::default(),
-            cached_bytes: Cell::new(0),
             missed: RefCell::default(),
             indexes: RefCell::default(),
             viewers: RefCell::default(),
@@ -50,14 +43,6 @@ impl<'a> AuditedContents<'a> {
     pub fn set_viewers(&self, viewers: Vec<&'a Name>) {
         self.viewers.replace(viewers);
         self.lacks_index.set(false);
-    }
-
-    /// Reads a content for the last time.
-    pub fn take(&self, id: &ContentId) -> Found {
-        match self.cached.borrow_mut().remove(id) {
-            None if !self.missed.borrow().contains(id) => (self.vault)(id),
-            found => Ok(found),
-        }
     }
 
     fn search<T>(
@@ -76,15 +61,14 @@ impl<'a> AuditedContents<'a> {
 
 impl Contents for AuditedContents<'_> {
     fn content(&self, id: &ContentId) -> Found {
-        let Some(content) = self.take(id)? else {
-            self.missed.borrow_mut().insert(*id);
+        if self.missed.borrow().contains(id) {
             return Ok(None);
-        };
-        if self.cached_bytes.get() < CACHE_BYTES {
-            self.cached_bytes.set(self.cached_bytes.get() + content.size());
-            self.cached.borrow_mut().insert(*id, content.clone());
         }
-        Ok(Some(content))
+        let content = (self.vault)(id)?;
+        if content.is_none() {
+            self.missed.borrow_mut().insert(*id);
+        }
+        Ok(content)
     }
 
     fn locate(&self, record_type: &Name, key: &str) -> Result<Vec<Location>, HoldingsError> {

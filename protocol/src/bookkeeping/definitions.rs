@@ -53,9 +53,10 @@ pub(super) fn definition_keys(
 
 /// The versions of types that may judge a transaction. An upgrade also runs the checks of an earlier one.
 pub(super) fn versions_for<'a>(transaction: &Transaction, registry: &'a Registry) -> Vec<&'a RecordType> {
-    let records = transaction.private_records().iter();
-    let stated =
-        BTreeSet::from_iter(records.filter_map(|private| Some((private.record_type.as_ref()?, private.terms()))));
+    let mut stated = BTreeSet::new();
+    for private in transaction.private_records() {
+        stated.extend(private.record_type.as_ref().map(|name| (name, private.terms())));
+    }
     let mut versions = Vec::new();
     for (name, terms) in stated {
         let numbers = registry.type_versions(name).filter(|number| *number < terms).chain([terms]);

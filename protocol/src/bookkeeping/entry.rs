@@ -73,16 +73,18 @@ impl<'a> Bookkeeping<'a> {
     ) -> Result<Vec<Entry<'a>>, Obstacle> {
         let mut entries = Vec::new();
         for (index, record @ (_, private)) in transaction.private_ids().enumerate() {
-            let is_whole = self.books_of(private).into_iter().any(&is_whole);
+            let books = self.books_of(private);
+            let is_whole = books.iter().copied().any(&is_whole);
             if is_whole || self.tenants().contains_any(&private.holders) {
-                match self.entry(index, record, (&transaction.author.organisation, is_whole))? {
+                match self.entry(index, record, books, (&transaction.author.organisation, is_whole))? {
                     Ok(entry) => entries.push(entry),
                     Err(record) => absent.push(record),
                 }
             }
         }
-        let moved = Vec::from_iter(entries.iter().map(|entry| entry.moved.clone()));
-        if made_of_itself(&moved, self.registry).is_some() { Err(Obstacle::Invalid) } else { Ok(entries) }
+        let issues = |moved: &&RecordTransfers| moved.transfers.iter().any(|transfer| transfer.from.is_none());
+        let issuing = Vec::from_iter(entries.iter().map(|entry| &entry.moved).filter(issues).cloned());
+        if made_of_itself(&issuing, self.registry).is_some() { Err(Obstacle::Invalid) } else { Ok(entries) }
     }
 
     pub(super) fn books_of(&self, private: &PrivateRecord) -> BTreeSet<&'a Name> {
@@ -93,6 +95,7 @@ impl<'a> Bookkeeping<'a> {
         &self,
         index: usize,
         (id, private): (Hash, &'a PrivateRecord),
+        books: BTreeSet<&'a Name>,
         (author, is_whole): (&Name, bool),
     ) -> Result<Result<Entry<'a>, AbsentRecord<'a>>, Obstacle> {
         let (scope, keyed) = Scope::of(private).zip(private.keyed).ok_or(Obstacle::Invalid)?;
@@ -104,7 +107,7 @@ impl<'a> Bookkeeping<'a> {
             }
             let is_purged = table.last(&scope, keyed.tag())?.is_some_and(|last| last.standing == Standing::Purged);
             let awaited = (!is_purged).then_some(content);
-            Ok(Err(AbsentRecord { id, awaited, holders: &private.holders, books: self.books_of(private) }))
+            Ok(Err(AbsentRecord { id, awaited, holders: &private.holders, books: books.clone() }))
         };
         let content = match read(ContentId { record: id, root: private.root })? {
             Ok(content) => content,
@@ -130,6 +133,6 @@ impl<'a> Bookkeeping<'a> {
         let created = new_id.as_ref().map(RecordId::name);
         let record = RecordId { key: id.to_string(), owner: None, ..record };
         let moved = RecordTransfers { index, record, revision: keyed.revision(), transfers: new.since(&old)? };
-        Ok(Ok(Entry { private, books: self.books_of(private), moved, created, new_id, secret }))
+        Ok(Ok(Entry { private, books, moved, created, new_id, secret }))
     }
 }

@@ -73,10 +73,15 @@ impl<'i, 'a> Inspector<'i, 'a> {
         let mut shown = 0;
         let mut late_targets = BTreeMap::new();
         for (position, &transaction) in committed.accepted.iter().enumerate() {
-            let viewers = self.viewers(transaction);
             let read_types = self.read_types(transaction);
-            let has_passed = || !self.joins(transaction) && self.store.has_passed(&transaction.id, self.registry);
-            if viewers.is_empty() || (read_types.is_empty() && has_passed()) {
+            if read_types.is_empty()
+                && self.store.has_passed(&transaction.id, self.registry)
+                && !self.joins(transaction)
+            {
+                continue;
+            }
+            let viewers = self.viewers(transaction);
+            if viewers.is_empty() {
                 continue;
             }
             if has_references(transaction, self.registry) {

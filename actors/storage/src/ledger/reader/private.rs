@@ -39,7 +39,12 @@ impl CommittedPrivate {
     ) -> Result<BTreeMap<Hash, Self>, ReadError> {
         let (_, body) =
             open(bytes.as_slice()).map_err(|error| ReadError(format!("transaction {transaction}: {error}")))?;
-        let (by, is_ok) = (&body.author.organisation, inclusion.outcome.is_ok());
+        let is_ok = inclusion.outcome.is_ok();
+        let changes = InventoryChange::of_body(transaction, &body, is_ok);
+        Ok(Self::among(changes, transaction, &body.author.organisation, is_ok))
+    }
+
+    fn among(changes: Vec<InventoryChange<'_>>, transaction: Hash, by: &Name, is_ok: bool) -> BTreeMap<Hash, Self> {
         let committed = |change| match change {
             InventoryChange::Store(Commitment { id, kind, record })
             | InventoryChange::Discard(Commitment { id, kind, record }) => {
@@ -47,7 +52,7 @@ impl CommittedPrivate {
             }
             InventoryChange::Share(_) | InventoryChange::Purge(_) => None,
         };
-        Ok(InventoryChange::of_body(transaction, &body, is_ok).into_iter().filter_map(committed).collect())
+        changes.into_iter().filter_map(committed).collect()
     }
 }
 
@@ -57,9 +62,8 @@ impl Reader {
         if let Some(found) = cache().iter().find_map(|batch| batch.get(id)) {
             return Ok(Some(found.clone()));
         }
-        let Some((transaction, _)) = self.locate_prefix(id)? else { return Ok(None) };
-        let Some(stored) = self.transaction(&transaction)? else { return Ok(None) };
-        let all = CommittedPrivate::all(transaction, stored)?;
+        let Some((transaction, inclusion)) = self.locate_prefix(id)? else { return Ok(None) };
+        let all = self.private_records(transaction, &inclusion)?;
         let found = all.get(id).cloned();
         if found.is_some() && all.len() > 1 {
             let mut batches = cache();
@@ -67,5 +71,16 @@ impl Reader {
             batches.truncate(CACHED_BATCHES);
         }
         Ok(found)
+    }
+
+    fn private_records(&self, id: Hash, inclusion: &Inclusion) -> Result<BTreeMap<Hash, CommittedPrivate>, ReadError> {
+        if let Some(block) = self.recent(inclusion.height)
+            && let Some(transaction) = block.transactions.get(inclusion.position)
+        {
+            let is_ok = inclusion.outcome.is_ok();
+            let changes = InventoryChange::of_transaction(transaction, is_ok);
+            return Ok(CommittedPrivate::among(changes, id, &transaction.author.organisation, is_ok));
+        }
+        self.transaction(&id)?.map_or_else(|| Ok(BTreeMap::new()), |stored| CommittedPrivate::all(id, stored))
     }
 }

@@ -47,6 +47,10 @@ pub fn number(text: &str) -> Option<Number> {
     // The parser also accepts surrounding spaces, and is slow for the many texts that are no numbers.
     let may_be = text.starts_with(|first: char| first == '-' || first.is_ascii_digit())
         && text.ends_with(|last: char| last.is_ascii_digit());
+    // A float keeps any number with so few digits.
+    if may_be && text.len() <= f64::DIGITS as usize && !text.contains(['e', 'E']) {
+        return text.parse().ok();
+    }
     match may_be.then(|| parse(text.as_bytes())) {
         Some(Ok(Value::Number(number))) => Some(number),
         _ => None,

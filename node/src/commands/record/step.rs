@@ -58,7 +58,8 @@ impl Step {
         for (field, text) in values {
             run.set.insert(field.clone(), whole_value(&fields, &field, &text)?);
         }
-        let (mut progress, mut out) = (Meter::new("records"), say::out());
+        let mut progress = Meter::new("records");
+        let mut out = say::out();
         let mut options = StepOptions::default();
         options.consent = consent;
         let stepping = step_all_with(&session, &record_type, &run, options, &mut progress);

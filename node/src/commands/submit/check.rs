@@ -33,7 +33,7 @@ const SHOWN_ORGANISATIONS: usize = 10;
 impl Submit {
     /// Checks a file before anything of it is signed. JSON lines from a pipe are not checked, because each is signed as
     /// it arrives. Returns `None` if only a check was asked for. `signs_anew`: whether the journal is left aside.
-    pub async fn look(
+    pub async fn check_input(
         &self,
         input: Input,
         of: Option<&RecordType>,
@@ -57,7 +57,7 @@ impl Submit {
         let content = of.and_then(|of| of.schema.content().to_json().ok());
         let mut options = self.reading.options(content.as_ref(), self.allows_private())?;
         options.schema.iter_mut().for_each(|fields| fields.hide(&self.hash.concat()));
-        let looked = look(&opened, &options)?;
+        let layout = look(&opened, &options)?;
         let is_small = self.group() == 1 && self.private_to.is_empty();
         let bytes = if is_small { MAX_TRANSACTION_BYTES } else { MAX_BULK_TRANSACTION_BYTES };
         let attachments = AttachmentFile::named(attached);
@@ -75,17 +75,22 @@ impl Submit {
             attachments: &attachments,
             signed: signed.as_ref(),
         };
-        let seen = check(&opened, &looked, &wanted, of)?;
+        let seen = check(&opened, &layout, &wanted, of)?;
         if !attached.is_empty() && seen.count != 1 {
             let what =
                 format!("--attach: {} holds {} records; attachments belong to a single one", opened.name(), seen.count);
             return Err(ClientError::Usage(what).into());
         }
-        let records = opened.records(&looked).map_err(ClientError::from)?;
+        let records = opened.records(&layout).map_err(ClientError::from)?;
         if !self.check {
             return Ok(Some((records, (!opened.is_copy).then_some(seen))));
         }
         drop(self.check_untyped(records, false, session.nodes.first()).await?);
+        self.print_check(seen, session, attached).await?;
+        Ok(None)
+    }
+
+    async fn print_check(&self, seen: Survey, session: &Session, attached: &[AttachmentFile]) -> Result<(), Failure> {
         if !self.private_to.is_empty() {
             match session.first_alive().await {
                 Ok((node, _)) => check_holders(&node, &self.holders(&session.user.identity)).await?,
@@ -96,54 +101,45 @@ impl Submit {
         seen.first.iter().try_for_each(|record| writeln!(out, "{record}"))?;
         writeln!(out, "{} can be submitted; nothing was", counted(seen.count, "record"))?;
         warn_if_submitted(&self.submitted(seen, &session.user, attached), &say::notices());
-        Ok(None)
+        Ok(())
     }
 
     /// The type of all records. With `--out`, no node is needed otherwise, so the command goes on without
     /// it if no node answers.
     pub async fn definition(&self, session: &Session) -> Result<Option<RecordType>, ClientError> {
         let Some(name) = &self.record_type else { return Ok(None) };
-        let found = match session.first_alive().await {
-            Ok((node, _)) => match record_type(&node, name).await {
-                // Nodes would refuse each record.
-                Ok(None) => {
-                    Err(ClientError::NoEntry { url: node.url().to_string(), key: EntryKey::RecordType(name.clone()) })
-                }
-                Ok(Some((found, _))) => {
-                    if found.privacy().is_none() && is_any_private(&node, &[name], &session.user.genesis).await? {
-                        let what = format!("a public definition of the private type {name}; try another with --node");
-                        return Err(ClientError::Unexpected { url: node.url().to_string(), what });
-                    }
-                    if !found.standing.is_active() {
-                        let which = if node.type_catalog().await?.versions(name).is_some() { "new" } else { "its" };
-                        say::warn(format_args!(
-                            "record type {name} is {}: {which} records are refused",
-                            found.standing
-                        ));
-                    }
-                    crate::change::impact::warn_of_ambiguous_checks(name, &found);
-                    match self.type_version {
-                        Some(version) => {
-                            let RecordType { schema, .. } = type_version(&node, name, version).await?;
-                            // Only the columns depend on it. The type may have become private since.
-                            Ok(Some(RecordType { schema, compiled: Default::default(), ..found }))
-                        }
-                        None => Ok(Some(found)),
-                    }
-                }
-                Err(error) => Err(error),
-            },
-            Err(error) => Err(error),
-        };
-        match found {
+        let (node, found) = match fetch_type(name, session).await {
             Err(error) if self.out.is_some() => {
                 say::warn(format_args!(
                     "the records were not validated against type {name}, which could not be fetched: {error}"
                 ));
-                Ok(None)
+                return Ok(None);
             }
-            found => found,
+            found => found?,
+        };
+        if found.privacy().is_none() && is_any_private(&node, &[name], &session.user.genesis).await? {
+            let what = format!("a public definition of the private type {name}; try another with --node");
+            return Err(ClientError::Unexpected { url: node.url().to_string(), what });
         }
+        if !found.standing.is_active() {
+            let which = if node.type_catalog().await?.versions(name).is_some() { "new" } else { "its" };
+            say::warn(format_args!("record type {name} is {}: {which} records are refused", found.standing));
+        }
+        crate::change::impact::warn_of_ambiguous_checks(name, &found);
+        let Some(version) = self.type_version else { return Ok(Some(found)) };
+        let RecordType { schema, .. } = type_version(&node, name, version).await?;
+        // Only the columns depend on it. The type may have become private since.
+        Ok(Some(RecordType { schema, compiled: Default::default(), ..found }))
+    }
+}
+
+/// A type, and the node that has told it.
+async fn fetch_type(name: &Name, session: &Session) -> Result<(NodeClient, RecordType), ClientError> {
+    let (node, _) = session.first_alive().await?;
+    match record_type(&node, name).await? {
+        Some((found, _)) => Ok((node, found)),
+        // Nodes would refuse each record.
+        None => Err(ClientError::NoEntry { url: node.url().to_string(), key: EntryKey::RecordType(name.clone()) }),
     }
 }
 
@@ -154,7 +150,7 @@ pub async fn check_holders(node: &NodeClient, holders: &[Name]) -> Result<(), Cl
     }
     let known = node.organisations().await?;
     let known: BTreeSet<&str> =
-        known.iter().filter(|one| one.standing.is_active()).map(|one| one.name.as_str()).collect();
+        known.iter().filter(|member| member.standing.is_active()).map(|member| member.name.as_str()).collect();
     match holders.iter().find(|holder| !known.contains(holder.as_str())) {
         None => Ok(()),
         Some(unknown) => {

@@ -17,7 +17,8 @@ use crate::say;
 /// Warns once for each such proposal. This is only advice, so proposals that cannot be read are skipped.
 pub async fn warn_of_duplicates(
     node: &NodeClient,
-    (name, definition): (&Name, &RecordType),
+    name: &Name,
+    definition: &RecordType,
     rows: &[Change],
     places: &[Place],
 ) {

@@ -162,6 +162,11 @@ impl Submit {
         self.is_forced() || !self.private_to.is_empty()
     }
 
+    /// Whether other people may sign the records, too.
+    pub fn asks_others(&self) -> bool {
+        self.propose || self.out.is_some()
+    }
+
     pub fn is_forced(&self) -> bool {
         self.force || self.insist
     }

@@ -1,25 +1,24 @@
 //! `minidlt submit` for a type with a key: skips what is on the ledger already, and submits the rest.
 
-use std::{
-    io::{self, Write as _},
-    path::Path,
-};
+use std::{io::Write as _, path::Path};
 
 use minidlt_client::{
-    ClientError, Progress, Session,
+    ClientError, NodeClient, Progress, Session,
     api::{attachments::AttachmentFile, record_types::fields},
     changes::write_new_draft,
-    counted,
-    keyed::{
-        Change, Counts, Holders, Load, LoadError, Objections, Payment, PrivateMatches, Sending, Sheet, Survey,
-        SurveyOptions,
-    },
+    keyed::{Change, Counts, Holders, Load, LoadError, PrivateMatches, Sending, Sheet, Survey, SurveyOptions},
     proofs::receipts::{ReceiptCounts, fetch_all},
     submission::input::InputFile,
 };
-use minidlt_import::Options;
+use minidlt_import::{Layout, Options};
 use minidlt_networks::interrupt::{Interrupts, Signal};
-use minidlt_protocol::{draft::Draft, keyed::Edit, record_type::RecordType, registry::Privacy, types::Name};
+use minidlt_protocol::{
+    draft::Draft,
+    keyed::Edit,
+    record_type::RecordType,
+    registry::Privacy,
+    types::{Hash, Name},
+};
 use minidlt_wire::limits::COMPARED_ROWS;
 use thiserror::Error;
 
@@ -27,6 +26,7 @@ use super::{
     check::check_holders,
     flags::Submit,
     outcome::{MAX_IDS_PRINTED, RECEIPT_PATIENCE},
+    preview::refuse,
     propose::line_of,
 };
 use crate::{
@@ -40,9 +40,6 @@ use crate::{
     progress::Meter,
     say,
 };
-
-/// Most sums of payments that are printed without `--check`. A file of lots has one for each row.
-const PRINTED_PAYMENTS: usize = 20;
 
 #[derive(Debug, Error)]
 enum NotLoaded {
@@ -67,190 +64,228 @@ impl Progress for Amendments {
     }
 }
 
-impl Submit {
-    fn survey_options(&self, batch: bool) -> SurveyOptions {
-        let mut options = SurveyOptions::default();
-        options.accept_keys = self.accept_keys;
-        options.batch = batch;
-        options.version = self.type_version;
-        options.may_sign = self.out.is_none() && self.replaces.is_none();
-        options.propose = self.propose;
-        if self.public_only {
-            options.private_matches = PrivateMatches::Ignore;
-        } else if self.insist {
-            options.private_matches = PrivateMatches::Refuse;
-        }
-        options
-    }
+pub struct KeyedSubmission<'a> {
+    pub flags: &'a Submit,
+    pub file: &'a InputFile,
+    /// The record type.
+    pub name: &'a Name,
+    pub definition: &'a RecordType,
+    pub attached: &'a [AttachmentFile],
+    pub session: Session,
+}
 
-    pub async fn load(
-        &self,
-        file: &InputFile,
-        of: (&Name, &RecordType),
-        attached: &[AttachmentFile],
-        mut session: Session,
-    ) -> Result<(), Failure> {
-        let (name, record_type) = of;
-        self.check_flags(name)?;
-        let has_private_type = record_type.privacy().is_some();
-        let batch =
-            self.records_per_transaction.is_some() && session.rules_up_to(Privacy::SINCE).await? >= Privacy::SINCE;
-        if !batch && self.records_per_transaction.is_some() && !self.private_to.is_empty() {
-            let what = "--private-to cannot be used with --records-per-transaction before version 4 of the rules";
-            return Err(ClientError::Usage(what.into()).into());
-        }
-        let options = self.reading.options(None, has_private_type || self.allows_private())?;
-        let layout = look(file, &Options { schema: Some(fields(record_type)), ..options })?;
-        let holders = Holders { names: self.holders(&session.user.identity), attached };
+impl KeyedSubmission<'_> {
+    pub async fn run(mut self) -> Result<(), Failure> {
+        let Self { flags, file, attached, .. } = self;
+        self.check_flags()?;
+        let options = self.survey_options().await?;
+        let layout = self.layout()?;
+        let node =
+            if self.is_private() { self.session.own_node().await? } else { self.session.clone().into_node().await? };
+        let holders = Holders { names: flags.holders(&self.session.user.identity), attached };
+        check_holders(&node, &holders.names).await?;
         let holders = Some(&holders).filter(|holders| !holders.names.is_empty());
-        let is_private = has_private_type || holders.is_some();
-        let node = if is_private { session.own_node().await? } else { session.clone().into_node().await? };
-        check_holders(&node, holders.map_or(&[], |holders| &holders.names)).await?;
         let sheet = Sheet {
             node: &node,
             file,
             layout: &layout,
-            record_type: name,
-            amend: self.amend,
-            insist: self.is_forced(),
+            record_type: self.name,
+            amend: flags.amend,
+            insist: flags.is_forced(),
             holders,
             documents: if holders.is_none() { attached } else { &[] },
         };
+
+        let survey = self.survey(&sheet, options).await?;
+        if !self.is_private() && !survey.plan.audiences.0.is_empty() {
+            // From here on, the session has only nodes that may see these rows.
+            self.session.own_node().await?;
+        }
+        self.print_audience(&survey);
+        self.check_attachments(survey.counts)?;
+        flags.print_preview(&survey)?;
+        if flags.check {
+            return Load::new(&sheet, survey).check_sent().map_err(Failure::failed);
+        }
+        self.deliver(&sheet, survey).await
+    }
+
+    fn has_private_type(&self) -> bool {
+        self.definition.privacy().is_some()
+    }
+
+    fn is_private(&self) -> bool {
+        self.has_private_type() || !self.flags.private_to.is_empty()
+    }
+
+    fn check_flags(&self) -> Result<(), ClientError> {
+        let why = match self.flags {
+            Submit { blocks: true, .. } => "--blocks is not supported; follow the blocks with minidlt watch",
+            Submit { hash, .. } if !hash.is_empty() => "with --hash, a row would never equal its record; leave it out",
+            Submit { keep_for: Some(_), .. } => "--keep-for is not supported; they are kept until they are purged",
+            _ => return Ok(()),
+        };
+        Err(ClientError::Usage(format!("records of type {} have a key: {why}", self.name)))
+    }
+
+    async fn survey_options(&self) -> Result<SurveyOptions, ClientError> {
+        let Self { flags, session, .. } = self;
+        let batch =
+            flags.records_per_transaction.is_some() && session.rules_up_to(Privacy::SINCE).await? >= Privacy::SINCE;
+        if !batch && flags.records_per_transaction.is_some() && !flags.private_to.is_empty() {
+            let what = "--private-to cannot be used with --records-per-transaction before version 4 of the rules";
+            return Err(ClientError::Usage(what.into()));
+        }
+        let mut options = SurveyOptions::default();
+        options.accept_keys = flags.accept_keys;
+        options.batch = batch;
+        options.version = flags.type_version;
+        options.may_sign = flags.out.is_none() && flags.replaces.is_none();
+        options.propose = flags.propose;
+        if flags.public_only {
+            options.private_matches = PrivateMatches::Ignore;
+        } else if flags.insist {
+            options.private_matches = PrivateMatches::Refuse;
+        }
+        Ok(options)
+    }
+
+    fn layout(&self) -> Result<Layout, Failure> {
+        let options = self.flags.reading.options(None, self.has_private_type() || self.flags.allows_private())?;
+        Ok(look(self.file, &Options { schema: Some(fields(self.definition)), ..options })?)
+    }
+
+    /// Fails unless all rows can be loaded.
+    async fn survey(&self, sheet: &Sheet<'_>, options: SurveyOptions) -> Result<Survey, ClientError> {
         let mut progress = Meter::new("records");
-        let survey = sheet.survey_by(self.survey_options(batch), &mut progress).await;
+        let survey = sheet.survey_by(options, &mut progress).await;
         progress.finish();
         let survey = survey.map_err(|error| match error {
             ClientError::Record(error) => list_faults(error),
             error => error,
         })?;
-        refuse(&survey.objections, &self.file, file.name())?;
-        if !is_private && !survey.plan.audiences.0.is_empty() {
-            session.own_node().await?;
-        }
-        if has_private_type || holders.is_none() {
+        refuse(&survey.objections, &self.flags.file, self.file.name())?;
+        Ok(survey)
+    }
+
+    fn print_audience(&self, survey: &Survey) {
+        if self.has_private_type() || self.flags.private_to.is_empty() {
             survey.plan.audiences.lines().iter().for_each(say::note);
         }
         survey.plan.outsiders.iter().for_each(warn_of_outsider);
-        let session = &session;
-        let (counts, asks_others) = (survey.counts, self.propose || self.out.is_some());
+    }
+
+    fn check_attachments(&self, counts: Counts) -> Result<(), Failure> {
+        if self.attached.is_empty() {
+            return Ok(());
+        }
         let rows = counts.total();
-        if !attached.is_empty() && rows != 1 {
-            let what = format!("--attach: {} holds {rows} records; attachments belong to a single one", file.name());
+        if rows != 1 {
+            let what =
+                format!("--attach: {} holds {rows} records; attachments belong to a single one", self.file.name());
             return Err(ClientError::Usage(what).into());
         }
-        if !attached.is_empty() && counts.new + counts.amended + counts.matched + counts.breaks + counts.signed == 0 {
+        if counts.new + counts.amended + counts.matched + counts.breaks + counts.signed == 0 {
             let what = "--attach: the record is unchanged, and only a new revision can have new attachments; \
                         minidlt record attach adds them";
             return Err(ClientError::Usage(what.into()).into());
         }
-        if self.check || asks_others {
-            print_amendments(&survey)?;
-        }
-        for (place, what) in survey.breaks.iter().filter(|_| self.check || self.out.is_some()) {
-            writeln!(say::out(), "{place}: break in {what}")?;
-        }
-        self.print_payments(&survey.plan.payments);
+        Ok(())
+    }
+
+    /// Signs equal proposals, proposes the rows that need other people, and commits the rest.
+    async fn deliver(&self, sheet: &Sheet<'_>, survey: Survey) -> Result<(), Failure> {
+        let Self { flags, session, .. } = self;
+        let counts = survey.counts;
         let people = survey.waits_for.clone().map(NeedsPeople);
-        if self.check {
-            survey.first.iter().try_for_each(|record| writeln!(say::out(), "{record}"))?;
-            people.iter().filter(|_| !self.propose).for_each(say::note);
-            writeln!(say::out(), "{counts}, if it is submitted; nothing was")?;
-            return Load::new(&sheet, survey).check_sent().map_err(Failure::failed);
-        }
         if counts == Counts::default() && survey.plan.deferred.is_empty() {
-            say::warn(format_args!("{}: the file contains no records", file.name()));
+            say::warn(format_args!("{}: the file contains no records", self.file.name()));
         }
-        let mut load = Load::new(&sheet, survey);
-        if asks_others || people.is_none() {
+        let mut load = Load::new(sheet, survey);
+        if flags.asks_others() || people.is_none() {
             load.agree_on_secrets(session).await?;
         }
-        if self.propose || people.is_none() {
+        if flags.propose || people.is_none() {
             for group in load.sign_waiting(session).await? {
                 writeln!(say::out(), "{}", line_of(&group, 0)).map_err(Failure::failed)?;
             }
         }
-        match (people, &self.out) {
-            _ if load.left() == 0 => return Ok(writeln!(say::out(), "{}", load.counts)?),
-            (_, Some(out)) => return self.write_edits(&load, (out, counts), session).await,
-            (Some(people), ..) if !self.propose => return Err(Failure::failed(people)),
-            (None, ..) if self.replaces.is_none() => {}
-            _ => {
-                self.propose_edits(&mut load, (&sheet, record_type), attached, session).await?;
-                if load.left() == 0 && load.ids.is_empty() {
-                    return Ok(());
-                }
+
+        if load.left() == 0 {
+            return Ok(writeln!(say::out(), "{}", load.counts)?);
+        }
+        if let Some(out) = &flags.out {
+            return self.write_edits(&load, out, counts).await;
+        }
+        let must_propose = people.is_some() || flags.replaces.is_some();
+        if let Some(people) = people
+            && !flags.propose
+        {
+            return Err(Failure::failed(people));
+        }
+        if must_propose {
+            flags.propose_edits(&mut load, self.name, self.definition, self.attached, session).await?;
+            if load.left() == 0 && load.ids.is_empty() {
+                return Ok(());
             }
         }
-        self.commit(load, &sheet, session).await
+        self.commit(load, sheet).await
     }
 
-    /// What the organisation gives comes first.
-    fn print_payments(&self, payments: &[Payment]) {
-        let mut payments = Vec::from_iter(payments);
-        payments.sort_by_key(|payment| !matches!(payment.kind, "pay" | "reserve"));
-        let most = if self.check { usize::MAX } else { PRINTED_PAYMENTS };
-        payments.iter().take(most).for_each(|payment| say::note(&payment.text));
-        if payments.len() > most {
-            say::note(format_args!("… and {} more; --check lists all before a load", payments.len() - most));
-        }
-    }
-
-    fn check_flags(&self, name: &Name) -> Result<(), ClientError> {
-        let why = match self {
-            Self { blocks: true, .. } => "--blocks is not supported; follow the blocks with minidlt watch",
-            Self { hash, .. } if !hash.is_empty() => "with --hash, a row would never equal its record; leave it out",
-            Self { keep_for: Some(_), .. } => "--keep-for is not supported; they are kept until they are purged",
-            _ => return Ok(()),
-        };
-        Err(ClientError::Usage(format!("records of type {name} have a key: {why}")))
-    }
-
-    async fn commit(&self, mut load: Load<'_>, sheet: &Sheet<'_>, session: &Session) -> Result<(), Failure> {
-        self.make_receipts_directory()?;
+    async fn commit(&self, mut load: Load<'_>, sheet: &Sheet<'_>) -> Result<(), Failure> {
+        let Self { flags, session, .. } = self;
+        flags.make_receipts_directory()?;
         let (first, _) = session.first_to_sign_for().await?;
         let mut nodes = session.nodes.clone();
         nodes.sort_by_key(|node| node.url() != first.url());
-        let (signer, most) =
-            (self.signer(session, false).await?, self.records_per_transaction.unwrap_or(COMPARED_ROWS));
-        let (mut interrupts, mut progress) = (Interrupts::listen()?, Amendments(Meter::new("records")));
+        let signer = flags.signer(session, false).await?;
+        let most = flags.records_per_transaction.unwrap_or(COMPARED_ROWS);
+
+        let mut interrupts = Interrupts::listen()?;
+        let mut progress = Amendments(Meter::new("records"));
         let sending = Sending { most, in_order: false, before_proposals: false };
         let ended = interrupts.unless_told(load.send_possible(&nodes, signer, sending, &mut progress)).await;
         progress.0.finish();
-        let (counts, left, mut out) = (load.counts, load.left(), say::out());
-        let ended =
-            ended.map_err(|signal| Failure::interrupted(signal, NotLoaded::Interrupted { signal, counts, left }));
+        let counts = load.counts;
+        let left = load.left();
+        let interrupted = |signal| Failure::interrupted(signal, NotLoaded::Interrupted { signal, counts, left });
         let stopped = |error| Failure::failed(NotLoaded::Stopped { error, counts, left });
-        let ended = ended?.map_err(stopped);
+        let ended = ended.map_err(interrupted)?;
         // Also after an error: the next run skips these records.
-        let mut receipts = ReceiptCounts::default();
-        if let Some(directory) = &self.receipts {
-            let (genesis, mut progress) = (&session.user.genesis, Meter::new("receipts"));
-            let fetching = fetch_all(&nodes, &load.ids, genesis, directory, RECEIPT_PATIENCE, &mut progress);
-            receipts = interrupts.unless_told(fetching).await??;
-            say::note(format_args!("{} receipts in {}", receipts.good, directory.display()));
-        }
-        ended?;
+        let receipts = self.fetch_receipts(&nodes, &load.ids, &mut interrupts).await?;
+        ended.map_err(stopped)?;
+
         let breaks = load.take_breaks();
         if !breaks.is_empty() {
-            self.propose_changes((breaks, &load.places), sheet.record_type, sheet.documents, session).await?;
+            flags.propose_changes(breaks, &load.places, sheet.record_type, sheet.documents, session).await?;
         }
         load.check_sent().map_err(stopped)?;
         if receipts.missing + receipts.bad > 0 {
             return Err(Failure::failed(NotLoaded::Receipts { receipts, counts }));
         }
         if load.ids.len() <= MAX_IDS_PRINTED {
-            load.ids.iter().try_for_each(|id| writeln!(out, "transaction {id}"))?;
+            load.ids.iter().try_for_each(|id| writeln!(say::out(), "transaction {id}"))?;
         }
-        Ok(writeln!(out, "{counts}")?)
+        Ok(writeln!(say::out(), "{counts}")?)
+    }
+
+    async fn fetch_receipts(
+        &self,
+        nodes: &[NodeClient],
+        ids: &[Hash],
+        interrupts: &mut Interrupts,
+    ) -> Result<ReceiptCounts, Failure> {
+        let Some(directory) = &self.flags.receipts else { return Ok(ReceiptCounts::default()) };
+        let mut progress = Meter::new("receipts");
+        let fetching = fetch_all(nodes, ids, &self.session.user.genesis, directory, RECEIPT_PATIENCE, &mut progress);
+        let receipts = interrupts.unless_told(fetching).await??;
+        say::note(format_args!("{} receipts in {}", receipts.good, directory.display()));
+        Ok(receipts)
     }
 
     /// Writes the edits to a file, for people to sign.
-    async fn write_edits(
-        &self,
-        load: &Load<'_>,
-        (out, counts): (&Path, Counts),
-        session: &Session,
-    ) -> Result<(), Failure> {
+    async fn write_edits(&self, load: &Load<'_>, out: &Path, counts: Counts) -> Result<(), Failure> {
+        let session = &self.session;
         let too_many = || ClientError::Usage("--out is limited to one transaction; select fewer --rows".into());
         let changes = load.changes().await.map_err(Failure::failed)?.ok_or_else(too_many)?;
         if changes.len() > 1 && changes.iter().any(|change| change.is_private() && !change.is_batched) {
@@ -261,40 +296,9 @@ impl Submit {
             let edits: Vec<Edit> = changes.iter().map(|change| change.edit.clone()).collect();
             session.first_to_sign_for().await?.0.check_edits(&edits).await?;
         }
-        let signed = self.signer(session, false).await?.sign_changes(&changes)?;
+        let signed = self.flags.signer(session, false).await?.sign_changes(&changes)?;
         let draft = Draft::of(signed.bytes, &session.user.network).map_err(Failure::usage)?;
         write_new_draft(&draft, out, &session.nodes, to_device).await?;
         Ok(writeln!(say::out(), "{counts}, once it is sent; have {} {}", out.display(), next_step(&draft))?)
-    }
-}
-
-/// Lists the rows that prevent the load, and says what to do.
-fn refuse(objections: &Objections, path: &Path, file: &str) -> Result<(), ClientError> {
-    let &Objections { ref listed, differing, earlier, private, suspicious, count } = objections;
-    if count == 0 {
-        return Ok(());
-    }
-    listed.iter().for_each(|(place, what)| say::note(format_args!("{file}: {place}: {what}")));
-    if count > listed.len() as u64 {
-        say::note(format_args!("… and {} more", count - listed.len() as u64));
-    }
-    let kinds = [
-        (differing, "different from the ledger (to amend: --amend)"),
-        (earlier, "as in an earlier revision (to restore it: --amend --force)"),
-        (private, "held privately (to keep that: --private-to; to publish permanently: --force --public-only)"),
-        (suspicious, "with a suspicious key or name (if intended: --accept-keys)"),
-        (count - differing - earlier - private - suspicious, "refused"),
-    ];
-    let kinds = kinds.iter().filter(|(count, _)| *count > 0);
-    let kinds: Vec<String> = kinds.map(|(count, what)| format!("{} {what}", counted(*count, "record"))).collect();
-    Err(ClientError::Content { path: path.into(), what: format!("{}; nothing was signed", kinds.join(", ")) })
-}
-
-fn print_amendments(survey: &Survey) -> io::Result<()> {
-    let mut out = say::out();
-    survey.amendments.iter().try_for_each(|(place, what)| writeln!(out, "{place}: amends {what}"))?;
-    match survey.counts.amended.saturating_sub(survey.amendments.len() as u64) {
-        0 => Ok(()),
-        more => writeln!(out, "… and {more} more"),
     }
 }

@@ -7,7 +7,7 @@ use minidlt_client::{
     api::attachments::AttachmentFile,
     changes::Summary,
     counted,
-    keyed::{Load, Sheet, WaitingRows, differences},
+    keyed::{Load, WaitingRows, differences},
     proposals::{Batch, Group, Proposer, check_public},
     signer::{Envelope, Private},
     submission::Openings,
@@ -105,8 +105,8 @@ impl Submit {
         let (waiting, rest): (Vec<_>, Vec<_>) =
             rows.into_iter().partition(|row| self.replaces.is_some() || !row.waits_for.is_empty());
         if !waiting.is_empty() {
-            let (mut signer, mut hider) =
-                (self.signer(session, true).await?.with_type(definition), self.hider().map_err(ClientError::from)?);
+            let mut signer = self.signer(session, true).await?.with_type(definition);
+            let mut hider = self.hider().map_err(ClientError::from)?;
             let sign = |rows: &[Change]| {
                 let mut records: Vec<Record> = rows.iter().map(|row| record_of(row, &places)).collect();
                 if let Some(hider) = &mut hider {
@@ -115,7 +115,8 @@ impl Submit {
                 }
                 let mut contents: Vec<Content> =
                     records.iter().map(|record| Content::from_json(&record.value)).collect();
-                let (record_type, files) = (Some(name.clone()), AttachmentFile::named(attached));
+                let record_type = Some(name.clone());
+                let files = AttachmentFile::named(attached);
                 if let Some(record) = contents.pop_if(|_| !holders.is_empty()) {
                     let private = Private { holders: holders.clone(), keep_for: self.keep_for, attachments: files };
                     return signer.sign_private(record_type, private, record, now());
@@ -124,7 +125,8 @@ impl Submit {
                     signer.sign_operation(Operation::Record { record_type, contents, documents: files }, now());
                 signed.map_err(|refusal| ClientError::Usage(format!("it would not be accepted: {refusal}")))
             };
-            self.propose_rows((waiting, &places), (name, false), self.proposer(session, &node, attached), sign).await?;
+            let batch = self.batch(self.proposer(session, &node, attached), name, &holders);
+            propose_rows(batch, waiting, &places, sign).await?;
         }
         Ok((!rest.is_empty())
             .then(|| Box::new(rest.into_iter().map(move |row| Ok(record_of(&row, &places)))) as Records))
@@ -138,8 +140,12 @@ impl Submit {
         holders: &[Name],
         node: &NodeClient,
     ) -> Result<(Vec<Change>, Vec<Place>), ClientError> {
-        let (mut limit, mut faults, mut progress) = (WaitingRows::default(), Faults::default(), Meter::new("records"));
-        let (mut edits, mut places, mut all) = (Vec::new(), Vec::new(), Vec::new());
+        let mut limit = WaitingRows::default();
+        let mut faults = Faults::default();
+        let mut progress = Meter::new("records");
+        let mut edits = Vec::new();
+        let mut places = Vec::new();
+        let mut all = Vec::new();
         for record in records {
             let Record { place, value } = record?;
             let edit = Edit::create(name.clone(), Content::from_json(&value));
@@ -173,92 +179,129 @@ impl Submit {
     pub async fn propose_edits(
         &self,
         load: &mut Load<'_>,
-        (sheet, definition): (&Sheet<'_>, &RecordType),
+        record_type: &Name,
+        definition: &RecordType,
         attached: &[AttachmentFile],
         session: &Session,
     ) -> Result<(), Failure> {
-        let ((node, _), mut progress) = (session.first_to_sign_for().await?, Meter::new("records"));
+        let (node, _) = session.first_to_sign_for().await?;
+        let mut progress = Meter::new("records");
         let rows = load.take_changes(self.replaces.is_some(), &mut progress).await;
         progress.finish();
-        let (rows, most) = (rows.map_err(Failure::failed)?, self.records_per_transaction.unwrap_or(COMPARED_ROWS));
+        let rows = rows.map_err(Failure::failed)?;
+        let most = self.records_per_transaction.unwrap_or(COMPARED_ROWS);
         if self.replaces.is_none() {
-            warn_of_duplicates(&node, (sheet.record_type, definition), &rows, &load.places).await;
+            warn_of_duplicates(&node, record_type, definition, &rows, &load.places).await;
         }
         let first = Sending { most, in_order: true, before_proposals: true };
         let signer = self.signer(session, false).await?;
         load.send(slice::from_ref(&node), signer, first, &mut ()).await.map_err(Failure::failed)?;
         let rows = rows.into_iter().chain(load.take_breaks()).collect();
-        self.propose_changes((rows, &load.places), sheet.record_type, attached, session).await
+        self.propose_changes(rows, &load.places, record_type, attached, session).await
     }
 
     pub async fn propose_changes(
         &self,
-        (rows, places): (Vec<Change>, &[Place]),
+        rows: Vec<Change>,
+        places: &[Place],
         record_type: &Name,
         attached: &[AttachmentFile],
         session: &Session,
     ) -> Result<(), Failure> {
         for Change { row, name, fields, .. } in rows.iter().filter(|row| row.is_break()) {
-            let (name, fields) = (name.as_deref().unwrap_or_default(), differences(fields));
+            let name = name.as_deref().unwrap_or_default();
+            let fields = differences(fields);
             writeln!(say::out(), "{}: break in {record_type} {name}: {fields}", places[*row])
                 .map_err(Failure::failed)?;
         }
-        let ((node, _), mut signer) = (session.first_to_sign_for().await?, self.signer(session, true).await?);
+        let (node, _) = session.first_to_sign_for().await?;
+        let mut signer = self.signer(session, true).await?;
         let sign = |rows: &[Change]| signer.sign_changes(rows);
-        self.propose_rows((rows, places), (record_type, true), self.proposer(session, &node, attached), sign).await
+        let holders = self.holders(&session.user.identity);
+        let batch = self.batch(self.proposer(session, &node, attached), record_type, &holders);
+        propose_rows(Batch { is_keyed: true, ..batch }, rows, places, sign).await
     }
 
     fn proposer<'a>(&self, session: &'a Session, node: &'a NodeClient, attached: &'a [AttachmentFile]) -> Proposer<'a> {
         Proposer { session, node, attached, replaces: self.replaces }
     }
 
-    /// Prints a line for each proposal, and nothing else on standard output.
-    async fn propose_rows(
-        &self,
-        rows: (Vec<Change>, &[Place]),
-        (record_type, is_keyed): (&Name, bool),
-        proposer: Proposer<'_>,
-        sign: impl FnMut(&[Change]) -> Result<Envelope, ClientError>,
-    ) -> Result<(), Failure> {
-        let holders = self.holders(&proposer.session.user.identity);
+    fn batch<'a>(&self, proposer: Proposer<'a>, record_type: &'a Name, holders: &'a [Name]) -> Batch<'a> {
         let most = if self.per == Some(Per::Row) { 1 } else { self.records_per_transaction.unwrap_or(COMPARED_ROWS) };
         let openings = Openings::read(&self.openings()).unwrap_or_default();
-        let batch =
-            Batch { proposer, record_type, is_keyed, holders: &holders, most, openings, insist: self.is_forced() };
-        let (total, mut done, mut proposals, mut progress) = (rows.0.len(), 0, 0, Meter::new("records"));
-        let (mut waiting, mut has_signed) = (0, false);
-        let tell = |group: Group| {
-            progress.print(&line_of(&group, total));
-            if let Some(refusal) = &group.proposal.refusal {
-                progress.note(&format!("minidlt: warning: it would be refused now: {}", refusal.detail));
-            }
-            has_signed |= group.is_signed;
-            if !group.is_new && !group.is_signed && group.rows > most && group.proposal.ended.is_none() {
+        Batch { proposer, record_type, is_keyed: false, holders, most, openings, insist: self.is_forced() }
+    }
+}
+
+/// Prints a line for each proposal, and nothing else on standard output.
+async fn propose_rows(
+    batch: Batch<'_>,
+    rows: Vec<Change>,
+    places: &[Place],
+    sign: impl FnMut(&[Change]) -> Result<Envelope, ClientError>,
+) -> Result<(), Failure> {
+    let mut tally = ProposalTally { total: rows.len(), most: batch.most, ..ProposalTally::default() };
+    let mut progress = Meter::new("records");
+    let proposing = batch.propose_changes((rows, places), sign, |group| tally.add(&group, &mut progress));
+    let ended = Interrupts::listen()?.unless_told(proposing).await;
+    progress.finish();
+    let left = |why: String| NotProposed { why, done: tally.done, total: tally.total };
+    match ended {
+        Err(signal) => Err(Failure::interrupted(signal, left(format!("interrupted by {signal}")))),
+        Ok(Err(error)) if tally.done == 0 => Err(error.into()),
+        Ok(Err(error)) => Err(Failure::failed(left(error.to_string()))),
+        Ok(Ok(())) => {
+            tally.print_summary();
+            Ok(())
+        }
+    }
+}
+
+/// Counts the records that a command proposes.
+#[derive(Default)]
+struct ProposalTally {
+    total: usize,
+    /// Most records of a new proposal.
+    most: usize,
+    done: usize,
+    waiting: usize,
+    /// The proposals in which they wait.
+    proposals: usize,
+    has_signed: bool,
+}
+
+impl ProposalTally {
+    fn add(&mut self, group: &Group, progress: &mut Meter) {
+        progress.print(&line_of(group, self.total));
+        if let Some(refusal) = &group.proposal.refusal {
+            progress.note(&format!("minidlt: warning: it would be refused now: {}", refusal.detail));
+        }
+        if group.proposal.ended.is_none() {
+            if !group.is_new && !group.is_signed && group.rows > self.most {
                 progress.note("to group its rows otherwise, withdraw it first");
             }
-            done += group.rows;
-            if group.proposal.ended.is_none() {
-                (waiting, proposals) = (waiting + group.rows, proposals + 1);
-            }
-            progress.update(done as u64, total as u64, "proposed");
-        };
-        let ended = Interrupts::listen()?.unless_told(batch.propose_changes(rows, sign, tell)).await;
-        progress.finish();
-        let left = |why: String| NotProposed { why, done, total };
-        match ended.map_err(|signal| Failure::interrupted(signal, left(format!("interrupted by {signal}"))))? {
-            Err(error) if done == 0 => return Err(error.into()),
-            Err(error) => return Err(Failure::failed(left(error.to_string()))),
-            Ok(()) if has_signed => {}
-            Ok(()) if waiting < total => say::note(format_args!(
-                "{waiting} of {total} records wait in {}; the others were declined or committed, and --force proposes them again",
-                counted(proposals, "proposal")
-            )),
-            Ok(()) if total > 1 => {
-                say::note(format_args!("{total} records wait in {}", counted(proposals, "proposal")))
-            }
-            Ok(()) => {}
+            self.waiting += group.rows;
+            self.proposals += 1;
         }
-        Ok(())
+        self.has_signed |= group.is_signed;
+        self.done += group.rows;
+        progress.update(self.done as u64, self.total as u64, "proposed");
+    }
+
+    fn print_summary(&self) {
+        if self.has_signed {
+            return;
+        }
+        let Self { total, waiting, .. } = *self;
+        let proposals = counted(self.proposals, "proposal");
+        if waiting < total {
+            say::note(format_args!(
+                "{waiting} of {total} records wait in {proposals}; the others were declined or committed, and --force \
+                 proposes them again"
+            ));
+        } else if total > 1 {
+            say::note(format_args!("{total} records wait in {proposals}"));
+        }
     }
 }
 

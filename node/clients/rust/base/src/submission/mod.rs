@@ -31,7 +31,7 @@ pub use self::{
     hiding::{Hider, Openings},
     journal::{Backlog, Header, signed_before},
     pipeline::{Options, Outcome, submit_all},
-    recovery::settle,
+    recovery::{Carryover, settle},
     source::Source,
     tally::Tally,
     validation::{Requirements, Survey, look_through, look_through_with},

@@ -84,12 +84,19 @@ pub fn cut(batches: &[Vec<Change>], most: usize) -> Vec<&[Change]> {
     parts
 }
 
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Pace {
+    /// Most transactions under way.
+    pub at_once: usize,
+    pub may_halve: bool,
+}
+
 /// Sends transactions while it `continues`, and reports each outcome. Those under way are always awaited. Only a node
 /// knows what records cost to check, so a transaction that it finds too large is halved. So is one that its keeper
 /// refuses, which does not tell the row.
-pub async fn send_all<T, E>(
+pub(crate) async fn send_all<T, E>(
     parts: Vec<&[Change]>,
-    (at_once, may_halve): (usize, bool),
+    Pace { at_once, may_halve }: Pace,
     continues: impl Fn() -> bool,
     send: impl AsyncFn(&[Change]) -> Result<T, E>,
     report: impl Fn(&[Change], Result<T, E>),

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, ops::Deref};
 use minidlt_core::{content::Content, types::Name};
 use minidlt_rules::{
     books::Moves,
-    keyed::{Edit, EditRefusal, RecordConsent, terms_of},
+    keyed::{Edit, EditRefusal, RecordConsent, RecordId, terms_of},
     registry::KeyRules,
     rows::TypeVersions,
 };
@@ -21,6 +21,15 @@ use crate::{
 pub struct TypeCatalog {
     current: KeyedTypes,
     versions: BTreeMap<Name, TypeVersions>,
+}
+
+/// What an edit moves.
+pub(crate) struct EditMoves<'a> {
+    pub id: RecordId,
+    /// Those of the revision that it makes.
+    pub rules: &'a KeyRules,
+    pub before: Moves,
+    pub after: Moves,
 }
 
 #[derive(Deserialize)]
@@ -75,16 +84,22 @@ impl TypeCatalog {
 
     /// The moves before and after an edit, each by its own version.
     pub fn moves(&self, edit: &Edit, author: &Name) -> std::result::Result<[Moves; 2], EditRefusal> {
-        let after = self.of_edit(edit).ok_or_else(|| EditRefusal::StaleTerms {
+        self.edit_moves(edit, author).map(|moves| [moves.before, moves.after])
+    }
+
+    pub(crate) fn edit_moves(&self, edit: &Edit, author: &Name) -> std::result::Result<EditMoves<'_>, EditRefusal> {
+        let rules = self.of_edit(edit).ok_or_else(|| EditRefusal::StaleTerms {
             named: terms_of(edit.consent.as_ref().map(|consent| &consent.after)),
             found: self.versions(&edit.record_type).map_or(0, |versions| versions.current),
         })?;
-        let before = edit.consent.as_ref().and_then(|consent| self.rules(&edit.record_type, consent.before.as_ref()));
-        let id = edit.id(after, author)?;
+        let earlier = edit.consent.as_ref().and_then(|consent| self.rules(&edit.record_type, consent.before.as_ref()));
+        let id = edit.id(rules, author)?;
         let moves = |rules, content: Option<&Content>| {
             content.map_or(Ok(Moves::default()), |content| Moves::of(rules, &id, content))
         };
-        Ok([moves(before.unwrap_or(after), edit.before.as_ref())?, moves(after, edit.content.as_ref())?])
+        let before = moves(earlier.unwrap_or(rules), edit.before.as_ref())?;
+        let after = moves(rules, edit.content.as_ref())?;
+        Ok(EditMoves { id, rules, before, after })
     }
 
     /// The other types that have records of earlier versions which may refer to this one.

@@ -7,15 +7,16 @@ use std::collections::BTreeSet;
 
 use minidlt_core::{decimal::Decimal, types::Name};
 use minidlt_rules::{
-    books::{Moves, Transfer},
-    keyed::{Edit, EditRefusal},
-    registry::{KeyRules, Phase, Policy, organisation_of},
+    books::Transfer,
+    keyed::Edit,
+    registry::{Phase, Policy, organisation_of},
     rows::Record,
 };
 use serde::Deserialize as _;
 use serde_json::Value;
 
 use crate::{
+    catalog::EditMoves,
     currency,
     error::{Error, Reason, Result},
     host::Host,
@@ -47,27 +48,20 @@ impl ConsentGuard {
     }
 
     /// Why an edit of this record must not be signed unasked.
-    pub(crate) fn objection(&self, edit: &Edit, record: &Record, rules: &KeyRules) -> Option<Reason> {
-        let obligations = match self.new_obligations(edit, record, rules) {
-            Ok(obligations) => Vec::from_iter(obligations.iter().map(describe)).join(", "),
-            Err(refusal) => return Some(Reason::refused(refusal.kind(), &refusal)),
-        };
+    pub(crate) fn objection(&self, edit: &Edit, moves: &EditMoves<'_>, record: &Record) -> Option<Reason> {
+        let obligations =
+            Vec::from_iter(self.new_obligations(edit, moves, record).into_iter().map(describe)).join(", ");
         let detail = || format!("you have not agreed that {obligations}; to agree, give the option consent");
         (!obligations.is_empty()).then(|| Reason::refused(CONSENT_REQUIRED, detail()))
     }
 
     /// The payments and issues to which the signers of an edit would agree for the first time.
-    fn new_obligations(
-        &self,
-        edit: &Edit,
-        record: &Record,
-        rules: &KeyRules,
-    ) -> std::result::Result<Vec<Transfer>, EditRefusal> {
-        let Some(consent) = &edit.consent else { return Ok(vec![]) };
-        let [before, after] = Moves::of_edit(rules, edit, &self.own)?;
+    fn new_obligations<'a>(&self, edit: &Edit, moves: &'a EditMoves<'_>, record: &Record) -> Vec<&'a Transfer> {
+        let Some(consent) = &edit.consent else { return vec![] };
+        let EditMoves { rules, before, after, .. } = moves;
         let counts = |state: &String| rules.states.as_ref().is_some_and(|states| states.phase(state) != Phase::Idle);
         if after.phase == Phase::Idle && !later_states(rules, edit).into_iter().any(counts) {
-            return Ok(vec![]);
+            return vec![];
         }
         let earlier = consent.before.as_ref().filter(|earlier| earlier.terms == consent.after.terms);
         let has_consented = |party: &Name| earlier.is_some_and(|earlier| earlier.parties.contains(party));
@@ -79,7 +73,7 @@ impl ConsentGuard {
             Some(payer) => consent.after.parties.contains(&payer) && !(has_same_moves && has_consented(&payer)),
             None => self.issued_books.contains(&transfer.book) && !(has_same_moves && knows_issues),
         };
-        Ok(after.transfers.into_iter().filter(|transfer| transfer.amount > Decimal::ZERO && is_new(transfer)).collect())
+        after.transfers.iter().filter(|transfer| transfer.amount > Decimal::ZERO && is_new(transfer)).collect()
     }
 }
 

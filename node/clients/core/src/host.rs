@@ -6,9 +6,9 @@ use minidlt_core::types::Name;
 use minidlt_rules::{
     inventory::Gaps,
     registry::KeyRules,
-    rows::{COMPARED_ROWS, ComparedRow, ComparedRows, Rows},
+    rows::{COMPARED_ROWS, ComparedRow, ComparedRows, Record, Rows},
 };
-use serde::Deserialize as _;
+use serde::Deserialize;
 use serde_json::Value;
 
 use crate::error::{Error, Result};
@@ -25,6 +25,10 @@ pub trait Host {
     const PRIVATE_AT_ONCE: usize;
 
     fn get(&self, path: &str) -> impl Future<Output = Result<Value, Self::Error>>;
+    /// The same for a list. It is faster to parse the answer directly.
+    fn get_page(&self, path: &str) -> impl Future<Output = Result<ListPage, Self::Error>> {
+        async { ListPage::deserialize(self.get(path).await?).map_err(|_| Error::Node("a list that cannot be read")) }
+    }
     fn compare(&self, record_type: &Name, rows: &Rows) -> impl Future<Output = Result<ComparedRows, Self::Error>>;
     /// The same for rows that are to get this version of their type.
     fn compare_under(
@@ -64,7 +68,8 @@ pub(crate) async fn compare_all_under<H: Host>(
     mut asked: Rows,
 ) -> Result<Vec<ComparedRow>, H::Error> {
     let rows = mem::take(&mut asked.rows);
-    let (mut verdicts, mut most) = (Vec::new(), rows.len().min(COMPARED_ROWS));
+    let mut verdicts = Vec::new();
+    let mut most = rows.len().min(COMPARED_ROWS);
     while verdicts.len() < rows.len() {
         asked.rows = rows[verdicts.len()..].iter().take(most).cloned().collect();
         let answer = match version {
@@ -81,23 +86,44 @@ pub(crate) async fn compare_all_under<H: Host>(
     Ok(verdicts)
 }
 
-/// Reads all pages of a list, whose items are in `member`. Returns what it lacks.
-pub(crate) async fn for_each_item<H: Host>(
+/// A page of a list of records or proposals.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub struct ListPage {
+    pub(crate) records: Option<Vec<Record>>,
+    proposals: Option<Vec<Value>>,
+    next: Option<String>,
+    gaps: Value,
+    /// Earlier nodes only count their gaps.
+    lacking: Option<usize>,
+}
+
+/// Reads all pages of a list. Returns what it lacks.
+pub(crate) async fn for_each_page<H: Host>(
     host: &H,
-    (path, member): (&str, &str),
-    mut each: impl FnMut(&Value) -> Result<(), H::Error>,
+    path: &str,
+    mut each: impl FnMut(ListPage) -> Result<(), H::Error>,
 ) -> Result<Gaps, H::Error> {
+    let separator = if path.contains('?') { '&' } else { '?' };
     let mut gaps = Gaps::default();
-    let (mut after, separator) = (String::new(), if path.contains('?') { '&' } else { '?' });
+    let mut after = String::new();
     for _ in 0..MAX_PAGES {
-        let page = host.get(&format!("{path}{after}")).await?;
-        page[member].as_array().ok_or(Error::Node("no list"))?.iter().try_for_each(&mut each)?;
-        let unnamed = |_| Gaps::unnamed(usize::deserialize(&page["lacking"]).unwrap_or_default());
-        gaps.merge(Gaps::deserialize(&page["gaps"]).unwrap_or_else(unnamed));
-        let Some(next) = page["next"].as_str() else { return Ok(gaps) };
-        after = format!("{separator}after={}", escaped(next));
+        let mut page = host.get_page(&format!("{path}{after}")).await?;
+        gaps.merge(Gaps::deserialize(&page.gaps).unwrap_or_else(|_| Gaps::unnamed(page.lacking.unwrap_or(0))));
+        let next = page.next.take();
+        each(page)?;
+        let Some(next) = next else { return Ok(gaps) };
+        after = format!("{separator}after={}", escaped(&next));
     }
     Err(Error::Node("a list that does not end"))
+}
+
+pub(crate) async fn for_each_proposal<H: Host>(
+    host: &H,
+    path: &str,
+    mut each: impl FnMut(&Value) -> Result<(), H::Error>,
+) -> Result<Gaps, H::Error> {
+    for_each_page(host, path, |page| page.proposals.ok_or(Error::Node("no list"))?.iter().try_for_each(&mut each)).await
 }
 
 pub(crate) fn escaped(text: &str) -> String {

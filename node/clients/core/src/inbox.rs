@@ -13,8 +13,9 @@ use minidlt_core::{
 use minidlt_rules::{
     draft::Draft,
     keyed::{Edit, FieldChange, Matching, changes, matching_of, matching_row},
-    private::PrivateRecord,
+    private::{PrivateEdit, PrivateRecord},
     registry::KeyRules,
+    rows::PrivateFields,
     transaction::{Body, Operation},
     values::Formats,
     withdrawal::Withdrawal,
@@ -26,10 +27,11 @@ use crate::{
     catalog::TypeCatalog,
     differences::fingerprint,
     error::{Error, NOT_HERE, Result},
-    host::{Host, for_each_item},
+    host::{Host, for_each_proposal},
     private::{attachments, content_of, edits_of},
     proposals::{UNDER_WAY, items, list, private_rows},
     sheet::{Change, Sheet, has_match, takes_step},
+    states::scalar_of,
 };
 
 /// The fingerprints of an edit. Two edits are equal if they share one.
@@ -57,6 +59,20 @@ struct Definitions<'a> {
 }
 
 impl Definitions<'_> {
+    /// Something that equal edits share: the tag of a private one, or the texts in the key of a public amendment.
+    fn subject(&self, keyed: Option<PrivateEdit>, before: Option<&Content>) -> Vec<u8> {
+        let fields = self.types.get(&self.of).into_iter().flat_map(|rules| &rules.key);
+        let texts = fields.filter_map(|field| Some(scalar_of(before?, field))).filter(Value::is_string);
+        codec::encode(&(keyed, Vec::from_iter(texts)))
+    }
+
+    fn subjects(&self, operation: &Operation) -> Vec<Vec<u8>> {
+        let public = operation.edits().iter().map(|edit| self.subject(None, edit.before.as_ref()));
+        let private = operation.private_records().iter().map(|record| self.subject(record.keyed, None));
+        let unkeyed = matches!(operation, Operation::Record { .. }).then(|| self.subject(None, None));
+        public.chain(private).chain(unkeyed).collect()
+    }
+
     /// Keys keep their spelling: another one names another record.
     fn normal(&self, of: &Name, mut content: Value) -> Value {
         for (field, value) in content.as_object_mut().into_iter().flatten() {
@@ -73,6 +89,8 @@ pub(crate) struct Inbox<'a> {
     own: &'a Name,
     proposals: Vec<(Offer, Vec<Forms>)>,
     rows: BTreeMap<[u8; 32], Vec<usize>>,
+    /// Those of all proposed edits.
+    subjects: BTreeSet<Vec<u8>>,
 }
 
 impl<'a> Inbox<'a> {
@@ -98,16 +116,20 @@ impl<'a> Inbox<'a> {
             let forms = forms(&draft, &edits, &known);
             // By their positions, until the rows are known.
             let matches = edits.into_iter().enumerate().filter_map(|(at, edit)| Some((at, edit.filter(is_match)?)));
-            (Offer { proposal: draft.id, rows: vec![], asks_you, matches: matches.collect() }, forms)
+            let offer = Offer { proposal: draft.id, rows: vec![], asks_you, matches: matches.collect() };
+            ((offer, forms), known.subjects(&draft.body.operation))
         };
-        let proposals = drafts((host, types), listed, read).await?;
+        let (proposals, subjects): (Vec<_>, Vec<_>) = drafts((host, types), listed, read).await?.into_iter().unzip();
         let rows = proposals.iter().flat_map(|(_, edits)| edits).flatten().map(|form| (*form, vec![])).collect();
-        Ok(Self { known, own, proposals, rows })
+        Ok(Self { known, own, proposals, rows, subjects: subjects.into_iter().flatten().collect() })
     }
 
     /// Notes one of the user's changes, and returns whether any proposal has it. With `only_matches`, the proposed edit
     /// must take a match step: an old file must not sign an amendment that restores its terms.
     pub fn add(&mut self, Change { row, edit, private, matching, .. }: &Change, only_matches: bool) -> bool {
+        if !self.may_have(edit, private) {
+            return false;
+        }
         let record = (!private.holders.is_empty()).then(|| private.record(&edit.record_type, Hash::ZERO));
         let files = attachments(private, &edit.documents);
         let mut forms = vec![agreed(edit, json!(edit.content), (record.as_ref(), &files), &self.known)];
@@ -118,6 +140,13 @@ impl<'a> Inbox<'a> {
             });
         }
         forms.iter().filter_map(|form| self.rows.get_mut(form).map(|rows| rows.push(*row))).count() > 0
+    }
+
+    /// Fingerprints are costly, and few rows of a large sheet have a proposal for their record.
+    fn may_have(&self, edit: &Edit, private: &PrivateFields) -> bool {
+        let keyed = private.keyed.filter(|_| !private.holders.is_empty());
+        let before = edit.before.as_ref().filter(|_| private.holders.is_empty());
+        !self.subjects.is_empty() && self.subjects.contains(&self.known.subject(keyed, before))
     }
 
     /// No row is in two of them.
@@ -319,7 +348,7 @@ pub async fn breaks<H: Host>(host: &H, of: &Name, types: &TypeCatalog) -> Result
         listed.extend(may_have(proposal, of).then(|| proposal.clone()));
         Ok(())
     };
-    let gaps = for_each_item(host, ("/v1/proposals", "proposals"), add).await?;
+    let gaps = for_each_proposal(host, "/v1/proposals", add).await?;
     let has_unnamed = gaps.awaited().count() < gaps.missing;
     if gaps.awaited().any(|gap| gap.record_type.as_ref() == Some(of)) || (is_private && (gaps.hidden || has_unnamed)) {
         return Err(Error::refused(NOT_HERE, gaps));

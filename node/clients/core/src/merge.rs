@@ -46,6 +46,10 @@ pub(crate) fn complete(row: &mut Value, record: &Value, columns: &[Column]) {
 
 fn fill(row: &mut Value, record: &Value, columns: &[&Column], depth: usize) {
     for (name, value) in record.as_object().into_iter().flatten() {
+        // Most cells are filled, and have no parts.
+        if matches!(row.get(name), Some(Value::String(_) | Value::Number(_) | Value::Bool(_))) {
+            continue;
+        }
         let within: Vec<_> = columns.iter().copied().filter(|column| column.path.get(depth) == Some(name)).collect();
         let own = within.iter().find(|column| column.path.len() == depth + 1);
         let is_empty = row.get(name).is_none_or(|cell| cell.is_null() && own.is_some_and(|own| own.has_empty_nulls));

@@ -37,15 +37,24 @@ pub(crate) fn move_fields<'a>(rules: &'a KeyRules, record: &'a Value) -> Vec<Mov
             for (part, source) in [Part::Asset, Part::Account, Part::Account, Part::Amount].into_iter().zip(of.values())
             {
                 let Some(source) = source.filter(|source| source.starts_with('/')) else { continue };
-                let in_line = format!("{line}{source}");
-                let is_shared = record.pointer(&in_line).is_none() && record.pointer(source).is_some();
-                let pointer = if is_shared { source.into() } else { in_line };
-                let value = record.pointer(&pointer).unwrap_or(&Value::Null);
+                let in_line = [&line, source].concat();
+                let (pointer, value) = match find(record, &in_line) {
+                    Some(value) => (in_line, value),
+                    None => find(record, source).map_or((in_line, &Value::Null), |shared| (source.into(), shared)),
+                };
                 fields.push(MoveField { of, part, source, pointer, value });
             }
         }
     }
     fields
+}
+
+/// [`Value::pointer`] copies each step twice, and most pointers are just a name.
+fn find<'a>(record: &'a Value, pointer: &str) -> Option<&'a Value> {
+    match pointer.strip_prefix('/') {
+        Some(name) if !name.contains(['/', '~']) => record.get(name),
+        _ => record.pointer(pointer),
+    }
 }
 
 /// The pointers to the objects that make a move each.

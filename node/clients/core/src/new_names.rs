@@ -54,7 +54,8 @@ impl NewNames {
         }
         let content = row.content.to_json().unwrap_or_default();
         for field in move_fields(rules, &content) {
-            if let Some(name) = field.text()
+            if field.part != Part::Amount
+                && let Some(name) = field.text()
                 && let Some(scope) = scope_of(rules, &field, &name)
                 && known.insert((&field.of.book, field.part, name.clone()))
             {

@@ -11,7 +11,13 @@ use minidlt_rules::{
 };
 use serde::Serialize;
 
-use crate::{catalog::TypeCatalog, currency, host::KeyedTypes, private::creation, states::later_states};
+use crate::{
+    catalog::{EditMoves, TypeCatalog},
+    currency,
+    host::KeyedTypes,
+    private::creation,
+    states::later_states,
+};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Payment {
@@ -40,13 +46,26 @@ pub fn payments<'a>(
 #[derive(Debug, Default)]
 pub(crate) struct PaymentSums(BTreeMap<SumKey, Decimal>);
 
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct SumKey {
     upon: Option<String>,
     kind: &'static str,
     book: Name,
     account: String,
     asset: String,
+}
+
+/// What each row adds to each sum, while it is not known which rows will count.
+#[derive(Default)]
+pub(crate) struct RowPayments(BTreeMap<SumKey, Vec<(usize, Decimal)>>);
+
+impl RowPayments {
+    pub fn add(&mut self, row: usize, edit: &Edit, moves: &EditMoves<'_>, own: &Name) -> Result<(), EditRefusal> {
+        for (key, amount) in amounts(edit, moves, own)? {
+            self.0.entry(key).or_default().push((row, amount));
+        }
+        Ok(())
+    }
 }
 
 impl PaymentSums {
@@ -60,24 +79,25 @@ impl PaymentSums {
         if !types.has_moves(&edit.record_type) {
             return Ok(());
         }
-        let [before, after] = types.moves(edit, author)?;
-        let upon =
-            types.of_edit(edit).and_then(|rules| posting_state(rules, edit)).filter(|_| after.phase != Phase::Posted);
-        let now = after.since(&before)?.into_iter().map(|transfer| (None, transfer));
-        let later = after.transfers.into_iter().filter(|_| upon.is_some()).map(|transfer| (upon, transfer));
-        for (upon, Transfer { book, asset, from, to, amount, reserved }) in now.chain(later) {
-            let issued_to = to.clone().filter(|_| from.is_none());
-            let [from, to] = [from, to].map(|it| it.filter(|it| organisation_of(it).as_ref() == Some(organisation)));
-            let released = if amount > Decimal::ZERO { Decimal::ZERO } else { -reserved };
-            let of_payer = [("pay", amount), ("receive", -amount), ("reserve", reserved), ("release", released)];
-            let others = [(&to, ("receive", amount)), (&to, ("pay", -amount)), (&issued_to, ("issue", amount))];
-            for (account, (kind, amount)) in of_payer.map(|it| (&from, it)).into_iter().chain(others) {
-                if let Some(account) = account.clone().filter(|_| amount > Decimal::ZERO) {
-                    let key = SumKey { upon: upon.cloned(), kind, book: book.clone(), account, asset: asset.clone() };
-                    let sum = self.0.entry(key).or_default();
-                    *sum = sum.checked_add(amount).map_err(|_| EditRefusal::Overflow(book.clone()))?;
-                }
-            }
+        self.add_moves(edit, &types.edit_moves(edit, author)?, organisation)
+    }
+
+    pub fn add_moves(&mut self, edit: &Edit, moves: &EditMoves<'_>, organisation: &Name) -> Result<(), EditRefusal> {
+        amounts(edit, moves, organisation)?.iter().try_for_each(|(key, amount)| self.add_amount(key, *amount))
+    }
+
+    pub fn add_rows(&mut self, rows: &RowPayments, is_counted: impl Fn(usize) -> bool) -> Result<(), EditRefusal> {
+        for (key, amounts) in &rows.0 {
+            let mut counted = amounts.iter().filter(|(row, _)| is_counted(*row));
+            counted.try_for_each(|(_, amount)| self.add_amount(key, *amount))?;
+        }
+        Ok(())
+    }
+
+    fn add_amount(&mut self, key: &SumKey, amount: Decimal) -> Result<(), EditRefusal> {
+        match self.0.get_mut(key) {
+            Some(sum) => *sum = sum.checked_add(amount).map_err(|_| EditRefusal::Overflow(key.book.clone()))?,
+            None => _ = self.0.insert(key.clone(), amount),
         }
         Ok(())
     }
@@ -140,6 +160,38 @@ impl TypeCatalog {
         }
         self.payments(edits, &draft.body.author.organisation, organisation).map_err(|error| error.to_string())
     }
+}
+
+/// What an edit adds to the sums of an organisation.
+fn amounts(edit: &Edit, moves: &EditMoves<'_>, organisation: &Name) -> Result<Vec<(SumKey, Decimal)>, EditRefusal> {
+    let EditMoves { rules, before, after, .. } = moves;
+    let is_own = |account: &&String| organisation_of(account).as_ref() == Some(organisation);
+    let upon = if after.phase == Phase::Posted { None } else { posting_state(rules, edit) };
+    let changed = after.since(before)?;
+    let now = changed.iter().map(|transfer| (None, transfer));
+    let later = after.transfers.iter().filter(|_| upon.is_some()).map(|transfer| (upon, transfer));
+
+    let mut amounts = Vec::new();
+    for (upon, Transfer { book, asset, from, to, amount, reserved }) in now.chain(later) {
+        let payer = from.as_ref().filter(is_own);
+        let receiver = to.as_ref().filter(is_own);
+        let effects = [
+            (payer, "pay", *amount),
+            (payer, "receive", -*amount),
+            (payer, "reserve", *reserved),
+            (payer.filter(|_| *amount <= Decimal::ZERO), "release", -*reserved),
+            (receiver, "receive", *amount),
+            (receiver, "pay", -*amount),
+            (to.as_ref().filter(|_| from.is_none()), "issue", *amount),
+        ];
+        for (account, kind, amount) in effects {
+            if let Some(account) = account.filter(|_| amount > Decimal::ZERO).cloned() {
+                let key = SumKey { upon: upon.cloned(), kind, book: book.clone(), account, asset: asset.clone() };
+                amounts.push((key, amount));
+            }
+        }
+    }
+    Ok(amounts)
 }
 
 /// A posted state that steps can reach after an edit.

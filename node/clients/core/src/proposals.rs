@@ -10,10 +10,10 @@ use serde::Deserialize as _;
 use serde_json::{Value, json};
 
 use crate::{
-    batches::send_all,
+    batches::{Pace, send_all},
     differences::fingerprint,
     error::{Error, Result},
-    host::{Host, for_each_item},
+    host::{Host, for_each_proposal},
     private::attachments,
     sheet::{Change, Sheet},
 };
@@ -29,7 +29,8 @@ pub async fn propose<E>(
 ) -> Result<(), E> {
     let ended = RefCell::new(Ok(()));
     let report = |_: &[Change], outcome| drop(ended.replace(ended.replace(Ok(())).and(outcome)));
-    send_all(parts, (UNDER_WAY, !is_replacement), || ended.borrow().is_ok(), send, report).await;
+    send_all(parts, Pace { at_once: UNDER_WAY, may_halve: !is_replacement }, || ended.borrow().is_ok(), send, report)
+        .await;
     ended.into_inner()
 }
 
@@ -91,7 +92,7 @@ pub(crate) async fn list<H: Host>(
         all.extend(is_wanted(one).then(|| one.clone()));
         Ok(())
     };
-    for_each_item(host, (path, "proposals"), add).await?;
+    for_each_proposal(host, path, add).await?;
     Ok(all)
 }
 

@@ -8,12 +8,10 @@ use minidlt_rules::{
     registry::KeyRules,
     rows::{COMPARED_ROWS, Record},
 };
-use serde::Deserialize as _;
-use serde_json::Value;
 
 use crate::{
     error::{Error, NOT_HERE, Reason, Result, RowError},
-    host::{Host, escaped, for_each_item},
+    host::{Host, escaped, for_each_page},
     sheet::Sheet,
 };
 
@@ -22,21 +20,18 @@ const MAX_RECORDS: usize = 200_000;
 pub const KEEPER_REFUSAL: &str =
     "the keeper of its books refused it: an account has too little; ask its parties to check theirs";
 
-/// `each` also gets the record's content as JSON. Returns what the node lacks.
+/// Returns what the node lacks.
 pub async fn for_each_record<H: Host>(
     host: &H,
     sheet: &Sheet,
     conditions: &[String],
-    mut each: impl FnMut(Record, &Value) -> Result<(), H::Error>,
+    mut each: impl FnMut(Record) -> Result<(), H::Error>,
 ) -> Result<Gaps, H::Error> {
     let mut path = format!("/v1/records/{}?limit={COMPARED_ROWS}", sheet.record_type);
     path.extend(conditions.iter().map(|condition| format!("&where={}", escaped(condition))));
     path += if sheet.is_private() { "&private=true" } else { "" };
-    let read = |listed: &Value| {
-        let record = Record::deserialize(listed).map_err(|_| Error::Node("a record that cannot be read"))?;
-        each(record, &listed["content"])
-    };
-    for_each_item(host, (&path, "records"), read).await
+    for_each_page(host, &path, |page| page.records.ok_or(Error::Node("no list"))?.into_iter().try_for_each(&mut each))
+        .await
 }
 
 pub fn check_count<E>(selected: usize) -> Result<(), E> {

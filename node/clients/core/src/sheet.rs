@@ -1,24 +1,23 @@
-//! Has a node compare rows with the ledger, and makes edits of its verdicts.
+//! Has a node compare rows with the ledger.
 
 use std::{collections::BTreeSet, iter};
 
 use minidlt_core::{content::Content, limits::MAX_BATCH_RECORDS, private::Attachment, types::Name};
 use minidlt_rules::{
-    books::{Funds, Moves},
-    keyed::{Edit, FieldChange, Matching, matching_row, terms_of},
+    books::Funds,
+    keyed::{Edit, FieldChange, Matching, terms_of},
     registry::KeyRules,
     rows::{COMPARED_ROWS, ComparedRow, NeededSigner, PrivateFields, Record, RowStatus, Rows, SheetRow, TypeVersions},
-    values::Formats,
 };
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::{
     catalog::{TypeCatalog, all_earlier, earlier_rules},
     consent::ConsentGuard,
-    error::{Error, Reason, Result},
+    error::{Error, Result},
     host::{Host, compare_all_under},
-    merge::{Column, OWNER, REVISION, complete, merge},
+    merge::{Column, OWNER, REVISION, complete},
     move_fields::locate,
     private_matches::PrivateMatches,
     states::{advise, keep_state, with_first_state},
@@ -68,6 +67,9 @@ pub struct Options {
     /// Whether the user did not ask to propose. Rows then sign only proposals of match steps.
     #[serde(skip)]
     pub only_commits: bool,
+    /// Whether rows that need other people will be proposed or endorsed. Only then does a survey keep their changes.
+    #[serde(skip)]
+    pub sends_waiting: bool,
     /// Whether rows that need other people are refused.
     #[serde(skip)]
     pub is_alone: bool,
@@ -131,7 +133,8 @@ impl Change {
         let ComparedRow { name, changes: fields, needs, waits_for, awaits, follows, private, matching, funds, .. } =
             verdict;
         let edit = Edit { consent: edit.consent.or(verdict.consent), ..edit };
-        let (private, targets) = (private.unwrap_or_default(), [awaits, follows].concat());
+        let private = private.unwrap_or_default();
+        let targets = [awaits, follows].concat();
         Self {
             row,
             edit,
@@ -183,11 +186,12 @@ impl InputRow {
         let owner = take(OWNER).map(|given| {
             given.as_str().and_then(|name| name.parse().ok()).ok_or(format!("{OWNER} {given} is not an organisation"))
         });
-        let (revision, owner) = (revision.transpose()?, owner.transpose()?);
+        let revision = revision.transpose()?;
+        let owner = owner.transpose()?;
         Ok(Self { number, given: SheetRow { content: Content::from_json(&value), revision, owner }, is_tied: false })
     }
 
-    pub(crate) fn bytes(&self) -> usize {
+    pub fn bytes(&self) -> usize {
         self.given.content.as_bytes().len()
     }
 }
@@ -298,7 +302,8 @@ impl Sheet {
 
     fn question(&self, rows: Vec<SheetRow>, private: bool) -> Rows {
         let Options { holders, fields, force, accept_keys, .. } = self.options.clone();
-        let (holders, fields) = (holders.unwrap_or_default(), fields.map(Vec::from_iter));
+        let holders = holders.unwrap_or_default();
+        let fields = fields.map(Vec::from_iter);
         Rows {
             rows,
             fields,
@@ -316,13 +321,22 @@ impl Sheet {
         if is_refused && verdict.changes.is_empty() && row.revision.is_none() {
             return Some(SheetRow { content: with_first_state(self.rules_for(None), &row.content)?, ..row.clone() });
         }
-        if verdict.changes.is_empty() || (self.options.columns.is_empty() && !is_refused) {
+        if self.options.columns.is_empty() && !is_refused {
+            return None;
+        }
+        // In a match step, the new state does not come from the row.
+        let changes = match takes_step(verdict.matching) {
+            true => Vec::from_iter(self.changes_besides_state(verdict)),
+            false => Vec::from_iter(&verdict.changes),
+        };
+        if changes.is_empty() {
             return None;
         }
         // A refused row comes without its record, so that is rebuilt from the differences.
         let given = row.content.to_json().ok()?;
-        let (mut record, mut whole) = (given.as_object()?.clone(), given.clone());
-        for FieldChange { field, from, .. } in &verdict.changes {
+        let mut record = given.as_object()?.clone();
+        let mut whole = given.clone();
+        for FieldChange { field, from, .. } in changes {
             record.remove(field);
             record.extend(from.clone().map(|from| (field.clone(), from)));
         }
@@ -333,102 +347,15 @@ impl Sheet {
     }
 
     /// The rules whose states a row keeps. An upgrade may drop the field of an earlier version's states.
-    fn state_rules(&self) -> impl Iterator<Item = &KeyRules> {
+    pub(crate) fn state_rules(&self) -> impl Iterator<Item = &KeyRules> {
         all_earlier(self.options.versions.as_ref().filter(|_| self.options.version.is_none()))
             .chain([self.rules_for(None)])
     }
 
-    /// Why a row cannot be loaded, whatever the other rows are.
-    pub(crate) fn objection(&self, row: &InputRow, verdict: &ComparedRow) -> Option<Reason> {
-        let amend = self.options.amend;
-        let may_amend = amend == Amend::All || (amend == Amend::Named && row.given.revision.is_some());
-        let is_report =
-            verdict.matching == Some(Matching::Match) || waits_for_party(verdict.matching, &verdict.waits_for);
-        match verdict.status {
-            RowStatus::Refused => Some(Reason::Refused(verdict.refusal.clone().unwrap_or_default())),
-            _ if verdict.name.is_none() => Some(Reason::NoKey {}),
-            RowStatus::Changed if !may_amend && !is_report => Some(Reason::Differs {}),
-            RowStatus::Changed if takes_step(verdict.matching) && self.states_moves(row, verdict) != Some(true) => {
-                Some(Reason::refused("bad-move", "the record has moves that the row does not state; add their fields"))
-            }
-            _ if self.options.is_alone && !verdict.waits_for.is_empty() => {
-                let who = &verdict.waits_for;
-                Some(Reason::refused(
-                    "policy-not-met",
-                    format!("it needs {who}; have them take the step, or propose it as an amendment"),
-                ))
-            }
-            RowStatus::Changed => {
-                let guard = self.options.consent_guard.as_ref()?;
-                let change = self.change::<()>(row.clone(), verdict.clone()).ok()?;
-                guard.objection(&change.edit, verdict.current.as_ref()?, self.rules_for(verdict.current.as_ref()))
-            }
-            _ => None,
-        }
-    }
-
-    /// A match must not consent to amounts that only the other party wrote, in fields that the table lacks.
-    fn states_moves(&self, row: &InputRow, verdict: &ComparedRow) -> Option<bool> {
-        let rules = self.rules_for(verdict.current.as_ref());
-        let edit = self.change::<()>(row.clone(), verdict.clone()).ok()?.edit;
-        let id = edit.id(rules, edit.owner.as_ref()?).ok()?;
-        let [given, signed] = [&row.given.content, &edit.content?].map(|content| Moves::of(rules, &id, content).ok());
-        Some(given?.transfers == signed?.transfers)
-    }
-
-    /// The change of a row that is new or changed. All new values come from the row, and none from the node.
-    pub(crate) fn change<E>(&self, mut row: InputRow, verdict: ComparedRow) -> Result<Change, E> {
-        let Options { fields, columns, attachments, .. } = &self.options;
-        let rules = self.rules_for(verdict.current.as_ref());
-        let is_matching = has_match(rules) && row.given.revision.is_none();
-        if row.given.revision.is_some_and(|named| Some(named) != replaced(&verdict)) {
-            return Err(Error::Node("another revision"));
-        }
-        if verdict.status == RowStatus::New {
-            row.given.content = with_first_state(rules, &row.given.content).unwrap_or(row.given.content);
-        }
-        let edit = match (verdict.status, &verdict.current) {
-            (RowStatus::New, _) if is_matching => {
-                let content = matching_row(rules, None, row.given.content.to_json().map_err(Error::unfit)?, false);
-                Edit::create(self.record_type.clone(), Content::from_json(&content))
-            }
-            (RowStatus::New, _) => Edit::create(self.record_type.clone(), row.given.content),
-            (_, Some(current)) if current.record_type == self.record_type => {
-                let both = current.content.to_json().ok().zip(row.given.content.to_json().ok());
-                let (before, given) = both.ok_or(Error::Node("a record that cannot be read"))?;
-                let mut content = merge(&before, given, columns, fields.as_ref());
-                if is_matching {
-                    content = matching_row(rules, Some(&before), content, takes_step(verdict.matching));
-                }
-                keep_state(self.state_rules(), &mut content, &before);
-                for field in &verdict.kept {
-                    if let Some((new, old)) = content.get_mut(field).zip(before.get(field)) {
-                        if !is_respelled(old, new) {
-                            return Err(Error::Node("a value that differs from the row's"));
-                        }
-                        new.clone_from(old);
-                    }
-                }
-                replacement(current, Some(&content))
-            }
-            _ => return Err(Error::Node("a changed row without its record")),
-        };
-        let (private, edit) = (self.fields_of::<E>(&verdict)?, Edit { documents: attachments.clone(), ..edit });
-        Ok(Change { private, is_batched: self.is_batched(), ..Change::new(row.number, edit, verdict) })
-    }
-}
-
-/// Whether any schema could make two values equal.
-fn is_respelled(old: &Value, new: &Value) -> bool {
-    match (old, new) {
-        (Value::Array(old), Value::Array(new)) => {
-            old.len() == new.len() && old.iter().zip(new).all(|(old, new)| is_respelled(old, new))
-        }
-        (Value::Object(old), Value::Object(new)) => {
-            old.len() == new.len()
-                && old.iter().all(|(name, old)| new.get(name).is_some_and(|new| is_respelled(old, new)))
-        }
-        _ => ["decimal", "date-time"].iter().any(|it| Formats::of(&json!({ "format": it })).are_equal("", old, new)),
+    /// The differences of a row from its record, except for the state.
+    pub fn changes_besides_state<'a>(&'a self, verdict: &'a ComparedRow) -> impl Iterator<Item = &'a FieldChange> {
+        let states = self.rules_for(verdict.current.as_ref()).states.as_ref();
+        verdict.changes.iter().filter(move |change| states.is_none_or(|states| states.field != change.field))
     }
 }
 
@@ -447,9 +374,11 @@ pub(crate) fn waits_for_party(matching: Option<Matching>, waits_for: &str) -> bo
 
 /// The edit that gives a record this content, or cancels it.
 pub fn replacement(current: &Record, content: Option<&Value>) -> Edit {
-    let (owner, replaces, before) =
-        (Some(current.owner.clone()), Some(current.revision), Some(current.content.clone()));
-    let (record_type, content) = (current.record_type.clone(), content.map(Content::from_json));
+    let owner = Some(current.owner.clone());
+    let replaces = Some(current.revision);
+    let before = Some(current.content.clone());
+    let record_type = current.record_type.clone();
+    let content = content.map(Content::from_json);
     Edit { record_type, owner, replaces, before, content, documents: vec![], consent: None }
 }
 
@@ -465,7 +394,9 @@ pub(crate) fn pages<E>(
     most: usize,
 ) -> impl Iterator<Item = Result<Vec<InputRow>, E>> {
     let mut next = move || {
-        let (mut page, mut bytes, mut is_tied) = (Vec::new(), 0, false);
+        let mut page = Vec::new();
+        let mut bytes = 0;
+        let mut is_tied = false;
         while (is_tied || (page.len() < most.min(COMPARED_ROWS) && bytes < PAGE_BYTES))
             && let Some(row) = rows.next().transpose()?
         {
@@ -480,7 +411,8 @@ pub(crate) fn pages<E>(
 /// The fields of a row that is new or changed, without holders if it is public. Only in a private type does a node
 /// choose the holders of a new record.
 pub(crate) fn fields_of<E>(verdict: &ComparedRow, given: &[Name], is_private_type: bool) -> Result<PrivateFields, E> {
-    let (mut fields, is_new) = (verdict.private.clone().unwrap_or_default(), verdict.status == RowStatus::New);
+    let mut fields = verdict.private.clone().unwrap_or_default();
+    let is_new = verdict.status == RowStatus::New;
     if fields.holders.is_empty() || (!is_private_type && (is_new || !given.is_empty())) {
         fields.holders = given.to_vec();
     }

@@ -1,21 +1,21 @@
 //! Adds up what the rows of a sheet pay and receive, so that the user sees it before anything is signed.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, mem};
 
 use minidlt_core::types::Name;
-use minidlt_rules::{keyed::Edit, rows::ComparedRow};
+use minidlt_rules::keyed::Edit;
 
 use crate::{
     catalog::TypeCatalog,
+    derived::DerivedChange,
     error::{Error, Result},
     inbox::Offer,
     payments::{Payment, PaymentSums},
-    sheet::{InputRow, Sheet},
+    sheet::{Change, Sheet},
 };
 
 pub(crate) struct SheetPayments<'a> {
-    sheet: &'a Sheet,
-    types: TypeCatalog,
+    types: &'a TypeCatalog,
     /// `None` if no sums are wanted.
     own: Option<&'a Name>,
     sums: PaymentSums,
@@ -24,28 +24,29 @@ pub(crate) struct SheetPayments<'a> {
 }
 
 impl<'a> SheetPayments<'a> {
-    pub fn new(sheet: &'a Sheet) -> Self {
+    pub fn new(sheet: &'a Sheet, types: &'a TypeCatalog) -> Self {
         let own = sheet.options.payments_of.as_ref().filter(|_| !sheet.options.rules.moves.is_empty());
-        Self { sheet, types: sheet.types(), own, sums: PaymentSums::default(), candidates: BTreeMap::new() }
+        Self { types, own, sums: PaymentSums::default(), candidates: BTreeMap::new() }
     }
 
     /// Adds a row that is new or changed.
-    pub fn add<E>(&mut self, row: &InputRow, verdict: &ComparedRow, is_candidate: bool) -> Result<(), E> {
+    pub fn add<E>(&mut self, derived: &DerivedChange<'_>, is_candidate: bool) -> Result<(), E> {
         let Some(own) = self.own else { return Ok(()) };
-        let edit = self.sheet.change::<E>(row.clone(), verdict.clone())?.edit;
+        let Change { row, edit, .. } = &derived.change;
         if is_candidate {
-            self.candidates.insert(row.number, edit);
+            self.candidates.insert(*row, edit.clone());
             return Ok(());
         }
-        self.sums.add(&edit, own, own, &self.types).map_err(Error::unfit)
+        let moves = derived.moves(own).map_err(Error::<E>::unfit)?;
+        self.sums.add_moves(edit, moves, own).map_err(Error::unfit)
     }
 
-    pub fn finish<E>(mut self, offers: &[Offer]) -> Result<Vec<Payment>, E> {
+    pub fn finish<E>(&mut self, offers: &[Offer]) -> Result<Vec<Payment>, E> {
         let Some(own) = self.own else { return Ok(vec![]) };
         self.candidates.extend(offers.iter().flat_map(|offer| offer.matches.clone()));
         for edit in self.candidates.values() {
-            self.sums.add(edit, own, own, &self.types).map_err(Error::<E>::unfit)?;
+            self.sums.add(edit, own, own, self.types).map_err(Error::<E>::unfit)?;
         }
-        Ok(self.sums.into_payments())
+        Ok(mem::take(&mut self.sums).into_payments())
     }
 }

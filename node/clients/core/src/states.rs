@@ -12,6 +12,9 @@ use serde_json::Value;
 pub fn with_first_state(rules: &KeyRules, content: &Content) -> Option<Content> {
     let states = rules.states.as_ref()?;
     let [first] = states.first.as_slice() else { return None };
+    if !is_blank(&scalar_of(content, &states.field)) {
+        return None;
+    }
     let mut record = content.to_json().ok().filter(|record| is_blank(&record[&states.field]))?;
     record.as_object_mut()?.insert(states.field.clone(), first.as_str().into());
     Some(Content::from_json(&record))
@@ -42,6 +45,11 @@ pub(crate) fn advise(rules: &KeyRules, verdict: &mut ComparedRow) {
     }
 }
 
+/// A top-level field, without decoding the others. `Null` if it is missing, a list or an object.
+pub(crate) fn scalar_of(content: &Content, field: &str) -> Value {
+    content.in_place().ok().and_then(|record| record.member(field)?.scalar()).unwrap_or_default()
+}
+
 fn is_blank(value: &Value) -> bool {
     value.is_null() || value == ""
 }
@@ -49,10 +57,10 @@ fn is_blank(value: &Value) -> bool {
 /// The other states that steps can reach after an edit.
 pub(crate) fn later_states<'a>(rules: &'a KeyRules, edit: &Edit) -> Vec<&'a String> {
     let (Some(states), Some(content)) = (&rules.states, &edit.content) else { return vec![] };
-    let content = content.to_json().unwrap_or_default();
+    let current = scalar_of(content, &states.field);
     let mut later = Vec::new();
     loop {
-        let is_reached = |state: &String| content[&states.field] == *state || later.contains(&state);
+        let is_reached = |state: &String| current == *state || later.contains(&state);
         match rules.steps().find(|step| is_reached(&step.from) && !is_reached(&step.to)) {
             Some(step) => later.push(&step.to),
             None => return later,

@@ -1,26 +1,33 @@
 //! Takes a step for all selected records that balances cover. It is a load of rows with only a key and the new fields.
+//!
+//! ```text
+//! list records ─▶ rows ─ survey ─▶ round ─▶ announce payments ─▶ load ─▶ report
+//!      ▲                                                          │
+//!      └──────────── records or balances have changed ────────────┘
+//! ```
+
+mod runner;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use minidlt_core::{content::Content, types::Name};
 use minidlt_rules::{
     inventory::Gaps,
-    keyed::Edit,
     registry::{KeyRules, Policy, Step},
-    rows::{COMPARED_ROWS, ComparedRow, Record, SheetRow},
+    rows::{Record, SheetRow},
 };
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
+use self::runner::{Ending, Runner};
 use crate::{
     consent::{ConsentGuard, may_ask},
-    error::{Error, REFUSED_BY_KEEPER, Reason, Result, RowError},
+    error::{Error, Result, RowError},
     host::Host,
-    load::{IDLE_ROUNDS, Load, Sending, in_memory},
     payments::Payment,
-    selection::{KEEPER_REFUSAL, check_count, for_each_record, is_party, selects_key, unseen},
-    sheet::{Amend, Change, InputRow, Sheet, replaced},
-    survey::{Plan, survey},
+    selection::{check_count, for_each_record, is_party, selects_key, unseen},
+    sheet::{Amend, Change, InputRow, Options, Sheet},
+    states::scalar_of,
 };
 
 #[derive(Debug, Clone, Default, Deserialize)]
@@ -48,38 +55,6 @@ pub struct StepReport<T, E = RowError> {
     pub payments: Vec<Payment>,
 }
 
-/// What a run would do with the records as they are now.
-struct Round {
-    plan: Plan,
-    /// The edits that can be made, by row.
-    due: BTreeMap<usize, Edit>,
-    /// The name of each row's record.
-    names: Vec<Option<String>>,
-    errors: Vec<RowError>,
-}
-
-impl Round {
-    async fn plan<H: Host>(host: &H, sheet: &Sheet, rows: &[InputRow]) -> Result<Self, H::Error> {
-        let mut edits = Vec::new();
-        let mut names = Vec::new();
-        let mut errors = Vec::new();
-        let each = |row, verdict: ComparedRow, _| {
-            names.push(verdict.name.clone());
-            if replaced(&verdict).is_some() {
-                edits.push(sheet.change(row, verdict).map(|change| (change.row, change.edit)));
-            }
-        };
-        let mut plan = survey((host, sheet), in_memory(rows), each, |error| errors.push(error)).await?;
-        let mut due = edits.into_iter().collect::<Result<BTreeMap<_, _>, H::Error>>()?;
-        errors.extend(plan.deferred.values().cloned());
-        for error in &errors {
-            plan.open[error.row] = None;
-            due.remove(&error.row);
-        }
-        Ok(Self { plan, due, names, errors })
-    }
-}
-
 impl StepRun {
     /// `own` is the user's organisation. `progress` gets how many records are done, and of how many.
     pub async fn run<H: Host, T>(
@@ -99,65 +74,40 @@ impl StepRun {
         mut progress: impl FnMut(u64, u64),
         mut announce: impl FnMut(Payment),
     ) -> Result<StepReport<T>, H::Error> {
-        // Without `force`, a record could not return to an earlier state.
-        let options = &mut sheet.options;
-        (options.fields, options.amend, options.force) = (Some([].into()), Amend::All, true);
-        (options.signer, options.is_alone) = (None, !self.endorsers);
+        self.prepare(host, &mut sheet.options, own).await?;
+        let mut runner = Runner::new(host, &sheet, own);
+        loop {
+            let (rows, gaps) = self.rows_after_arrivals(host, &sheet, own).await?;
+            let round = runner.plan(&rows).await?;
+            let ending = if self.check {
+                runner.pretend(round)?
+            } else {
+                runner.new_payments(&round)?.into_iter().for_each(&mut announce);
+                runner.send(round, &commit, &mut progress).await?
+            };
+            let Ending::Done { errors } = ending else { continue };
+
+            let mut report = runner.into_report(errors);
+            // A missing record may be due, unless the user has named another one.
+            if !selects_key(&self.conditions, &sheet.options.rules) || report.stepped == 0 {
+                report.errors.extend(unseen(&gaps));
+            }
+            return Ok(report);
+        }
+    }
+
+    async fn prepare<H: Host>(&self, host: &H, options: &mut Options, own: &Name) -> Result<(), H::Error> {
+        options.fields = Some(BTreeSet::new());
+        options.amend = Amend::All;
+        // Otherwise a record could not return to an earlier state.
+        options.force = true;
+        options.signer = None;
+        options.is_alone = !self.endorsers;
+        options.sends_waiting = self.endorsers;
         if !options.consent && !options.rules.moves.is_empty() {
             options.consent_guard = Some(ConsentGuard::read(host, own, self.endorsers).await?);
         }
-        let sum = |edits: &[Edit]| sheet.types().payments(edits, own, own).map_err(Error::<H::Error>::unfit);
-        let mut announced = BTreeSet::new();
-        let (mut edits, mut transactions, mut idle) = (Vec::new(), Vec::new(), 0);
-        let mut gaps;
-        let mut errors = loop {
-            let rows;
-            (rows, gaps) = self.rows_after_arrivals(host, &sheet, own).await?;
-            let before = edits.len();
-            let Round { plan, mut due, mut names, mut errors } = Round::plan(host, &sheet, &rows).await?;
-            // A later round repeats the records that the first one has left.
-            due.retain(|row, edit| announced.insert((names[*row].clone(), edit.replaces)));
-            let due = Vec::from_iter(due.into_values());
-            if self.check {
-                edits = due;
-                break errors;
-            }
-            sum(&due)?.into_iter().for_each(&mut announce);
-            drop(due);
-            let load = Load::new(host, sheet.clone(), || in_memory(&rows), plan);
-            let total = before as u64 + load.left();
-            let report = |part: &[Change], id| {
-                edits.extend(part.iter().map(|change| change.edit.clone()));
-                transactions.push(id);
-                progress(edits.len() as u64, total);
-            };
-            load.agree_on_secrets(&commit).await?;
-            let sending = Sending { most: COMPARED_ROWS, in_order: false, before_proposals: false };
-            let ended = load.run(sending, &commit, report).await;
-            idle = if edits.len() == before { idle + 1 } else { 0 };
-            let (refused, mut unsent): (Vec<_>, _) = load.unsent.take().into_iter().partition(|it| it.is_refused);
-            match (ended, unsent.pop()) {
-                // Others have changed records or balances, so the plan is out of date.
-                (Err(error), _) if idle < IDLE_ROUNDS && (error.is_conflict() || matches!(error, Error::Row(_))) => {}
-                (Err(error), _) => return Err(error),
-                (_, Some(unsent)) => return Err(Error::Host { kind: String::new(), cause: unsent.cause }),
-                // The records that took the step since may have funded the refused ones.
-                _ if idle == 0 && !refused.is_empty() => {}
-                _ => {
-                    errors.extend(refused.into_iter().flat_map(|it| it.rows).map(|row| {
-                        let reason = Reason::refused(REFUSED_BY_KEEPER, KEEPER_REFUSAL);
-                        RowError { row, name: names[row].take(), changes: vec![], reason }
-                    }));
-                    break errors;
-                }
-            }
-        };
-        // A missing record may be due, unless the user has named another one.
-        if !selects_key(&self.conditions, &sheet.options.rules) || edits.is_empty() {
-            errors.extend(unseen(&gaps));
-        }
-        let payments = sum(&edits)?;
-        Ok(StepReport { stepped: edits.len() as u64, transactions, errors, payments })
+        Ok(())
     }
 
     /// The latest revisions may still be on their way to the node.
@@ -204,10 +154,11 @@ impl StepRun {
         let mut rows = BTreeMap::new();
         let mut gaps = Gaps::default();
         for start in self.starts::<H::Error>(sheet)? {
-            let add = |record: Record, content: &Value| {
+            let add = |record: Record| {
+                let value = |field: &str| scalar_of(&record.content, field);
                 let rules = sheet.rules_for(Some(&record));
                 // A condition also finds nested fields of that name, and records whose version lacks the step.
-                let Some((field, step)) = self.steps_in(rules).find(|(field, step)| content[field] == step.from) else {
+                let Some((field, step)) = self.steps_in(rules).find(|(field, step)| value(field) == step.from) else {
                     return Ok(());
                 };
                 if skips_others && is_for_others(rules, step, &record, own) {
@@ -215,7 +166,7 @@ impl StepRun {
                 }
                 let mut row = self.set.clone();
                 row.retain(|field, _| step.fields.contains(field));
-                row.extend(rules.key.iter().map(|field| (field.clone(), content[field].clone())));
+                row.extend(rules.key.iter().map(|field| (field.clone(), value(field))));
                 row.insert(field.clone(), self.state.as_str().into());
                 let content = Content::from_json(&row.into());
                 let row = SheetRow { content, revision: Some(record.revision), owner: Some(record.owner) };

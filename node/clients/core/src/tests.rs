@@ -1,6 +1,7 @@
 //! The vectors and the failures of a load, against a small model of a node.
 
 mod books;
+mod comparisons;
 mod verdicts;
 mod versions;
 

@@ -10,13 +10,13 @@ use minidlt_rules::{
     inventory::Gaps,
     keyed::{Edit, EditConsent, RecordConsent, terms_of},
     registry::KeyRules,
-    rows::{COMPARED_ROWS, ComparedRow, Record, RowStatus, SheetRow},
+    rows::{COMPARED_ROWS, Record, RowStatus, SheetRow},
 };
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use crate::{
-    batches::{by_parties, cut, send_all, waits_for},
+    batches::{Pace, by_parties, cut, send_all, waits_for},
     catalog::TypeCatalog,
     consent::{CONSENT_REQUIRED, may_ask},
     error::{Error, REFUSED_BY_KEEPER, Reason, Result, RowError},
@@ -105,6 +105,7 @@ impl UpgradeRun {
         // The content may equal that of an earlier revision.
         sheet.options.force = true;
         sheet.options.signer = None;
+        sheet.options.sends_waiting = true;
         let own = &user.organisation;
         let types = sheet.types();
 
@@ -160,7 +161,8 @@ impl UpgradeRun {
         let mut rows = Vec::new();
         let mut unagreed_rows = Vec::new();
         let mut reasons = Vec::new();
-        let add = |record: Record, content: &Value| {
+        let add = |record: Record| {
+            let content = &record.content.to_json().unwrap_or_default();
             let consent = record.consent.as_deref();
             let is_earlier = terms_of(consent) < version;
             let may_be_due = (is_earlier || may_be_legacy) && record.superseded_by.is_none();
@@ -214,7 +216,14 @@ impl<H: Host> UpgradePlan<'_, H> {
         };
         let commit = async |part: &[Change]| sender.commit(part).await;
         // One at a time, because an upgrade may fund the next.
-        send_all(cut(&self.direct, most), (1, true), || failure.borrow().is_none(), commit, settle).await;
+        send_all(
+            cut(&self.direct, most),
+            Pace { at_once: 1, may_halve: true },
+            || failure.borrow().is_none(),
+            commit,
+            settle,
+        )
+        .await;
         failure.into_inner().map_or(Ok(()), Err)?;
 
         let send = async |part: &[Change]| sender.propose(part).await.map(|id| report.borrow_mut().proposals.push(id));
@@ -232,13 +241,9 @@ async fn changes_of<H: Host>(
     rows: &[InputRow],
 ) -> Result<(Vec<Change>, Vec<RowError>), H::Error> {
     let mut errors = Vec::new();
-    let mut verdicts = Vec::new();
-    let keep = |_, verdict: ComparedRow, _| verdicts.push(verdict);
-    let mut plan = survey((host, sheet), in_memory(rows), keep, |error| errors.push(error)).await?;
-    errors.extend(plan.deferred.values().cloned());
-    errors.iter().for_each(|error| plan.open[error.row] = None);
+    let mut plan = survey((host, sheet), in_memory(rows), |_, _, _| (), |error| errors.push(error)).await?;
+    plan.skip_failed(&mut errors);
     let load = Load::new(host, sheet.clone(), || in_memory(rows), plan);
-    load.verdicts.replace(verdicts);
     let mut changes = Vec::new();
     for page in load.pages(usize::MAX) {
         changes.extend(load.changes(page?).await?);

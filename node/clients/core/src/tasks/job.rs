@@ -21,7 +21,7 @@ use crate::{
     audience::Audiences,
     batches::waits_for,
     error::{Error, Result},
-    host::{Host, PAUSE_MILLIS, compare_path, version_path},
+    host::{Host, ListPage, PAUSE_MILLIS, compare_path, version_path},
     inbox::{Offer, explain_withdrawal, outdated_breaks},
     private::{build, deadline, derived},
     sheet::{Change, Sheet},
@@ -42,6 +42,10 @@ impl Host for Job {
     const PRIVATE_AT_ONCE: usize = 100;
 
     async fn get(&self, path: &str) -> Result<Value, RequestId> {
+        self.http("GET", path, None).await
+    }
+
+    async fn get_page(&self, path: &str) -> Result<ListPage, RequestId> {
         self.http("GET", path, None).await
     }
 

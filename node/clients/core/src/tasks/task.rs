@@ -26,7 +26,7 @@ use super::{
     job::Job,
 };
 use crate::{
-    batches::{by_parties, cut, send_all, waits_for},
+    batches::{Pace, by_parties, cut, send_all, waits_for},
     catalog::TypeCatalog,
     edits::{HeldEdit, prepare},
     error::{Error, NOT_HERE, Reason, RowError},
@@ -36,14 +36,11 @@ use crate::{
     merge::fields,
     private::{edits_of, holders},
     proposals::{UNDER_WAY, propose, skip_proposed},
-    sheet::{Change, InputRow, Options, Sheet, pages, replaced, takes_step},
+    sheet::{Change, InputRow, Options, Sheet, pages, takes_step},
     steps::{StepReport, StepRun},
-    survey::survey,
+    survey::{Finding, survey},
     upgrades::UpgradeRun,
 };
-
-/// Limit: bytes of the rows whose verdicts a client library keeps. It compares further rows a second time.
-const KEPT_BYTES: usize = 64 << 20;
 
 #[derive(Deserialize)]
 pub struct Start {
@@ -149,6 +146,7 @@ async fn run(mut job: Job, task: Task, rows: Vec<Content>) -> Result<Value, Fail
     job.sheet.options.only_commits = matches!(&task, Task::Load(it) if !it.propose);
     let may_sign = may_sign && (!job.sheet.options.only_commits || job.sheet.is_matching());
     job.sheet.options.signer = may_sign.then(|| job.author.organisation.clone());
+    job.sheet.options.sends_waiting = matches!(task, Task::Load(_));
     match task {
         Task::Step(run) => {
             let commit = async |part: &[Change]| job.commit(part).await.map(|(_, id)| id);
@@ -240,13 +238,12 @@ async fn compare(job: &Job, rows: &[InputRow]) -> Result<Vec<ComparedRow>, Error
 
 async fn preview(job: &Job, rows: &[InputRow]) -> Result<Value, Failure> {
     let (mut shown, mut changes, mut errors) = (Vec::new(), Vec::new(), BTreeMap::new());
-    let each = |row, verdict: ComparedRow, _| {
+    let each = |_: &InputRow, verdict: &ComparedRow, finding: &Finding<'_>| {
         shown.push(json!(verdict));
-        changes.extend(replaced(&verdict).map(|_| job.sheet.change::<RequestId>(row, verdict)));
+        changes.extend(finding.derived.as_ref().map(|derived| derived.change.clone()));
     };
     let plan = survey((job, &job.sheet), in_memory(rows), each, keep(&mut errors)).await?;
     plan.deferred.values().cloned().for_each(keep(&mut errors));
-    let mut changes = changes.into_iter().collect::<Result<Vec<_>, _>>()?;
     changes.iter().for_each(|change| shown[change.row]["edit"] = json!(change.edit));
     changes.retain(|change| !errors.contains_key(&change.row));
     let (own, offered) = (&job.author.organisation, plan.offered());
@@ -264,22 +261,19 @@ async fn preview(job: &Job, rows: &[InputRow]) -> Result<Value, Failure> {
 }
 
 async fn load(job: &Job, rows: &[InputRow], delivery: &Delivery) -> Result<Value, Failure> {
-    let (Job { sheet, .. }, mut errors) = (job, BTreeMap::new());
-    let (mut verdicts, mut bytes, mut unsigned) = (Vec::new(), 0_usize, Vec::new());
-    let each = |row: InputRow, verdict: ComparedRow, _| {
+    let sheet = &job.sheet;
+    let mut errors = BTreeMap::new();
+    let mut unsigned = Vec::new();
+    let each = |row: &InputRow, verdict: &ComparedRow, _: &Finding<'_>| {
         if !verdict.waits_for.is_empty() && !delivery.propose && !delivery.endorsers && !takes_step(verdict.matching) {
-            unsigned.push(Reason::NeedsSignatures { people: verdict.waits_for.clone() }.at(row.number, &verdict));
+            unsigned.push(Reason::NeedsSignatures { people: verdict.waits_for.clone() }.at(row.number, verdict));
         }
-        let current = verdict.current.as_ref().map_or(0, |current| current.content.as_bytes().len());
-        bytes = bytes.saturating_add(size_of::<ComparedRow>() + row.bytes() + current);
-        verdicts.extend((bytes < KEPT_BYTES).then_some(verdict));
     };
     let plan = survey((job, sheet), in_memory(rows), each, keep(&mut errors)).await?;
     let offered = plan.offered();
     unsigned.into_iter().filter(|error| !offered.contains(&error.row)).for_each(keep(&mut errors));
     refuse(errors.into_values())?;
     let load = Load::new(job, sheet.clone(), || in_memory(rows), plan);
-    load.verdicts.replace(verdicts);
     load.agree_on_secrets(async |part: &[Change]| job.commit(part).await).await?;
     deliver(job, &load, delivery).await
 }
@@ -342,14 +336,14 @@ async fn deliver(job: &Job, load: &Load<'_, Job>, delivery: &Delivery) -> Result
             .await?;
     }
     load.run(sending(false), &commit, &committed).await?;
-    propose(cut(&batches_of(load.breaks.take(), true).await?, COMPARED_ROWS), false, &send).await?;
+    propose(cut(&batches_of(load.take_breaks(), true).await?, COMPARED_ROWS), false, &send).await?;
     check_sent(load)?;
     Ok(update(Value::Null, &Vec::from_iter(ids.take().into_values())))
 }
 
 fn check_sent(load: &Load<'_, Job>) -> Result<(), Failure> {
     let refusal = |cause: &String| Reason::refused(NOT_HERE, cause).into_objection();
-    let failed = load.unsent.take();
+    let failed = load.take_unsent();
     let deferred = load.deferred_by_cause();
     let mut unsent = Vec::new();
     unsent.extend(
@@ -411,7 +405,7 @@ async fn propose_all(job: &Job, records: Vec<Content>, delivery: &Delivery) -> R
     let report = |part: &[Change], outcome| note(part[0].row, summary(part), outcome);
     for (parts, kind, at_once) in [(proposed, "propose", UNDER_WAY), (submitted, "submit", Job::PRIVATE_AT_ONCE)] {
         let send = async |part: &[Change]| job.exchange.request(kind, job.records(part, delivery.keep_for)?).await;
-        send_all(parts, (at_once, !delivery.replaces), || true, send, &report).await;
+        send_all(parts, Pace { at_once, may_halve: !delivery.replaces }, || true, send, &report).await;
     }
     Ok(results.take().into_values().collect())
 }

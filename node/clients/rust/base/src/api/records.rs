@@ -5,7 +5,7 @@ use std::time::Duration;
 use minidlt_client_core::{
     catalog::TypeCatalog,
     error::Error,
-    host::{Host, KeyedTypes, PAUSE_MILLIS, compare_all, compare_path, version_path},
+    host::{Host, KeyedTypes, ListPage, PAUSE_MILLIS, compare_all, compare_path, version_path},
     inbox::{Break, breaks},
     private::edits_of,
 };
@@ -143,7 +143,7 @@ impl NodeClient {
     }
 
     async fn compare_at(&self, path: &str, rows: &Rows) -> Result<ComparedRows, ClientError> {
-        let body = json!(rows).to_string().into_bytes();
+        let body = serde_json::to_vec(rows).map_err(|error| ClientError::Edit(error.to_string()))?;
         patiently(async || self.read(async |node| node.post(path, JSON, body.clone()).await).await).await
     }
 
@@ -193,6 +193,10 @@ impl Host for NodeClient {
     const PRIVATE_AT_ONCE: usize = 16;
 
     async fn get(&self, path: &str) -> Result<Value, Error<ClientError>> {
+        Ok(NodeClient::get(self, path).await?)
+    }
+
+    async fn get_page(&self, path: &str) -> Result<ListPage, Error<ClientError>> {
         Ok(NodeClient::get(self, path).await?)
     }
 

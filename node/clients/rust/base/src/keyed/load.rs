@@ -1,6 +1,11 @@
 //! Submits the rows of a sheet that are new or changed, and waits until they are committed.
 
-use std::{cell::RefCell, collections::BTreeMap, slice};
+use std::{
+    cell::RefCell,
+    collections::BTreeMap,
+    slice,
+    time::{Duration, Instant},
+};
 
 use minidlt_client_core::{
     audience,
@@ -38,6 +43,8 @@ use crate::{
 
 /// Limit: most bytes of the records that one command proposes. They are in memory, to be sorted by their parties.
 const PROPOSED_BYTES: usize = 64 << 20;
+/// Limit: time from the comparison of a file to the start of its load, as at a prompt. After it, rows are compared again.
+const SURVEY_LIFETIME: Duration = Duration::from_secs(60);
 /// Most unsent rows that are named for one set of holders.
 const NAMED_ROWS: usize = 10;
 
@@ -63,6 +70,7 @@ impl From<RecordError> for LoadError {
 pub struct Load<'a> {
     pub(crate) sheet: &'a Sheet<'a>,
     pub(crate) core: load::Load<'a, NodeClient>,
+    surveyed: Option<Instant>,
     /// The place of each row in the file.
     pub places: Vec<Place>,
     /// The rows that are done, or needed nothing.
@@ -92,10 +100,17 @@ impl WaitingRows {
 }
 
 impl<'a> Load<'a> {
-    pub fn new(sheet: &'a Sheet<'a>, Survey { plan, options, places, .. }: Survey) -> Self {
-        let (terms, count) = (sheet::Sheet { record_type: sheet.record_type.clone(), options }, places.len());
-        let core = load::Load::new(sheet.node, terms, move || sheet.rows(count), plan);
-        Self { sheet, counts: core.counts(), core, places, ids: Vec::new() }
+    pub fn new(sheet: &'a Sheet<'a>, Survey { plan, options, places, rows, finished, .. }: Survey) -> Self {
+        let terms = sheet::Sheet { record_type: sheet.record_type.clone(), options };
+        let core = load::Load::new(sheet.node, terms, move || rows.all(sheet), plan);
+        Self { sheet, counts: core.counts(), core, surveyed: finished, places, ids: Vec::new() }
+    }
+
+    /// Only a comparison finds that a public row has got a private namesake, or a key a look-alike.
+    fn forget_old_survey(&self) {
+        if self.surveyed.is_some_and(|surveyed| surveyed.elapsed() > SURVEY_LIFETIME) {
+            self.core.forget_changes();
+        }
     }
 
     /// How many rows are still to be done.
@@ -114,12 +129,12 @@ impl<'a> Load<'a> {
 
     /// The breaks, and the matches that need more people, which a run has set aside to be proposed.
     pub fn take_breaks(&self) -> Vec<Change> {
-        self.core.breaks.take()
+        self.core.take_breaks()
     }
 
     /// Fails if rows were set aside because of their holders, their keeper, or a content that the node lacks.
     pub fn check_sent(&self) -> Result<(), LoadError> {
-        let unsent = self.core.unsent.take();
+        let unsent = self.core.take_unsent();
         let deferred = self.core.deferred_by_cause();
         let rows = unsent.iter().flat_map(|group| &group.rows).chain(deferred.values().flatten());
         let Some(first) = rows.min() else { return Ok(()) };
@@ -147,6 +162,7 @@ impl<'a> Load<'a> {
     /// The same, for [`Signer::sign_changes`].
     pub async fn changes(&self) -> Result<Option<Vec<Change>>, LoadError> {
         self.check_sent()?;
+        self.forget_old_survey();
         let mut all = Vec::new();
         for page in self.core.pages(usize::MAX) {
             all.extend(async { self.core.changes(page?).await }.await.map_err(|error| self.error_of(error))?);
@@ -164,7 +180,11 @@ impl<'a> Load<'a> {
 
     /// The same, for [`crate::proposals::Batch::propose_changes`].
     pub async fn take_changes(&mut self, all: bool, progress: &mut dyn Progress) -> Result<Vec<Change>, LoadError> {
-        let (total, mut done, mut taken, mut limit) = (self.left(), 0, Vec::new(), WaitingRows::default());
+        self.forget_old_survey();
+        let total = self.left();
+        let mut done = 0;
+        let mut taken = Vec::new();
+        let mut limit = WaitingRows::default();
         for page in self.core.pages(usize::MAX) {
             let page = page.map_err(|error| self.error_of(error))?;
             done += page.len() as u64;
@@ -210,9 +230,13 @@ impl<'a> Load<'a> {
         sending: Sending,
         progress: &mut dyn Progress,
     ) -> Result<(), LoadError> {
-        let Self { sheet, core, places, counts, ids } = self;
-        let (total, before, mut by_row) = (core.left(), core.counts().total(), BTreeMap::new());
-        let (signer, conflict) = (RefCell::new(signer), RefCell::new(None));
+        self.forget_old_survey();
+        let Self { sheet, core, places, counts, ids, .. } = self;
+        let total = core.left();
+        let before = core.counts().total();
+        let mut by_row = BTreeMap::new();
+        let signer = RefCell::new(signer);
+        let conflict = RefCell::new(None);
         let commit = async |part: &[Change]| {
             let signed = signer.borrow_mut().sign_changes(part)?;
             let decided = decide_with(&nodes_for(part, nodes), &signed.id, &signed.bytes, sheet.files()).await;

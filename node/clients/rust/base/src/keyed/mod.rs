@@ -4,6 +4,7 @@ mod holders;
 mod links;
 mod load;
 mod request;
+mod rows;
 mod sheet;
 mod steps;
 mod survey;

@@ -1,10 +1,7 @@
 //! Reads the rows of a file for the client core, and words what that says about them.
 
-use std::iter;
-
 use minidlt_client_core::{
     error::{Reason, RowError},
-    load::InputRows,
     sheet::InputRow,
 };
 use minidlt_import::{Layout, Place, Record, RecordError};
@@ -17,9 +14,7 @@ use minidlt_protocol::{
 use minidlt_wire::{NeededSigner, PrivateFields};
 
 use super::{holders::Holders, words::differences};
-use crate::{
-    api::attachments::AttachmentFile, error::ClientError, submission::input::InputFile, transport::node::NodeClient,
-};
+use crate::{api::attachments::AttachmentFile, submission::input::InputFile, transport::node::NodeClient};
 
 /// A file with records of a type that has a key.
 pub struct Sheet<'a> {
@@ -61,14 +56,6 @@ impl Sheet<'_> {
             fit.check(row.given.content.clone()).map_err(|unfit| self.invalid(place, unfit.to_string()))?;
             Ok((place, row))
         }))
-    }
-
-    /// The same for the core. The file may have grown since its rows were counted.
-    pub(super) fn rows(&self, count: usize) -> InputRows<'_, ClientError> {
-        match self.read() {
-            Ok(rows) => Box::new(rows.take(count).map(|row| Ok(row.map_err(ClientError::from)?.1))),
-            Err(error) => Box::new(iter::once(Err(ClientError::from(error).into()))),
-        }
     }
 
     pub(super) fn invalid(&self, place: Place, what: String) -> RecordError {

@@ -1,23 +1,23 @@
 //! Compares all rows of a sheet before any is signed: half a file on the ledger is worse than none.
 
+use std::time::Instant;
+
 use minidlt_client_core::{
-    error::{Reason, RowError},
+    error::{Error, Reason, RowError},
     merge::fields,
     private_matches::PrivateMatches,
     sheet::{self, Amend, InputRow, Options, has_match},
     states::with_first_state,
-    survey::{Counts, Plan, survey},
+    survey::{Counts, Finding, Plan, survey},
 };
-use minidlt_import::{Faults, Place, RecordError};
+use minidlt_import::Place;
 use minidlt_protocol::keyed::Matching;
 use minidlt_wire::{ComparedRow, ProblemKind, RowStatus, limits::COMPARED_ROWS};
 use serde_json::Value;
 
-use super::sheet::Sheet;
+use super::{rows::CheckedRows, sheet::Sheet};
 use crate::{api::attachments::AttachmentFile, error::ClientError, notices::Progress, submission::SHOWN};
 
-/// Limit: most rows of a file with records that have a key. Each takes some 150 bytes of memory, to find repeated keys.
-const MAX_ROWS: usize = 10_000_000;
 /// Limit: most rows that are listed as refused, or as different.
 const LISTED_ROWS: usize = 1_000;
 
@@ -55,6 +55,8 @@ pub struct Survey {
     pub plan: Plan,
     pub(super) options: Options,
     pub(super) places: Vec<Place>,
+    pub(super) rows: CheckedRows,
+    pub(super) finished: Option<Instant>,
 }
 
 /// How rows are compared, besides what their [`Sheet`] says.
@@ -92,9 +94,35 @@ impl Sheet<'_> {
 
     /// The same, with any options.
     pub async fn survey_by(&self, options: SurveyOptions, progress: &mut dyn Progress) -> Result<Survey, ClientError> {
+        let terms = self.terms(options).await?;
+        let (rows, places) = CheckedRows::read(self)?;
+        let mut found = Survey::default();
+        let each = |row: &InputRow, verdict: &ComparedRow, finding: &Finding<'_>| {
+            if verdict.status == RowStatus::New {
+                found.list_new(&terms, row);
+            } else if verdict.status == RowStatus::Changed && finding.is_acceptable {
+                found.list_changed(self, &terms, places[row.number], verdict);
+            }
+            if (places.len() - 1 - row.number).is_multiple_of(COMPARED_ROWS) {
+                progress.update(row.number as u64 + 1, places.len() as u64, "compared");
+            }
+        };
+        let mut objections = Objections::default();
+        let refuse = |error| objections.add(self, &error, &places);
+        let plan = survey((self.node, &terms), rows.all(self), each, refuse).await;
+        let plan = plan.map_err(|error| self.survey_error(error, &terms, &places))?;
+        found.waits_for = plan.waits_for.clone().map(|(_, people)| people);
+        found.finished = Some(Instant::now());
+        Ok(Survey { counts: plan.counts, objections, plan, options: terms.options, places, rows, ..found })
+    }
+
+    /// How the core is to load the rows.
+    async fn terms(&self, options: SurveyOptions) -> Result<sheet::Sheet, ClientError> {
         let SurveyOptions { accept_keys, batch, may_sign, propose, private_matches, version } = options;
-        let (columns, holders) = (self.layout.merged_columns(), self.holders.map(|holders| holders.names.clone()));
-        let (fields, amend) = (fields(&columns), if self.amend { Amend::All } else { Amend::None });
+        let columns = self.layout.merged_columns();
+        let fields = fields(&columns);
+        let holders = self.holders.map(|holders| holders.names.clone());
+        let amend = if self.amend { Amend::All } else { Amend::None };
         let attachments = AttachmentFile::named(self.files());
         let types = self.node.type_catalog().await?;
         let rules = types.get(self.record_type).cloned().unwrap_or_default();
@@ -119,67 +147,58 @@ impl Sheet<'_> {
             attachments,
             signer,
             only_commits: !propose,
+            sends_waiting: propose,
             payments_of: self.node.asker.as_ref().map(|asker| asker.organisation.clone()),
             ..Options::default()
         };
-        let sheet = sheet::Sheet { record_type: self.record_type.clone(), options };
-        let (places, mut found, mut objections) = (self.places()?, Survey::default(), Objections::default());
-        let each = |row: InputRow, mut verdict: ComparedRow, is_acceptable: bool| {
-            if verdict.status == RowStatus::New && found.first.len() < SHOWN {
-                let content = with_first_state(sheet.rules_for(None), &row.given.content).unwrap_or(row.given.content);
-                found.first.extend(content.to_json());
-            }
-            let is_break = verdict.matching == Some(Matching::Break) && !verdict.waits_for.is_empty();
-            let differs = verdict.status == RowStatus::Changed && verdict.matching != Some(Matching::Match);
-            let list = if is_break { &mut found.breaks } else { &mut found.amendments };
-            if is_acceptable && differs && list.len() < LISTED_ROWS {
-                let states = sheet.rules_for(verdict.current.as_ref()).states.as_ref().filter(|_| is_break);
-                verdict.changes.retain(|change| states.is_none_or(|states| states.field != change.field));
-                list.push((places[row.number], self.described(&verdict.name, &verdict.changes)));
-            }
-            if (places.len() - 1 - row.number).is_multiple_of(COMPARED_ROWS) {
-                progress.update(row.number as u64 + 1, places.len() as u64, "compared");
-            }
-        };
-        let refuse = |error: RowError| {
-            let is = |kind: ProblemKind| u64::from(error.reason.kind() == kind.name());
-            objections.earlier += is(ProblemKind::EarlierRevision);
-            objections.private += is(ProblemKind::HeldPrivately);
-            objections.suspicious += is(ProblemKind::SuspiciousKey);
-            objections.differing += u64::from(matches!(error.reason, Reason::Differs {}));
-            objections.count += 1;
-            if objections.listed.len() < LISTED_ROWS {
-                objections.listed.push((self.place_of(&error, &places), self.explained(&error, &places)));
-            }
-        };
-        let plan = survey((self.node, &sheet), self.rows(places.len()), each, refuse).await;
-        let plan = plan.map_err(|error| {
-            let mut error = self.node.error_of(error);
-            if sheet.options.rules.private.is_some()
-                && error.is(ProblemKind::Forbidden)
-                && let (ClientError::Refused { problem, .. }, Some(first)) = (&mut error, places.first())
-            {
-                problem.detail = format!("{}: {first} and all later rows: {}", self.file.name(), problem.detail);
-            }
-            error
-        })?;
-        found.waits_for = plan.waits_for.clone().map(|(_, people)| people);
-        Ok(Survey { counts: plan.counts, objections, plan, options: sheet.options, places, ..found })
+        Ok(sheet::Sheet { record_type: self.record_type.clone(), options })
     }
 
-    /// Reads the whole file once, so that its own errors are found before a node is asked.
-    fn places(&self) -> Result<Vec<Place>, RecordError> {
-        let (mut places, mut faults) = (Vec::new(), Faults::default());
-        for row in self.read()? {
-            match row {
-                Ok((place, _)) if places.len() == MAX_ROWS => {
-                    return Err(self.invalid(place, format!("there are more than {MAX_ROWS} records; split the file")));
-                }
-                Ok((place, _)) => places.push(place),
-                Err(RecordError::Invalid { place, what, .. }) => faults.add(place, what),
-                Err(error) => return Err(error),
-            }
+    /// Names the rows if the user may not compare private records.
+    fn survey_error(&self, error: Error<ClientError>, terms: &sheet::Sheet, places: &[Place]) -> ClientError {
+        let mut error = self.node.error_of(error);
+        if terms.has_private_type()
+            && error.is(ProblemKind::Forbidden)
+            && let (ClientError::Refused { problem, .. }, Some(first)) = (&mut error, places.first())
+        {
+            problem.detail = format!("{}: {first} and all later rows: {}", self.file.name(), problem.detail);
         }
-        faults.into_result(self.file.name()).map(|()| places)
+        error
+    }
+}
+
+impl Survey {
+    fn list_new(&mut self, terms: &sheet::Sheet, row: &InputRow) {
+        if self.first.len() < SHOWN {
+            let completed = with_first_state(terms.rules_for(None), &row.given.content);
+            self.first.extend(completed.as_ref().unwrap_or(&row.given.content).to_json());
+        }
+    }
+
+    fn list_changed(&mut self, sheet: &Sheet<'_>, terms: &sheet::Sheet, place: Place, verdict: &ComparedRow) {
+        let is_break = verdict.matching == Some(Matching::Break) && !verdict.waits_for.is_empty();
+        let list = if is_break { &mut self.breaks } else { &mut self.amendments };
+        if verdict.matching != Some(Matching::Match) && list.len() < LISTED_ROWS {
+            let changes = if is_break {
+                terms.changes_besides_state(verdict).cloned().collect()
+            } else {
+                verdict.changes.clone()
+            };
+            list.push((place, sheet.described(&verdict.name, &changes)));
+        }
+    }
+}
+
+impl Objections {
+    fn add(&mut self, sheet: &Sheet<'_>, error: &RowError, places: &[Place]) {
+        let is = |kind: ProblemKind| u64::from(error.reason.kind() == kind.name());
+        self.earlier += is(ProblemKind::EarlierRevision);
+        self.private += is(ProblemKind::HeldPrivately);
+        self.suspicious += is(ProblemKind::SuspiciousKey);
+        self.differing += u64::from(matches!(error.reason, Reason::Differs {}));
+        self.count += 1;
+        if self.listed.len() < LISTED_ROWS {
+            self.listed.push((sheet.place_of(error, places), sheet.explained(error, places)));
+        }
     }
 }

@@ -242,7 +242,7 @@ impl NodeClient {
             PayloadError::Incomplete(_) => self.unreachable("it stopped in the middle of its answer"),
             error => self.unreachable(error),
         })?;
-        Ok((response, bytes.to_vec()))
+        Ok((response, bytes.into()))
     }
 
     pub(crate) fn refusal(&self, response: &ClientResponse, body: &[u8]) -> ClientError {
@@ -258,7 +258,9 @@ impl NodeClient {
 
     #[doc(hidden)]
     pub fn json<T: DeserializeOwned>(&self, body: &[u8]) -> Result<T, ClientError> {
-        serde_json::from_slice(body).map_err(|error| self.unexpected(&error.to_string()))
+        // One check of the whole text is faster than one for each string.
+        let text = str::from_utf8(body).map_err(|error| self.unexpected(&error.to_string()))?;
+        serde_json::from_str(text).map_err(|error| self.unexpected(&error.to_string()))
     }
 
     #[doc(hidden)]

@@ -1,0 +1,163 @@
+//! Makes a change of a row and its verdict, and says whether it may be signed. All new values come from the row, and none
+//! from the node.
+
+use std::cell::OnceCell;
+
+use minidlt_core::{content::Content, types::Name};
+use minidlt_rules::{
+    books::Moves,
+    keyed::{Edit, EditRefusal, Matching, matching_row},
+    rows::{ComparedRow, Record, RowStatus, SheetRow},
+    values::Formats,
+};
+use serde_json::{Value, json};
+
+use crate::{
+    catalog::{EditMoves, TypeCatalog},
+    error::{Error, Reason, Result},
+    merge::merge,
+    sheet::{Amend, Change, InputRow, Sheet, has_match, replaced, replacement, takes_step, waits_for_party},
+    states::{keep_state, with_first_state},
+};
+
+/// The change of a row. Its id and moves are derived when they are first needed.
+pub(crate) struct DerivedChange<'a> {
+    pub change: Change,
+    types: &'a TypeCatalog,
+    moves: OnceCell<std::result::Result<EditMoves<'a>, EditRefusal>>,
+}
+
+impl<'a> DerivedChange<'a> {
+    /// `None` unless the row is new or changed.
+    pub fn of<E>(
+        sheet: &Sheet,
+        types: &'a TypeCatalog,
+        row: &InputRow,
+        verdict: &ComparedRow,
+    ) -> Result<Option<Self>, E> {
+        let Some(revision) = replaced(verdict) else { return Ok(None) };
+        if row.given.revision.is_some_and(|named| named != revision) {
+            return Err(Error::Node("another revision"));
+        }
+        let edit = match &verdict.current {
+            _ if verdict.status == RowStatus::New => creation::<E>(sheet, &row.given)?,
+            Some(current) if current.record_type == sheet.record_type => {
+                amendment::<E>(sheet, &row.given, current, verdict)?
+            }
+            _ => return Err(Error::Node("a changed row without its record")),
+        };
+        let change = Change {
+            row: row.number,
+            edit: Edit { documents: sheet.options.attachments.clone(), consent: verdict.consent.clone(), ..edit },
+            name: verdict.name.clone(),
+            fields: verdict.changes.clone(),
+            needs: verdict.needs.clone(),
+            waits_for: verdict.waits_for.clone(),
+            private: sheet.fields_of::<E>(verdict)?,
+            is_batched: sheet.is_batched(),
+            matching: verdict.matching,
+            targets: verdict.awaits.iter().chain(&verdict.follows).cloned().collect(),
+            funds: Vec::new(),
+            after: Vec::new(),
+            is_tied: false,
+        };
+        Ok(Some(Self { change, types, moves: OnceCell::new() }))
+    }
+
+    /// `author` matters only for a new record.
+    pub fn moves(&self, author: &Name) -> std::result::Result<&EditMoves<'a>, &EditRefusal> {
+        self.moves.get_or_init(|| self.types.edit_moves(&self.change.edit, author)).as_ref()
+    }
+
+    /// A match must not consent to amounts that only the other party wrote, in fields that the table lacks.
+    fn has_only_moves_of(&self, row: &InputRow) -> bool {
+        let Some(Ok(signed)) = self.change.edit.owner.as_ref().map(|owner| self.moves(owner)) else { return false };
+        let given = Moves::of(signed.rules, &signed.id, &row.given.content);
+        given.is_ok_and(|given| given.transfers == signed.after.transfers)
+    }
+}
+
+/// Why a row cannot be loaded, whatever the other rows are.
+pub(crate) fn objection(
+    sheet: &Sheet,
+    row: &InputRow,
+    verdict: &ComparedRow,
+    derived: Option<&DerivedChange<'_>>,
+) -> Option<Reason> {
+    let options = &sheet.options;
+    let may_amend = options.amend == Amend::All || (options.amend == Amend::Named && row.given.revision.is_some());
+    let is_report = verdict.matching == Some(Matching::Match) || waits_for_party(verdict.matching, &verdict.waits_for);
+    match verdict.status {
+        RowStatus::Refused => Some(Reason::Refused(verdict.refusal.clone().unwrap_or_default())),
+        _ if verdict.name.is_none() => Some(Reason::NoKey {}),
+        RowStatus::Changed if !may_amend && !is_report => Some(Reason::Differs {}),
+        RowStatus::Changed if takes_step(verdict.matching) && !derived?.has_only_moves_of(row) => {
+            Some(Reason::refused("bad-move", "the record has moves that the row does not state; add their fields"))
+        }
+        _ if options.is_alone && !verdict.waits_for.is_empty() => {
+            let who = &verdict.waits_for;
+            let detail = format!("it needs {who}; have them take the step, or propose it as an amendment");
+            Some(Reason::refused("policy-not-met", detail))
+        }
+        RowStatus::Changed => {
+            let guard = options.consent_guard.as_ref()?;
+            let record = verdict.current.as_ref()?;
+            match derived?.moves(&record.owner) {
+                Ok(moves) => guard.objection(&derived?.change.edit, moves, record),
+                Err(refusal) => Some(Reason::refused(refusal.kind(), refusal)),
+            }
+        }
+        _ => None,
+    }
+}
+
+fn creation<E>(sheet: &Sheet, row: &SheetRow) -> Result<Edit, E> {
+    let rules = sheet.rules_for(None);
+    let content = match with_first_state(rules, &row.content) {
+        Some(content) => content,
+        None if has_match(rules) && row.revision.is_none() => {
+            let given = row.content.to_json().map_err(Error::<E>::unfit)?;
+            Content::from_json(&matching_row(rules, None, given, false))
+        }
+        None => row.content.clone(),
+    };
+    Ok(Edit::create(sheet.record_type.clone(), content))
+}
+
+fn amendment<E>(sheet: &Sheet, row: &SheetRow, current: &Record, verdict: &ComparedRow) -> Result<Edit, E> {
+    let unreadable = |_| Error::<E>::Node("a record that cannot be read");
+    let before = current.content.to_json().map_err(unreadable)?;
+    let given = row.content.to_json().map_err(unreadable)?;
+    let rules = sheet.rules_for(Some(current));
+
+    let mut content = merge(&before, given, &sheet.options.columns, sheet.options.fields.as_ref());
+    if has_match(rules) && row.revision.is_none() {
+        content = matching_row(rules, Some(&before), content, takes_step(verdict.matching));
+    }
+    keep_state(sheet.state_rules(), &mut content, &before);
+    for field in &verdict.kept {
+        if let Some((new, old)) = content.get_mut(field).zip(before.get(field)) {
+            if !is_respelled(old, new) {
+                return Err(Error::Node("a value that differs from the row's"));
+            }
+            new.clone_from(old);
+        }
+    }
+    Ok(replacement(current, Some(&content)))
+}
+
+/// Whether any schema could make two values equal.
+fn is_respelled(old: &Value, new: &Value) -> bool {
+    match (old, new) {
+        (Value::Array(old), Value::Array(new)) => {
+            old.len() == new.len() && old.iter().zip(new).all(|(old, new)| is_respelled(old, new))
+        }
+        (Value::Object(old), Value::Object(new)) => {
+            old.len() == new.len()
+                && old.iter().all(|(name, old)| new.get(name).is_some_and(|new| is_respelled(old, new)))
+        }
+        _ => ["decimal", "date-time"]
+            .iter()
+            .any(|format| Formats::of(&json!({ "format": format })).are_equal("", old, new)),
+    }
+}

@@ -406,10 +406,10 @@ impl Transaction {
             });
             all.push(endorsement.clone());
         }
-        let (signed, body) = open(verified.bytes.as_slice())?;
+        let signed = SignedTransaction::new(signed::body_in(verified.bytes.as_slice()).to_vec(), verified.signature);
         let bytes = TransactionBytes::from(&SignedTransaction { endorsements: all, ..signed });
         // Endorsements make it larger, so its form is checked again.
-        let parsed = Self::parse(bytes, &body.network)?;
+        let parsed = Self::parse(bytes, &verified.network)?;
         #[expect(clippy::disallowed_methods, reason = "its signatures were checked, each by the key that is kept here")]
         let endorsed = Verified::new_unchecked(Self {
             keys,

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::view::Bookkeeping;
 use crate::{
     books::{RecordTransfers, made_of_itself},
-    keyed::{Edit, EditRefusal, EditVersions, Moment, RecordId, keyed_type},
+    keyed::{Derivation, Edit, EditRefusal, Moment, RecordId, keyed_type},
     private::{ContentId, PrivateContent, PrivateEdit, PrivateRecord},
     state::StateError,
     tagged::{Scope, Standing, TagEntry, TagTable},
@@ -127,12 +127,14 @@ impl<'a> Bookkeeping<'a> {
         let mut edit = Edit { record_type, owner, replaces, before, content, documents: vec![], consent: None };
         edit.state_consent(replaced.and_then(|entry| entry.consent).as_ref(), private.consent.clone(), self.registry);
         let record = edit.id(rules, author)?;
-        let [old, new] = EditVersions::of(&edit, self.registry)?.moves(&record, &edit)?;
+        let derivation = Derivation::new(&edit, &record, author, self.registry)?;
+        let [_, new] = derivation.moves()?;
         new.check_private(&record, &private.holders_after(), self.registry)?;
+        let transfers = derivation.transfers()?.to_vec();
         let new_id = replaces.is_none().then(|| record.clone());
         let created = new_id.as_ref().map(RecordId::name);
         let record = RecordId { key: id.to_string(), owner: None, ..record };
-        let moved = RecordTransfers { index, record, revision: keyed.revision(), transfers: new.since(&old)? };
+        let moved = RecordTransfers { index, record, revision: keyed.revision(), transfers };
         Ok(Ok(Entry { private, books, moved, created, new_id, secret }))
     }
 }

@@ -211,7 +211,7 @@ pub struct Rows {
     #[serde(default, skip_serializing_if = "is_false")]
     pub attach: bool,
     /// In a type with a match step: ignore the state and the step fields of rows without `revision`, and let a party's
-    /// row take that step.
+    /// row take that step. In any type with only one first state, a new row without a state gets that.
     #[serde(default, skip_serializing_if = "is_false")]
     pub matching: bool,
 }

@@ -29,7 +29,7 @@ use std::{cell::RefCell, collections::BTreeMap, mem};
 
 use futures_util::{StreamExt as _, stream};
 use minidlt_core::types::Name;
-use minidlt_rules::{keyed::terms_of, rows::ComparedRow};
+use minidlt_rules::rows::ComparedRow;
 
 pub use self::backlog::Unsent;
 use self::{
@@ -44,7 +44,7 @@ use crate::{
     host::Host,
     inbox::Offer,
     private::agree_on_secret,
-    sheet::{Change, InputRow, Sheet, pages, replaced, takes_step},
+    sheet::{Change, InputRow, Sheet, consented_version, pages, replaced, takes_step},
     survey::{Counts, Plan},
 };
 
@@ -195,6 +195,10 @@ impl<'a, H: Host> Load<'a, H> {
         if plan.open[row.number] != Some(revision) && !takes_step(verdict.matching) {
             return refuse(Reason::Overtaken { revision });
         }
+        if plan.versions[row.number].zip(consented_version(verdict)).is_some_and(|(seen, now)| seen != now) {
+            let detail = "its type got a new version during the load; review the type, and load it again";
+            return refuse(Reason::refused("stale-revision", detail));
+        }
         if !plan.has_audience(row.number, &derived.change.private.clone().into()) {
             let detail = "its holders or readers changed during the load; review them, and load it again";
             return refuse(Reason::refused("wrong-holders", detail));
@@ -258,20 +262,15 @@ impl<'a, H: Host> Load<'a, H> {
         }
     }
 
-    /// Whether the rows of these changes give others by now. Those under another version of the type do not count: the
-    /// user has not seen its terms.
+    /// Whether the rows of these changes give others by now.
     async fn are_outdated(&self, sent: &[Change]) -> Result<bool, H::Error> {
         let sent = BTreeMap::from_iter(sent.iter().map(|change| (change.row, change)));
         let rows = (self.rows)().filter(|row| row.as_ref().map_or(true, |row| sent.contains_key(&row.number)));
         let rows = rows.take(sent.len()).collect::<Result<Vec<_>, _>>()?;
-        let version = |change: &Change| terms_of(change.edit.consent.as_ref().map(|consent| &consent.after));
         let mut differs = false;
         for (row, verdict) in rows.iter().zip(self.sheet.compare(self.host, &rows).await?) {
             let Some(new) = self.change_of(row, &verdict)? else { continue };
             let old = sent[&row.number];
-            if version(&new) != version(old) {
-                return Ok(false);
-            }
             differs |= new.edit != old.edit || new.private != old.private;
         }
         Ok(differs)

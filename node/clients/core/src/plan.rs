@@ -38,6 +38,8 @@ pub struct Plan {
     pub(crate) without_secret: BTreeSet<Vec<Name>>,
     /// For each row that is new or changed, the revision of its record: 0 if there is none.
     pub(crate) open: Vec<Option<u64>>,
+    /// For each row, the version of its type to which it consents.
+    pub(crate) versions: Vec<Option<u64>>,
     pub(crate) sizes: Vec<usize>,
     pub(crate) kept: KeptChanges,
     /// The rows that each row refers to, or follows for its funds. Empty if there are none.

@@ -284,13 +284,20 @@ impl Sheet {
         Ok(verdicts)
     }
 
-    /// Rows are compared again if their records, or a first state, complete them.
+    /// Rows are compared again if their records complete them, or if an older node has not filled in their first state.
     async fn ask<H: Host>(&self, host: &H, rows: &[InputRow], private: bool) -> Result<Vec<ComparedRow>, H::Error> {
-        let ask = |rows| compare_all_under(host, &self.record_type, self.options.version, self.question(rows, private));
-        let mut verdicts = ask(rows.iter().map(|row| row.given.clone()).collect()).await?;
+        let send = |asked| compare_all_under(host, &self.record_type, self.options.version, asked);
+        let all = || self.question(rows.iter().map(|row| row.given.clone()).collect(), private);
+        let fills_state = !self.is_matching() && self.rules_for(None).states.is_some();
+        let mut verdicts = match send(Rows { matching: self.is_matching() || fills_state, ..all() }).await {
+            // Nodes of release 0.3 do not know `matching`.
+            Err(error) if fills_state && error.is("bad-request") => send(all()).await?,
+            verdicts => verdicts?,
+        };
         let completed = (0..rows.len()).filter_map(|at| Some((at, self.completed(&rows[at].given, &verdicts[at])?)));
         let (places, completed): (Vec<_>, _) = completed.unzip();
-        places.into_iter().zip(ask(completed).await?).for_each(|(at, verdict)| verdicts[at] = verdict);
+        let again = send(self.question(completed, private)).await?;
+        places.into_iter().zip(again).for_each(|(at, verdict)| verdicts[at] = verdict);
         for (row, verdict) in rows.iter().zip(&mut verdicts) {
             if let Some(refusal) = &mut verdict.refusal {
                 locate(self.rules_for(None), &row.given.content, refusal);
@@ -380,6 +387,10 @@ pub fn replacement(current: &Record, content: Option<&Value>) -> Edit {
     let record_type = current.record_type.clone();
     let content = content.map(Content::from_json);
     Edit { record_type, owner, replaces, before, content, documents: vec![], consent: None }
+}
+
+pub(crate) fn consented_version(verdict: &ComparedRow) -> Option<u64> {
+    verdict.consent.as_ref().map(|consent| consent.after.terms)
 }
 
 /// The revision that a row would replace: 0 for a new one, and `None` if there is nothing to do.

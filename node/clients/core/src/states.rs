@@ -1,24 +1,13 @@
 //! Rows without a state. A sheet that grows has the terms of its records, and only the ledger knows their steps.
 
 use minidlt_core::content::Content;
+pub use minidlt_rules::keyed::with_first_state;
 use minidlt_rules::{
     keyed::Edit,
     registry::{KeyRules, States},
     rows::ComparedRow,
 };
 use serde_json::Value;
-
-/// A new record with the only first state of its type. `None` if it has a state, or there is a choice.
-pub fn with_first_state(rules: &KeyRules, content: &Content) -> Option<Content> {
-    let states = rules.states.as_ref()?;
-    let [first] = states.first.as_slice() else { return None };
-    if !is_blank(&scalar_of(content, &states.field)) {
-        return None;
-    }
-    let mut record = content.to_json().ok().filter(|record| is_blank(&record[&states.field]))?;
-    record.as_object_mut()?.insert(states.field.clone(), first.as_str().into());
-    Some(Content::from_json(&record))
-}
 
 /// Gives a row without a state that of its record, and what steps have filled in. A refused row comes without its
 /// record's version, so the steps of all `versions` count.

@@ -23,7 +23,7 @@ use crate::{
     kept::{Digest, KeptChanges, digest},
     new_names::{NamingRow, NewNames},
     order::groups,
-    sheet::{Change, InputRow, Sheet, pages, replaced, takes_step, waits_for_party},
+    sheet::{Change, InputRow, Sheet, consented_version, pages, replaced, takes_step, waits_for_party},
     sheet_payments::SheetPayments,
 };
 pub use crate::{counts::Counts, plan::Plan};
@@ -173,6 +173,7 @@ impl<'a, H: Host> Surveyor<'a, H> {
     ) -> Result<bool, H::Error> {
         let number = row.number;
         self.plan.open.push(replaced(verdict));
+        self.plan.versions.push(consented_version(verdict));
         self.plan.sizes.push(row.bytes());
         self.add_references(number, verdict);
 

@@ -12,7 +12,7 @@ use super::{
     revision::Revision,
     sheet::{Comparison, Matching, RowOutcome, RowToCompare, Sheet, Verdict},
     source::Revisions,
-    transition::{keeps_terms, step_of},
+    transition::{keeps_terms, state_value, step_of},
 };
 use crate::registry::{KeyRules, Step};
 use minidlt_core::content::Content;
@@ -44,6 +44,18 @@ pub fn matching_row(rules: &KeyRules, before: Option<&Value>, mut row: Value, ta
     row
 }
 
+/// A new record with the only first state of its type. `None` if it has a state, or there is a choice.
+pub fn with_first_state(rules: &KeyRules, content: &Content) -> Option<Content> {
+    let states = rules.states.as_ref()?;
+    let [first] = states.first.as_slice() else { return None };
+    if state_value(states, content).is_some_and(|state| !state.is_null() && state != "") {
+        return None;
+    }
+    let mut record = content.to_json().ok()?;
+    record.as_object_mut()?.insert(states.field.clone(), first.as_str().into());
+    Some(Content::from_json(&record))
+}
+
 fn match_step<'a>(rules: &'a KeyRules, content: &Value) -> Option<&'a Step> {
     let state = content.get(&rules.states.as_ref()?.field)?.as_str()?;
     rules.match_steps().find(|step| step.from == state)
@@ -66,6 +78,11 @@ impl<T: Revisions> Sheet<'_, T> {
     ) -> Result<RowOutcome, T::Error> {
         let (_, _, rules) = self.record_type;
         if rules.match_steps().next().is_none() || row.revision.is_some() || self.cancel {
+            if current.is_none()
+                && let Some(content) = with_first_state(rules, &row.content)
+            {
+                row.content = content;
+            }
             return self.compare_with(row, id, current);
         }
         let before = current.as_ref().map(|current| json(&current.content));

@@ -74,7 +74,7 @@ pub use self::{
     entry::{digest, entry_of},
     id::{KeyError, MAX_RECORD_KEY_BYTES, RecordId, check_key, key_of},
     links::{EarlierLinks, MAX_LINKS, Reference, references},
-    matching::{matching_of, matching_row},
+    matching::{matching_of, matching_row, with_first_state},
     plan::Plan,
     preview::{Preview, PrivateBalances},
     refusal::{EditRefusal, EditRefused},

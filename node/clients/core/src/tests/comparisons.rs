@@ -114,8 +114,11 @@ impl Depository {
     fn commit(&self, changes: &[Change]) -> Result<(), ()> {
         let current = read::<Option<_>>(&self.private.borrow()).unwrap_or_default();
         for Change { edit, name, private, .. } in changes {
-            if *private != current || json!(edit.consent) != self.consent() {
-                return Err(Error::Host { kind: "outdated".into(), cause: () });
+            if json!(edit.consent) != self.consent() {
+                return Err(Error::Host { kind: "stale-revision".into(), cause: () });
+            }
+            if *private != current {
+                return Err(Error::Host { kind: "wrong-holders".into(), cause: () });
             }
             let record = json!({
                 "type": "trade", "key": name, "name": name, "owner": "Org01", "revision": edit.replaces.unwrap_or(0) + 1,
@@ -202,7 +205,18 @@ fn outdated_change_is_renewed_unless_the_user_must_see_the_difference() {
     assert_eq!(load_after(|node| node.private.borrow_mut()["deadline"] = 9.into()).unwrap().new, TRADES as u64);
     let with_reader = load_after(|node| node.private.borrow_mut()["readers"] = json!(["Org04"]));
     assert!(matches!(with_reader, Err(Error::Row(error)) if error.reason.kind() == "wrong-holders"));
-    assert!(load_after(|node| node.version.set(1)).unwrap_err().is("outdated"));
+}
+
+#[test]
+fn load_consents_to_no_version_that_came_after_its_survey() {
+    for kept in [KeptChanges::default(), KeptChanges::within(0)] {
+        let node = Depository::default();
+        let rows = trades(1.5);
+        let load = node.survey(&rows, kept);
+        node.version.set(1);
+        assert!(matches!(node.send(&load), Err(Error::Row(error)) if error.reason.kind() == "stale-revision"));
+        assert!(node.records.borrow().is_empty());
+    }
 }
 
 #[test]

@@ -358,6 +358,8 @@ fn find_last<T>(expected: u64, read: impl Fn(u64) -> Result<Option<T>, StateErro
                 last = Some(item);
                 highest_found = next;
             }
+            // An author chooses the expected number, and halving a huge one would take 64 reads.
+            None if next == start && start > 1 => return find_last(1, read),
             None => lowest_absent = Some(next),
         }
         next = match lowest_absent {

@@ -29,7 +29,7 @@ pub use self::{
     row::{encode as encode_row, version_of},
     tree::{
         NOTHING, RECORDS, RECORDS_ROOT, REVISIONS, RecordPath, Stale, StateUpdate, is_of_records, leaf_version,
-        proof_from, prove, siblings, specification, stale, update, written,
+        proof_from, prove, siblings, specification, stale, stale_with, update, update_replacing, written,
     },
 };
 

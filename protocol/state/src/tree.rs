@@ -11,14 +11,14 @@ mod records;
 mod stale;
 
 use self::{
-    encoding::{LEVELS, branch, find_leaf, leaf_entry, page_entry, read_leaf, read_page},
+    encoding::{LEVELS, branch, find_leaf, leaf_entry, page_entry, page_key, read_leaf, read_page},
     page::{Child, Page, Tree, leaf_hash},
 };
 pub use self::{
     page::NOTHING,
     proof::{proof_from, prove, siblings, specification},
     records::{RECORDS, RECORDS_ROOT, REVISIONS, RecordPath, is_of_records},
-    stale::{Stale, stale},
+    stale::{Stale, stale, stale_with},
 };
 use super::{Empty, Entry, StateError, StateReader, Table, Writes, row};
 use minidlt_core::types::Hash;
@@ -33,10 +33,20 @@ pub struct StateUpdate {
 /// Computes `version` of the state, which follows the last one, by applying `writes`. Keys and values must not be
 /// empty, because ICS-23 cannot prove such entries.
 pub fn update(reader: &impl StateReader, version: u64, writes: &Writes) -> Result<StateUpdate, StateError> {
+    update_replacing(reader, version, writes).map(|(update, _)| update)
+}
+
+/// The same, with the keys of the pages that it replaces in the tree of records, below the top one. See [`stale_with`].
+pub fn update_replacing(
+    reader: &impl StateReader,
+    version: u64,
+    writes: &Writes,
+) -> Result<(StateUpdate, Vec<Vec<u8>>), StateError> {
     if writes.iter().any(|(key, value)| key.is_empty() || value.as_ref().is_some_and(Vec::is_empty)) {
         return Err(StateError(format!("version {version}: an empty key or value is written")));
     }
-    let mut growing = VersionBuilder { reader, version, entries: Vec::with_capacity(2 * writes.len()) };
+    let mut growing =
+        VersionBuilder { reader, version, entries: Vec::with_capacity(2 * writes.len()), replaced: Vec::new() };
     let (mut changes, mut records, mut paths) = (Vec::new(), Vec::new(), records::Paths::default());
     // The root of the records is computed, never taken.
     for (key, value) in writes.iter().filter(|(key, _)| *key != RECORDS_ROOT.as_bytes()) {
@@ -59,12 +69,12 @@ pub fn update(reader: &impl StateReader, version: u64, writes: &Writes) -> Resul
     }
     let top =
         before.map_or(Ok(Page::new(Tree::Main)), |before| read_page(reader, Tree::Main, before, 0, &Hash::ZERO))?;
-    Ok(StateUpdate { root: growing.root(top, changes)?, entries: growing.entries })
+    Ok((StateUpdate { root: growing.root(top, changes)?, entries: growing.entries }, growing.replaced))
 }
 
 /// Version 0 of a main tree with these entries. Unlike [`update`], it takes the root of the records as given.
 pub(crate) fn main_tree(entries: Vec<Entry>) -> Result<StateUpdate, StateError> {
-    let mut growing = VersionBuilder { reader: &Empty, version: 0, entries: Vec::new() };
+    let mut growing = VersionBuilder { reader: &Empty, version: 0, entries: Vec::new(), replaced: Vec::new() };
     let changes = entries.into_iter().map(|(key, value)| growing.put(&key, Some(&value))).collect();
     Ok(StateUpdate { root: growing.root(Page::new(Tree::Main), changes)?, entries: growing.entries })
 }
@@ -122,6 +132,7 @@ struct VersionBuilder<'a, R> {
     reader: &'a R,
     version: u64,
     entries: Vec<(Table, Vec<u8>, Vec<u8>)>,
+    replaced: Vec<Vec<u8>>,
 }
 
 impl<R: StateReader> VersionBuilder<'_, R> {
@@ -159,6 +170,9 @@ impl<R: StateReader> VersionBuilder<'_, R> {
                 }
                 Some(Child { version, .. }) => {
                     let page = read_page(self.reader, page.tree, version, depth + 1, &below[0].key)?;
+                    if page.tree == Tree::Records {
+                        self.replaced.push(page_key(page.tree, version, depth + 1, &below[0].key));
+                    }
                     self.store(page, depth + 1, below)?
                 }
             };

@@ -9,7 +9,7 @@ use minidlt_protocol::{
 use rocksdb::{ColumnFamily, DB, DBPinnableSlice, Direction, IteratorMode, ReadOptions, WriteBatch, WriteOptions};
 use thiserror::Error;
 
-use super::{mark::Mark, recent::Recent, schema::Family};
+use super::{mark::Mark, recent::Recent, replaced_pages::ReplacedPages, schema::Family, tag_cache::TagCache};
 
 /// The writer and all readers share the database. It is closed when the last of them is dropped.
 pub struct Database {
@@ -20,6 +20,8 @@ pub struct Database {
     pub node: Identity,
     /// The latest blocks that this process has committed.
     pub recent: Recent,
+    pub replaced_pages: ReplacedPages,
+    pub tags: TagCache,
     /// Holds the lock which tells other processes that the ledger is in use.
     pub _lock: Option<Lock>,
 }
@@ -30,6 +32,19 @@ pub fn handle(db: &DB, family: Family) -> &ColumnFamily {
 }
 
 impl Database {
+    pub fn new(db: DB, mark: Option<Mark>, lineage: Lineage, node: Identity, lock: Option<Lock>) -> Self {
+        Self {
+            db,
+            mark,
+            lineage,
+            node,
+            recent: Recent::default(),
+            replaced_pages: ReplacedPages::default(),
+            tags: TagCache::default(),
+            _lock: lock,
+        }
+    }
+
     /// A new batch, which begins with the write mark. RocksDB writes such log data in the order of the batch, and only
     /// to its log. It has room for so many bytes before it grows.
     pub fn batch(&self, bytes: usize) -> WriteBatch {

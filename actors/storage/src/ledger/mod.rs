@@ -8,10 +8,10 @@
 //! | module | does |
 //! |---|---|
 //! | [`schema`], [`blocks`], [`history`] | the column families; how blocks and the history of the state lie in them |
-//! | [`database`], [`state`], [`state_cache`] | the open database; the state in it, as contracts and proofs read it |
+//! | [`database`], [`state`], [`state_cache`], [`tag_cache`] | the open database; the state in it, as contracts and proofs read it |
 //! | [`open`](mod@open), with [`mark`], [`wal`] and [`manifest`] | opens a ledger, or refuses a damaged one |
 //! | [`writer`], [`reader`] | commit blocks; read them, their receipts and all proofs |
-//! | [`pruner`], [`pruned`] | drop the pages of old versions of the state; read these versions without them |
+//! | [`pruner`], [`replaced_pages`], [`pruned`] | drop the pages of old versions of the state; read these versions without them |
 //! | [`recent`] | the latest blocks in memory |
 //! | [`copy`], [`verify`] | make a copy the ledger of another node; verify everything from the genesis |
 
@@ -26,9 +26,11 @@ mod pruned;
 mod pruner;
 pub mod reader;
 mod recent;
+mod replaced_pages;
 mod schema;
 mod state;
 mod state_cache;
+mod tag_cache;
 pub mod verify;
 mod wal;
 mod writer;

@@ -26,7 +26,6 @@ use super::{
     manifest,
     mark::{self, Mark},
     reader::Reader,
-    recent::Recent,
     schema::{self, Family, SCHEMAS, height_key, meta, seal, unseal},
     wal,
     writer::{Writer, put_state, synced},
@@ -139,8 +138,7 @@ pub(super) fn open_with(settings: Settings, options: &Options) -> Result<(Writer
         |path: &Path, error: io::Error| OpenError::CannotMake { path: path.to_owned(), reason: error.to_string() };
     let compiled_modules =
         contracts.map(|path| CompiledModules::at(path.clone()).map_err(|error| cannot(&path, error))).transpose()?;
-    let recent = Recent::default();
-    let database = Database { db, mark: Some(mark), lineage, node, recent, _lock: Some(lock) };
+    let database = Database::new(db, Some(mark), lineage, node, Some(lock));
     let head = match stored_schema(&directory, &database.db)? {
         Some(()) => stored_head(&directory, &database)?,
         None => make_genesis(&directory, &database)?,
@@ -179,7 +177,7 @@ pub fn peek(directory: &Path, genesis: Arc<Genesis>) -> Result<Reader, OpenError
 fn reader_of(directory: &Path, (db, lock): (DB, Option<Lock>), genesis: Arc<Genesis>) -> Result<Reader, OpenError> {
     let node = read_meta(directory, &db, meta::NODE)?.ok_or_else(|| missing(directory, meta::NODE))?;
     let lineage = Lineage::shared(genesis);
-    let database = Database { db, mark: None, lineage, node, recent: Recent::default(), _lock: lock };
+    let database = Database::new(db, None, lineage, node, lock);
     let head = stored_head(directory, &database)?;
     let (_, tip) = watch::channel(registry_at(directory, &database, &head)?);
     let (_, head) = watch::channel(head);

@@ -1,7 +1,7 @@
 //! Drops the pages that only old versions of the state have, and writes [what is left](super::pruned) of these.
 //!
-//! It goes through the blocks, and needs nothing but what they wrote. So a commit does no work for it, and a ledger of
-//! an earlier release is pruned from its first block on. Each batch is one synced write with the new position.
+//! It goes through the blocks, and needs nothing but what they wrote. So a ledger of an earlier release is pruned from
+//! its first block on. Each batch is one synced write with the new position.
 //!
 //! Its thread has the usual priority: commits wait while it writes, and it must keep up with them.
 
@@ -147,7 +147,9 @@ impl Pruner {
             let height = position.height.next();
             let version = certified(height)?;
             for version in position.version + 1..=version {
-                let stale = state::stale(database, version)?;
+                let mut stale = state::stale_with(database, version, database.replaced_pages.take(version))?;
+                // In order, they are added to the sorted table in memory in less time.
+                stale.pages.sort_unstable();
                 stale.pages.iter().for_each(|page| batch.delete_cf(pages, page));
                 for (key, value) in stale.leaves.iter().map(|leaf| leaves::row(version, leaf)) {
                     batch.put_cf(history, key, value);

@@ -9,12 +9,19 @@ use super::{
     blocks::{self, Outline},
     database::{Database, handle},
     schema::{Family, decode_place},
+    tag_cache::TagCache,
 };
 
 impl StateReader for Database {
     fn get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, StateError> {
+        if TagCache::is_for(table, key)
+            && let Some(cached) = self.tags.get(key)
+        {
+            return Ok(Some(cached));
+        }
         let found = self.db.get_cf(handle(&self.db, Family::State(table)), key);
-        found.map_err(|error| StateError(error.to_string()))
+        let found = found.map_err(|error| StateError(error.to_string()))?;
+        Ok(found.inspect(|value| self.tags.keep(table, key, value)))
     }
 
     fn range(&self, table: Table, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<Entry>, StateError> {

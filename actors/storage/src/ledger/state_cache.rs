@@ -8,6 +8,8 @@ use minidlt_protocol::{
 };
 use quick_cache::{Equivalent, Weighter, sync::Cache};
 
+use super::tag_cache::TagCache;
+
 /// Limit: memory for rows of the state. The least used go. All pages of a state with a million keys would need about
 /// 140 MiB.
 const BYTES: u64 = 64 << 20;
@@ -76,12 +78,13 @@ impl<R> StateCache<R> {
     }
 }
 
-/// Divides a key into the version of a page and the rest. `None` for rows that are rarely read, which are not cached.
+/// Divides a key into the version of a page and the rest. `None` for rows that are rarely read, or cached elsewhere.
 fn split(table: Table, key: &[u8]) -> Option<(Option<Version>, PlaceRef<'_>)> {
     let (version, place) = match table {
         Table::Pages => key.split_first_chunk().map(|(version, place)| (Some(*version), place))?,
         // Postings and old revisions would push out the balances and pages that the next block needs.
         Table::Current if key.starts_with(REVISIONS.as_bytes()) => return None,
+        Table::Current if TagCache::is_for(table, key) => return None,
         Table::Current => (None, key),
         Table::Leaves => return None,
     };

@@ -98,7 +98,7 @@ impl Writer {
         let failed = execution.outcomes.iter().filter(|outcome| !outcome.is_ok()).count();
         let mut batch = self.database.batch(self.written + self.written / 4);
         let certified_version = head.state_version;
-        let (state_version, StateUpdate { root: state_root, entries }) =
+        let NewState { version: state_version, update: StateUpdate { root: state_root, entries }, replaced_pages } =
             self.put_execution(&mut batch, &head, &execution)?;
         stopwatch.lap("state");
         let head = Head {
@@ -122,6 +122,8 @@ impl Writer {
         self.written = batch.size_in_bytes();
         self.database.write(batch, options).map_err(write_error)?;
         self.state.written(&entries);
+        entries.iter().for_each(|(table, key, value)| self.database.tags.keep(*table, key, value));
+        self.database.replaced_pages.add(state_version, &replaced_pages);
         stopwatch.lap("write");
         self.observer.failed(failed);
         // The registry changes before the head, so whoever sees the new head also sees its registry.
@@ -192,7 +194,7 @@ impl Writer {
         batch: &mut WriteBatch,
         head: &Head,
         execution: &Execution,
-    ) -> Result<(u64, StateUpdate), CommitError> {
+    ) -> Result<NewState, CommitError> {
         let version = (!execution.writes.is_empty()).then_some(head.state_version + 1);
         let mut rows = history::entries(head.height.next(), execution, version);
         // In order, they are added to the sorted table in memory in less time.
@@ -201,11 +203,12 @@ impl Writer {
             batch.put_cf(handle(&self.database.db, family), key, value);
         }
         let Some(version) = version else {
-            return Ok((head.state_version, StateUpdate { root: head.state_root, entries: vec![] }));
+            let update = StateUpdate { root: head.state_root, entries: vec![] };
+            return Ok(NewState { version: head.state_version, update, replaced_pages: vec![] });
         };
-        let update = state::update(&*self.state, version, &execution.writes)?;
+        let (update, replaced_pages) = state::update_replacing(&*self.state, version, &execution.writes)?;
         put_state(&self.database.db, batch, &update);
-        Ok((version, update))
+        Ok(NewState { version, update, replaced_pages })
     }
 
     fn put_block(&self, batch: &mut WriteBatch, block: &DecidedBlock, execution: Execution) {
@@ -228,6 +231,13 @@ impl Writer {
             batch.put_cf(handle(db, Family::Transactions), id.as_bytes(), codec::encode(&place));
         }
     }
+}
+
+/// The state after a block.
+struct NewState {
+    version: u64,
+    update: StateUpdate,
+    replaced_pages: Vec<Vec<u8>>,
 }
 
 /// Measures the CPU time of this thread for each part of a commit.

@@ -46,6 +46,12 @@ impl Scope {
         self.keys(tag).of(revision)
     }
 
+    /// Whether this is the key of a revision. Its value never changes.
+    pub fn is_revision_key(key: &[u8]) -> bool {
+        let parts = key.strip_prefix(TAGS.as_bytes()).and_then(|rest| rest.split_at_checked(2 * size_of::<Hash>()));
+        parts.is_some_and(|(record, _)| record.iter().all(u8::is_ascii_hexdigit))
+    }
+
     pub(super) fn keys(&self, tag: Option<&Hash>) -> RevisionKeys {
         let Self { record_type, holders } = self;
         RevisionKeys(match tag {

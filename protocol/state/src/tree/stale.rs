@@ -24,6 +24,15 @@ pub struct Stale {
 
 /// Compares a version with the one before. Both must have their pages.
 pub fn stale(reader: &(impl StateReader + ?Sized), version: u64) -> Result<Stale, StateError> {
+    stale_with(reader, version, None)
+}
+
+/// The same. With the pages that [`crate::update_replacing`] has named, the tree of records is not read.
+pub fn stale_with(
+    reader: &(impl StateReader + ?Sized),
+    version: u64,
+    replaced: Option<Vec<Vec<u8>>>,
+) -> Result<Stale, StateError> {
     let Some(before) = version.checked_sub(1) else { return Ok(Stale::default()) };
     let top = |version| Child { hash: Hash::ZERO, version, key: None };
     let mut comparison = Comparison { reader, pages: Vec::new(), leaves: Default::default() };
@@ -33,7 +42,12 @@ pub fn stale(reader: &(impl StateReader + ?Sized), version: u64) -> Result<Stale
     let leaves: Vec<_> = old.difference(new).copied().collect();
     let records = page::hash(RECORDS_ROOT.as_bytes());
     if let Some((_, written)) = leaves.iter().find(|(key, _)| *key == records) {
-        comparison.compare(Tree::Records, 0, &Hash::ZERO, [*written, version].map(|version| Some(top(version))))?;
+        if let Some(replaced) = replaced {
+            comparison.pages.push(page_key(Tree::Records, *written, 0, &Hash::ZERO));
+            comparison.pages.extend(replaced);
+        } else {
+            comparison.compare(Tree::Records, 0, &Hash::ZERO, [*written, version].map(|version| Some(top(version))))?;
+        }
     }
     Ok(Stale { pages: comparison.pages, leaves })
 }
@@ -106,6 +120,17 @@ mod tests {
 
     proptest! {
         #![proptest_config(ProptestConfig::with_cases(64))]
+
+        #[test]
+        fn pages_that_an_update_names_are_those_that_comparing_finds(versions in collection::vec(writes(), 1..12)) {
+            let mut rows = Vec::new();
+            for (writes, version) in versions.into_iter().zip(0..) {
+                let (made, replaced) = crate::update_replacing(&Memory::of(rows.clone()), version, &writes).unwrap();
+                rows.extend(made.entries);
+                let state = Memory::of(rows.clone());
+                prop_assert_eq!(stale_with(&state, version, Some(replaced)), stale(&state, version));
+            }
+        }
 
         #[test]
         fn without_stale_pages_exactly_the_latest_trees_are_left(versions in collection::vec(writes(), 1..8)) {

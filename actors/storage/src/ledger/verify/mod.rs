@@ -56,7 +56,6 @@ use super::{
     database::Database,
     open::{OpenError, open_read_only},
     reader::Reader,
-    recent::Recent,
 };
 
 /// The contents of a valid chain.
@@ -135,10 +134,10 @@ pub fn verify_directory_with(
     genesis: &Genesis,
     options: &Options<'_>,
 ) -> Result<Summary, VerifyError> {
-    let (db, _lock) = open_read_only(directory)?;
+    let (db, lock) = open_read_only(directory)?;
     let lineage = Lineage::of(genesis);
     let meta = meta::check(&Rows::new(&db), &lineage)?;
-    let database = Database { db, mark: None, lineage, node: meta.node.clone(), recent: Recent::default(), _lock };
+    let database = Database::new(db, None, lineage, meta.node.clone(), lock);
     let database = Arc::new(database);
     verify_rows(&Rows::new(&database.db), &database, &meta, options)
 }

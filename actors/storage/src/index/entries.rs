@@ -12,6 +12,7 @@ use minidlt_protocol::{
     registry::Registry,
     transaction::{Body, Content, Kind, Operation, Transaction},
     types::{Height, Identity, Name},
+    values::Amount,
 };
 use minidlt_wire::conditions::{Scalar, values_of};
 use thiserror::Error;
@@ -190,7 +191,13 @@ fn keeps_text(edit: &Edit, field: &str) -> bool {
 
 /// The keys under which a record is found by a field.
 pub(super) fn keys(content: Json<'_>, field: &str) -> BTreeSet<Vec<u8>> {
-    let (mut keys, mut count) = (BTreeSet::new(), 0);
+    let mut keys = BTreeSet::new();
+    // The usual value needs no copy.
+    if let Some(text) = content.member(field).and_then(Json::text).filter(|text| Amount::parse(text).is_none()) {
+        keys.insert(Scalar::text(text).key());
+        return keys;
+    }
+    let mut count = 0;
     for value in values_of(content, field) {
         // A decimal text has two keys, and counts once.
         count += usize::from(keys.insert(value.key()) && !matches!(value, Scalar::Decimal(_)));

@@ -18,6 +18,7 @@ use openssl::sha::sha256;
 /// Limit: most bytes of a text in its key. A hash stands for the rest, and the ledger decides.
 pub const KEY_TEXT_BYTES: usize = 96;
 const HASH_BYTES: usize = 8;
+const USUAL_KEY_BYTES: usize = 32;
 
 /// The key under which a record is that has too many values in a field.
 pub const MANY: &[u8] = &[0];
@@ -62,7 +63,7 @@ impl IndexKey for Scalar<'_> {
     }
 
     fn key(&self) -> Vec<u8> {
-        let mut key = Vec::new();
+        let mut key = Vec::with_capacity(USUAL_KEY_BYTES);
         self.put_key(&mut key);
         key
     }

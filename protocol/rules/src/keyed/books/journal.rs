@@ -135,7 +135,7 @@ impl Journal {
         if let Some(of) = made_of_itself(records, registry) {
             return Ok(Err(EditRefusal::CircularAsset(of.record.name()).of(of.index, &of.record)));
         }
-        let mut done = Vec::new();
+        let mut done = Vec::with_capacity(2 * records.len());
         for (id, movement, of) in movements_under(registry.rules, transaction, records) {
             let added = self.add(&id, movement, table, registry)?;
             done.push(id);
@@ -205,7 +205,7 @@ pub fn movements_under(
     transaction: Hash,
     records: &[RecordTransfers],
 ) -> impl Iterator<Item = (BalanceId, Movement, &RecordTransfers)> {
-    let mut sides = Vec::new();
+    let mut sides = Vec::with_capacity(2 * records.len());
     for of in records {
         sides.extend(of.transfers.iter().flat_map(|transfer| transfer.posted_sides(rules)).map(|side| (side, of)));
     }

@@ -4170,7 +4170,7 @@ export interface components {
             holders?: components["schemas"]["Name"][];
             /** @description Allow a row to bring an earlier revision back, to have a suspicious key, or to be public although the caller's organisation holds a private record with its key. A whole row with its `revision` is then taken exactly as it is written. */
             insist: boolean;
-            /** @description In a type with a match step: ignore the state and the step fields of rows without `revision`, and let a party's row take that step. */
+            /** @description In a type with a match step: ignore the state and the step fields of rows without `revision`, and let a party's row take that step. In any type with only one first state, a new row without a state gets that. */
             matching?: boolean;
             /** @description The client understands holders for each row. Private records are then found by their keys, and new ones get the holders that their type names. */
             private?: boolean;
@@ -7874,6 +7874,8 @@ export interface operations {
                 integers?: components["parameters"]["Integers"];
                 /** @description Whether to refuse suspicious keys that the body does not allow. By default from version 4 of the rules on. */
                 check_keys?: boolean;
+                /** @description Whether the client shows payments by each record's own version. Without this or `version`, a change is refused if its record pays otherwise than the current version of the type says. */
+                knows_versions?: boolean;
                 /** @description The version of the type under which new rows are created, and to which existing records are upgraded. By default new rows get the current one, and records keep theirs. */
                 version?: number;
             };

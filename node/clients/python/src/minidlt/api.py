@@ -1556,7 +1556,7 @@ class Rows(TypedDict):
     insist: bool
     """Allow a row to bring an earlier revision back, to have a suspicious key, or to be public although the caller's organisation holds a private record with its key. A whole row with its `revision` is then taken exactly as it is written."""
     matching: NotRequired[bool]
-    """In a type with a match step: ignore the state and the step fields of rows without `revision`, and let a party's row take that step."""
+    """In a type with a match step: ignore the state and the step fields of rows without `revision`, and let a party's row take that step. In any type with only one first state, a new row without a state gets that."""
     private: NotRequired[bool]
     """The client understands holders for each row. Private records are then found by their keys, and new ones get the holders that their type names."""
     rows: list[SheetRow]

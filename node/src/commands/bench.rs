@@ -27,11 +27,12 @@ use crate::{
 #[derive(Debug, clap::Args)]
 #[command(group(clap::ArgGroup::new("market").multiple(true).conflicts_with_all(NOT_FOR_A_DAY)))]
 pub struct Bench {
-    /// Measure a settlement day through the real commands: firms report and match trades, and a depository settles them
+    /// Measure a settlement day through the real commands: firms report and match trades, and a depository settles them.
+    /// It also takes --private, --keys, --program and --json
     #[arg(long, groups = ["series", "market"], help_heading = "Settlement day")]
     day: bool,
-    /// Number of trades, at most 1000000
-    #[arg(long, value_name = "N", default_value_t = 20_000, value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
+    /// Number of trades, at most 200000, which one run of steps can settle
+    #[arg(long, value_name = "N", default_value_t = 20_000, value_parser = clap::value_parser!(u32).range(1..=200_000))]
     #[arg(group = "market", requires = "day", help_heading = "Settlement day")]
     trades: u32,
     /// Number of firms, from 2 to 30; each has a node, as have the depository and a regulator

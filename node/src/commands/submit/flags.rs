@@ -73,7 +73,7 @@ pub struct Submit {
     /// Create records under this version of their type; with --amend, also upgrade existing ones to it
     #[arg(long, value_name = "N", requires = "record_type", help_heading = "Keyed records")]
     pub type_version: Option<u64>,
-    /// Wait for the result; exit with 0 only if all records are committed
+    /// Wait for the result; exit with 0 only if all records are committed, or proposed as breaks
     #[arg(long, help_heading = "Submitting")]
     pub wait: bool,
     /// Print blocks as they are committed; implies --wait

@@ -46,6 +46,7 @@ fn interfaces_of_the_rust_client_may_grow_only_where_programs_still_compile() {
         ("String", "String, pub size: u8", "new: Pipe needs size"),
         ("String", "String, size: u8", "no longer: Pipe is exhaustive"),
         ("Lost", "Lost, Found", "new: Fate gives Found"),
+        ("Lost", r#"Lost, #[cfg(feature = "unstable-types")] Found"#, ""),
         ("Late", "Late, Early", ""),
         ("most", "limit", ""),
     ];

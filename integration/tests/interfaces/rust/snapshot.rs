@@ -70,6 +70,11 @@ fn derived(attributes: &[Attribute]) -> Vec<String> {
     arguments(attributes, "derive").iter().map(|name| format!(" is {name}")).collect()
 }
 
+/// Programs that were written against a release do not enable this feature.
+fn is_stable(attributes: &[Attribute]) -> bool {
+    !has_attribute(attributes, "cfg", "\"unstable-types\"")
+}
+
 fn may_grow(attributes: &[Attribute]) -> bool {
     attributes.iter().any(|attribute| attribute.path().is_ident("non_exhaustive"))
 }
@@ -77,6 +82,7 @@ fn may_grow(attributes: &[Attribute]) -> bool {
 fn of_fields(fields: &Fields, attributes: &[Attribute], is_variant: bool) -> Vec<String> {
     let mut facts = Vec::new();
     let mut needed = Vec::new();
+    let fields = Vec::from_iter(fields.iter().filter(|field| is_stable(&field.attrs)));
     for (at, field) in fields.iter().enumerate().filter(|(_, field)| is_variant || is_public(&field.vis, &[])) {
         let name = field.ident.as_ref().map_or_else(|| at.to_string(), ToString::to_string);
         facts.push(format!(" has {name}: {}", type_text(&field.ty)));
@@ -91,13 +97,14 @@ fn of_fields(fields: &Fields, attributes: &[Attribute], is_variant: bool) -> Vec
 
 fn of_variants(item: &ItemEnum) -> Vec<String> {
     let mut facts = Vec::new();
-    for variant in &item.variants {
+    let variants = item.variants.iter().filter(|variant| is_stable(&variant.attrs));
+    for variant in variants.clone() {
         let fields = of_fields(&variant.fields, &variant.attrs, true);
         facts.extend(fields.iter().map(|fact| format!("::{}{fact}", variant.ident)));
     }
     if !may_grow(&item.attrs) {
         facts.push(EXHAUSTIVE.into());
-        facts.extend(item.variants.iter().map(|variant| format!(" gives {}", variant.ident)));
+        facts.extend(variants.map(|variant| format!(" gives {}", variant.ident)));
     }
     facts
 }

@@ -10,6 +10,8 @@
 mod administrators;
 pub mod authority;
 pub mod certificates;
+#[cfg(feature = "unstable-types")]
+mod controls;
 mod endorse;
 mod error;
 mod files;

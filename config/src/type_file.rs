@@ -74,8 +74,18 @@ struct RawType {
     /// A list of what each record moves: `book`, `asset`, `from`, `to` and `amount`, as constants or as `/field`, and `each`
     /// for the items of a list. With `states`, they count in those listed as `posted`, and reserve in those listed as
     /// `pending`; a step with `match: true` is signed by the other parties. A type never gains or loses all its moves.
+    /// A move may also have a condition `when`, a value `date`, `signed: true` for negative amounts, and `forced: true`.
     #[serde(default)]
     moves: Vec<Move>,
+    /// A list of the credit limits that each record gives: `book`, `account`, `asset` and `amount`, and optionally `each`
+    /// and `when`. They count as moves do, and need the book's authority.
+    #[cfg(feature = "unstable-types")]
+    #[serde(default)]
+    limits: Vec<crate::controls::Limit>,
+    /// The same for the accounts that each record freezes: `book` and `account`.
+    #[cfg(feature = "unstable-types")]
+    #[serde(default)]
+    freezes: Vec<crate::controls::Freeze>,
 }
 
 /// Reads a book file. Whether the rules take it is for them to say.
@@ -180,7 +190,16 @@ impl TypeFile {
             private,
             checks,
             moves,
+            #[cfg(feature = "unstable-types")]
+            limits,
+            #[cfg(feature = "unstable-types")]
+            freezes,
         } = parse_yaml(path, &text)?;
+        #[cfg(feature = "unstable-types")]
+        let moves = {
+            let controls = limits.into_iter().map(Move::from).chain(freezes.into_iter().map(Move::from));
+            moves.into_iter().chain(controls).collect()
+        };
         check_numbers(&text).map_err(|error| wrong("schema", error.to_string()))?;
         let schema = match schema {
             yaml_serde::Value::String(file) => SchemaFile::load(&path.with_file_name(file))?,
@@ -252,7 +271,7 @@ impl TypeFile {
     /// With a mistyped field, the type would refuse all its records.
     fn check_moves(&self, fields: &Fields) -> Result<(), String> {
         for one in self.keyed.iter().flat_map(|rules| &rules.moves) {
-            for value in one.values().into_iter().flatten().chain(one.each.as_deref()) {
+            for value in one.values().into_iter().flatten().chain(one.each.as_deref()).chain(one.date()) {
                 one.fields(value).iter().map(|field| fields.check_path(field)).reduce(Result::or).transpose()?;
             }
             // A column of amounts may be named after its asset, as in `asset: EUR, amount: /EUR`.

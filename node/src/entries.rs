@@ -141,7 +141,7 @@ fn type_line(listed: &ListedRecordType) -> String {
 }
 
 fn book_line(NamedEntry { name, entry }: &NamedEntry<Book>) -> String {
-    let Book { decimals, issue, spend, assets, keeper, revision } = entry;
+    let Book { decimals, issue, spend, assets, keeper, revision, .. } = entry;
     let issue = names(issue.iter().map(|policy| json!(policy)));
     let assets = assets.as_ref().map(|of| format!("  assets {of}")).unwrap_or_default();
     let keeper = keeper.as_ref().map(|keeper| format!("  private, keeper {keeper}")).unwrap_or_default();

@@ -31,7 +31,7 @@ pub use minidlt_core::{
 };
 pub use minidlt_proofs::{membership, receipt, record_proof, state_proof, statement, validator_history};
 pub use minidlt_rules::{
-    block, books, decision, detail, draft, evidence, failure, governance, inventory, keyed, load, record_type,
+    block, books, day, decision, detail, draft, evidence, failure, governance, inventory, keyed, load, record_type,
     registry, restatement, rows, tagged, tally, transaction, values, withdrawal,
 };
 

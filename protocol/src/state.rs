@@ -24,7 +24,7 @@ use minidlt_engine::Engine;
 use minidlt_proofs::genesis::{Genesis, PREDECESSOR_KEY};
 use minidlt_rules::{
     block::{Head, Header},
-    books,
+    books::{self, Closing},
     decision::{Decision, DecisionEntry, KeeperEntry},
     detail::ErrorDetail,
     evidence::{self, EvidenceRecord, UnverifiedEvidence},
@@ -188,6 +188,10 @@ impl<R: RecordReader + Send + Sync + 'static> PendingState<'_, R> {
         };
         match permitted.and_then(|()| governance::apply(change, Arc::make_mut(&mut self.registry), self.created)) {
             Ok(keys) => {
+                if let Some(close) = change.closing() {
+                    let closing = Closing::new(close.through, transaction.id, self.head.height.next(), self.created);
+                    self.writes.insert(Closing::key(&close.name, close.through).into(), Some(codec::encode(&closing)));
+                }
                 self.changed.extend(keys.into_iter().map(|key| (key, position)));
                 ExecutionResult::Ok
             }

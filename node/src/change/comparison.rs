@@ -132,6 +132,7 @@ fn changed(operation: &Operation) -> Option<EntryKey> {
             Change::SetPolicy(set) => Some(EntryKey::Policy(set.name.clone())),
             Change::SetRecordType(set) => Some(EntryKey::RecordType(set.name.clone())),
             Change::SetBook(set) => Some(EntryKey::Book(set.name.clone())),
+            Change::CloseBook(close) => Some(EntryKey::Book(close.name.clone())),
             Change::Join(_)
             | Change::SetVote(_)
             | Change::RevokeCertificates(_)

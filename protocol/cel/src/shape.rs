@@ -25,11 +25,12 @@ pub const PYDANTIC_DECIMAL: &str = "^(?!^[-+.]*$)[+-]?0*";
 #[derive(Debug, Default)]
 pub struct Shape {
     fields: Vec<Field>,
+    root: usize,
     cost: u64,
 }
 
 /// One place in a record. Its numbers are positions in [`Shape::fields`].
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub struct Field {
     /// Empty if the schema could not be followed.
     pub kinds: Kinds,
@@ -49,7 +50,7 @@ pub struct Place<'a>(Option<(&'a Shape, &'a Field)>);
 
 impl<'a> Place<'a> {
     pub fn root(shape: &'a Shape) -> Self {
-        Self(shape.fields.first().map(|field| (shape, field)))
+        Self(shape.fields.get(shape.root).map(|field| (shape, field)))
     }
 
     pub fn field(self) -> Option<&'a Field> {
@@ -75,7 +76,7 @@ impl Shape {
         while let Some(parts) = builder.places.get_mut(fields.len()).map(std::mem::take) {
             fields.push(builder.expand(parts).and_then(|parts| builder.field(&parts)).unwrap_or_default());
         }
-        Self { fields, cost: builder.cost.min(MAX_SHAPE_COST) }
+        Self { fields, root: 0, cost: builder.cost.min(MAX_SHAPE_COST) }
     }
 
     /// Whether the schema names the field at this path, which may lead through the items of a list.
@@ -86,6 +87,21 @@ impl Shape {
             if member.field().is_some() { member } else { place.follow(|list| list.items).follow(named) }
         });
         end.field().is_some()
+    }
+
+    /// The shape of the field at this path, or of its items if it is a list, in which text stands for nothing else.
+    pub fn unformatted_at(&self, mut path: impl Iterator<Item = impl AsRef<str>>) -> Self {
+        let member = |owner: usize, name: &str| self.fields.get(owner)?.members.get(name).copied();
+        let Some(end) = path.try_fold(self.root, |owner, name| member(owner, name.as_ref())) else {
+            return Self::default();
+        };
+        let list = self.fields.get(end).filter(|field| field.kinds & MAP == 0);
+        let Some(root) = list.map_or(Some(end), |list| list.items) else { return Self::default() };
+        let mut fields = self.fields.clone();
+        for field in fields.iter_mut().filter(|field| field.format != 0) {
+            *field = Field { kinds: TEXT, ..Field::default() };
+        }
+        Self { fields, root, cost: self.cost }
     }
 
     /// The looks that [`Self::of`] took.

@@ -12,7 +12,7 @@ use crate::{
     detail::{ErrorDetail, TERMS, coded, term},
     evidence::EvidenceRejected,
     governance::{ApprovalRefusal, ChangeRefused, JoinRefusal, ca::CaRefused},
-    keyed::{EditRefusal, VersionRefusal},
+    keyed::{BookRefusal, EditRefusal, VersionRefusal},
     private::PrivateRefused,
     registry::{DefinitionError, PolicyError, check_message},
     result::ExecutionResult,
@@ -34,10 +34,11 @@ type Values = BTreeMap<String, String>;
 type Templates = &'static [(&'static str, &'static str)];
 
 /// The messages of all failures by their codes, each group with the text around it and the value that marks that.
-const GROUPS: [(Templates, &str, Option<&str>); 10] = [
+const GROUPS: [(Templates, &str, Option<&str>); 11] = [
     (Stop::TEMPLATES, "contract '{contract}': * (fuel used: {fuel})", Some("fuel")),
     (EditRefusal::TEMPLATES, "record {index} ({record}): *", Some("index")),
     (VersionRefusal::TEMPLATES, "record {index} ({record}): *", Some("index")),
+    (BookRefusal::TEMPLATES, "record {index} ({record}): *", Some("index")),
     (VersionRefusal::TEMPLATES, "the private record: *", None),
     (EditRefusal::TEMPLATES, "the private record: *", None),
     (&[PrivateRefused::SECRET_TAKEN], "*", None),
@@ -69,9 +70,11 @@ const PHRASES: Templates = &[
     ("no-majority", "{found} of {count} organisations have a {role}, which is no majority"),
     ("too-few-parts", "{least} of {count} are needed, and {cause}"),
 ];
-const CAUSES: [Templates; 6] = [
+const CAUSES: &[Templates] = &[
     PolicyError::TEMPLATES,
     DefinitionError::TEMPLATES,
+    #[cfg(feature = "unstable-types")]
+    crate::registry::OptionError::TEMPLATES,
     CaRefused::TEMPLATES,
     JoinRefusal::TEMPLATES,
     ApprovalRefusal::TEMPLATES,
@@ -157,7 +160,8 @@ fn first_cause(text: &str) -> Option<(&'static str, Values)> {
     let fits = |own: &Values| {
         own.iter().all(|(name, value)| matches!(name.as_str(), "cause" | "entry" | "list") || !value.contains(' '))
     };
-    CAUSES.concat().into_iter().find_map(|(code, phrase)| {
+    // A variant that only wraps a cause would fit any text.
+    CAUSES.concat().into_iter().filter(|(_, phrase)| *phrase != "{cause}").find_map(|(code, phrase)| {
         let ends = ["", ", {cause}", "; {cause}", " and {cause}"];
         Some((code, ends.iter().filter_map(|end| scan(&format!("{phrase}{end}"), text)).find(fits)?))
     })

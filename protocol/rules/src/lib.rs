@@ -12,6 +12,7 @@
 
 pub mod block;
 pub mod contract;
+pub mod day;
 pub mod decision;
 pub mod detail;
 pub mod draft;
@@ -34,6 +35,7 @@ pub mod schema;
 pub mod tagged;
 pub mod tally;
 pub mod transaction;
+mod unstable;
 pub mod values;
 pub mod withdrawal;
 

@@ -211,6 +211,10 @@ impl Transaction {
         if registry.rules < Check::SINCE && (self.with_type_checks().is_some() || has_deadline()) {
             return Err(EditRefused::Checks(registry.rules).into());
         }
+        #[cfg(feature = "unstable-types")]
+        if let Effect::Change(change) = &self.effect {
+            change.check_options_known(registry.rules)?;
+        }
         match &self.effect {
             Effect::Evidence(accusation) => drop(accusation.voter_key(registry)?),
             Effect::Revise { .. } => {

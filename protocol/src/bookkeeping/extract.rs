@@ -11,10 +11,11 @@ use super::{entry::Entry, view::Bookkeeping};
 use crate::{
     books::{BalanceId, BalanceTree, BookTable, Journal, Movement, movements_under},
     codec,
+    day::Day,
     decimal::Decimal,
     keyed::Moment,
     merkle::inner_hash,
-    private::PrivateContent,
+    private::{PrivateContent, is_false},
     state::{self, StateError, Writes},
     transaction::Content,
     types::{Hash, Identity, Name, RulesVersion},
@@ -71,6 +72,10 @@ struct SortedMovement<'a> {
     amount: &'a Decimal,
     #[serde(skip_serializing_if = "Option::is_none")]
     counterparty: &'a Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    date: Option<Day>,
+    #[serde(skip_serializing_if = "is_false")]
+    forced: bool,
     key: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]
     owner: &'a Option<Name>,
@@ -83,10 +88,20 @@ struct SortedMovement<'a> {
 
 impl<'a> SortedLine<'a> {
     fn of(ExtractLine { account, asset, movement }: &'a ExtractLine) -> Self {
-        let Movement { record_type, key, owner, revision, transaction, counterparty, amount, reserved } = movement;
+        let Movement { record_type, key, owner, revision, transaction, counterparty, amount, reserved, .. } = movement;
         let transaction = transaction.to_string();
-        let movement =
-            SortedMovement { amount, counterparty, key, owner, reserved, revision, transaction, record_type };
+        let movement = SortedMovement {
+            amount,
+            counterparty,
+            date: movement.date(),
+            forced: movement.is_forced(),
+            key,
+            owner,
+            reserved,
+            revision,
+            transaction,
+            record_type,
+        };
         Self { account, asset, movement }
     }
 }

@@ -227,7 +227,7 @@ impl Bookkeeping<'_> {
         sums.retain(|_, sum| *sum != Decimal::ZERO);
         let transfer = |(to, reserved)| {
             let BalanceId { book, account, asset } = id.clone();
-            Transfer { book, asset, from: Some(account), to, amount: Decimal::ZERO, reserved }
+            Transfer { from: Some(account), to, reserved, ..Transfer::new(book, asset, Decimal::ZERO) }
         };
         Ok(sums.into_iter().map(transfer).collect())
     }

@@ -270,7 +270,7 @@ fn transfer_of(book: &Name, ExtractLine { account, asset, movement }: ExtractLin
     let gain = if account == OUTSTANDING { -movement.amount } else { movement.amount };
     let own = Some(account).filter(|account| account != OUTSTANDING);
     let [from, to] = if gain > Decimal::ZERO { [movement.counterparty, own] } else { [own, movement.counterparty] };
-    Transfer { book: book.clone(), asset, from, to, amount: gain.max(-gain), reserved: Decimal::ZERO }
+    Transfer { from, to, ..Transfer::new(book.clone(), asset, gain.abs()) }
 }
 
 /// The asset that these moves issue, if it is just one.

@@ -109,7 +109,7 @@ impl MoveField<'_> {
         let book = self.of.book.clone();
         let id = RecordId { record_type: book.clone(), key: String::new(), owner: None };
         let amount = read(Part::Amount).unwrap_or_else(|| "0".into());
-        let probe = Move { book, asset: read(Part::Asset), from: None, to: read(Part::Account), amount, each: None };
+        let probe = Move { asset: read(Part::Asset), to: read(Part::Account), ..Move::new(book, amount) };
         let rules = KeyRules { moves: vec![probe], ..KeyRules::default() };
         Some(Moves::of(&rules, &id, &Content::from_json(&json!({ "value": self.value }))).err()?.detail())
     }

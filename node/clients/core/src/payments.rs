@@ -172,7 +172,7 @@ fn amounts(edit: &Edit, moves: &EditMoves<'_>, organisation: &Name) -> Result<Ve
     let later = after.transfers.iter().filter(|_| upon.is_some()).map(|transfer| (upon, transfer));
 
     let mut amounts = Vec::new();
-    for (upon, Transfer { book, asset, from, to, amount, reserved }) in now.chain(later) {
+    for (upon, Transfer { book, asset, from, to, amount, reserved, .. }) in now.chain(later) {
         let payer = from.as_ref().filter(is_own);
         let receiver = to.as_ref().filter(is_own);
         let effects = [

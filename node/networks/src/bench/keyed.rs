@@ -136,10 +136,11 @@ impl Series {
                 issue,
                 spend,
                 assets: None,
+                authority: None,
+                dated: false,
             };
             all.push((EntryKey::Book(self.book.clone()), Change::SetBook(book)));
-            trades.moves =
-                vec![Move { book: self.book.clone(), asset, from: None, to, amount: "/volume".into(), each: None }];
+            trades.moves = vec![Move { asset, to, ..Move::new(self.book.clone(), "/volume".into()) }];
             all.push(record_type(&self.issue_type, trades.clone(), vec![]));
             trades.moves[0].from = Some("/seller".into());
         }

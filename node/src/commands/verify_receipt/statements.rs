@@ -38,7 +38,7 @@ pub fn show(file: &Path, genesis: &Genesis, summary: &Summary) -> Result<io::Res
 }
 
 fn movement_line(AccountMovement { movement, created, after, .. }: &AccountMovement) -> String {
-    let Movement { record_type, key, owner, revision, transaction, counterparty, amount, reserved } = movement;
+    let Movement { record_type, key, owner, revision, transaction, counterparty, amount, reserved, .. } = movement;
     let (time, owner) = (rfc3339(*created), owner.as_ref().map(|owner| format!("@{owner}")).unwrap_or_default());
     let other = counterparty.as_ref().map(|other| format!(", with {other}")).unwrap_or_default();
     let change = format!("{amount:+} = {}, reserved {reserved:+} = {}", after.balance, after.reserved);

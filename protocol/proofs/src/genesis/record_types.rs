@@ -44,7 +44,8 @@ impl Genesis {
         }
         self.books.iter().try_for_each(|(name, book)| {
             let wrong = |reason: &dyn ToString| GenesisError::Book { name: name.clone(), reason: reason.to_string() };
-            if self.rules < Book::SINCE || self.predecessor.is_some() || book.revision > 0 {
+            let is_new = book.revision == 0 && book.closed_through().is_none();
+            if self.rules < Book::SINCE || self.predecessor.is_some() || !is_new {
                 return Err(wrong(&"a genesis lists only the new books of a new network, from 'rules: 4' on"));
             }
             book.check_definition(name, registry).map_err(|error| wrong(&error))?;

@@ -7,10 +7,12 @@ use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
 
 use super::{new_admin::ReplaceAdmin, request::Join};
 use crate::{
+    day::Day,
     registry::{
         Book, Check, KeyRules, MemberStatus, Node, NodeRole, Policy, Privacy, RecordType, Role, Serial, TypeChecks,
     },
     schema::{Schema, SchemaError},
+    unstable::if_unstable,
 };
 use minidlt_core::{
     content::Content,
@@ -38,6 +40,8 @@ pub enum Change {
     SetVote(SetVote),
     RevokeCertificates(RevokeCertificates),
     ReplaceAdmin(Box<ReplaceAdmin>),
+    #[cfg(feature = "unstable-types")]
+    CloseBook(CloseBook),
 }
 
 impl Change {
@@ -71,6 +75,10 @@ impl Change {
         }
     }
 
+    pub fn closing(&self) -> Option<&CloseBook> {
+        if_unstable!(if let Self::CloseBook(close) = self { Some(close) } else { None })
+    }
+
     /// The public key that a member gets.
     pub fn new_key(&self) -> Option<&PublicKey> {
         match self {
@@ -89,6 +97,8 @@ impl Change {
             | Self::SetRecordType(_)
             | Self::SetBook(_)
             | Self::AcceptRecordType(_) => None,
+            #[cfg(feature = "unstable-types")]
+            Self::CloseBook(_) => None,
         }
     }
 }
@@ -314,7 +324,7 @@ impl AcceptRecordType {
     }
 }
 
-/// A new book, or another `issue` for an existing one. From version 4 of the rules on.
+/// A new book, or another `issue` or `authority` for an existing one. From version 4 of the rules on.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SetBook {
@@ -331,11 +341,68 @@ pub struct SetBook {
     pub assets: Option<Name>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub keeper: Option<Name>,
+    /// Who signs for credit limits, freezes, forced moves and closings. Only a new book can get one. From version 5 of
+    /// the rules on.
+    #[cfg(feature = "unstable-types")]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
+    #[schemars(with = "Policy")]
+    pub authority: Option<Policy>,
+    /// Whether its moves can have value dates. Never changes. From version 5 of the rules on.
+    #[cfg(feature = "unstable-types")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "crate::optional::true_if_signed")]
+    pub dated: bool,
 }
 
 impl SetBook {
-    pub fn new(name: Name, revision: Option<u64>, Book { decimals, issue, spend, assets, keeper, .. }: Book) -> Self {
-        Self { name, revision, decimals, issue, spend, assets, keeper }
+    pub fn new(name: Name, revision: Option<u64>, book: Book) -> Self {
+        Self {
+            name,
+            revision,
+            decimals: book.decimals,
+            issue: book.issue,
+            spend: book.spend,
+            assets: book.assets,
+            keeper: book.keeper,
+            #[cfg(feature = "unstable-types")]
+            authority: book.authority,
+            #[cfg(feature = "unstable-types")]
+            dated: book.dated,
+        }
+    }
+
+    pub fn authority(&self) -> Option<&Policy> {
+        if_unstable!(self.authority.as_ref())
+    }
+
+    /// The book that it defines, without what the ledger adds.
+    pub fn to_book(&self) -> Book {
+        Book {
+            issue: self.issue.clone(),
+            spend: self.spend,
+            assets: self.assets.clone(),
+            keeper: self.keeper.clone(),
+            #[cfg(feature = "unstable-types")]
+            authority: self.authority.clone(),
+            #[cfg(feature = "unstable-types")]
+            dated: self.dated,
+            ..Book::new(self.decimals)
+        }
+    }
+}
+
+/// The authority of a dated book makes its balances final, up to a past day. From version 5 of the rules on.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct CloseBook {
+    pub name: Name,
+    /// The last closed day, in UTC.
+    pub through: Day,
+}
+
+impl CloseBook {
+    pub fn new(name: Name, through: Day) -> Self {
+        Self { name, through }
     }
 }
 

@@ -59,6 +59,8 @@ pub fn entries(change: &Change, registry: &Registry, created: Timestamp) -> Resu
         Change::SetRecordType(set) => set_record_type(set, registry, created)?,
         Change::AcceptRecordType(accept) => vec![accept_record_type(accept, registry)?],
         Change::SetBook(set) => vec![set_book(set, registry)?],
+        #[cfg(feature = "unstable-types")]
+        Change::CloseBook(close) => vec![super::books::close(close, registry, created)?],
         Change::Join(join) => joining::entries(join, registry, created)?,
         Change::SetVote(set) => vec![Entry::Organisation(set_vote(set, registry)?)],
         Change::RevokeCertificates(revoke) => vec![revoke_certificates(revoke, registry, created)?],
@@ -354,17 +356,24 @@ fn accept_record_type(accept: &AcceptRecordType, registry: &Registry) -> Result<
 }
 
 fn set_book(set: &SetBook, registry: &Registry) -> Result<Entry, ChangeRefused> {
-    let SetBook { name, revision, decimals, issue, spend, assets, keeper } = set.clone();
-    let (before, key) = (registry.books.get(&name), || EntryKey::Book(set.name.clone()));
-    let revision = next_revision(key, revision, before.map(|it| (MemberStatus::Active, it.revision)))?;
-    keeper.iter().try_for_each(|keeper| check_not_hosted(keeper, registry))?;
-    let after = Book { decimals, issue, spend, assets, keeper, revision };
-    after.check_definition(&name, registry).map_err(|reason| ChangeRefused::BadBook { name: name.clone(), reason })?;
-    if before.is_some_and(|before| before.issue == after.issue) {
+    let name = &set.name;
+    let key = || EntryKey::Book(name.clone());
+    let before = registry.books.get(name);
+    let revision = next_revision(key, set.revision, before.map(|book| (MemberStatus::Active, book.revision)))?;
+    set.keeper.iter().try_for_each(|keeper| check_not_hosted(keeper, registry))?;
+    let after = Book {
+        revision,
+        #[cfg(feature = "unstable-types")]
+        closed_through: before.and_then(Book::closed_through),
+        ..set.to_book()
+    };
+    after.check_definition(name, registry).map_err(|reason| ChangeRefused::BadBook { name: name.clone(), reason })?;
+    if before.is_none_or(|before| before.issue != after.issue) {
+        after.check_policy(registry).map_err(|reason| ChangeRefused::BadIssuer { name: name.clone(), reason })?;
+    } else if before.and_then(Book::authority) == after.authority() {
         return Err(ChangeRefused::Nothing(key()));
     }
-    after.check_policy(registry).map_err(|reason| ChangeRefused::BadIssuer { name: name.clone(), reason })?;
-    Ok(Entry::Book(name, after))
+    Ok(Entry::Book(name.clone(), after))
 }
 
 /// The revision that an entry gets when it is set. `found` has the status and revision of the existing one.

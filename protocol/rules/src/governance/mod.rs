@@ -7,6 +7,8 @@
 //!
 //! [`RULES`] lists who may author which operation; `node/docs/reference/permissions.md` is generated from it.
 
+#[cfg(feature = "unstable-types")]
+mod books;
 pub mod ca;
 mod ca_key;
 mod certificate;
@@ -22,8 +24,9 @@ mod rules;
 
 pub use self::{
     change::{
-        AcceptRecordType, AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeUser, EnrolNode, EnrolUser,
-        FirstAdmin, FormerKeyFor, RemoveOrganisation, RevokeCertificates, SetBook, SetPolicy, SetRecordType, SetVote,
+        AcceptRecordType, AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeUser, CloseBook, EnrolNode,
+        EnrolUser, FirstAdmin, FormerKeyFor, RemoveOrganisation, RevokeCertificates, SetBook, SetPolicy, SetRecordType,
+        SetVote,
     },
     effects::{apply, entries},
     joining::check_new_name,

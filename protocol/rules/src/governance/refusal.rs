@@ -162,6 +162,12 @@ impl ChangeRefused {
             Self::NoOrderer => "no-orderer-left",
             Self::TooMany { .. } => "too-many",
             Self::BadPolicy { .. } | Self::BadIssuer { .. } | Self::BadTypePolicy { .. } => "bad-policy",
+            #[cfg(feature = "unstable-types")]
+            Self::BadBook { reason, .. } | Self::BadType { reason, .. }
+                if matches!(reason, DefinitionError::Option(crate::registry::OptionError::Rules(_))) =>
+            {
+                "rules-too-old"
+            }
             Self::BadBook { .. } => "bad-book",
             Self::BadType { .. } | Self::BadCheck(_) => "bad-record-type",
             Self::FutureRevocation => "far-future-transaction",

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{ApprovalRefusal, Change, ChangeNode, ChangeRefused, ChangeUser, EnrolNode, EnrolUser, JoinRequest};
 use crate::registry::{
-    Explanation, Node, NodeRole, PolicyContext, REMEMBERED, Registry, Role, ValidatorEpoch, policies,
+    Explanation, Node, NodeRole, Policy, PolicyContext, REMEMBERED, Registry, Role, ValidatorEpoch, policies,
 };
 use minidlt_core::{
     crypto::PublicKey,
@@ -51,7 +51,7 @@ const REVISIONS: &str = "for each record, what [its type](../govern/record-types
 const HOLDERS: &str = "a peer of each holder, except in an [agreed step](../use/absent-parties.md); a record of a type: also the \
                        type's policy, and a submitter of each joining holder";
 const BATCH: &str = "as for `private` and `revise`, for each of its records";
-const BOOKS: &str = "policy `policies`; for an existing book, also its `issue`";
+const BOOKS: &str = "policy `policies`; for an existing book, also its `issue`, unless only `authority` changes; and the old `authority` if that changes";
 const JOINS: &str = "policy `organisations`, or `hosted-members` if it is set and the member is hosted without a vote; nobody for a \
                      move; also `orderers` for a validator. If it names a host, its author is of the host. A lost recovery key: \
                      policy `organisations`, and its author is of the member";
@@ -110,6 +110,7 @@ pub const RULES: &[Rule] = &[
     Rule { operation: "set_record_type", roles: POLICIES, same_organisation: false, endorsed_by: "policy `policies`" },
     Rule { operation: "accept_record_type", roles: ADMIN, same_organisation: true, endorsed_by: "nobody" },
     Rule { operation: "set_book", roles: POLICIES, same_organisation: false, endorsed_by: BOOKS },
+    Rule { operation: "close_book", roles: &[], same_organisation: false, endorsed_by: "the book's `authority`" },
     Rule { operation: "contract.deploy", roles: CONTRACTS, same_organisation: false, endorsed_by: OR_PROPOSED },
     Rule { operation: "contract.update", roles: CONTRACTS, same_organisation: false, endorsed_by: OR_PROPOSED },
     Rule { operation: "contract.approve", roles: CONTRACTS, same_organisation: false, endorsed_by: OF_CONTRACT },
@@ -148,6 +149,8 @@ impl Change {
             Self::SetRecordType(_) => "set_record_type",
             Self::AcceptRecordType(_) => "accept_record_type",
             Self::SetBook(_) => "set_book",
+            #[cfg(feature = "unstable-types")]
+            Self::CloseBook(_) => "close_book",
             Self::Join(_) => "join",
             Self::SetVote(_) => "set_vote",
             Self::RevokeCertificates(_) => "revoke_certificates",
@@ -195,6 +198,8 @@ impl Change {
             | Self::SetPolicy(_)
             | Self::SetBook(_)
             | Self::SetRecordType(_) => None,
+            #[cfg(feature = "unstable-types")]
+            Self::CloseBook(_) => None,
         }
     }
 
@@ -260,6 +265,8 @@ impl Change {
                 [policies::ORGANISATIONS].into_iter().chain(orderers).collect()
             }
             Self::SetPolicy(_) | Self::SetBook(_) | Self::SetRecordType(_) => vec![policies::POLICIES],
+            #[cfg(feature = "unstable-types")]
+            Self::CloseBook(_) => vec![],
         }
     }
 }
@@ -317,13 +324,22 @@ pub fn explain(change: &Change, signers: &[Identity], registry: &Registry) -> Ve
     let (signers, registry) = stand_in.as_ref().map_or((signers, registry), |(signers, registry)| (signers, registry));
     let case = PolicyContext { registry, signers, contents: &[] };
     let needed = change.policies(registry).into_iter();
-    // A change that names no revision is refused if the book exists, so its issuer is not asked.
-    let issuer = match change {
-        Change::SetBook(set) => set.revision.and_then(|_| registry.books.get(&set.name)?.issuer(registry.rules)),
-        _ => None,
+    let named = needed.filter_map(|name| Some((name, registry.policy(name)?)));
+    named.chain(policies_of_book(change, registry)).map(|(name, policy)| (name, policy.explain(&case))).collect()
+}
+
+/// Those of an existing book that a change must meet, by their names.
+fn policies_of_book(change: &Change, registry: &Registry) -> Vec<(&'static str, Policy)> {
+    let authority = |name: &Name| Some(("authority", registry.books.get(name)?.authority()?.clone()));
+    let Change::SetBook(set) = change else {
+        return Vec::from_iter(change.closing().and_then(|close| authority(&close.name)));
     };
-    let issuer = issuer.map(|policy| ("issue", policy.explain(&case)));
-    needed.filter_map(|name| Some((name, registry.policy(name)?.explain(&case)))).chain(issuer).collect()
+    // A change that names no revision is refused if the book exists, so nobody is asked.
+    let Some(book) = set.revision.and(registry.books.get(&set.name)) else { return vec![] };
+    let handover = authority(&set.name).filter(|_| set.authority() != book.authority());
+    let issuer = book.issuer(registry.rules).filter(|_| handover.is_none() || set.issue != book.issue);
+    let issuer = issuer.map(|policy| ("issue", policy));
+    handover.into_iter().chain(issuer).collect()
 }
 
 #[cfg(test)]

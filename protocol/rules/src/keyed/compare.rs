@@ -244,7 +244,9 @@ impl<T: Revisions> Sheet<'_, T> {
             candidate.check_schema(self.registry.rules).map_err(EditRefusal::Schema)?;
             check_parties(self.record_type.2, content, self.registry)?;
         }
-        Ok((derivation.by_policies()?, candidate))
+        let demands = derivation.by_policies()?;
+        derivation.check_dates(self.now)?;
+        Ok((demands, candidate))
     }
 
     fn check_with_state(

@@ -28,7 +28,7 @@ pub struct Consent {
 impl Consent {
     /// Checks edits against their types, which must be there.
     pub fn of(edits: &[Edit], sizes: &Edits, author: &Name, registry: &Registry) -> Result<Self, EditRefused> {
-        Self::of_plan(&Plan::new(edits.to_vec(), author, registry)?, sizes, author, registry, |_, _| {})
+        Self::of_plan(&Plan::new(edits.to_vec(), author, registry)?, sizes, author, registry, |_, _| Ok(()))
     }
 
     /// The same. `each` gets the position and the derivation of each edit, up to the first refused one.
@@ -37,13 +37,13 @@ impl Consent {
         sizes: &Edits,
         author: &'a Name,
         registry: &'a Registry,
-        mut each: impl FnMut(usize, &Derivation<'a>),
+        mut each: impl FnMut(usize, &Derivation<'a>) -> Result<(), EditRefusal>,
     ) -> Result<Self, EditRefused> {
         let mut demands = BTreeSet::new();
         let mut ids = BTreeSet::new();
         for (at, (edit, id)) in plan.edits().enumerate() {
             let derivation = Derivation::new(edit, id, author, registry).map_err(|error| error.of(at, id))?;
-            each(at, &derivation);
+            each(at, &derivation).map_err(|error| error.of(at, id))?;
             demands.extend(derivation.signatures().map_err(|error| error.of(at, id))?);
             if demands.len() > MAX_DEMANDS {
                 return Err(EditRefused::TooMany("its records need the consent of too many different parties"));

@@ -18,7 +18,7 @@ use super::{
     versions::EditVersions,
 };
 use crate::registry::{Move, Registry, Step};
-use minidlt_core::types::Name;
+use minidlt_core::types::{Name, Timestamp};
 
 /// An edit with what follows from it. Its moves can take a thousand times its size, so keep one at a time.
 pub struct Derivation<'a> {
@@ -110,7 +110,7 @@ impl<'a> Derivation<'a> {
         self.versions.moves(self.id, self.edit)
     }
 
-    /// What it changes of balances, with the assets named as they are written.
+    /// What it changes of balances, with the assets and the dates as they are written.
     pub fn transfers(&self) -> Result<&[Transfer], EditRefusal> {
         let [before, after] = self.moves()?;
         self.transfers.get_or_init(|| after.since(before)).as_deref().map_err(Clone::clone)
@@ -122,6 +122,23 @@ impl<'a> Derivation<'a> {
             return Ok(None);
         }
         let revision = self.edit.replaces.unwrap_or(0).saturating_add(1);
-        Ok(Some(RecordTransfers { index, record: self.id.clone(), revision, transfers: self.transfers()?.to_vec() }))
+        let mut transfers = self.transfers()?.to_vec();
+        transfers.iter_mut().for_each(|transfer| transfer.defer(self.registry));
+        Ok(Some(RecordTransfers { index, record: self.id.clone(), revision, transfers }))
+    }
+
+    /// Refuses a value date that lies after the day after this time, or is closed. An agreed step is deferred instead.
+    pub(crate) fn check_dates(&self, created: Timestamp) -> Result<(), EditRefusal> {
+        let mut moves = self.versions.before.rules.moves.iter().chain(&self.versions.after.rules.moves);
+        if moves.all(|stated| stated.date().is_none()) {
+            return Ok(());
+        }
+        for transfer in self.transfers()? {
+            transfer.check_due(created)?;
+            if !self.is_agreed_step() {
+                transfer.check_open(self.registry)?;
+            }
+        }
+        Ok(())
     }
 }

@@ -96,7 +96,7 @@ pub(crate) use self::{
     id::TAGS,
     links::resolve,
     plan::KeptPlan,
-    refusal::VersionRefusal,
+    refusal::{BookRefusal, VersionRefusal},
     signers::{check_joining, requires},
     targets::{REVISION_BYTES, Target, cancels_unposted, pay_for_reading},
     validation::Validation,

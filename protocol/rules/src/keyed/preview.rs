@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use super::{
     apply::Failure,
-    books::{Balance, BalanceId, BookTable, Funds, OUTSTANDING, RecordTransfers, Transfer},
+    books::{Balance, BalanceId, BookTable, Controls, Funds, OUTSTANDING, RecordTransfers, Transfer},
     derivation::Derivation,
     edit::{EditConsent, keyed_type},
     id::RecordId,
@@ -15,8 +15,11 @@ use super::{
     sheet::{Comparison, RowToCompare, Sheet, Verdict},
     table::{RecordTable, split_name},
 };
-use crate::registry::Registry;
-use minidlt_core::{decimal::Decimal, types::Identity};
+use crate::registry::{Book, Registry};
+use minidlt_core::{
+    decimal::Decimal,
+    types::{Identity, Name},
+};
 use minidlt_state::{StateError, StateReader};
 
 /// About what a transfer and its funds add to an answer.
@@ -40,7 +43,7 @@ impl Preview {
     /// Why the row would fail if no other row funded it.
     pub fn shortfall(&self) -> Option<EditRefusal> {
         let short = self.funds.iter().find(|funds| funds.available < -funds.change)?;
-        Some(short.id().shortfall(short.available, -short.change))
+        Some(short.shortfall(short.available))
     }
 
     /// That of a new or changed row. Adds to the verdict what its moves need, or refuses it.
@@ -83,11 +86,7 @@ impl Preview {
         };
         let after = derivation.propose_consent(author, demands)?;
         let transfers = linked_transfers(derivation, compared.current.as_ref(), records)?;
-        let mut funds = Vec::new();
-        for (id, change) in available_changes(&transfers, derivation.registry)? {
-            let Some(available) = balance_of(&id)?.map(|balance| balance.available()) else { continue };
-            funds.push(Funds { book: id.book, account: id.account, asset: id.asset, available, change });
-        }
+        let funds = funds(&transfers, derivation.registry, balance_of)?;
         compared.read += transfers.len() * TRANSFER_BYTES;
         compared.consent = Some(after.clone());
         let consent = EditConsent { before: derivation.former_consent().cloned(), after };
@@ -137,6 +136,67 @@ impl From<EditRefusal> for Failure<EditRefusal> {
     }
 }
 
+impl Funds {
+    /// Why its change is refused if only this much is available.
+    pub fn shortfall(&self, available: Decimal) -> EditRefusal {
+        if self.is_forced() {
+            return self.id().forced_shortfall(available, -self.change);
+        }
+        self.id().over_limit(available, -self.change, self.limit().unwrap_or_default())
+    }
+}
+
+/// Those of the accounts that the caller may see. It refuses a payment from a frozen one.
+fn funds(
+    transfers: &[Transfer],
+    registry: &Registry,
+    balance_of: &mut BalanceReader<'_>,
+) -> Result<Vec<Funds>, Failure<EditRefusal>> {
+    let has_authority = |book: &Name| registry.books.get(book).and_then(Book::authority).is_some();
+    let controlled = transfers.iter().filter(|transfer| has_authority(&transfer.book));
+    let by_force = net_changes(controlled.clone().filter(|transfer| transfer.is_forced()));
+    let otherwise = net_changes(controlled.filter(|transfer| !transfer.is_forced()));
+    let mut funds = Vec::new();
+    for (id, change) in available_changes(transfers, registry)? {
+        let Some(balance) = balance_of(&id)? else { continue };
+        let is_forced = by_force.get(&id).is_some_and(|change| change.available() < Decimal::ZERO);
+        let mut available = balance.available();
+        let mut controls = Controls::default();
+        if has_authority(&id.book) {
+            controls = Controls::read(&id, |memo| {
+                let before = balance_of(memo)?.unwrap_or_default();
+                Ok::<_, StateError>(otherwise.get(memo).and_then(|change| before.plus(*change)).unwrap_or(before))
+            })?;
+            // An account beyond its limit may still receive.
+            available = if is_forced { available } else { controls.available(balance).max(Decimal::ZERO) };
+        }
+        if controls.is_frozen && otherwise.get(&id).is_some_and(Balance::is_loss) {
+            return Err(id.frozen().into());
+        }
+        funds.push(Funds {
+            book: id.book,
+            account: id.account,
+            asset: id.asset,
+            available,
+            change,
+            #[cfg(feature = "unstable-types")]
+            limit: Some(controls.limit).filter(|limit| *limit != Decimal::ZERO && !is_forced),
+            #[cfg(feature = "unstable-types")]
+            forced: is_forced,
+        });
+    }
+    Ok(funds)
+}
+
+fn net_changes<'a>(transfers: impl Iterator<Item = &'a Transfer>) -> BTreeMap<BalanceId, Balance> {
+    let mut sums = BTreeMap::<_, Balance>::new();
+    for (id, change, _) in transfers.flat_map(Transfer::sides) {
+        let sum = sums.entry(id).or_default();
+        *sum = sum.plus(change).unwrap_or(*sum);
+    }
+    sums
+}
+
 /// The `change` of each entry of [`Funds`].
 fn available_changes(transfers: &[Transfer], registry: &Registry) -> Result<Vec<(BalanceId, Decimal)>, EditRefusal> {
     #[derive(Default)]
@@ -148,7 +208,7 @@ fn available_changes(transfers: &[Transfer], registry: &Registry) -> Result<Vec<
     let mut sides = Vec::from_iter(transfers.iter().flat_map(|transfer| transfer.posted_sides(registry.rules)));
     sides.sort_by_key(|side| side.turn);
     let mut sums = BTreeMap::<BalanceId, RunningSum>::new();
-    for side in sides.iter().filter(|side| side.id.account != OUTSTANDING) {
+    for side in sides.iter().filter(|side| side.id.account != OUTSTANDING && side.id.control().is_none()) {
         let sum = sums.entry(side.id.clone()).or_default();
         sum.total = sum.total.checked_add(side.change.available()).map_err(|_| overflow(&side.id))?;
         sum.lowest = sum.lowest.min(sum.total);

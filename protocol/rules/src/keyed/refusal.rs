@@ -5,11 +5,15 @@ use thiserror::Error;
 
 use super::id::KeyError;
 use crate::{
+    day::Day,
     detail::{ErrorDetail, coded},
     registry::MemberStatus,
     schema::SchemaMismatch,
 };
-use minidlt_core::types::{Name, RulesVersion};
+use minidlt_core::{
+    decimal::Decimal,
+    types::{Name, RulesVersion},
+};
 
 /// Why a transaction with edits is refused, or fails.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
@@ -238,12 +242,49 @@ impl From<VersionRefusal> for EditRefusal {
     }
 }
 
+/// What an authority, a value date or a condition forbids. It reaches programs as a [`VersionRefusal`] does.
+pub(crate) enum BookRefusal {
+    Frozen { book: Name, account: String },
+    OverLimit { book: Name, account: String, asset: String, available: Decimal, needed: Decimal, limit: Decimal },
+    ForcedShortfall { book: Name, account: String, asset: String, available: Decimal, needed: Decimal },
+    Date(String),
+    ClosedDate { book: Name, date: Day, through: Day },
+    FutureDate(Day),
+    Condition { when: String, cause: String },
+}
+
+coded! { BookRefusal:
+    Frozen { book, account } => "account-frozen",
+        "the account {account} is frozen in book '{book}', so it cannot pay; ask the book's authority";
+    OverLimit { book, account, asset, available, needed, limit } => "limit-exceeded",
+        "{account} would exceed its credit limit of {limit} in book '{book}': it has {available} of {asset} available, \
+         and needs {needed}; lower the amount, fund the account, or ask the book's authority for a higher limit";
+    ForcedShortfall { book, account, asset, available, needed } => "forced-shortfall",
+        "a forced move takes neither credit nor reserved amounts, and without them {account} has {available} of {asset} \
+         in book '{book}', and needs {needed}; lower the amount, or cancel the records that reserve it";
+    Date(pointer) => "bad-value-date", "{pointer} must be a date from 1970 on, without a time, such as 2026-11-30";
+    ClosedDate { book, date, through } => "date-closed",
+        "it would change the balances of {date}, and book '{book}' is closed through {through}; make a new record with a \
+         later date";
+    FutureDate(date) => "date-in-future",
+        "its value date {date} is after tomorrow in UTC; correct the date, or post it later";
+    Condition { when, cause } => "condition-undecided", "a move depends on `{when}`, which cannot be decided: {cause}";
+}
+
+impl From<BookRefusal> for EditRefusal {
+    fn from(refusal: BookRefusal) -> Self {
+        Self::Schema(SchemaMismatch::Check(refusal.detail().into()))
+    }
+}
+
 /// Some failed checks stand for a refusal of another kind.
 fn kind_of_check(error: &ErrorDetail) -> &'static str {
     match error.code.as_str() {
         "other-version" => "stale-revision",
         "type-inactive" => "record-type-suspended",
         "state-dropped" => "bad-step",
+        "account-frozen" | "limit-exceeded" | "forced-shortfall" => "shortfall",
+        "bad-value-date" | "date-closed" | "date-in-future" | "condition-undecided" => "bad-move",
         "target-upgraded" | "target-version" | "target-cancelled" => "bad-reference",
         _ => "record-does-not-fit",
     }

@@ -46,7 +46,10 @@ impl Validation<'_> {
         let Self { sizes, author, registry, .. } = *self;
         let plan = Plan::new(edits, author, registry)?;
         let mut collector = Collector::new(sizes);
-        let consent = Consent::of_plan(&plan, sizes, author, registry, |at, derivation| collector.add(at, derivation));
+        let consent = Consent::of_plan(&plan, sizes, author, registry, |at, derivation| {
+            collector.add(at, derivation);
+            derivation.check_dates(self.created)
+        });
         let Collector { candidates, transfers, .. } = collector;
         // A wrong field may also fail the consent, but the schema and the checks describe it better.
         self.check_schemas(&plan, &candidates)?;

@@ -4,6 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{DefinitionError, Policy, PolicyError, Registry, Role, SignerRole, VERSIONS_SINCE};
+use crate::{day::Day, unstable::if_unstable};
 use minidlt_core::{
     decimal::Decimal,
     types::{Name, RulesVersion},
@@ -22,7 +23,7 @@ pub const MAX_BOOK_DIGITS: u32 = 32;
 pub struct Book {
     /// Most digits after the point. Never changes.
     pub decimals: u32,
-    /// Who must sign to issue an amount. Optional with `assets`.
+    /// Who must sign to issue an amount. Optional with `assets`, and with an `authority`, which then signs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub issue: Option<Policy>,
     /// The role that signs for a payer. Never changes.
@@ -37,10 +38,55 @@ pub struct Book {
     pub keeper: Option<Name>,
     #[serde(default)]
     pub revision: u64,
+    /// Who signs for credit limits, freezes, forced moves and closings. Only a new book can get one. From version 5 of
+    /// the rules on.
+    #[cfg(feature = "unstable-types")]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
+    #[schemars(with = "Policy")]
+    pub authority: Option<Policy>,
+    /// Whether its moves can have value dates. Never changes. From version 5 of the rules on.
+    #[cfg(feature = "unstable-types")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "crate::optional::true_if_signed")]
+    pub dated: bool,
+    /// The last day that its authority has closed. The ledger sets it.
+    #[cfg(feature = "unstable-types")]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
+    #[schemars(with = "Day")]
+    pub closed_through: Option<Day>,
 }
 
 impl Book {
     pub const SINCE: RulesVersion = RulesVersion::FOURTH;
+
+    /// A public book that has nothing but its decimals.
+    pub fn new(decimals: u32) -> Self {
+        Self {
+            decimals,
+            issue: None,
+            spend: Self::default_spend(),
+            assets: None,
+            keeper: None,
+            revision: 0,
+            #[cfg(feature = "unstable-types")]
+            authority: None,
+            #[cfg(feature = "unstable-types")]
+            dated: false,
+            #[cfg(feature = "unstable-types")]
+            closed_through: None,
+        }
+    }
+
+    pub fn authority(&self) -> Option<&Policy> {
+        if_unstable!(self.authority.as_ref())
+    }
+
+    pub fn is_dated(&self) -> bool {
+        if_unstable!(self.dated)
+    }
+
+    pub fn closed_through(&self) -> Option<Day> {
+        if_unstable!(self.closed_through)
+    }
 
     pub(crate) fn default_spend() -> Role {
         Role::Submitter
@@ -78,7 +124,10 @@ impl Book {
         let before = registry.books.get(name).unwrap_or(self);
         let asset_type = self.assets.as_ref().and_then(|assets| registry.record_types.get_key_value(assets));
         let gets_issuer = registry.rules >= VERSIONS_SINCE && before.issue.is_none() && self.issue.is_some();
-        let lacks_issuer = self.issue.is_none() && (self.assets.is_none() || before.issue.is_some());
+        let needs_issuer = (self.assets.is_none() && self.authority().is_none()) || before.issue.is_some();
+        let lacks_issuer = needs_issuer && self.issue.is_none();
+        #[cfg(feature = "unstable-types")]
+        self.check_options(before, registry)?;
         if self.decimals > MAX_BOOK_DECIMALS {
             Err(DefinitionError::Decimals(MAX_BOOK_DECIMALS))
         } else if Self::permanent(before) != self.permanent() || gets_issuer {

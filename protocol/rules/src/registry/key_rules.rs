@@ -100,10 +100,24 @@ pub struct Step {
 /// Why the key, the references, the states or the indexes of a type are refused. The texts are in results of blocks.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum DefinitionError {
-    Count { list: &'static str, count: usize, least: usize, most: usize },
-    Repeated { list: &'static str, entry: String },
-    Name { list: &'static str, entry: String },
-    Pointer { list: &'static str, entry: String },
+    Count {
+        list: &'static str,
+        count: usize,
+        least: usize,
+        most: usize,
+    },
+    Repeated {
+        list: &'static str,
+        entry: String,
+    },
+    Name {
+        list: &'static str,
+        entry: String,
+    },
+    Pointer {
+        list: &'static str,
+        entry: String,
+    },
     Target(Name),
     FixedState,
     OtherKey,
@@ -122,7 +136,10 @@ pub enum DefinitionError {
     NothingPosted,
     UnknownState(String),
     UnknownBook(Name),
-    MoveValue { list: &'static str, entry: String },
+    MoveValue {
+        list: &'static str,
+        entry: String,
+    },
     MoveForm,
     NoAsset(Name),
     RecordAsset(Name),
@@ -131,6 +148,8 @@ pub enum DefinitionError {
     OtherBook,
     NoIssuer,
     AssetType(Name),
+    #[cfg(feature = "unstable-types")]
+    Option(#[from] super::OptionError),
 }
 
 coded! { DefinitionError:
@@ -181,8 +200,10 @@ coded! { DefinitionError:
     OtherBook => "book-changed", "'decimals', 'spend', 'assets' and 'keeper' never change, and a book without 'issue' never gets one; \
          make a book with another name";
     NoIssuer => "no-issuer", "it needs 'issue', the policy for new amounts, with a role of people, because nodes sign for anybody; \
-         only a new book with 'assets' can lack it";
+         only a new book with 'assets' or 'authority' can lack it";
     AssetType(name) => "asset-type", "the type '{name}' has no move in it; set the book first, and then a new type";
+    #[cfg(feature = "unstable-types")]
+    Option(cause) => "bad-option", "{cause}";
 }
 
 impl KeyRules {

@@ -6,13 +6,19 @@
 
 mod book;
 mod check;
+mod condition;
 mod contract;
+mod control;
 mod entries;
 mod explanation;
 mod key_rules;
 mod members;
 mod move_rules;
 mod moves;
+#[cfg(feature = "unstable-types")]
+mod option_error;
+#[cfg(feature = "unstable-types")]
+mod options;
 mod policy;
 mod privacy;
 mod record_type;
@@ -28,17 +34,21 @@ pub(crate) mod wording;
 
 use std::{collections::BTreeMap, sync::Arc};
 
+#[cfg(feature = "unstable-types")]
+pub use self::option_error::OptionError;
 pub use self::{
     book::{Book, MAX_BOOK_DECIMALS, MAX_BOOK_DIGITS, MAX_BOOKS},
     check::{Check, CheckCache, CheckError, CompiledCheck},
+    condition::Condition,
     contract::{Contract, ContractStatus, Module, ProposedUpdate, module_key},
+    control::Control,
     entries::{Entry, EntryKey, InvalidEntryKey},
     explanation::{Explanation, Requirement},
     key_rules::{
         DefinitionError, KeyRules, MAX_FIELD_BYTES, MAX_INDEXED_FIELDS, MAX_KEY_FIELDS, MAX_TYPE_LIST, States, Step,
     },
     members::{FormerKey, Hosting, MemberStatus, Node, Organisation, User},
-    moves::{MAX_RECORD_MOVES, MAX_TYPE_MOVES, Move, Phase, organisation_of},
+    moves::{MAX_RECORD_MOVES, MAX_TYPE_MOVES, Move, Phase, organisation_of, text_or_number},
     policy::{Policy, PolicyContext, PolicyError},
     privacy::Privacy,
     record_type::{MAX_BLOCK_CHECK_COST, RecordType, Records, SCHEMA_CHECK_COST},

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use super::{
     Book, DefinitionError, KeyRules, MAX_FIELD_BYTES, MAX_TYPE_MOVES, Move, Policy, RecordType, Registry, SignerRole,
     States, Step, VERSIONS_SINCE,
-    moves::{organisation_of, points_into},
+    moves::{organisation_of, pointer_steps, points_into},
 };
 use minidlt_core::{codec::clip, decimal::Decimal, types::Name};
 
@@ -48,6 +48,8 @@ impl RecordType {
     ) -> Result<(), DefinitionError> {
         let book = registry.books.get(&one.book).ok_or_else(|| DefinitionError::UnknownBook(one.book.clone()))?;
         check_values(one, book, registry)?;
+        #[cfg(feature = "unstable-types")]
+        self.check_options(one, book, registry.rules)?;
         check_keeper((&one.book, book), rules, registry)?;
         if (one.from.is_none() && one.to.is_none()) || rules.states.iter().any(|states| one.reads(&states.field)) {
             return Err(DefinitionError::MoveForm);
@@ -55,6 +57,7 @@ impl RecordType {
         let refers =
             |asset: &str| one.fields(asset).iter().any(|field| rules.references.get(field) == book.assets.as_ref());
         match (&book.assets, &one.asset) {
+            _ if one.control().is_some() => Ok(()),
             (None, Some(_)) => Ok(()),
             (Some(_), Some(asset)) if one.from.is_some() && refers(asset) => Ok(()),
             (Some(assets), Some(_)) => Err(DefinitionError::RecordAsset(assets.clone())),
@@ -74,8 +77,20 @@ impl RecordType {
         (to_amend > 1 || unfixed_amounts(one, rules).next().is_none()) && open_step(one, rules).is_none()
     }
 
-    /// The text of an error of its definition, with the step that causes it. The error itself is hashed, and lacks that.
+    /// Says what is wrong with the `when` of one of its moves.
+    pub fn check_condition(&self, stated: &Move) -> Result<(), String> {
+        let Some(when) = stated.when() else { return Ok(()) };
+        let shape = self.schema.shape().unformatted_at(pointer_steps(stated.each.as_deref().unwrap_or_default()));
+        let reason = |reason: String| reason.replace("give the field a format, or ", "");
+        when.check(&shape).map_err(|error| format!("the 'when' {:?}: {}", clip(when.as_str()), reason(error)))
+    }
+
+    /// The text of an error of its definition, with its exact cause. The error itself is hashed, and lacks that.
     pub fn explain(&self, error: &DefinitionError) -> String {
+        let mut moves = self.moves().iter().take(MAX_TYPE_MOVES);
+        if let Err(reason) = moves.try_for_each(|stated| self.check_condition(stated)) {
+            return reason;
+        }
         let rules = self.keyed.as_ref().filter(|_| *error == DefinitionError::OpenAmount);
         let mut issues = self.moves().iter().filter(|issue| issue.from.is_none() && issue.asset.is_none());
         let Some((step, pointer)) = issues.find_map(|issue| open_step(issue, rules?)) else { return error.to_string() };

@@ -6,6 +6,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
 use serde_json::Value;
 
+use super::{Condition, Control};
+use crate::unstable::if_unstable;
 use minidlt_core::{decimal::Decimal, types::Name};
 
 /// Limit: most `moves` of a record type.
@@ -32,6 +34,31 @@ pub struct Move {
     /// A pointer to a list. Each item makes a move, whose pointers are looked up in the item, then in the record.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub each: Option<String>,
+    /// A condition in the language of checks, where `self` is the record, or with `each` the item. This and the
+    /// following need version 5 of the rules.
+    #[cfg(feature = "unstable-types")]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
+    #[schemars(with = "String")]
+    pub when: Option<Condition>,
+    /// Whether the amount may be negative, which swaps the payer and the receiver.
+    #[cfg(feature = "unstable-types")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "crate::optional::true_if_signed")]
+    pub signed: bool,
+    /// Its value date in a dated book. If left out, the day on which it is committed.
+    #[cfg(feature = "unstable-types")]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
+    #[schemars(with = "String")]
+    pub date: Option<String>,
+    /// Whether the book's authority signs instead of the payer.
+    #[cfg(feature = "unstable-types")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "crate::optional::true_if_signed")]
+    pub forced: bool,
+    /// Instead of paying the account `to`, it gives that a credit limit, or freezes it. A freeze has no asset, and the
+    /// amount 1.
+    #[cfg(feature = "unstable-types")]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
+    #[schemars(with = "Control")]
+    pub control: Option<Control>,
 }
 
 /// What moves do in a state: nothing, reserve the payer's amount, or count.
@@ -46,6 +73,56 @@ pub enum Phase {
 }
 
 impl Move {
+    /// A move that has no accounts yet.
+    pub fn new(book: Name, amount: String) -> Self {
+        Self {
+            book,
+            asset: None,
+            from: None,
+            to: None,
+            amount,
+            each: None,
+            #[cfg(feature = "unstable-types")]
+            when: None,
+            #[cfg(feature = "unstable-types")]
+            signed: false,
+            #[cfg(feature = "unstable-types")]
+            date: None,
+            #[cfg(feature = "unstable-types")]
+            forced: false,
+            #[cfg(feature = "unstable-types")]
+            control: None,
+        }
+    }
+
+    pub fn when(&self) -> Option<&Condition> {
+        if_unstable!(self.when.as_ref())
+    }
+
+    pub fn is_signed(&self) -> bool {
+        if_unstable!(self.signed)
+    }
+
+    pub fn date(&self) -> Option<&str> {
+        if_unstable!(self.date.as_deref())
+    }
+
+    pub fn is_forced(&self) -> bool {
+        if_unstable!(self.forced)
+    }
+
+    pub fn control(&self) -> Option<Control> {
+        if_unstable!(self.control)
+    }
+
+    pub fn needs_authority(&self) -> bool {
+        self.is_forced() || self.control().is_some()
+    }
+
+    pub fn needs_fifth_rules(&self) -> bool {
+        self.when().is_some() || self.is_signed() || self.date().is_some() || self.needs_authority()
+    }
+
     /// Its asset, payer, receiver and amount.
     pub fn values(&self) -> [Option<&str>; 4] {
         [self.asset.as_deref(), self.from.as_deref(), self.to.as_deref(), Some(self.amount.as_str())]
@@ -57,8 +134,9 @@ impl Move {
     }
 
     pub(crate) fn read_fields(&self) -> impl Iterator<Item = Cow<'_, str>> {
-        let values = self.values().into_iter().flatten().chain(self.each.as_deref());
-        values.filter_map(|value| pointer_steps(value).next())
+        let values = self.values().into_iter().flatten().chain(self.each.as_deref()).chain(self.date());
+        let of_condition = self.when().filter(|_| self.each.is_none()).into_iter().flat_map(Condition::fields);
+        values.filter_map(|value| pointer_steps(value).next()).chain(of_condition.map(Cow::from))
     }
 
     /// The fields that one of its values may be read from, as `lot` and `lines.lot`. Empty for a constant.
@@ -93,7 +171,8 @@ pub fn organisation_of(account: &str) -> Option<Name> {
 }
 
 /// People write `amount: 1`.
-fn text_or_number<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
+#[doc(hidden)]
+pub fn text_or_number<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
     if !deserializer.is_human_readable() {
         return String::deserialize(deserializer);
     }

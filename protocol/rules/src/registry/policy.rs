@@ -256,6 +256,13 @@ impl Policy {
         }
     }
 
+    pub(crate) fn has_leaf(&self, is_wanted: &impl Fn(&Self) -> bool) -> bool {
+        match self.role() {
+            Some(_) => is_wanted(self),
+            None => self.parts().iter().any(|part| part.has_leaf(is_wanted)),
+        }
+    }
+
     /// Whether it is met if these leaves are.
     pub(crate) fn is_met_by_leaves(&self, is_met: &impl Fn(&Self) -> bool) -> bool {
         match self.role() {

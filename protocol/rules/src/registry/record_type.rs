@@ -8,7 +8,7 @@
 
 use super::{
     Check, CheckCache, DefinitionError, KeyRules, MAX_INDEXED_FIELDS, MAX_RECORD_MOVES, MemberStatus, Move, Policy,
-    PolicyError, Privacy, Registry, States, key_rules::check_fields,
+    PolicyError, Privacy, Registry, States, condition::CONDITION_FUEL, key_rules::check_fields,
 };
 use crate::schema::{MAX_BASIC_SUBSCHEMAS, MAX_CHECKS, MAX_COMPILE_COST, MAX_PATTERN_READS, Schema, ValidationCost};
 use minidlt_core::{
@@ -208,7 +208,12 @@ impl RecordType {
         let [count, values, bytes] = [records.count, records.values, records.bytes].map(|number| number as u64);
         let of_items = (LOOKS_PER_ITEM_VALUE * values).min(LOOKS_PER_MOVE * MAX_RECORD_MOVES as u64 * count);
         let of_balances = |one: &Move| if one.each.is_some() { of_items } else { LOOKS_PER_MOVE * count };
-        self.moves().iter().map(|one| of_balances(one) + 4 * values + bytes / PATTERN_BYTES_PER_LOOK).sum()
+        let of_condition = |stated: &Move| {
+            let evaluations = if stated.each.is_some() { values.min(MAX_RECORD_MOVES as u64 * count) } else { count };
+            stated.when().map_or(0, |_| CONDITION_FUEL * evaluations + bytes)
+        };
+        let of_reading = 4 * values + bytes / PATTERN_BYTES_PER_LOOK;
+        self.moves().iter().map(|stated| of_balances(stated) + of_condition(stated) + of_reading).sum()
     }
 
     /// The looks that version 4 of the rules adds. Long text is read again by each part of the schema and on the way to

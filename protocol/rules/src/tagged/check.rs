@@ -91,7 +91,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         let mut sizes = ExtractSizes::default();
         let mut candidates = Vec::with_capacity(revisions.len());
         for revision in &revisions {
-            let checked = self.check_terms(revision, author, &mut sizes, &mut report);
+            let checked = self.check_terms(revision, author, *lifetime.start(), &mut sizes, &mut report);
             candidates.push(checked.map_err(|error| in_row(revision.position, error))?);
         }
         // A missing content must not hide what is wrong with an earlier row.
@@ -143,6 +143,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         &'e self,
         revision: &'e RowEdit<'_>,
         author: &'e Name,
+        created: Timestamp,
         sizes: &mut ExtractSizes,
         report: &mut CheckReport,
     ) -> Result<Option<Candidate<'e>>, HoldingsError> {
@@ -160,6 +161,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
             return Err(PrivateRefused::OtherHolders.into());
         }
         self.check_signers(revision, &derivation, report)?;
+        derivation.check_dates(created)?;
         self.check_moves(private, &derivation, sizes)?;
         Ok(Candidate::of_edit(&derivation))
     }

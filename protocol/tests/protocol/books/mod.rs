@@ -1,5 +1,6 @@
 //! Books, on a chain in memory.
 
+mod authority;
 mod balances;
 mod consent;
 mod definitions;

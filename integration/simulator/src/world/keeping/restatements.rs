@@ -146,6 +146,8 @@ impl Accountant<'_> {
         for (route, change) in flows.iter().filter(|(route, _)| route.book == self.restatement.book) {
             if route.owners(*change, self.keeper).contains(&self.restatement.organisation) {
                 transfers.push(Transfer {
+                    date: None,
+                    forced: false,
                     book: convert(&route.book)?,
                     asset: route.asset.clone(),
                     from: route.from.clone(),

@@ -2,61 +2,22 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-use serde_json::Value;
-
-use super::table::{BalanceId, OUTSTANDING};
+use super::{
+    line::{Line, items},
+    transfer::Transfer,
+};
 use crate::{
     keyed::{
         edit::{Edit, in_place, keyed_type},
-        id::{MAX_RECORD_KEY_BYTES, RecordId, check_key},
+        id::RecordId,
         refusal::EditRefusal,
         revision::Revision,
         transition::state_of,
         versions::{EditVersions, TypeVersion},
     },
-    postings::Balance,
-    registry::{KeyRules, MAX_RECORD_MOVES, Move, Phase, Registry, organisation_of, pointer_steps},
+    registry::{KeyRules, MAX_RECORD_MOVES, Move, Phase, Registry, organisation_of},
 };
-use minidlt_core::{codec::Json, content::Content, decimal::Decimal, types::Name};
-
-/// Room for a key with its owner.
-const VALUE_BYTES: usize = 2 * MAX_RECORD_KEY_BYTES;
-
-/// An amount that goes from one account to another.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Transfer {
-    pub book: Name,
-    pub asset: String,
-    /// Left out if the amount is issued.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub from: Option<String>,
-    /// Left out if the amount is consumed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub to: Option<String>,
-    /// Negative if it is taken back.
-    pub amount: Decimal,
-    /// The change of what the payer has reserved for it.
-    pub reserved: Decimal,
-}
-
-impl Transfer {
-    /// The balances that it changes, each with the change and the other account.
-    pub fn sides(&self) -> impl Iterator<Item = (BalanceId, Balance, Option<&String>)> {
-        let (from, to) = (self.from.as_ref(), self.to.as_ref());
-        let sides = [(from, -self.amount, self.reserved, to), (to, self.amount, Decimal::ZERO, from)];
-        sides.into_iter().filter_map(move |(account, amount, reserved, other)| {
-            let (account, balance) = account.map_or((OUTSTANDING, -amount), |account| (account.as_str(), amount));
-            let change = Balance { balance, reserved };
-            (change != Balance::default()).then(|| (BalanceId::new(&self.book, account, &self.asset), change, other))
-        })
-    }
-
-    pub(super) fn accounts(&self) -> impl Iterator<Item = &str> {
-        self.from.iter().chain(&self.to).map(String::as_str)
-    }
-}
+use minidlt_core::{content::Content, decimal::Decimal, types::Name};
 
 /// The moves that a content states, and what they do in its state.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -73,7 +34,7 @@ impl Moves {
         let (record, phase) = (in_place(content)?, Self::phase_of(rules, content)?);
         let (mut moves, mut count) = (Self { phase, ..Self::default() }, 0);
         for one in &rules.moves {
-            let shared = one.values().map(|value| find(record, value?));
+            let shared = Line::new(one, record);
             let items = one.each.as_deref().map(|each| items(record, each)).transpose()?;
             count += items.as_ref().map_or(1, Vec::len);
             if count > MAX_RECORD_MOVES {
@@ -82,9 +43,7 @@ impl Moves {
             let first = moves.transfers.len();
             match items {
                 None => moves.add(one, id, shared)?,
-                Some(items) => items.into_iter().try_for_each(|item| {
-                    moves.add(one, id, std::array::from_fn(|at| find(item, one.values()[at]?).or(shared[at])))
-                })?,
+                Some(items) => items.into_iter().try_for_each(|item| moves.add(one, id, shared.of_item(item)))?,
             }
             let names_own_type = |asset: &String| {
                 one.fields(asset).iter().any(|field| rules.references.get(field) == Some(&id.record_type))
@@ -126,13 +85,12 @@ impl Moves {
         }
     }
 
-    /// `found` is what the pointers among the [values](Move::values) lead to.
-    fn add(&mut self, one: &Move, id: &RecordId, found: [Option<Json<'_>>; 4]) -> Result<(), EditRefusal> {
-        match transfer(one, id, found) {
+    fn add(&mut self, one: &Move, id: &RecordId, line: Line<'_>) -> Result<(), EditRefusal> {
+        match line.transfer(id) {
             Err(EditRefusal::MoveField(pointer)) if self.phase == Phase::Idle => {
                 _ = self.missing.insert((pointer, one.each.clone()))
             }
-            other => self.transfers.push(other?),
+            other => self.transfers.extend(other?),
         }
         Ok(())
     }
@@ -187,17 +145,20 @@ impl Moves {
         })
     }
 
-    /// What changes if these replace `before`, once for each book, asset, payer and receiver.
+    /// What changes if these replace `before`, once for each book, asset, payer, receiver and value date. Forced moves are
+    /// kept apart from others.
     pub fn since(&self, before: &Self) -> Result<Vec<Transfer>, EditRefusal> {
-        let mut sums = BTreeMap::new();
+        let mut changes = BTreeMap::new();
         for (moves, is_old) in
             [(before, true), (self, false)].into_iter().filter(|(moves, _)| moves.phase != Phase::Idle)
         {
-            for Transfer { book, asset, from, to, amount, .. } in &moves.transfers {
-                let (posted, reserved) = sums.entry((book, asset, from, to)).or_insert((Decimal::ZERO, Decimal::ZERO));
+            for transfer @ Transfer { book, asset, from, to, amount, .. } in &moves.transfers {
+                let change = changes
+                    .entry((book, asset, from, to, transfer.date(), transfer.is_forced()))
+                    .or_insert_with(|| Transfer { amount: Decimal::ZERO, reserved: Decimal::ZERO, ..transfer.clone() });
                 let sum = match moves.phase {
-                    Phase::Posted => posted,
-                    Phase::Pending if from.is_some() => reserved,
+                    Phase::Posted => &mut change.amount,
+                    Phase::Pending if from.is_some() => &mut change.reserved,
                     _ => continue,
                 };
                 *sum = sum
@@ -205,12 +166,11 @@ impl Moves {
                     .map_err(|_| EditRefusal::Overflow(book.clone()))?;
             }
         }
-        let changed = sums.into_iter().filter(|(_, sums)| *sums != (Decimal::ZERO, Decimal::ZERO));
-        let changed = changed.map(|((book, asset, from, to), (amount, reserved))| {
-            let (book, asset, from, to) = (book.clone(), asset.clone(), from.clone(), to.clone());
-            Transfer { book, asset, from, to, amount, reserved }
-        });
-        Ok(changed.collect())
+        changes.retain(|_, change| change.amount != Decimal::ZERO || change.reserved != Decimal::ZERO);
+        for reservation in changes.values_mut().filter(|change| change.amount == Decimal::ZERO) {
+            reservation.set_date(None);
+        }
+        Ok(changes.into_values().collect())
     }
 
     /// Whether they state more than `before` for some asset, payer and receiver, in whatever states.
@@ -226,10 +186,10 @@ impl Moves {
     /// Whether the record `id` states more of its own asset than `before` did, in a book without an issuer.
     pub(crate) fn raises_own_issue(&self, before: &Self, id: &RecordId, registry: &Registry) -> bool {
         let issued = |moves: &Self, book: &Name| {
-            let own = moves.transfers.iter().filter(|it| it.book == *book && it.from.is_none());
+            let own = moves.transfers.iter().filter(|it| it.book == *book && it.is_issue());
             own.map(|it| it.amount).reduce(|sum, amount| sum.checked_add(amount).unwrap_or(sum))
         };
-        let issues = before.transfers.iter().filter(|transfer| transfer.from.is_none());
+        let issues = before.transfers.iter().filter(|transfer| transfer.is_issue());
         let books = BTreeSet::from_iter(issues.map(|transfer| &transfer.book));
         books.into_iter().any(|name| {
             let book = registry.books.get(name).filter(|book| book.issue.is_none());
@@ -257,6 +217,8 @@ impl EditVersions<'_> {
 pub const MAX_EXTRACT_BYTES: usize = 1 << 20;
 /// The most that a line of an extract takes besides its accounts and its asset.
 const LINE_BYTES: usize = 384;
+/// What `date` and `forced` add to that.
+const OPTION_BYTES: usize = 32;
 
 /// The most that some transfers take in the extracts of each book.
 #[derive(Debug, Clone, Default)]
@@ -267,7 +229,9 @@ impl ExtractSizes {
     pub fn add(&mut self, transfers: &[Transfer]) -> bool {
         transfers.iter().all(|transfer| {
             let size = self.0.entry(transfer.book.clone()).or_default();
-            *size += 2 * (LINE_BYTES + transfer.asset.len() + transfer.accounts().map(str::len).sum::<usize>());
+            let options = if transfer.date().is_some() || transfer.is_forced() { OPTION_BYTES } else { 0 };
+            *size +=
+                2 * (LINE_BYTES + options + transfer.asset.len() + transfer.accounts().map(str::len).sum::<usize>());
             *size <= MAX_EXTRACT_BYTES
         })
     }
@@ -275,60 +239,6 @@ impl ExtractSizes {
 
 /// The type of a transfer's asset, if that is another record than `id`.
 pub(super) fn referenced_type<'a>(transfer: &Transfer, id: &RecordId, registry: &'a Registry) -> Option<&'a Name> {
-    let assets = registry.books.get(&transfer.book)?.assets.as_ref();
+    let assets = registry.books.get(&transfer.book)?.assets.as_ref().filter(|_| transfer.control().is_none());
     assets.filter(|assets| **assets != id.record_type || transfer.asset != id.name())
-}
-
-pub(super) fn find<'a>(within: Json<'a>, pointer: &str) -> Option<Json<'a>> {
-    pointer_steps(pointer).try_fold(within, |value, step| value.member(&step))
-}
-
-pub(super) fn items<'a>(record: Json<'a>, each: &str) -> Result<Vec<Json<'a>>, EditRefusal> {
-    let list = find(record, each).filter(|list| list.scalar() != Some(Value::Null));
-    let items = list.map(Json::flattened).unwrap_or_default();
-    if items.iter().any(|item| item.scalar().is_some()) { Err(EditRefusal::MoveList(each.into())) } else { Ok(items) }
-}
-
-fn transfer(
-    one: &Move,
-    id: &RecordId,
-    [asset, from, to, amount]: [Option<Json<'_>>; 4],
-) -> Result<Transfer, EditRefusal> {
-    let account = |value: Value| text(value).filter(|it| check_key(it).is_ok() && organisation_of(it).is_some());
-    let name = |value: Value| text(value).filter(|it| it.rsplitn(2, '@').all(|part| check_key(part).is_ok()));
-    let number = |value: Value| Decimal::try_from(&value).ok().filter(|amount| *amount >= Decimal::ZERO);
-    Ok(Transfer {
-        book: one.book.clone(),
-        amount: read(&one.amount, amount, number, EditRefusal::Amount)?,
-        asset: one.asset.as_ref().map_or_else(|| Ok(id.name()), |it| read(it, asset, name, EditRefusal::Asset))?,
-        from: one.from.as_ref().map(|it| read(it, from, account, EditRefusal::Account)).transpose()?,
-        to: one.to.as_ref().map(|it| read(it, to, account, EditRefusal::Account)).transpose()?,
-        reserved: Decimal::ZERO,
-    })
-}
-
-/// Reads a constant, or what a pointer has found.
-fn read<T>(
-    written: &str,
-    found: Option<Json<'_>>,
-    parse: impl Fn(Value) -> Option<T>,
-    invalid: fn(String) -> EditRefusal,
-) -> Result<T, EditRefusal> {
-    let value = match found {
-        _ if !written.starts_with('/') => Some(Value::from(written)),
-        Some(found) if found.as_bytes().len() > VALUE_BYTES => None,
-        found => found.map_or(Some(Value::Null), Json::scalar),
-    };
-    if value.as_ref().is_some_and(|value| value.is_null() || value == "") {
-        return Err(EditRefusal::MoveField(written.into()));
-    }
-    value.and_then(parse).ok_or_else(|| invalid(written.into()))
-}
-
-/// As in keys, the number 42 and the text `"42"` are the same.
-fn text(value: Value) -> Option<String> {
-    match value {
-        Value::String(text) => Some(text),
-        other => other.as_number().filter(|number| !number.is_f64()).map(ToString::to_string),
-    }
 }

@@ -4,7 +4,7 @@
 //! Up to version 4 of the rules, a move from an account to itself therefore funds itself. From version 5 on, it is debited
 //! before it is credited, so it needs cover. Taking it back posts nothing, because an old one may never have had cover.
 
-use super::{moves::Transfer, table::BalanceId};
+use super::{table::BalanceId, transfer::Transfer};
 use crate::postings::Balance;
 use minidlt_core::{decimal::Decimal, types::RulesVersion};
 
@@ -15,6 +15,7 @@ pub struct Side<'a> {
     pub id: BalanceId,
     pub change: Balance,
     pub counterparty: Option<&'a String>,
+    pub transfer: &'a Transfer,
     /// The sides of a transaction are sorted by this, and otherwise keep their order.
     pub turn: Turn,
 }
@@ -44,7 +45,7 @@ impl Transfer {
             } else {
                 Turn::Credit
             };
-            (change != Balance::default()).then_some(Side { id, change, counterparty, turn })
+            (change != Balance::default()).then_some(Side { id, change, counterparty, transfer: self, turn })
         })
     }
 }

@@ -6,14 +6,16 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::{
+    day::Day,
     keyed::{refusal::EditRefusal, revision::Moment},
     postings::{Balance, Posting, PostingLog, decode},
-    registry::organisation_of,
+    registry::{Control, organisation_of},
+    unstable::if_unstable,
 };
 use minidlt_core::{
     decimal::Decimal,
     frontier::Frontier,
-    types::{Hash, Height, Name},
+    types::{Hash, Height, Name, Timestamp},
 };
 use minidlt_state::{self as state, RECORDS, REVISIONS, StateError, StateReader};
 
@@ -58,6 +60,15 @@ pub struct Movement {
     pub amount: Decimal,
     /// The change of the reserved amount.
     pub reserved: Decimal,
+    /// Its value date. If left out, the day on which it was committed.
+    #[cfg(feature = "unstable-types")]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
+    #[schemars(with = "Day")]
+    pub date: Option<Day>,
+    /// Whether the book's authority signed instead of the payer.
+    #[cfg(feature = "unstable-types")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "crate::optional::true_if_signed")]
+    pub forced: bool,
 }
 
 /// What an account has available, and what a row would change of that. If the account needs more than it loses, because
@@ -69,15 +80,45 @@ pub struct Funds {
     pub asset: String,
     pub available: Decimal,
     pub change: Decimal,
+    /// The credit limit, which `available` includes.
+    #[cfg(feature = "unstable-types")]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::optional::present")]
+    #[schemars(with = "Decimal")]
+    pub limit: Option<Decimal>,
+    /// Whether the change is forced, and so cannot use credit.
+    #[cfg(feature = "unstable-types")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "crate::optional::true_if_signed")]
+    pub forced: bool,
 }
 
 impl Funds {
+    pub fn limit(&self) -> Option<Decimal> {
+        if_unstable!(self.limit)
+    }
+
+    pub fn is_forced(&self) -> bool {
+        if_unstable!(self.forced)
+    }
+
     pub fn id(&self) -> BalanceId {
         BalanceId::new(&self.book, &self.account, &self.asset)
     }
 }
 
 impl Movement {
+    pub fn date(&self) -> Option<Day> {
+        if_unstable!(self.date)
+    }
+
+    pub fn is_forced(&self) -> bool {
+        if_unstable!(self.forced)
+    }
+
+    /// `committed` is the time of its block.
+    pub fn value_date(&self, committed: Timestamp) -> Day {
+        self.date().unwrap_or_else(|| Day::of(committed))
+    }
+
     pub fn change(&self) -> Balance {
         Balance { balance: self.amount, reserved: self.reserved }
     }
@@ -97,6 +138,11 @@ impl BalanceEntry {
 impl BalanceId {
     pub fn new(book: &Name, account: &str, asset: &str) -> Self {
         Self { book: book.clone(), account: account.into(), asset: asset.into() }
+    }
+
+    /// What it keeps, if its asset is a memo asset.
+    pub fn control(&self) -> Option<Control> {
+        Control::of_asset(&self.asset).map(|(control, _)| control)
     }
 
     /// Whose account it is. The amount outstanding belongs to the book's keeper.

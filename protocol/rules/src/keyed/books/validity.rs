@@ -2,12 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use super::moves::{Moves, Transfer, find, items, referenced_type};
+use super::{
+    line::{applies, find, items},
+    moves::{Moves, referenced_type},
+    transfer::Transfer,
+};
 use crate::{
     keyed::{edit::in_place, id::RecordId, links::references, refusal::EditRefusal},
     registry::{KeyRules, RecordType, Registry, organisation_of, pointer_steps, points_into},
 };
-use minidlt_core::{content::Content, types::Name};
+use minidlt_core::{codec::Json, content::Content, types::Name};
 
 pub fn check_members(transfers: &[Transfer], is_member: impl Fn(&Name) -> bool) -> Result<(), EditRefusal> {
     let mut accounts = transfers.iter().flat_map(Transfer::accounts);
@@ -57,10 +61,11 @@ pub fn check_lines(of: &RecordType, content: &Content) -> Result<(), EditRefusal
         if !one.amount.starts_with('/') || find(record, &one.amount).is_none() {
             continue;
         }
-        let has_amount = Vec::from_iter(items(record, each)?.into_iter().map(|line| find(line, &one.amount).is_some()));
+        let lines = items(record, each)?;
+        let has_amount = |line: &Json<'_>| find(*line, &one.amount).is_some();
         let is_declared = || of.schema.shape().declares(pointer_steps(each).chain(pointer_steps(&one.amount)));
-        if let Some(empty) = has_amount.iter().position(|has| !has)
-            && (has_amount.contains(&true) || is_declared())
+        if let Some(empty) = lines.iter().position(|line| !has_amount(line) && applies(one, *line) != Ok(false))
+            && (lines.iter().any(has_amount) || is_declared())
         {
             return Err(EditRefusal::MoveField(format!("{each}/{empty}{}", one.amount)));
         }

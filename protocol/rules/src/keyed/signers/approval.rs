@@ -99,8 +99,8 @@ pub fn check_joining(
     (consent, needs): (&RecordConsent, Option<&Policy>),
     registry: &Registry,
 ) -> Result<(), EditRefusal> {
-    let is_own = |account: &String| organisation_of(account).as_ref() == Some(own);
-    let pays = moves.since(&Moves::default())?.iter().any(|it| it.from.as_ref().is_some_and(is_own));
+    let is_own = |account: &str| organisation_of(account).as_ref() == Some(own);
+    let pays = moves.since(&Moves::default())?.iter().any(|it| it.consenting_payer().is_some_and(is_own));
     // Every joining holder signs as a submitter.
     let signs = |role: &Role| *role == Role::Submitter || needs.is_some_and(|it| requires(it, own, (*role).into()));
     match consent.parties.contains(own) {
@@ -123,14 +123,16 @@ pub fn signatures(party: &Name, roles: &BTreeSet<Role>) -> impl Iterator<Item = 
     roles.iter().map(move |role| member(party, *role))
 }
 
-/// For each party the `spend` of the books in which it pays, or `submitter` if it only receives.
+/// For each party the `spend` of the books in which it pays, or `submitter` if it only receives. What an authority
+/// does to an account makes its owner no party.
 pub fn roles(moves: &Moves, registry: &Registry) -> BTreeMap<Name, BTreeSet<Role>> {
     let mut roles: BTreeMap<Name, BTreeSet<Role>> = BTreeMap::new();
-    let payer = |it: &Transfer| Some((organisation_of(it.from.as_deref()?)?, registry.books.get(&it.book)?.spend));
+    let payer = |it: &Transfer| Some((organisation_of(it.consenting_payer()?)?, registry.books.get(&it.book)?.spend));
     for (payer, role) in moves.transfers.iter().filter_map(payer) {
         roles.entry(payer).or_default().insert(role);
     }
-    for receiver in moves.transfers.iter().filter_map(|it| organisation_of(it.to.as_deref()?)) {
+    let payments = moves.transfers.iter().filter(|transfer| transfer.control().is_none());
+    for receiver in payments.filter_map(|payment| organisation_of(payment.to.as_deref()?)) {
         roles.entry(receiver).or_insert_with(|| [Role::Submitter].into());
     }
     roles

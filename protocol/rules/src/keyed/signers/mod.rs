@@ -6,11 +6,13 @@
 //! | `admission` | which version of its type an edit may have |
 //! | `policies` | whom that version's policies name |
 //! | `parties` | who must sign because of the moves, whatever the policies say |
+//! | `authority` | what a book's authority signs, also in place of them |
 //! | `approval` | how the stated consent completes that |
 //! | `rules_4` | policies and parties up to version 4 of the rules, frozen |
 
 mod admission;
 mod approval;
+mod authority;
 mod parties;
 mod policies;
 mod rules_4;
@@ -62,6 +64,7 @@ impl<'a> Derivation<'a> {
         let mut demands = self.by_policies()?;
         if let Some(consent) = self.stated_consent()? {
             demands.extend(self.by_moves()?.demands(self.edit, consent)?);
+            authority::allow_cancellation(self, &mut demands)?;
         }
         Ok(demands)
     }
@@ -90,6 +93,7 @@ impl<'a> Derivation<'a> {
         let approval = self.by_moves()?;
         let consent = approval.proposed_consent(author, demands, self.registry);
         demands.extend(approval.demands(self.edit, &consent)?);
+        authority::allow_cancellation(self, demands)?;
         Ok(consent)
     }
 

@@ -2,16 +2,19 @@
 //!
 //! | who | signs |
 //! |---|---|
-//! | a payer | before its payment grows. Its consent is kept with the record |
+//! | a payer | before its payment grows, unless that is forced. Its consent is kept with the record |
 //! | whoever has consented | any edit but an *agreed step*: one under the same version that changes none of the terms |
 //! | a receiver | when a posted amount is taken back |
-//! | a book's issuer | when the amount outstanding grows; once a record has issued, as one who has consented |
+//! | a book's issuer | when the amount outstanding or a credit limit grows; once a record has issued, as one who has consented |
 //! | an asset's owner | its upgrade; in a book without an issuer, also a higher amount |
 //! | all parties | by the step with `match`; the record's creator is one of them |
 
 use std::slice;
 
-use super::approval::{Approval, CONSENT, member, roles, signatures};
+use super::{
+    approval::{Approval, CONSENT, member, roles, signatures},
+    authority,
+};
 use crate::{
     keyed::{
         books::{Moves, Transfer, check_lines, check_members, check_moves},
@@ -19,7 +22,7 @@ use crate::{
         derivation::Derivation,
         refusal::EditRefusal,
     },
-    registry::{Phase, Policy, Registry, Role, Step, organisation_of},
+    registry::{Control, Phase, Policy, Registry, Role, Step, organisation_of},
 };
 use minidlt_core::{decimal::Decimal, types::Name};
 
@@ -45,6 +48,7 @@ pub(super) fn approval(derivation: &Derivation<'_>) -> Result<Approval, EditRefu
     for change in derivation.transfers()? {
         add_losers(&mut approval, change, registry)?;
     }
+    authority::add(&mut approval, derivation)?;
     let is_asset = || registry.books.values().any(|book| book.assets.as_ref() == Some(&id.record_type));
     if (versions.is_upgrade() && is_asset()) || after.raises_own_issue(before, id, registry) {
         approval.ask("issue of the record", member(edit.owner(author), Role::Submitter));
@@ -81,7 +85,7 @@ fn add_consenting(
 }
 
 fn add_past_issuers(approval: &mut Approval, before: &Moves, registry: &Registry) {
-    let is_issued = |one: &&Transfer| before.phase == Phase::Posted && one.from.is_none() && one.amount > Decimal::ZERO;
+    let is_issued = |one: &&Transfer| before.phase == Phase::Posted && one.is_issue() && one.amount > Decimal::ZERO;
     for Transfer { book, .. } in before.transfers.iter().filter(is_issued) {
         if let Some(issuer) = issuer(book, registry).filter(|issuer| !issuer.needs_removed(registry)) {
             approval.ask_issuer(book, issuer);
@@ -92,12 +96,14 @@ fn add_past_issuers(approval: &mut Approval, before: &Moves, registry: &Registry
 /// Adds whoever loses by a change: its payer or its receiver, and the issuer in place of a missing one.
 fn add_losers(approval: &mut Approval, change: &Transfer, registry: &Registry) -> Result<(), EditRefusal> {
     let grows = change.amount.max(change.reserved) > Decimal::ZERO;
-    let is_reversed = change.amount < Decimal::ZERO;
+    let is_reversed = change.amount < Decimal::ZERO && change.control().is_none();
     let Some(book) = registry.books.get(&change.book).filter(|_| grows || is_reversed) else { return Ok(()) };
     check_members(slice::from_ref(change), |name| registry.is_active(name))?;
-    let payer = change.from.as_deref().and_then(organisation_of);
+    let payer = change.consenting_payer().and_then(organisation_of);
     let receiver = change.to.as_deref().and_then(organisation_of);
-    let creates_amount = (grows && payer.is_none()) || (is_reversed && receiver.is_none());
+    // Credit creates money, too.
+    let issues = change.is_issue() || change.control() == Some(Control::Limit);
+    let creates_amount = (grows && issues) || (is_reversed && receiver.is_none());
     if creates_amount && let Some(issuer) = issuer(&change.book, registry) {
         approval.ask_issuer(&change.book, issuer);
     }
@@ -109,7 +115,8 @@ fn add_losers(approval: &mut Approval, change: &Transfer, registry: &Registry) -
 }
 
 fn issuer(book: &Name, registry: &Registry) -> Option<Policy> {
-    registry.books.get(book)?.issuer(registry.rules)
+    let book = registry.books.get(book)?;
+    book.issuer(registry.rules).or_else(|| book.authority().filter(|_| book.assets.is_none()).cloned())
 }
 
 /// To cancel an unposted record, all remaining parties sign in place of a removed organisation. A version never changes,

@@ -217,6 +217,8 @@ impl From<&Change> for Summary {
             },
             Change::AcceptRecordType(accept) => (format!("record type {}", accept.name), "accepted"),
             Change::SetBook(set) => (format!("book {}", set.name), "set"),
+            #[cfg(feature = "unstable-types")]
+            Change::CloseBook(close) => (format!("book {} through {}", close.name, close.through), "closed"),
             Change::SetRecordType(SetRecordType { name, standing, .. }) => {
                 let what = match standing {
                     Some(MemberStatus::Suspended) => "suspended",

@@ -1,0 +1,53 @@
+//! The changes of books that came with version 5 of the rules.
+
+use super::{Change, ChangeRefused, CloseBook};
+use crate::{
+    day::Day,
+    registry::{Book, Entry, EntryKey, Move, OptionError, Registry},
+};
+use minidlt_core::types::{Name, RulesVersion, Timestamp};
+
+impl Change {
+    /// Programs of earlier rules cannot decode these options, so a block with them must be invalid for all.
+    pub(crate) fn check_options_known(&self, rules: RulesVersion) -> Result<(), ChangeRefused> {
+        let too_new = OptionError::Rules(rules);
+        match self {
+            _ if rules >= Book::OPTIONS_SINCE => Ok(()),
+            Self::CloseBook(close) => Err(refusal(&close.name, too_new)),
+            Self::SetBook(set) if set.authority.is_some() || set.dated => Err(refusal(&set.name, too_new)),
+            Self::SetRecordType(set)
+                if set.keyed.iter().flat_map(|keyed| &keyed.moves).any(Move::needs_fifth_rules) =>
+            {
+                Err(ChangeRefused::BadType { name: set.name.clone(), reason: too_new.into() })
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
+/// It names no revision, because a closing only ever moves forward.
+pub(super) fn close(
+    CloseBook { name, through }: &CloseBook,
+    registry: &Registry,
+    now: Timestamp,
+) -> Result<Entry, ChangeRefused> {
+    let before = registry.books.get(name).ok_or_else(|| ChangeRefused::Missing(EntryKey::Book(name.clone())))?;
+    if before.authority.is_none() {
+        return Err(refusal(name, OptionError::NoAuthority(name.clone())));
+    }
+    if !before.dated {
+        return Err(refusal(name, OptionError::NotDated(name.clone())));
+    }
+    if *through >= Day::of(now) {
+        return Err(refusal(name, OptionError::NotPast(*through)));
+    }
+    if let Some(closed) = before.closed_through.filter(|closed| closed >= through) {
+        return Err(refusal(name, OptionError::Closed(closed)));
+    }
+    let after = Book { closed_through: Some(*through), revision: before.revision + 1, ..before.clone() };
+    Ok(Entry::Book(name.clone(), after))
+}
+
+fn refusal(book: &Name, reason: OptionError) -> ChangeRefused {
+    ChangeRefused::BadBook { name: book.clone(), reason: reason.into() }
+}

@@ -1,0 +1,82 @@
+//! Which of the options of rules 5 a book or a move may have: an authority, dates, signs and conditions.
+
+use super::{Book, Control, MAX_FIELD_BYTES, Move, OptionError, Policy, RecordType, Registry, SignerRole};
+use crate::day::Day;
+use minidlt_core::{codec::clip, types::RulesVersion};
+
+impl Book {
+    pub const OPTIONS_SINCE: RulesVersion = RulesVersion::FIFTH;
+
+    /// `before` is the book that it replaces, or itself.
+    pub(super) fn check_options(&self, before: &Self, registry: &Registry) -> Result<(), OptionError> {
+        if registry.rules < Self::OPTIONS_SINCE && (self.authority.is_some() || self.dated) {
+            return Err(OptionError::Rules(registry.rules));
+        }
+        if self.authority.is_some() != before.authority.is_some() || self.dated != before.dated {
+            return Err(OptionError::Permanent);
+        }
+        // An authority that was removed from the network must not stop a change of the issuer.
+        let is_new = |_: &&Policy| self.revision == 0 || self.authority != before.authority;
+        let Some(authority) = self.authority.as_ref().filter(is_new) else { return Ok(()) };
+        let valid = authority.check(false).and_then(|()| authority.check_meetable(registry));
+        valid.map_err(|error| OptionError::AuthorityPolicy(error.to_string()))?;
+        if authority.is_met_by_leaves(&|leaf| matches!(leaf.role(), Some(SignerRole::Node(_)))) {
+            return Err(OptionError::AuthorityOfNodes);
+        }
+        match &self.keeper {
+            Some(keeper) if authority.has_leaf(&|leaf| leaf.organisation() != Some(keeper)) => {
+                Err(OptionError::AuthorityNotKeeper(keeper.clone()))
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
+impl RecordType {
+    pub(super) fn check_options(&self, stated: &Move, book: &Book, rules: RulesVersion) -> Result<(), OptionError> {
+        if rules < Book::OPTIONS_SINCE && stated.needs_fifth_rules() {
+            return Err(OptionError::Rules(rules));
+        }
+        check_form(stated)?;
+        if stated.needs_authority() && book.authority.is_none() {
+            return Err(OptionError::NoAuthority(stated.book.clone()));
+        }
+        if stated.date.is_some() && !book.dated {
+            return Err(OptionError::NotDated(stated.book.clone()));
+        }
+        if book.assets.is_some() && could_issue_more(stated, book) {
+            return Err(OptionError::RecordAssets(stated.book.clone()));
+        }
+        match &stated.when {
+            Some(when) if self.check_condition(stated).is_err() => Err(OptionError::Condition(clip(when.as_str()))),
+            _ => Ok(()),
+        }
+    }
+}
+
+fn check_form(stated: &Move) -> Result<(), OptionError> {
+    let is_pointer =
+        |value: &str| value.starts_with('/') && value.len() <= MAX_FIELD_BYTES && !value.contains(char::is_control);
+    if let Some(date) = stated.date().filter(|date| !is_pointer(date) && date.parse::<Day>().is_err()) {
+        return Err(OptionError::Date(clip(date)));
+    }
+    let has_control_form = match stated.control {
+        None => true,
+        Some(_) if stated.from.is_some() || stated.date.is_some() || stated.signed || stated.forced => false,
+        Some(Control::Limit) => stated.asset.is_some(),
+        Some(Control::Freeze) => stated.asset.is_none() && stated.amount == "1",
+    };
+    if !has_control_form {
+        return Err(OptionError::ControlForm);
+    }
+    if stated.forced && (stated.from.is_none() || stated.signed) { Err(OptionError::ForcedForm) } else { Ok(()) }
+}
+
+/// Whether its options could create more of a record than that has issued with its parties' consent.
+fn could_issue_more(stated: &Move, book: &Book) -> bool {
+    match stated.control {
+        Some(control) => control == Control::Limit,
+        None if stated.signed => stated.from.is_none() || stated.to.is_none(),
+        None => stated.from.is_none() && stated.when.is_some() && book.issue.is_none(),
+    }
+}

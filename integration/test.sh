@@ -184,6 +184,8 @@ lints() {
     cargo clippy --release --locked --workspace "${fast[@]}" --all-targets -- -D warnings
     # The test programs that cargo does not run by default.
     cargo clippy --release --locked --workspace "${fast[@]}" --test '*' -- -D warnings
+    # The Rust client as programs get it that were written against a release: without `unstable-types`.
+    cargo clippy --release --locked -p minidlt-client --examples -- -D warnings
     cargo clippy --release --locked --all-targets "${unity_build[@]}" -- -D warnings
 }
 

@@ -201,7 +201,7 @@ pub fn type_in(cluster: &Cluster, script: &str) -> String {
     type_at(cluster.directory.path(), script)
 }
 
-fn type_at(directory: &Path, script: &str) -> String {
+pub fn type_at(directory: &Path, script: &str) -> String {
     let program = binary().parent().expect("its directory").display().to_string();
     let path = format!("{program}:{}", std::env::var("PATH").unwrap_or_default());
     let mut bash = Command::new("bash");
@@ -611,7 +611,7 @@ fn manual_steps_host_a_member() {
 }
 
 /// The pid file of a node that the script starts. Dropping it kills the node.
-struct PidFile(PathBuf);
+pub struct PidFile(pub PathBuf);
 
 impl Drop for PidFile {
     fn drop(&mut self) {

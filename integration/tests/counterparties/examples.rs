@@ -88,3 +88,21 @@ fn food_keeps_its_origin_and_its_receiver() {
     chain.refuses("Farm", "shipment {number: S, to: Farm, status: received}", "submitter of Mill");
     chain.refuses("Farm", "cancel shipment {number: S}", "submitter of Mill");
 }
+
+#[test]
+fn charges_need_both_companies_and_notices_only_the_centre() {
+    let mut pool = Example::start("clearing");
+    let limit = "notice {number: N, kind: limit, company: Alder, amount: '50'}";
+    pool.refuses("Alder", limit, "of Centre");
+    pool.accepts("Centre", limit);
+    let charge = "charge {number: B, creditor: Birch, debtor: Alder, amount: '50', day: 2020-01-01, status: billed}";
+    let settlement = "charge@Birch {number: B, status: settled}";
+    pool.refuses("Cedar", charge, "submitter of Birch");
+    pool.accepts("Birch", charge);
+    pool.refuses("Birch", "charge {number: B, status: approved}", "submitter of Alder");
+    pool.accepts("Alder", "charge@Birch {number: B, status: approved}");
+    pool.refuses("Birch", "charge {number: B, day: 2019-01-01}", "submitter of Alder");
+    pool.refuses("Birch Alder", settlement, "submitter of Centre");
+    pool.accepts("Centre", settlement);
+    pool.refuses("Birch Alder", "cancel charge {number: B}", "correct it with a credit note");
+}

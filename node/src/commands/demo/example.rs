@@ -29,6 +29,8 @@ pub enum Example {
     Securities,
     /// The food chain with balances: nobody ships, mills or delivers more than they have
     MassBalance,
+    /// Three companies and a clearing centre, with credit limits, freezes, value dates and netting in private
+    Clearing,
 }
 
 pub struct Folder {
@@ -72,6 +74,8 @@ impl Example {
             Self::MassBalance => folder!("mass-balance": "network.yaml", "stock.yaml", "ordered.yaml", "lot.yaml",
                 "shipment.yaml", "order.yaml", "delivery.yaml", "harvest.csv", "farm-shipments.csv", "milling.csv",
                 "mill-shipments.csv", "baking.csv", "orders.csv", "deliveries.csv"),
+            Self::Clearing => folder!("clearing": "network.yaml", "clearing.yaml", "notice.yaml", "charge.yaml",
+                "limits.csv", "freeze.csv", "levy.csv", "alder.csv", "birch.csv", "cedar.csv", "late.csv"),
         }
     }
 }

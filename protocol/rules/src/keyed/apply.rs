@@ -148,7 +148,7 @@ impl<'a, R: StateReader + ?Sized> Execution<'a, R> {
         check_standing(edit, entry.as_ref()).map_err(refuse)?;
         let current = entry.map(|entry| self.records.retire(id, entry)).transpose()?;
         if let Some((current, _)) = &current {
-            self.origin.check_replaced(edit, &versions, current).map_err(refuse)?;
+            self.origin.check_replaced(id, edit, &versions, current).map_err(refuse)?;
         }
         let next = self.origin.successor(edit, &versions, current).map_err(refuse)?;
 

@@ -78,12 +78,18 @@ impl<'a> Derivation<'a> {
     /// Whether it is a step under the same version, and changes nothing that parties consent to.
     pub(crate) fn is_agreed_step(&self) -> bool {
         let Some(step) = self.step.filter(|_| !self.versions.is_upgrade()) else { return false };
-        !self.difference.changed.iter().any(|field| self.versions.after.rules.is_term(field, step))
+        let rules = self.versions.after.rules;
+        let keeps_moves = || self.moves().is_ok_and(|[before, after]| before.transfers == after.transfers);
+        !self.difference.changed.iter().any(|field| rules.is_term(field, step))
+            && (!rules.has_conditions() || keeps_moves())
     }
 
     /// Whether it is a creation, an upgrade, or an amendment that increases or redirects a move.
     pub(crate) fn counts_as_new(&self) -> bool {
-        let moves_more = || self.moves().is_ok_and(|[before, after]| after.exceed(before));
+        // What an incomplete move will pay is not known yet.
+        let is_read = |field: &&str| self.versions.after.rules.moves.iter().any(|stated| stated.reads(field));
+        let may_move_more = |after: &Moves| !after.missing.is_empty() && self.difference.changed.iter().any(is_read);
+        let moves_more = || self.moves().is_ok_and(|[before, after]| after.exceed(before) || may_move_more(after));
         self.edit.before.is_none()
             || self.versions.is_upgrade()
             || (self.has_moves() && !self.is_pure_step() && moves_more())
@@ -99,6 +105,7 @@ impl<'a> Derivation<'a> {
         // Most steps change only what the same moves do.
         if let Some((before, content)) = self.edit.before.as_ref().zip(self.edit.content.as_ref())
             && !self.versions.is_upgrade()
+            && !rules.has_conditions()
             && rules.moves.iter().flat_map(Move::read_fields).all(|field| self.difference.keeps(&field))
         {
             let before = Moves::of(rules, self.id, before)?;

@@ -247,6 +247,7 @@ pub(crate) enum BookRefusal {
     Frozen { book: Name, account: String },
     OverLimit { book: Name, account: String, asset: String, available: Decimal, needed: Decimal, limit: Decimal },
     ForcedShortfall { book: Name, account: String, asset: String, available: Decimal, needed: Decimal },
+    ControlWithPayment,
     Date(String),
     ClosedDate { book: Name, date: Day, through: Day },
     FutureDate(Day),
@@ -262,6 +263,8 @@ coded! { BookRefusal:
     ForcedShortfall { book, account, asset, available, needed } => "forced-shortfall",
         "a forced move takes neither credit nor reserved amounts, and without them {account} has {available} of {asset} \
          in book '{book}', and needs {needed}; lower the amount, or cancel the records that reserve it";
+    ControlWithPayment => "control-with-payment",
+        "a record with a limit or a freeze cannot also move an amount; make two records, with 'when' or another type";
     Date(pointer) => "bad-value-date", "{pointer} must be a date from 1970 on, without a time, such as 2026-11-30";
     ClosedDate { book, date, through } => "date-closed",
         "it would change the balances of {date}, and book '{book}' is closed through {through}; make a new record with a \
@@ -284,7 +287,9 @@ fn kind_of_check(error: &ErrorDetail) -> &'static str {
         "type-inactive" => "record-type-suspended",
         "state-dropped" => "bad-step",
         "account-frozen" | "limit-exceeded" | "forced-shortfall" => "shortfall",
-        "bad-value-date" | "date-closed" | "date-in-future" | "condition-undecided" => "bad-move",
+        "control-with-payment" | "bad-value-date" | "date-closed" | "date-in-future" | "condition-undecided" => {
+            "bad-move"
+        }
         "target-upgraded" | "target-version" | "target-cancelled" => "bad-reference",
         _ => "record-does-not-fit",
     }

@@ -1,9 +1,11 @@
 //! The revision that an edit makes of the stored one, unless the two conflict.
 
 use super::{
+    books::Moves,
     changes::are_same,
     edit::Edit,
     entry::Entry,
+    id::RecordId,
     links::references,
     refusal::{EditRefusal, VersionRefusal},
     revision::{Document, Moment, Revision},
@@ -52,10 +54,15 @@ pub(super) fn check_standing(edit: &Edit, current: Option<&Entry>) -> Result<(),
     }
 }
 
+fn hides_moves(rules: &KeyRules, id: &RecordId, before: &Content, current: &Content) -> bool {
+    rules.has_conditions() && before != current && Moves::of(rules, id, before) != Moves::of(rules, id, current)
+}
+
 impl Origin<'_> {
     /// Checks that a revision is what the edit says of it, since its signatures were judged by that.
     pub(super) fn check_replaced(
         &self,
+        id: &RecordId,
         edit: &Edit,
         versions: &EditVersions<'_>,
         current: &Revision,
@@ -70,7 +77,8 @@ impl Origin<'_> {
         let is_as_stated = *edit.owner(&self.author.organisation) == current.owner
             && (!has_moves || consent == current.consent.as_deref())
             && are_same(before, &current.content)
-            && !self.hides_links(versions.before.rules, before, &current.content);
+            && !self.hides_links(versions.before.rules, before, &current.content)
+            && !hides_moves(versions.before.rules, id, before, &current.content);
         if is_as_stated { Ok(()) } else { Err(EditRefusal::OtherContent(current.revision)) }
     }
 

@@ -249,6 +249,11 @@ impl KeyRules {
         !self.moves.is_empty() || has_phases || self.steps().any(|step| step.matches.is_some())
     }
 
+    /// Unlike a pointer, a condition can tell apart two spellings of a content, by its fuel or its very large numbers.
+    pub(crate) fn has_conditions(&self) -> bool {
+        self.moves.iter().any(|stated| stated.when().is_some())
+    }
+
     pub fn steps(&self) -> impl Iterator<Item = &Step> {
         self.states.iter().flat_map(|states| &states.steps)
     }

@@ -195,3 +195,54 @@ fn options_of_rules_5_make_a_block_of_rules_4_invalid() {
     }
     assert!(minidlt_protocol::genesis::check(&Genesis { rules: RulesVersion::FOURTH, ..clearing_genesis() }).is_err());
 }
+
+/// A network in which the type `charge` has these moves, and `held` does nothing.
+fn with_charges(moves: Value) -> Market {
+    let mut genesis = clearing_genesis();
+    let rules = genesis.record_types.get_mut(&name("charge")).unwrap().keyed.as_mut().unwrap();
+    rules.moves = serde_json::from_value(moves).unwrap();
+    let states = rules.states.as_mut().unwrap();
+    states.pending.clear();
+    states.steps[0].fields.push("later".into());
+    let mut market = Market(Food::of(genesis));
+    market.must(&[CENTRE], notice("limit", "Org01", 100), &[]);
+    market
+}
+
+fn payment(fields: Value) -> Value {
+    with(json!({"book": "clearing", "asset": "EUR", "from": "/from", "to": "/to", "amount": "/sum"}), fields)
+}
+
+#[test]
+fn condition_cannot_be_turned_by_a_field_that_it_does_not_read_or_by_another_spelling() {
+    let mut market = with_charges(json!([payment(json!({"when": "self.list.all(x, x > 0 && x < 9)"}))]));
+    market.must(&[SELLER], charge("A", 1, json!({"list": vec![1; 200], "note": "x".repeat(20_000)})), &[SELLER]);
+    let shortened = market.0.set("charge", "A", json!({"note": ""}));
+    assert_eq!(market.send(&[SELLER], shortened, &[SELLER]), "condition-undecided");
+
+    let hidden = payment(json!({"amount": 99, "when": "self.later || self.n > 0"}));
+    let mut market = with_charges(json!([payment(json!({})), hidden]));
+    let [float, integer] = [json!(2_f64.powi(53)), json!(1_u64 << 53)].map(|n| json!({"status": "held", "n": n}));
+    market.must(&[SELLER], charge("A", 1, float), &[SELLER]);
+    let step = market.0.set("charge", "A", with(integer.clone(), json!({"status": "done"})));
+    assert_eq!(market.send(&[OTHER], step.clone(), &[SELLER]), "unsigned");
+    let respelled = Edit { before: charge("A", 1, integer).content, ..step };
+    says(market.send(&[OTHER], respelled, &[SELLER]), "is not that of revision 1");
+}
+
+#[test]
+fn incomplete_move_cannot_be_raised_once_its_type_is_suspended() {
+    for later in [json!({"date": "/later"}), json!({"when": "self.later"})] {
+        let mut market = with_charges(json!([payment(later)]));
+        market.must(&[SELLER], charge("A", 1, json!({"status": "held"})), &[]);
+        assert_eq!(market.change_type("charge", "", json!({"standing": "suspended"})), "ok");
+        assert_eq!(market.send(&[SELLER], market.0.set("charge", "A", json!({"sum": 99})), &[]), "type-inactive");
+    }
+}
+
+#[test]
+fn control_shares_no_record_with_a_payment() {
+    let freeze = json!({"control": "freeze", "book": "clearing", "to": "/to", "amount": 1});
+    let mut market = with_charges(json!([payment(json!({})), freeze]));
+    assert_eq!(market.send(&ADMINS, charge("A", 1, json!({})), &[SELLER]), "control-with-payment");
+}

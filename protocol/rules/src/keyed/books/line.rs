@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::transfer::Transfer;
 use crate::{
+    day::Day,
     keyed::{
         id::{MAX_RECORD_KEY_BYTES, RecordId, check_key},
         refusal::{BookRefusal, EditRefusal},
@@ -51,7 +52,7 @@ impl<'a> Line<'a> {
         }
     }
 
-    /// `None` if the move's condition is false.
+    /// It has no date yet. `None` if the move's condition is false.
     pub fn transfer(&self, id: &RecordId) -> Result<Option<Transfer>, EditRefusal> {
         let stated = self.stated;
         if !applies(stated, self.subject)? {
@@ -71,11 +72,13 @@ impl<'a> Line<'a> {
         if amount < Decimal::ZERO {
             mem::swap(&mut transfer.from, &mut transfer.to);
         }
-        if let Some(written) = stated.date() {
-            let day = |value: Value| value.as_str()?.parse().ok();
-            transfer.set_date(Some(read(written, self.date, day, |pointer| BookRefusal::Date(pointer).into())?));
-        }
         Ok(Some(transfer))
+    }
+
+    pub fn date(&self) -> Result<Option<Day>, EditRefusal> {
+        let day = |value: Value| value.as_str()?.parse().ok();
+        let invalid = |pointer| BookRefusal::Date(pointer).into();
+        self.stated.date().map(|written| read(written, self.date, day, invalid)).transpose()
     }
 
     fn asset(&self, id: &RecordId) -> Result<String, EditRefusal> {

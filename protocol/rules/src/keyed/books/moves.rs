@@ -24,7 +24,8 @@ use minidlt_core::{content::Content, decimal::Decimal, types::Name};
 pub struct Moves {
     pub phase: Phase,
     pub transfers: Vec<Transfer>,
-    /// The pointers that find nothing, each with its list. Their moves are left out. Empty unless it is idle.
+    /// The pointers that find nothing, each with its list. Their moves are left out, unless only the date is missing.
+    /// Empty unless it is idle.
     pub missing: BTreeSet<(String, Option<String>)>,
 }
 
@@ -85,14 +86,27 @@ impl Moves {
         }
     }
 
-    fn add(&mut self, one: &Move, id: &RecordId, line: Line<'_>) -> Result<(), EditRefusal> {
-        match line.transfer(id) {
-            Err(EditRefusal::MoveField(pointer)) if self.phase == Phase::Idle => {
-                _ = self.missing.insert((pointer, one.each.clone()))
-            }
-            other => self.transfers.extend(other?),
+    fn add(&mut self, stated: &Move, id: &RecordId, line: Line<'_>) -> Result<(), EditRefusal> {
+        if let Some(mut transfer) = self.allow_missing(stated, line.transfer(id))? {
+            transfer.set_date(self.allow_missing(stated, line.date())?);
+            self.transfers.push(transfer);
         }
         Ok(())
+    }
+
+    /// An idle record may lack a field until a step sets it.
+    fn allow_missing<T>(
+        &mut self,
+        stated: &Move,
+        read: Result<Option<T>, EditRefusal>,
+    ) -> Result<Option<T>, EditRefusal> {
+        match read {
+            Err(EditRefusal::MoveField(pointer)) if self.phase == Phase::Idle => {
+                self.missing.insert((pointer, stated.each.clone()));
+                Ok(None)
+            }
+            other => other,
+        }
     }
 
     /// Whether an asset is another record than `id`.

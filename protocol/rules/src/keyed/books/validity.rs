@@ -8,7 +8,12 @@ use super::{
     transfer::Transfer,
 };
 use crate::{
-    keyed::{edit::in_place, id::RecordId, links::references, refusal::EditRefusal},
+    keyed::{
+        edit::in_place,
+        id::RecordId,
+        links::references,
+        refusal::{BookRefusal, EditRefusal},
+    },
     registry::{KeyRules, RecordType, Registry, organisation_of, pointer_steps, points_into},
 };
 use minidlt_core::{codec::Json, content::Content, types::Name};
@@ -31,6 +36,11 @@ pub fn check_moves(
         moves.missing.iter().find(|(pointer, each)| !each.iter().chain([pointer]).any(comes_later))
     {
         return Err(EditRefusal::MoveField(pointer.clone()));
+    }
+    // A payer's consent or a closed date would make a control permanent.
+    let controls = moves.transfers.iter().filter(|transfer| transfer.control().is_some()).count();
+    if (1..moves.transfers.len()).contains(&controls) {
+        return Err(BookRefusal::ControlWithPayment.into());
     }
     // Only a name that stands in a reference keeps its link, and so means the same asset in later revisions.
     let named = if rules.references.is_empty() { BTreeSet::new() } else { references(rules, content)? };

@@ -12,6 +12,7 @@ const AUTHORITY: &str = "authority of book";
 /// It signs each change of a limit, a freeze or a forced move. While these count, it also signs as one who has consented.
 pub(super) fn add(approval: &mut Approval, derivation: &Derivation<'_>) -> Result<(), EditRefusal> {
     let [before, _] = derivation.moves()?;
+    let cancels_unposted = derivation.edit.content.is_none() && before.phase != Phase::Posted;
     let has_consented = before.phase != Phase::Idle && !derivation.is_agreed_step();
     let counts = |transfer: &&Transfer| {
         has_consented && transfer.amount > Decimal::ZERO && (before.phase == Phase::Posted || transfer.is_forced())
@@ -19,7 +20,11 @@ pub(super) fn add(approval: &mut Approval, derivation: &Derivation<'_>) -> Resul
     let concerned = before.transfers.iter().filter(counts).chain(derivation.transfers()?);
     for Transfer { book, .. } in concerned.filter(|transfer| transfer.needs_authority()) {
         let authority = derivation.registry.books.get(book).and_then(|book| book.authority());
-        approval.ask(format!("{AUTHORITY} '{book}'"), authority.ok_or(EditRefusal::ConsentForm)?.clone());
+        let authority = authority.ok_or(EditRefusal::ConsentForm)?;
+        // A removed one must not keep the others' amounts reserved.
+        if !(cancels_unposted && authority.needs_removed(derivation.registry)) {
+            approval.ask(format!("{AUTHORITY} '{book}'"), authority.clone());
+        }
     }
     Ok(())
 }

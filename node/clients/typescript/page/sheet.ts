@@ -1,6 +1,6 @@
 /** The records or movements of a statement as a table. */
 
-import type { ProvenMovement, StatementEntry, StatementRecord } from "../src/proofs/statement.js";
+import type { BalanceSummary, ProvenMovement, StatementEntry, StatementRecord } from "../src/proofs/statement.js";
 import { type Numbers, Totals } from "./totals.js";
 
 /** Limit: most records that are kept to be shown. The export has all. */
@@ -12,19 +12,26 @@ const CURRENCIES = new Set<unknown>(Intl.supportedValuesOf("currency"));
 const BEFORE = ["time", "action", "name", "revision"];
 const AFTER = ["other", "documents", "holders", "destroyed", "author", "block", "transaction"];
 const MOVEMENT = ["time", "type", "key", "owner", "revision", "counterparty", "amount", "balance", "reserved"];
+const CONTROL = ["time", "type", "key", "owner", "revision", "change"];
 
 export class Sheet {
   count = 0;
   hasDocuments = false;
   hasMoreFields = false;
   title: "Records" | "Movements" = "Records";
+  /** Known once all of the proof is read. */
+  balance: BalanceSummary | undefined;
   readonly first: (StatementEntry | ProvenMovement)[] = [];
   readonly totals = new Totals();
   readonly #fields = new Set<string>();
+  #hasDates = false;
+  #hasForced = false;
 
   add(entry: StatementEntry | ProvenMovement): void {
     if ("amount" in entry) {
       this.title = "Movements";
+      this.#hasDates ||= entry.date !== undefined;
+      this.#hasForced ||= entry.forced === true;
       if (this.count++ < MAX_ROWS) this.first.push(entry);
       return;
     }
@@ -45,7 +52,7 @@ export class Sheet {
   }
 
   get columns(): string[] {
-    if (this.title === "Movements") return [...MOVEMENT, "block", "transaction"];
+    if (this.title === "Movements") return [...this.#movementColumns(), "block", "transaction"];
     const isTaken = (field: string) => BEFORE.includes(field) || AFTER.includes(field);
     return [...BEFORE, ...[...this.#fields].map((field) => (isTaken(field) ? `content.${field}` : field)), ...AFTER];
   }
@@ -53,9 +60,28 @@ export class Sheet {
   /** Each has a value for each of the columns. */
   rows(entry: StatementEntry | ProvenMovement): unknown[][] {
     if ("records" in entry) return entry.records.map((record) => this.#row(entry, record));
-    const { created, after, height } = entry;
-    const cells: Record<string, unknown> = { ...entry, ...after, time: created.toISOString(), block: height };
+    const time = entry.created.toISOString();
+    const cells: Record<string, unknown> = {
+      ...entry,
+      ...entry.after,
+      time,
+      block: entry.height,
+      // A reservation has none.
+      value_date: entry.amount === "0" ? undefined : (entry.date ?? time.slice(0, 10)),
+      change: entry.amount,
+      limit: entry.after.balance,
+      freezes: entry.after.balance,
+    };
     return [this.columns.map((column) => cells[column])];
+  }
+
+  #movementColumns(): string[] {
+    const { control, value_date } = this.balance ?? {};
+    if (control) return [...CONTROL, control === "limit" ? "limit" : "freezes"];
+    const columns = [...MOVEMENT];
+    if (this.#hasDates || value_date) columns.unshift("value_date");
+    if (this.#hasForced) columns.push("forced");
+    return columns;
   }
 
   #row(entry: StatementEntry, { action, name, revision, content }: StatementRecord): unknown[] {

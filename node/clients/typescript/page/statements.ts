@@ -26,7 +26,9 @@ export async function checkStatement(file: File, verifier: Verifier, genesis: st
   const begin = () => beginPass(verifier, genesis);
   const [pass, sheet] = [await begin(), new Sheet()];
   for await (const piece of withProgress(file)) for (const entry of pass.read(piece, true)) sheet.add(entry);
-  return [verifiedFile(pass.end(), file, begin, () => withProgress(file)), sheet];
+  const summary = pass.end();
+  if (summary.subject === "balance") sheet.balance = summary;
+  return [verifiedFile(summary, file, begin, () => withProgress(file)), sheet];
 }
 
 /** The browser draws the page while it reads the next piece. */
@@ -49,6 +51,7 @@ export function showStatement(statement: Verified, sheet: Sheet, network: string
   const { says, caveats, network: id } = statement.summary;
   const limits = [...caveats, "It is not proven that what the records say is true."];
   const facts = create("dl", [
+    ...showFinality(statement),
     create("dt", "Proven by"),
     create("dd", `The signatures of the validators of ${network}, verified from its genesis: ${id}`),
     create("dt", "Not shown or not proven"),
@@ -60,6 +63,14 @@ export function showStatement(statement: Verified, sheet: Sheet, network: string
   // The name of an account keeps its case.
   const proven = create("p", visible(`${says.replace(/^all /, "All ").replace(/^there /, "There ")}.`));
   return [proven, facts, ...(sheet.count > 0 ? [...showTotals(sheet), ...showRecords(statement, sheet)] : [])];
+}
+
+function showFinality({ summary }: Verified): HTMLElement[] {
+  if (summary.subject !== "balance" || summary.value_date === undefined) return [];
+  const status = summary.final
+    ? `Final: ${summary.value_date} is closed, so this balance can never change.`
+    : `Not final: ask for a new proof once ${summary.value_date} is closed.`;
+  return [create("dt", "Status"), create("dd", status, "verdict")];
 }
 
 function showTotals({ totals, hasMoreFields }: Sheet): HTMLElement[] {

@@ -141,6 +141,15 @@ fn python_client_loads_amends_and_proves_records_with_a_key() {
 }
 
 #[test]
+fn clients_clear_a_private_ring_close_a_month_and_freeze_an_account() {
+    let cluster = Cluster::start(4, Mode::Bft);
+    let program = root().join("integration/clients/clearing.py");
+    run(python_client(&cluster).arg(program).arg(cluster.network().join("users")));
+    let test = root().join("node/clients/typescript/test/clearing.test.mjs");
+    run(node(&cluster).args(["--test", TEST_TIMEOUT]).arg(test).env("TEST_USER", cluster.user("trader")));
+}
+
+#[test]
 fn python_client_proposes_declines_and_signs() {
     let cluster = Cluster::start(4, Mode::Bft);
     let program = root().join("integration/clients/agreement.py");

@@ -14,6 +14,7 @@ import { type Signer, sign, signAny } from "./encoding/transaction.js";
 import { isBytes } from "./encoding/values.js";
 import { BadDraft, LedgerError, type Refused, Untrusted } from "./errors.js";
 import { Book } from "./keyed/book.js";
+import { restoreMoves } from "./keyed/listed-types.js";
 import type { Payment } from "./keyed/load.js";
 import { Privacy } from "./keyed/privacy.js";
 import type { Edit, Fields } from "./keyed/record.js";
@@ -721,7 +722,9 @@ export class Ledger {
   async entries<Kind extends keyof Kinds>(kind: Kind): Promise<readonly Kinds[Kind]["listed"][]> {
     const listed = await this.#connection.json<Record<string, Kinds[Kind]["listed"][]>>(route`/v1/${kind}`);
     // The list is the only member, and its name is that of the kind.
-    return Object.values(listed)[0] ?? [];
+    const entries = Object.values(listed)[0] ?? [];
+    if (kind === "record-types") restoreMoves(entries as api.ListedRecordType[]);
+    return entries;
   }
 
   /**

@@ -20,7 +20,7 @@ def signed_form(value: Any, path: str = "", depth: int = 0) -> Any:
             for name, member, place in fields(value, path, depth)
             # The API shows a type without indexes with an empty list, which is never signed.
             if (member is not None or name in _NULLABLE) and not (name in _OPTIONAL_LISTS and member in ([], ()))
-            if not (name == "always" and member is False)
+            if not (name in _FLAGS and member is False)
         }
     if isinstance(value, list | tuple):
         return [signed_form(one, place, depth + 1) for one, place in elements(value, path, depth)]
@@ -64,6 +64,19 @@ def _decision(value: Any, _path: str) -> dict[str, Any]:
     return {**value, **hashes, "follows": bytes.fromhex(value["follows"]), "extracts": extracts}
 
 
+def _move(move: Mapping[str, Any]) -> dict[str, Any]:
+    # A `from` or `to` of None stays, and is refused: without it, the move would issue or consume.
+    stated = {
+        name: value
+        for name, value in move.items()
+        if not (name in _MOVE_OPTIONS and value is None) and not (name in _FLAGS and value is False)
+    }
+    return {**stated, "amount": str(move.get("amount", ""))}
+
+
+# Signed only if true.
+_FLAGS = {"always", "dated", "forced", "signed"}
+_MOVE_OPTIONS = {"control", "date", "forced", "signed", "when"}
 # In evidence, these tell something also when they are null.
 _NULLABLE = {"block", "polka_round"}
 _OPTIONAL_LISTS = {"checks", "indexes", "moves", "pending", "posted", "readers", "serials"}
@@ -79,8 +92,7 @@ _READERS: dict[str, Callable[[Any, str], Any]] = {
     "content": content,
     "contents": _contents,
     "decide": _decision,
-    # A `from` or `to` of None stays, and is refused: without it, the move would issue or consume.
-    "moves": lambda moves, path: plain([{**one, "amount": str(one.get("amount", ""))} for one in moves], path),
+    "moves": lambda moves, path: plain([*map(_move, moves)], path),
     # Its members are fields of records, whatever they are called.
     "references": plain,
     "schema": content,

@@ -43,7 +43,8 @@ class Statement:
     genesis: str = field(repr=False)
     details: dict[str, Any]
     """What was proven, as JSON: the `type`, the period or the record, the `disclosed` fields and the `counts`.
-    For a balance: `book`, `account`, `asset`, `since`, `at`, `opening`, `closing`, and a private book's `keeper`."""
+    For a balance: `book`, `account`, `asset`, `since`, `at`, `opening`, `closing`, and a private book's `keeper`.
+    If asked for, also the `control`, or the `value_date` and whether the balance is `final`."""
 
     @property
     def says(self) -> str:

@@ -95,7 +95,7 @@ def with_decimals(value: Json, name: str = "") -> Json:
         return {key: with_decimals(one, key) for key, one in value.items()}
     if isinstance(value, list):
         return [with_decimals(one) for one in value]
-    return Decimal(value) if name in {"amount", "available", "balance", "reserved"} else value
+    return Decimal(value) if name in {"amount", "available", "balance", "limit", "reserved"} else value
 
 
 def _time(value: date, path: str) -> str:

@@ -63,11 +63,13 @@ const objectOf =
 
 /** Members that the API shows as `null`, `[]` or `false`, and that are signed only with a value. */
 const OPTIONAL = new Set(["before", "checks", "content", "indexes", "keyed", "match", "private", "tally"]);
+const BOOK_OPTIONS = new Set(["authority", "control", "date", "dated", "forced", "signed", "when"]);
+const FLAGS = new Set(["always", "dated", "forced", "signed", "tally"]);
 const OPTIONAL_LISTS = new Set(["checks", "indexes", "moves", "pending", "posted", "readers", "serials"]);
 const isLeftOut = ([name, member]: [string, unknown]) =>
-  (OPTIONAL.has(name) && member === null) ||
+  ((OPTIONAL.has(name) || BOOK_OPTIONS.has(name)) && member === null) ||
   (OPTIONAL_LISTS.has(name) && Array.isArray(member) && member.length === 0) ||
-  (["always", "tally"].includes(name) && member === false);
+  (FLAGS.has(name) && member === false);
 
 /** How members are encoded that JSON shows in another form. */
 const READERS: Readonly<Record<string, Reader>> = {

@@ -2,6 +2,7 @@
 
 import type * as api from "../api.js";
 import type { EndorseOptions } from "../options.js";
+import type { Control } from "../proofs/statement.js";
 import { timeOf } from "../queries/search.js";
 import { nodesForBook } from "../queries/statements.js";
 import type { Committed } from "../submissions/submission.js";
@@ -25,6 +26,17 @@ export interface BalancesOptions {
   readonly zero?: boolean;
   /** List the amount outstanding of each asset. */
   readonly outstanding?: boolean;
+  /** In a dated book: count only movements dated up to this day, and no reservations, limits or freezes. */
+  readonly valueDate?: string | undefined;
+}
+
+export interface MovementsOptions {
+  readonly since?: When;
+  readonly until?: When;
+  /** In a dated book: the last value date. Then `since` is one, too, and the result tells whether it is `final`. */
+  readonly valueDate?: string | undefined;
+  /** The history of the account's credit limit, or of the number of its freezes. For a freeze, the asset is empty. */
+  readonly control?: Control | undefined;
 }
 
 /** One book. Amounts are exact decimal text. */
@@ -39,8 +51,9 @@ export class Book {
   }
 
   /**
-   * Sets the book, such as `define({ decimals: 2, issue })`. Only `issue` can change later.
+   * Sets the book, such as `define({ decimals: 2, issue })`.
    *
+   * Only a new book can get an `authority`, or be `dated`. Later, only `issue` and `authority` can be replaced.
    * With a `keeper`, it is private. Then a party's node has only its own accounts, and refuses to show others.
    */
   async define(
@@ -49,16 +62,37 @@ export class Book {
   ): Promise<Committed> {
     const { books } = await this.#session.connection.json<api.Books>("/v1/books");
     const revision = books.find(({ name }) => name === this.name)?.revision;
-    const book: api.SetBook = { spend: "submitter", ...definition, name: this.name };
+    const book: api.SetBook & Pick<api.Book, "closed_through"> = { spend: "submitter", ...definition, name: this.name };
+    // A listed book has it, but only a closing sets it.
+    delete book.closed_through;
     if (revision !== undefined) book.revision = revision;
     return (await this.#session.send({ change: { set_book: book } }, options)).committed();
   }
 
+  /** As the authority of a dated book, makes its balances final through a past day. This cannot be undone. */
+  async close(through: string, options: EndorseOptions = {}): Promise<Committed> {
+    return (await this.#session.send({ change: { close_book: { name: this.name, through } } }, options)).committed();
+  }
+
   /** Yields balances by account and asset, all as of one moment. */
   async *balances(options: BalancesOptions = {}): AsyncGenerator<api.AccountBalance, void> {
-    known(options, { account: true, asset: true, at: true, height: true, zero: true, outstanding: true });
-    const { at, zero, outstanding } = options;
-    const query = { ...options, at: whenOf(at, "at"), zero: zero?.toString(), outstanding: outstanding?.toString() };
+    known(options, {
+      account: true,
+      asset: true,
+      at: true,
+      height: true,
+      zero: true,
+      outstanding: true,
+      valueDate: true,
+    });
+    const { at, zero, outstanding, valueDate, ...filters } = options;
+    const query = {
+      ...filters,
+      value_date: valueDate,
+      at: whenOf(at, "at"),
+      zero: zero?.toString(),
+      outstanding: outstanding?.toString(),
+    };
     for await (const page of pagesOf(this.#reader<api.Balances>("balances", query))) yield* page.balances;
   }
 
@@ -66,7 +100,7 @@ export class Book {
   async balance(
     account: string,
     asset: string,
-    options: Pick<BalancesOptions, "at" | "height"> = {},
+    options: Pick<BalancesOptions, "at" | "height" | "valueDate"> = {},
   ): Promise<api.AccountBalance> {
     for await (const one of this.balances({ ...options, account, asset })) if (one.account === account) return one;
     return { account, asset, balance: "0", reserved: "0", available: "0" };
@@ -76,12 +110,20 @@ export class Book {
   async movements(
     account: string | null,
     asset: string,
-    options: { readonly since?: When; readonly until?: When } = {},
+    options: MovementsOptions = {},
   ): Promise<Omit<api.Movements, "movements" | "next"> & { movements: AsyncGenerator<api.AccountMovement, void> }> {
-    const { since, until } = known(options, { since: true, until: true });
-    const period = { since: whenOf(since, "since"), until: whenOf(until, "until") };
-    const read = this.#reader<api.Movements>("movements", { ...period, account: account ?? undefined, asset });
-    const { movements, next, ...summary } = await read({});
+    const { since, until, valueDate, control } = known(options, {
+      since: true,
+      until: true,
+      valueDate: true,
+      control: true,
+    });
+    const period = { since: whenOf(since, "since"), until: whenOf(until, "until"), value_date: valueDate };
+    const read = this.#reader<api.Movements>("movements", { ...period, account: account ?? undefined, asset, control });
+    let first = await read({});
+    // For a very busy account, a node needs several requests to sum the balances.
+    while (first.summing && first.next) first = await read({ after: first.next });
+    const { movements, next, ...summary } = first;
     async function* all(): AsyncGenerator<api.AccountMovement, void> {
       yield* movements;
       if (next) for await (const page of pagesOf(({ after }) => read({ after: after ?? next }))) yield* page.movements;

@@ -77,9 +77,23 @@ export interface LoadReport {
 
 /** What edits do to an account. */
 export interface Payment {
-  readonly kind: "pay" | "receive" | "reserve" | "release" | "issue";
+  readonly kind:
+    | "pay"
+    | "receive"
+    | "reserve"
+    | "release"
+    | "issue"
+    | "raise-limit"
+    | "lower-limit"
+    | "freeze"
+    | "unfreeze"
+    | "forced-pay"
+    | "forced-refund"
+    | "forced-reserve"
+    | "forced-release";
   readonly book: string;
   readonly account: string;
+  /** Empty for a freeze, whose `amount` is the number of freezes. */
   readonly asset: string;
   readonly amount: string;
   /** The state in which it happens. `null`: at once. */

@@ -69,7 +69,10 @@ export interface HistorySummary extends SummaryFacts {
 /** What a sound statement proves. Its `subject` tells which members it has. */
 export type StatementSummary = PeriodSummary | HistorySummary;
 
-/** An account had the `closing` balance `at` that time, or else after the block `height`. */
+/** What a book's authority can put on an account. */
+export type Control = "limit" | "freeze";
+
+/** An account had the `closing` balance `at` that time, by that `value_date`, or else after the block `height`. */
 export interface BalanceSummary extends Omit<SummaryFacts, "type" | "disclosed" | "counts"> {
   readonly subject: "balance";
   readonly book: string;
@@ -87,6 +90,13 @@ export interface BalanceSummary extends Omit<SummaryFacts, "type" | "disclosed" 
   readonly movements: number;
   /** Whether the account ever had a movement of the asset. */
   readonly used: boolean;
+  readonly value_date?: string;
+  /** With `value_date`: whether that day is closed, so that the balance never changes. */
+  readonly final?: boolean;
+  /** The closing that made it final. Its time is in ms. */
+  readonly closed_by?: Readonly<{ through: string; transaction: string; height: number; created: number }>;
+  /** If given, the figures are the credit limit, or the number of freezes. */
+  readonly control?: Control;
 }
 
 export type ProvenMovement = Omit<api.AccountMovement, "created"> & { readonly created: Date };

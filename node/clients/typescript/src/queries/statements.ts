@@ -5,7 +5,7 @@ import { platform } from "#platform";
 
 import { BadProof, LedgerError, lost } from "../errors.js";
 import type { Receive, User } from "../platform.js";
-import type { BalanceProof, BalanceSummary, Pass, Statement, StatementSummary } from "../proofs/statement.js";
+import type { BalanceProof, BalanceSummary, Control, Pass, Statement, StatementSummary } from "../proofs/statement.js";
 import { READ_OPTIONS, type ReadOptions, passWith, statementOf } from "../proofs/statement-file.js";
 import { type Names, known } from "../support/option-names.js";
 import { type Connection, type Request, route } from "../transport/connection.js";
@@ -31,11 +31,16 @@ export interface PeriodOptions extends StatementOptions {
 export interface BalanceProofOptions extends Omit<StatementOptions, "disclose"> {
   /** Without its sub-accounts. If left out, the amount outstanding. */
   readonly account?: string | undefined;
+  /** Empty for a freeze. */
   readonly asset: string;
   /** Also prove all movements from this time on. */
   readonly since?: Date | string | undefined;
   /** The ledger must have a later block. Default: the latest state. */
   readonly at?: Date | string | undefined;
+  /** In a dated book, instead of `at`. Then `since` is a value date, too, and the summary tells whether it is `final`. */
+  readonly valueDate?: string | undefined;
+  /** Prove the account's credit limit, or the number of its freezes. */
+  readonly control?: Control | undefined;
 }
 
 type Summary = StatementSummary | BalanceSummary;
@@ -49,6 +54,8 @@ const BALANCE: Names<BalanceProofOptions> = {
   asset: true,
   since: true,
   at: true,
+  valueDate: true,
+  control: true,
 };
 
 interface Asker {
@@ -108,16 +115,20 @@ export async function nodesForBook({ user, connection }: Asker, book: string): P
 }
 
 export async function fetchBalance(asker: Asker, book: string, options: BalanceProofOptions) {
-  const { account = "", asset } = known(options, BALANCE);
+  const { account = "", valueDate, control } = known(options, BALANCE);
+  const asset = control === "freeze" ? "" : options.asset;
   const [since, at] = [boundOf(options.since, "since", "00:00:00"), boundOf(options.at, "at", "23:59:59.999")];
   const isAnswered = (summary: Summary) =>
     summary.subject === "balance" &&
     summary.account === account &&
     summary.asset === asset &&
+    summary.value_date === valueDate &&
+    summary.control === control &&
     summary.since?.getTime() === since &&
     summary.at?.getTime() === at;
   const path = route`/v1/books/${book}/proof`;
-  const request = { query: { account, asset, since, at }, only: await nodesForBook(asker, book) };
+  const query = { account, asset, since, at, value_date: valueDate, control };
+  const request = { query, only: await nodesForBook(asker, book) };
   return fetchStatement<BalanceProof<Blob | string>>(asker, { type: book, path, request, isAnswered }, options);
 }
 

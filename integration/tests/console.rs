@@ -56,6 +56,11 @@ fn console_handles_proposals_forms_and_sample_sheets() {
     run(&mut tests(&network(), &["inbox", "forms", "sample"], "trader"));
 }
 
+#[test]
+fn console_limits_freezes_and_closes_a_book() {
+    run(&mut tests(&network(), &["authority"], "trader"));
+}
+
 /// A test that sets so many nodes up itself.
 fn with_own_nodes(name: &str, nodes: usize) -> Command {
     let mut command = Command::new("node");

@@ -4,6 +4,7 @@ import type { Draft, api } from "minidlt/browser";
 import type { ComponentChildren } from "preact";
 
 import { enumerate, nameOf } from "../formats/words.js";
+import { AUTHORITY_POWERS } from "../registry/authority.js";
 import { CertificateView, RevokedCertificates } from "../registry/certificate-view.js";
 import { entriesInWords } from "../registry/key-rules.js";
 import { purposeOf, rulesVersion } from "../registry/policy.js";
@@ -148,9 +149,12 @@ function compareChange(change: api.Change, registry: Registry): Difference {
   }
   if (set_book) {
     const entry = registry.books.find(({ name }) => name === set_book.name);
-    const note = "Once a book exists, only the signers of an issue can be changed.";
+    const note = set_book.authority
+      ? `The authority ${AUTHORITY_POWERS}. Once the book exists, the authority and the signers of an issue can be replaced, but nothing else.`
+      : "Once a book exists, only the signers of an issue can be changed.";
     return { note, rows: bookRows(set_book, entry), revisions: [set_book.revision, entry?.revision] };
   }
+  if (change.close_book) return closing(change.close_book, registry);
   if (set_record_type === undefined) return { rows: [] };
   const { name, schema, revision } = set_record_type;
   const entry = registry.recordTypes.find((type) => type.name === name);
@@ -165,6 +169,13 @@ function compareChange(change: api.Change, registry: Registry): Difference {
       ),
     }),
     revisions: [revision, entry?.revision],
+  };
+}
+
+function closing({ name, through }: api.CloseBook, { books }: Registry): Difference {
+  return {
+    note: "The balances up to this value date become final, and corrections need a later date. A closing cannot be undone.",
+    rows: [{ what: "Closed through", now: books.find((book) => book.name === name)?.closed_through, then: through }],
   };
 }
 

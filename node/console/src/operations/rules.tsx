@@ -26,17 +26,23 @@ export function policyRow(
 }
 
 export function bookRows(set: api.SetBook | api.Book, now?: api.Book): readonly FieldComparison[] {
+  const before = now && bookFacts(now, ", now");
+  return bookFacts(set, "").map(([what, then], at) => ({ what, then, now: before?.[at]?.[1] }));
+}
+
+function bookFacts(book: api.SetBook | api.Book, when: string) {
+  const { decimals, assets, keeper, spend = "submitter", issue, authority, dated } = book;
   const issuer = "Who has to sign an issue";
-  const factsOf = ({ decimals, assets, keeper, spend = "submitter", issue }: typeof set, when: string) =>
-    Object.entries({
-      "Who sees the balances": keeper ? `its keeper ${keeper}, and each party its own` : "all members",
-      Decimals: decimals,
-      Assets: assets ? `the records of type ${assets}` : "any text",
-      "Who has to sign a payment": `${aRole(spend)} of the payer`,
-      [issuer]: issue ? <PolicyTree policy={issue} label={issuer + when} /> : "the signers of the asset’s record",
-    });
-  const before = now && factsOf(now, ", now");
-  return factsOf(set, "").map(([what, then], at) => ({ what, then, now: before?.[at]?.[1] }));
+  const defaultIssuer = authority && !assets ? "the authority" : "the signers of the asset’s record";
+  return Object.entries({
+    "Who sees the balances": keeper ? `its keeper ${keeper}, and each party its own` : "all members",
+    Decimals: decimals,
+    Assets: assets ? `the records of type ${assets}` : "any text",
+    "Who has to sign a payment": `${aRole(spend)} of the payer`,
+    [issuer]: issue ? <PolicyTree policy={issue} label={issuer + when} /> : defaultIssuer,
+    Authority: authority ? <PolicyTree policy={authority} label={`Authority${when}`} /> : "none",
+    "Value dates": dated ? "yes" : "no",
+  });
 }
 
 /** What is set of a record type besides the fields of one that is there. */

@@ -147,6 +147,7 @@ function changeTitle(change: api.Change): string {
     return ca === undefined ? `Drop the former CA of ${organisation}` : `Replace the CA of ${organisation}`;
   }
   if (set_book) return `${set_book.revision === undefined ? "Create" : "Change"} book ${set_book.name}`;
+  if (change.close_book) return `Close book ${change.close_book.name} through ${change.close_book.through}`;
   if (set_policy) {
     const version = rulesVersion(set_policy.name);
     if (version === undefined) return `Set policy ${set_policy.name}`;

@@ -106,17 +106,39 @@ function References({ of }: { readonly of: readonly (readonly [field: string, ty
   );
 }
 
-function moveItem({ book, asset, from, to, amount, each }: api.Move) {
-  const value = (text: string) => (text.startsWith("/") ? <code>{visible(text)}</code> : <bdi>{quoted(text)}</bdi>);
+function moveItem(move: api.Move) {
+  const { book, each, date, when, signed, forced } = move;
   return (
     <li>
-      {from ? (to ? "Transfers" : "Consumes") : "Issues"} {value(amount)} of{" "}
-      {asset ? value(asset) : "the record itself"}
-      {from && [" from ", value(from)]}
-      {to && [" to ", value(to)]} in book <a href={href("balances", book)}>{book}</a>
-      {each && [", for each item of ", value(each)]}
+      {moveEffect(move)} in book <a href={href("balances", book)}>{book}</a>
+      {date && [", with value date ", moveValue(date)]}
+      {each && [", for each item of ", moveValue(each)]}
+      {when && [", only if ", <code class="lines">{visible(when)}</code>]}
+      {signed && <p>A negative amount {negativeEffect(move)}.</p>}
+      {forced && (
+        <p>
+          <Mark tone="warn">forced</Mark> The book’s authority signs instead of the payer.
+        </p>
+      )}
     </li>
   );
+}
+
+function moveEffect({ asset, from, to = "", amount, control }: api.Move): ComponentChildren {
+  const quantity = [moveValue(amount), " of ", asset ? moveValue(asset) : "the record itself"];
+  if (control === "freeze") return ["Freezes the account ", moveValue(to)];
+  if (control === "limit") return ["Adds ", quantity, " to the credit limit of ", moveValue(to)];
+  const verb = from ? (to ? "Transfers " : "Consumes ") : "Issues ";
+  return [verb, quantity, from && [" from ", moveValue(from)], to && [" to ", moveValue(to)]];
+}
+
+function negativeEffect({ from, to }: api.Move): string {
+  if (from && to) return "swaps payer and receiver";
+  return from ? "is issued instead" : "is consumed instead";
+}
+
+function moveValue(text: string) {
+  return text.startsWith("/") ? <code>{visible(text)}</code> : <bdi>{quoted(text)}</bdi>;
 }
 
 function checkList(checks: readonly api.Check[], other: Pick<KeyedType, "checks"> | undefined) {

@@ -2,6 +2,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import uPlot from "uplot";
 import "uplot/dist/uPlot.min.css";
 
+import { DAY_MS, dayOf } from "../formats/days.js";
 import { clock } from "./time.js";
 
 const HEIGHT = 180;
@@ -10,7 +11,16 @@ const MINUTE = 60;
 /** A node that has just started would otherwise have a chart of one minute. */
 const LEAST_SPAN = 15 * MINUTE;
 const STEPS = [1, 2, 5, 10, 15, 30, 60, 120].map((minutes) => minutes * MINUTE);
+const DAY_STEPS = [1, 2, 7, 14, 28, 91, 364, 1820, 7280, 36_400].map((days) => (days * DAY_MS) / 1000);
 const CLOCK = new Intl.DateTimeFormat(undefined, { hour: "2-digit", minute: "2-digit" });
+
+const RECENT: uPlot.Axis = {
+  incrs: STEPS,
+  space: 80,
+  values: (_, ticks) => ticks.map((at) => CLOCK.format(at * 1000)),
+};
+const HISTORY: uPlot.Axis = { space: 170, values: (_, ticks) => ticks.map((at) => clock(at * 1000)) };
+const DAYS: uPlot.Axis = { incrs: DAY_STEPS, space: 90, values: (_, ticks) => ticks.map((at) => dayOf(at * 1000)) };
 
 export interface Line {
   /** The colour, by its name in `app.css`. */
@@ -33,10 +43,12 @@ export interface ChartProps {
   readonly onPoint?: (index: number | undefined) => void;
   /** Each value holds until the next, and they may span years. */
   readonly isHistory?: boolean;
+  /** The times are days in UTC, whatever the reader's zone. */
+  readonly isDaily?: boolean;
 }
 
 /** Lines over time. The numbers must also stand elsewhere, as text. */
-export function Chart({ label, times, lines, write, least, onPoint, isHistory }: ChartProps) {
+export function Chart({ label, times, lines, write, least, onPoint, isHistory, isDaily }: ChartProps) {
   const place = useRef<HTMLDivElement>(null);
   const [plot, setPlot] = useState<uPlot>();
   const data = [times, ...lines.map(({ values }) => values)] as uPlot.AlignedData;
@@ -57,19 +69,11 @@ export function Chart({ label, times, lines, write, least, onPoint, isHistory }:
         legend: { show: false },
         cursor: { y: false, sync: { key: "activity" }, drag: { x: false, y: false } },
         scales: {
-          x: { range: (_, from, to) => [isHistory ? from : Math.min(from, to - LEAST_SPAN), to] },
-          y: { range: (_, __, most) => [0, Math.max(most * 1.1, least)] },
+          x: { time: !isDaily, range: (_, from, to) => [isHistory ? from : Math.min(from, to - LEAST_SPAN), to] },
+          y: { range: (_, lowest, most) => [Math.min(lowest * 1.1, 0), Math.max(most * 1.1, least)] },
         },
         axes: [
-          isHistory
-            ? { ...axis, size: 28, space: 170, values: (_, at) => at.map((at) => clock(at * 1000)) }
-            : {
-                ...axis,
-                size: 28,
-                incrs: STEPS,
-                space: 80,
-                values: (_, at) => at.map((at) => CLOCK.format(at * 1000)),
-              },
+          { ...axis, size: 28, ...(isDaily ? DAYS : isHistory ? HISTORY : RECENT) },
           { ...axis, size: 56, space: 36, values: (_, values) => values.map(write) },
         ],
         series: [{}, ...lines.map((line) => ({ ...seriesOf(line), ...stepped }))],

@@ -22,7 +22,7 @@ interface PagesProps<Page> {
 }
 
 /** Give it the query as its key, so that no amount is shown under another query's filters. */
-export function Pages<Page extends Pick<api.Balances, "next">>({
+export function Pages<Page extends Pick<api.Movements, "next" | "summing">>({
   path,
   query,
   isFirstOnly,
@@ -30,7 +30,10 @@ export function Pages<Page extends Pick<api.Balances, "next">>({
 }: PagesProps<Page>) {
   const load = async (signal: AbortSignal) => {
     const read = (after?: string) => getWhenReady<Page>(withQuery(`/v1/books/${path}`, { ...query, after }), signal);
-    const pages: [Page, ...Page[]] = [await read()];
+    let first = await read();
+    // For a very busy account, the node needs several requests to sum the balances.
+    while (first.summing && first.next) first = await read(first.next);
+    const pages: [Page, ...Page[]] = [first];
     for (const { next } of pages) if (next && !isFirstOnly && pages.length < MAX_PAGES) pages.push(await read(next));
     return pages;
   };

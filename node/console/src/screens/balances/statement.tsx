@@ -1,113 +1,114 @@
-/** The movements of one asset in one account. The empty account is the amount outstanding. */
+/** The history of one balance, credit limit or freeze. The empty account is the amount outstanding. */
 
-import { type api, visible } from "minidlt/browser";
+import { type Control, type api, visible } from "minidlt/browser";
 import { useState } from "preact/hooks";
 
 import { href } from "../../browser/router.js";
-import { ROUNDED, bookAmount } from "../../formats/amounts.js";
 import { useSession } from "../../ledger/session.js";
 import { StatementButton, StatementForm } from "../../statements/dialog.js";
-import { Fact } from "../../ui/fact.js";
 import { Checkbox, DAY_INPUT, InputField } from "../../ui/inputs.js";
-import { usePage } from "../../ui/pager.js";
 import { RecordLink } from "../../ui/record-link.js";
-import { Table } from "../../ui/table.js";
-import { Time } from "../../ui/time.js";
-import { Chart } from "../../ui/time-chart.js";
-import { Pages, ROWS } from "./pages.js";
+import { FIGURES, Movements } from "./movements.js";
+import { Pages } from "./pages.js";
 
-const MIN_MARGIN_MS = 5000;
-/** What a private book has in place of the key of a record that was destroyed. */
-const PRIVATE_ID = /^[0-9a-f]{64}$/;
+interface StatementProps {
+  readonly book: string;
+  readonly entry: api.Book;
+  readonly account: string;
+  readonly asset: string;
+  readonly valueDate: string | undefined;
+  readonly control: Control | undefined;
+}
 
-type StatementProps = Readonly<Record<"book" | "account" | "asset", string> & { entry: api.Book }>;
-
-export function AccountStatement({ book, account, asset, entry: { assets, keeper } }: StatementProps) {
-  const { ledger } = useSession();
-  const [[since, setSince], [until, setUntil]] = [useState(""), useState("")];
-  const [hasMovements, setHasMovements] = useState(true);
-  const query = { asset, account: account || undefined, since: since || undefined, until: until || undefined };
-  const proven = { account, asset, ...(hasMovements && { since: since || new Date(0) }), ...(until && { at: until }) };
+export function AccountStatement(props: StatementProps) {
+  const { book, entry, account, valueDate, control } = props;
+  const asset = control === "freeze" ? "" : props.asset;
+  const [firstDay, setFirstDay] = useState("");
+  const [lastDay, setLastDay] = useState("");
+  const since = firstDay || undefined;
+  const until = lastDay && !valueDate ? lastDay : undefined;
+  const query = { asset, account: account || undefined, since, until, value_date: valueDate, control };
   return (
     <section class="card" aria-label="Statement">
       <div class="head">
         <h2>
-          <bdi>{visible(account || "Outstanding")}</bdi>:{" "}
-          {assets ? <RecordLink to={{ type: assets, name: asset }} /> : <bdi>{visible(asset)}</bdi>}
+          <bdi>{visible(account || "Outstanding")}</bdi>
+          {asset && [
+            ": ",
+            entry.assets ? <RecordLink to={{ type: entry.assets, name: asset }} /> : <bdi>{visible(asset)}</bdi>,
+          ]}
         </h2>
-        <StatementButton label="Proof" title="Proof of the closing balance">
-          <StatementForm
-            name={`${book}-${account || "outstanding"}-${asset}`}
-            fetch={({ onProgress, signal }) => ledger.balanceProof(book, { ...proven, onProgress, signal })}
-          >
-            <p>Anyone with the genesis file can verify it. It also reveals the account’s next and latest balances.</p>
-            <Checkbox label="Include all movements of the period" checked={hasMovements} set={setHasMovements} />
-          </StatementForm>
-        </StatementButton>
+        <ProofButton {...{ ...props, asset, since, until }} />
       </div>
+      {entry.authority && account && <Views {...props} />}
       <div class="row">
-        <InputField label="First day, in UTC" {...DAY_INPUT} set={setSince} />
-        <InputField label="Last day, in UTC" {...DAY_INPUT} set={setUntil} />
+        <InputField label={valueDate ? "First value date" : "First day, in UTC"} {...DAY_INPUT} set={setFirstDay} />
+        {!valueDate && <InputField label="Last day, in UTC" {...DAY_INPUT} value={lastDay} set={setLastDay} />}
       </div>
-      <Pages<api.Movements> key={JSON.stringify(query)} path={`${book}/movements`} query={query}>
-        {(pages) => (
-          <Movements {...pages[0]} movements={pages.flatMap((page) => page.movements)} isPrivate={Boolean(keeper)} />
-        )}
+      <Pages<api.Movements>
+        key={JSON.stringify([query, entry.closed_through])}
+        path={`${book}/movements`}
+        query={query}
+      >
+        {(pages) => {
+          const movements = pages.flatMap((page) => page.movements);
+          return <Movements statement={{ ...pages[0], movements, next: pages.at(-1)!.next }} {...{ entry, control }} />;
+        }}
       </Pages>
     </section>
   );
 }
 
-function Movements({
-  opening,
-  closing,
-  movements,
-  decimals,
-  isPrivate,
-}: api.Movements & { readonly isPrivate: boolean }) {
-  const [shown, pager] = usePage(movements, ROWS);
-  const write = (amount: string) => bookAmount(amount, decimals);
-  const summary = ({ balance, reserved }: api.Balance) =>
-    write(balance) + (reserved === "0" ? "" : `, of which ${write(reserved)} reserved`);
-  // One point for each block, with margins in which the first and the last balance can be seen.
-  const [first, last] = [movements[0]?.created ?? 0, movements.at(-1)?.created ?? 0];
-  const margin = Math.max((last - first) / 20, MIN_MARGIN_MS);
-  const points = new Map([[first - margin, opening.balance]]);
-  for (const { created, after } of movements) points.set(created, after.balance);
-  points.set(last + margin, points.get(last) ?? opening.balance);
-  const rows = shown.map(({ created, transaction, type, key, owner, counterparty, amount, reserved, after }, at) => ({
-    key: String(at),
-    cells: [
-      <a href={href("transaction", transaction)}>
-        <Time ms={created} short />
-      </a>,
-      isPrivate && PRIVATE_ID.test(key) ? (
-        `${type}, content not available`
-      ) : (
-        <RecordLink to={{ type, name: owner ? `${key}@${owner}` : key, key: `${type} ${key}` }} />
-      ),
-      visible(counterparty ?? "–"),
-      ...[amount, reserved, after.balance].map(write),
-    ],
-  }));
+function Views({ book, entry, account, asset, control }: StatementProps) {
+  const [organisation = ""] = account.split("/");
+  const tab = (label: string, view?: Control) => (
+    <a
+      href={href("balances", book, account, asset, ...(view ? [view] : []))}
+      aria-current={view === control || undefined}
+    >
+      {label}
+    </a>
+  );
   return (
     <>
-      <dl>
-        <Fact name="Opening balance">{summary(opening)}</Fact>
-        <Fact name="Closing balance">{summary(closing)}</Fact>
-      </dl>
-      {rows.length > 0 && (
-        <Chart
-          label="Chart: balance over time"
-          times={[...points.keys()].map((ms) => ms / 1000)}
-          lines={[{ colour: "--accent", values: [...points.values()].map(Number), isFilled: true }]}
-          write={(value) => ROUNDED.format(value)}
-          least={10 ** -decimals}
-          isHistory
-        />
+      <nav class="tabs" aria-label="Histories">
+        {asset && tab("Balance")}
+        {asset && !entry.assets && tab("Credit limit", "limit")}
+        {tab("Freezes", "freeze")}
+      </nav>
+      {control === "freeze" && organisation !== account && (
+        <p>
+          The <a href={href("balances", book, organisation, "", "freeze")}>freezes of {visible(organisation)}</a> also
+          stop this account.
+        </p>
       )}
-      <Table columns={["Time", "Record", "Counterparty"]} amounts={["Amount", "Reservation", "Balance"]} rows={rows} />
-      {pager}
     </>
+  );
+}
+
+type ProofProps = StatementProps & Readonly<Record<"since" | "until", string | undefined>>;
+
+function ProofButton({ book, account, asset, valueDate, control, since, until }: ProofProps) {
+  const { ledger } = useSession();
+  const [hasMovements, setHasMovements] = useState(true);
+  const proven = {
+    account,
+    asset,
+    valueDate,
+    control,
+    at: until,
+    ...(hasMovements && { since: since ?? new Date(0) }),
+  };
+  const revealed = valueDate ? "later balances, and can reveal movements of other days" : "next and latest figures";
+  return (
+    <StatementButton label="Proof" title={`Proof of the closing ${FIGURES[control ?? "balance"].toLowerCase()}`}>
+      <StatementForm
+        name={[book, account || "outstanding", asset, valueDate, control].filter(Boolean).join("-")}
+        fetch={({ onProgress, signal }) => ledger.balanceProof(book, { ...proven, onProgress, signal })}
+      >
+        <p>Anyone with the genesis file can verify it. It also reveals the account’s {revealed}.</p>
+        <Checkbox label="Include all movements of the period" checked={hasMovements} set={setHasMovements} />
+      </StatementForm>
+    </StatementButton>
   );
 }

@@ -53,7 +53,7 @@ function rulesOf(type: RecordType, me: Person): readonly Rule[] {
   return steps.flatMap(({ from, to, policy = amend, match }) => {
     const all: Rule = { type, to, values: [[field, from]] };
     if (match) {
-      return [...new Set(moves.flatMap((move) => [move.from, move.to]))].flatMap((account): Rule[] => {
+      return [...new Set(moves.flatMap(consentingAccounts))].flatMap((account): Rule[] => {
         if (!account?.startsWith("/")) return account?.split("/")[0] === own ? [{ ...all, isMatch: true }] : [];
         return [{ ...all, isMatch: true, values: [...all.values, [fieldAt(account), own]] }];
       });
@@ -67,6 +67,12 @@ function rulesOf(type: RecordType, me: Person): readonly Rule[] {
       ...(policy ? [] : [{ ...all, owner: own }]),
     ];
   });
+}
+
+/** Nobody is asked to agree to their own limit, freeze or forced payment. */
+function consentingAccounts({ from, to, forced, control }: api.Move): readonly (string | undefined)[] {
+  if (control) return [];
+  return forced ? [to] : [from, to];
 }
 
 /** Whether the person's organisation can be a party to records of a type. Who submits nothing reads them all. */

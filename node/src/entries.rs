@@ -141,11 +141,17 @@ fn type_line(listed: &ListedRecordType) -> String {
 }
 
 fn book_line(NamedEntry { name, entry }: &NamedEntry<Book>) -> String {
-    let Book { decimals, issue, spend, assets, keeper, revision, .. } = entry;
-    let issue = names(issue.iter().map(|policy| json!(policy)));
+    let Book { decimals, issue, spend, assets, keeper, revision, authority, dated, closed_through } = entry;
+    let issue = match issue {
+        None if authority.is_some() && assets.is_none() => "by its authority".into(),
+        _ => names(issue.iter().map(|policy| json!(policy))),
+    };
+    let mut more = String::from_iter(authority.iter().map(|policy| format!("  authority {}", json!(policy))));
+    more.extend(dated.then_some("  dated"));
+    more.extend(closed_through.map(|day| format!("  closed through {day}")));
     let assets = assets.as_ref().map(|of| format!("  assets {of}")).unwrap_or_default();
     let keeper = keeper.as_ref().map(|keeper| format!("  private, keeper {keeper}")).unwrap_or_default();
-    format!("{name}  decimals {decimals}  issue {issue}  spend {spend}{assets}{keeper}  revision {revision}")
+    format!("{name}  decimals {decimals}  issue {issue}  spend {spend}{assets}{keeper}{more}  revision {revision}")
 }
 
 fn contract_line(NamedEntry { name, entry }: &NamedEntry<Contract>) -> String {

@@ -8,6 +8,7 @@
 
 #![forbid(unsafe_code)]
 
+pub mod book_pages;
 pub mod bookkeeping;
 #[doc(hidden)]
 pub mod comparison;
@@ -29,7 +30,7 @@ pub use minidlt_consensus::{consensus, sync};
 pub use minidlt_core::{
     calendar, canonical_text, codec, crypto, decimal, hiding, limits, merkle, types, verified, vote,
 };
-pub use minidlt_proofs::{membership, receipt, record_proof, state_proof, statement, validator_history};
+pub use minidlt_proofs::{membership, receipt, record_proof, state_proof, statement, validator_history, value_dates};
 pub use minidlt_rules::{
     block, books, day, decision, detail, draft, evidence, failure, governance, inventory, keyed, load, record_type,
     registry, restatement, rows, tagged, tally, transaction, values, withdrawal,

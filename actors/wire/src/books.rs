@@ -6,11 +6,13 @@ use minidlt_protocol::{
         BlockedAccounts, Finding, FindingProof, RestatedAccounts, SkippedChecks, SkippedRoots, UncheckedDecision,
         Worksheet,
     },
-    books::{Balance, BalanceId},
+    books::{Balance, BalanceId, Controls},
+    day::Day,
     decimal::Decimal,
     private::is_false,
     registry::Book,
     types::{Hash, Height, Name},
+    value_dates::DayEnd,
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -29,11 +31,16 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .query::<BalancesQuery>()
             .answers::<Balances>(
                 200,
-                "By account, then by asset. A page may be short or empty, and still have `next`.",
+                "By account, then by asset; those with only a credit limit come first. A page may be short or empty, \
+                 and still have `next`.",
             ),
         of_book("listMovements", "movements", "The statement of an account, for one asset")
             .query::<MovementsQuery>()
-            .answers::<Movements>(200, "The oldest first. Within a transaction, credits come first."),
+            .answers::<Movements>(
+            200,
+            "In the order of commits. Within a transaction, credits come first. By value date, a page may be short \
+                 or empty, and still have `next`.",
+        ),
         of_book("getBookGaps", "gaps", "What this node lacks of a private book")
             .answers::<BookGaps>(200, "For the accounts that the caller's organisation sees."),
         of_book("listFindings", "findings", "The transactions that the keeper of a private book should have refused")
@@ -67,10 +74,14 @@ pub struct BalancesQuery {
     pub at: Option<String>,
     /// As they were after this block. Not with `at`.
     pub height: Option<Height>,
+    /// In a dated book: count only movements with a value date up to this day, and no reservations, limits or freezes.
+    #[cfg(feature = "unstable-types")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub value_date: Option<Day>,
     /// List the amount outstanding of each asset. Not with `account`.
     #[serde(default, skip_serializing_if = "is_false")]
     pub outstanding: bool,
-    /// Include balances of zero.
+    /// Include balances of zero. Those with a reservation, a credit limit or a freeze are always included.
     #[serde(default, skip_serializing_if = "is_false")]
     pub zero: bool,
     /// `next` of the previous page.
@@ -78,6 +89,33 @@ pub struct BalancesQuery {
     /// Most balances of a page.
     #[schemars(range(min = 1, max = PAGE_BALANCES), extend("default" = PAGE_BALANCES))]
     pub limit: Option<usize>,
+}
+
+/// What a page of a dated book says about its days.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct PageDates {
+    /// The last day that the book's authority has closed by now.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub closed_through: Option<Day>,
+    /// That of the query.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub value_date: Option<Day>,
+    /// With `value_date`: whether that day was closed as of this page, so that its figures never change.
+    #[serde(default, rename = "final", skip_serializing_if = "Option::is_none")]
+    pub is_final: Option<bool>,
+}
+
+impl PageDates {
+    pub fn new(book: &Book, end: Option<DayEnd>) -> Self {
+        let closing = end.and_then(|end| end.closing);
+        Self {
+            // The book may have been read a moment before the closing.
+            closed_through: book.closed_through().max(closing.map(|closing| closing.through)),
+            value_date: end.map(|end| end.day),
+            is_final: end.map(|_| closing.is_some()),
+        }
+    }
 }
 
 /// A page of balances.
@@ -89,6 +127,9 @@ pub struct Balances {
     /// In a private book of which this node has only one organisation's accounts: that organisation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub accounts_of: Option<Name>,
+    #[cfg(feature = "unstable-types")]
+    #[serde(flatten)]
+    pub dates: PageDates,
     pub balances: Vec<AccountBalance>,
     /// Null on the last page.
     pub next: Option<String>,
@@ -98,17 +139,40 @@ pub struct Balances {
 pub struct AccountBalance {
     /// Empty for the amount outstanding.
     pub account: String,
+    /// Empty for a frozen account that has no asset.
     pub asset: String,
     pub balance: Decimal,
     /// The part of the balance that pending records hold.
     pub reserved: Decimal,
-    /// The rest of the balance.
+    /// The rest of the balance, plus the credit limit. Negative beyond that limit.
     pub available: Decimal,
+    /// The credit limit, unless it is zero.
+    #[cfg(feature = "unstable-types")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub limit: Option<Decimal>,
+    /// Whether the account or its organisation is frozen. It then cannot pay what is available.
+    #[cfg(feature = "unstable-types")]
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub frozen: bool,
 }
 
 impl AccountBalance {
-    pub fn new(BalanceId { account, asset, .. }: BalanceId, of: Balance) -> Self {
-        Self { account, asset, balance: of.balance, reserved: of.reserved, available: of.available() }
+    pub fn new(id: BalanceId, of: Balance) -> Self {
+        Self::with_controls(id, of, Controls::default())
+    }
+
+    pub fn with_controls(BalanceId { account, asset, .. }: BalanceId, of: Balance, controls: Controls) -> Self {
+        Self {
+            account,
+            asset,
+            balance: of.balance,
+            reserved: of.reserved,
+            available: controls.available(of),
+            #[cfg(feature = "unstable-types")]
+            limit: Some(controls.limit).filter(|limit| *limit != Decimal::ZERO),
+            #[cfg(feature = "unstable-types")]
+            frozen: controls.is_frozen,
+        }
     }
 }
 
@@ -117,12 +181,22 @@ impl AccountBalance {
 pub struct MovementsQuery {
     /// Exactly this account. If left out, the amount outstanding.
     pub account: Option<String>,
-    /// A text, or a record as `KEY` or `KEY@OWNER`.
+    /// A text, or a record as `KEY` or `KEY@OWNER`. Required, except with `control=freeze`.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub asset: String,
     /// From this time on: RFC 3339, milliseconds, or a date in UTC.
     pub since: Option<String>,
     /// Up to and including this time or date.
     pub until: Option<String>,
+    /// In a dated book: only movements with a value date up to this day, and no reservations. `since` is then a value
+    /// date, too, and all balances are by value date.
+    #[cfg(feature = "unstable-types")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub value_date: Option<Day>,
+    /// Instead of the balance: the account's credit limit, or the number of its freezes. Not with `value_date`.
+    #[cfg(feature = "unstable-types")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub control: Option<minidlt_protocol::books::Control>,
     /// `next` of the previous page.
     pub after: Option<String>,
     /// Most movements of a page.
@@ -136,11 +210,28 @@ pub struct Movements {
     pub height: Height,
     /// Those of the book.
     pub decimals: u32,
+    #[cfg(feature = "unstable-types")]
+    #[serde(flatten)]
+    pub dates: PageDates,
+    /// Only by value date, for a very busy account: `opening` and `closing` are not known yet, and given as zero. Skip
+    /// this page, which has no movements.
+    #[cfg(feature = "unstable-types")]
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub summing: bool,
     pub opening: Balance,
     pub closing: Balance,
     pub movements: Vec<AccountMovement>,
     /// Null on the last page.
     pub next: Option<String>,
+}
+
+impl Movements {
+    pub fn is_summing(&self) -> bool {
+        #[cfg(feature = "unstable-types")]
+        return self.summing;
+        #[cfg(not(feature = "unstable-types"))]
+        false
+    }
 }
 
 /// What a node has found in repeating the holders' checks of a private book.

@@ -146,6 +146,8 @@ pub const PAGE_REVISIONS: usize = 100;
 pub const PAGE_BALANCES: usize = 1_000;
 /// Most balances that are read for one page. Then it ends early, with `next`.
 pub const SCANNED_BALANCES: usize = 5_000;
+/// Most movements that are read for one page by value date. Then it ends early, with `next`.
+pub const SCANNED_MOVEMENTS: usize = 100_000;
 /// Most keyed records in a page; by default [`DEFAULT_PAGE_RECORDS`]. A larger `limit` gets 400.
 pub const PAGE_RECORDS: usize = 1_000;
 pub const DEFAULT_PAGE_RECORDS: usize = 100;

@@ -1,7 +1,9 @@
 //! Statements: proof that no record is left out.
 
 use minidlt_protocol::{
-    statement::BalanceSpan,
+    books::Control,
+    day::Day,
+    statement::{BalanceSpan, BalanceSummary},
     types::{Name, Timestamp},
 };
 use schemars::JsonSchema;
@@ -42,18 +44,61 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
 pub struct BalanceProofQuery {
     /// Exactly this account. If left out, the amount outstanding.
     pub account: Option<String>,
-    /// A text, or the whole name of a record.
+    /// A text, or the whole name of a record. Required, except with `control=freeze`.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub asset: String,
     /// Also prove the opening balance, and all movements from this time on.
     pub since: Option<Timestamp>,
     /// Up to and including this time, which must be before that of the last block. By default the latest state.
     pub at: Option<Timestamp>,
+    /// In a dated book: prove the balance by this value date, and whether it is final. `since` is then the start of a
+    /// value date. Not with `at`.
+    #[cfg(feature = "unstable-types")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub value_date: Option<Day>,
+    /// Instead of the balance: the account's credit limit, or the number of its freezes. Not with `value_date`.
+    #[cfg(feature = "unstable-types")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub control: Option<Control>,
 }
 
 impl BalanceProofQuery {
+    /// For a control, it has the memo asset.
     pub fn span(self, book: &Name) -> BalanceSpan {
-        let Self { account, asset, since, at } = self;
-        BalanceSpan { book: book.clone(), account: account.unwrap_or_default(), asset, since, at }
+        let memo = self.control().map(|control| control.memo_asset(&self.asset));
+        let Self { account, asset, since, at, .. } = self;
+        BalanceSpan {
+            book: book.clone(),
+            account: account.unwrap_or_default(),
+            asset: memo.unwrap_or(asset),
+            since,
+            at,
+        }
+    }
+
+    /// Whether a proof is about what this asks of its book.
+    pub fn is_answered_by(&self, proven: &BalanceSummary) -> bool {
+        let BalanceSpan { account, asset, since, at, .. } = &proven.span;
+        self.account.as_deref().unwrap_or_default() == account
+            && (self.asset == *asset || self.control() == Some(Control::Freeze))
+            && self.since == *since
+            && self.at == *at
+            && self.control() == proven.control()
+            && self.value_date() == proven.dated().map(|dated| dated.value_date)
+    }
+
+    fn value_date(&self) -> Option<Day> {
+        #[cfg(feature = "unstable-types")]
+        return self.value_date;
+        #[cfg(not(feature = "unstable-types"))]
+        None
+    }
+
+    fn control(&self) -> Option<Control> {
+        #[cfg(feature = "unstable-types")]
+        return self.control;
+        #[cfg(not(feature = "unstable-types"))]
+        None
     }
 }
 

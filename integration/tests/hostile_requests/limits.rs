@@ -90,7 +90,7 @@ const LIMITS: &[(&str, Trial)] = &[
     ("PAGE_RECORDS", Quick(|site| site.refuses("/v1/records/lot?limit=10000"))),
     ("PAGE_LINKS", Quick(|site| site.refuses("/v1/records/lot/L-1/links?limit=100000"))),
     ("LISTED_PROPOSALS", Quick(|site| site.refuses("/v1/proposals?limit=10240"))),
-    ("WALKED_RECORDS SCANNED_BALANCES", Inner),
+    ("WALKED_RECORDS SCANNED_BALANCES SCANNED_MOVEMENTS", Inner),
     ("ARCHIVED_CONTENTS", Quick(many_archived_contents)),
     ("ARCHIVED_PART_BYTES PAGE_CONTENTS PAGE_TIME RECOVERY_WAIT", Inner),
     ("COMPARED_ROWS", Quick(many_rows)),

@@ -3,6 +3,7 @@
 use minidlt_protocol::{
     bookkeeping::BookView,
     books::BalanceTree,
+    day::Day,
     private::{PrivateContent, PrivateRecord},
     state::{StateError, StateReader},
     statement::{BalanceSpan, CertifiedHead, Source, WriteError, Writer},
@@ -40,6 +41,17 @@ impl<'a> StatementSource<'a> {
 impl Prover<'_> {
     /// From this node's books. The last block must not have changed them.
     pub fn private_balance(self, node: &Node, keeper: &Name, span: BalanceSpan) -> Result<Vec<u8>> {
+        self.private_balance_on(node, keeper, span, None)
+    }
+
+    /// The same, optionally by value date.
+    pub fn private_balance_on(
+        self,
+        node: &Node,
+        keeper: &Name,
+        span: BalanceSpan,
+        value_date: Option<Day>,
+    ) -> Result<Vec<u8>> {
         let id = span.id();
         let organisation = &id.organisation(keeper);
         node.bookkeeping(self.chain, |books| {
@@ -54,7 +66,7 @@ impl Prover<'_> {
             let (opening, _) =
                 opened.ok_or_else(|| Error::refusal("not-found", format!("there was no movement of {id}")))?;
             let source = StatementSource { prover: self, books: books.books };
-            source.write(|source| Writer::private_balance(source, span, keeper, opening))
+            source.write(|source| Writer::private_balance_on(source, span, value_date, keeper, opening))
         })
     }
 }

@@ -83,7 +83,8 @@ async fn warn_of_balances(organisation: &Name, session: Session) -> Result<(), C
                  the full list: minidlt balance list {book} --account {organisation}"
             ));
         }
-        for AccountBalance { account, asset, balance, .. } in page.balances.iter().take(SHOWN_BALANCES) {
+        let assets = page.balances.iter().filter(|row| !row.asset.is_empty());
+        for AccountBalance { account, asset, balance, .. } in assets.take(SHOWN_BALANCES) {
             say::note(format_args!("  {account}: {} of {asset}", currency::shown(*balance, asset)));
         }
     }

@@ -2,12 +2,15 @@
 
 use std::{io::Write as _, path::PathBuf};
 
+use clap::builder::{PossibleValuesParser, TypedValueParser};
 use minidlt_client::{
     block_on,
     proofs::statements::{Question, fetch},
 };
 use minidlt_protocol::{
+    books::Control,
     calendar::parse_end,
+    day::Day,
     types::{Name, Timestamp},
 };
 use minidlt_wire::BalanceProofQuery;
@@ -35,9 +38,9 @@ pub struct ProofCommand {
     /// Prove what was issued less what was consumed, instead of an account
     #[arg(long, conflicts_with = "account")]
     outstanding: bool,
-    /// The asset, or the whole name of its record
-    #[arg(long)]
-    asset: String,
+    /// The asset, or the whole name of its record; required except for freezes
+    #[arg(long, required_unless_present = "control", required_if_eq("control", "limit"))]
+    asset: Option<String>,
     /// Prove the balance at this time; 2026-12-31 is the end of that day in UTC [default: the latest block]
     #[arg(long, value_name = "TIME", value_parser = end, conflicts_with = "until")]
     at: Option<Timestamp>,
@@ -47,6 +50,14 @@ pub struct ProofCommand {
     /// Also prove all movements up to and including this time or date
     #[arg(long, value_name = "TIME", value_parser = end)]
     until: Option<Timestamp>,
+    /// Prove the balance by this value date, and whether it is final; --since is then a value date, too
+    ///
+    /// The file contains all movements of the account that were committed from that day to its closing.
+    #[arg(long, value_name = "DAY", conflicts_with_all = ["at", "until"])]
+    value_date: Option<Day>,
+    /// Prove the account's credit limit or its freezes, instead of its balance
+    #[arg(long, value_parser = control(), conflicts_with_all = ["outstanding", "value_date"])]
+    control: Option<Control>,
     /// Write to this file
     #[arg(long, value_name = "FILE")]
     out: PathBuf,
@@ -54,12 +65,13 @@ pub struct ProofCommand {
 
 impl ProofCommand {
     pub fn run(self) -> Result<(), Failure> {
-        let Self { connect, book, account, outstanding, asset, at, since, until, out } = self;
+        let Self { connect, book, account, outstanding, asset, at, since, until, value_date, control, out } = self;
+        let asset = asset.unwrap_or_default();
         let (since, at) = (since.or(until.and(Some(Timestamp::from_millis(0)))), at.or(until));
         let summary = block_on(async {
             let session = connect.session()?.for_book(&book).await?;
             let account = account.or_else(|| (!outstanding).then(|| session.user.identity.organisation.to_string()));
-            let question = Question::Balance(BalanceProofQuery { account, asset, since, at });
+            let question = Question::Balance(BalanceProofQuery { account, asset, since, at, value_date, control });
             fetch(session, &book, &question, &out, &mut ()).await
         })?;
         Ok(writeln!(say::lines(), "{}: {}", one_line(&out.display().to_string()), told(&summary))?)
@@ -68,4 +80,8 @@ impl ProofCommand {
 
 fn end(text: &str) -> Result<Timestamp, String> {
     bound(text).and_then(|_| parse_end(text))
+}
+
+pub(super) fn control() -> impl TypedValueParser<Value = Control> {
+    PossibleValuesParser::new(["limit", "freeze"]).try_map(|word| serde_json::from_value::<Control>(word.into()))
 }

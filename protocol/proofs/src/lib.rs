@@ -22,3 +22,4 @@ pub mod record_proof;
 pub mod state_proof;
 pub mod statement;
 pub mod validator_history;
+pub mod value_dates;

@@ -2,19 +2,22 @@
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_protocol::{
+    book_pages::{BalanceList, BalancePlace, DatedPage, DatedPlace, PageLimits},
     bookkeeping::BookView,
-    books::{BalanceEntry, BalanceId, BookTable, Movement, OUTSTANDING, organisation_of},
+    books::{BalanceId, BookTable, Control, Movement, OUTSTANDING, organisation_of},
     calendar::{parse_end, parse_time},
-    decimal::Decimal,
+    day::Day,
     keyed::{Lookup, Moment, check_key, keyed_type},
+    registry::Book,
     state::StateReader,
     tally::PostingLog,
-    types::{Identity, Name, Timestamp},
+    types::{Height, Identity, Name, Timestamp},
+    value_dates::{DatedPeriod, DayEnd, check_question, unreserved},
 };
 use minidlt_storage::{index::records::AsOf, vault::Visibility};
 use minidlt_wire::{
-    AccountBalance, AccountMovement, Balances, BalancesQuery, Movements, MovementsQuery, RecordQuery,
-    limits::{PAGE_BALANCES, SCANNED_BALANCES},
+    AccountBalance, AccountMovement, Balances, BalancesQuery, Movements, MovementsQuery, PageDates, RecordQuery,
+    limits::{PAGE_BALANCES, SCANNED_BALANCES, SCANNED_MOVEMENTS},
 };
 
 use super::{
@@ -34,7 +37,95 @@ use crate::{
     },
 };
 
-const ROWS_AT_ONCE: usize = 100;
+/// A book as one request reads it.
+struct Reading {
+    node: web::Data<State>,
+    caller: Identity,
+    name: Name,
+    book: Book,
+    as_of: AsOf,
+    private: Option<BookAccess>,
+}
+
+impl Reading {
+    /// The moment is fixed first. So the copy of a private book has reached it, and any closing up to then.
+    async fn open(
+        state: &web::Data<State>,
+        caller: &Identity,
+        (name, book): (Name, Book),
+        as_of: AsOf,
+    ) -> Result<Self, Problem> {
+        let private = BookAccess::of(state, caller, &name).await?;
+        Ok(Self { node: state.clone(), caller: caller.clone(), name, book, as_of, private })
+    }
+
+    fn whole_name(&self, asset: String) -> Result<String, Problem> {
+        whole_name(&self.node, &self.name, asset, &self.caller, self.as_of.moment)
+    }
+
+    fn end_of(&self, day: Day) -> Result<DayEnd, Problem> {
+        Ok(DayEnd::read(&self.node.api.ledger.state(), &self.name, day, self.as_of.moment)?)
+    }
+
+    /// The last block that matters. What a private book lacks after a closing leaves its days intact.
+    fn last_block(&self, end: Option<DayEnd>) -> Height {
+        end.and_then(|end| end.closing).map_or(self.as_of.height, |closing| closing.height)
+    }
+
+    /// Reads one account, or all, if the caller may and the node has them.
+    fn read<T>(
+        &self,
+        account: Option<&str>,
+        end: Option<DayEnd>,
+        read: impl FnOnce(&dyn StateReader) -> Result<T, Problem>,
+    ) -> Result<T, Problem> {
+        let Some(private) = &self.private else { return read(&self.node.api.ledger.state()) };
+        let height = Some(self.last_block(end));
+        match account {
+            Some(account) => private.check(&BalanceId::new(&self.name, account, ""), height)?,
+            None => private.check_known(None, height)?,
+        }
+        let found = read(&self.node.api.vault.books)?;
+        private.check_unchanged(&self.node)?;
+        Ok(found)
+    }
+
+    /// The balance whose movements are asked for.
+    fn subject(&self, query: &MovementsQuery) -> Result<BalanceId, Problem> {
+        let asset = match query.control {
+            Some(Control::Freeze) => String::new(),
+            _ => self.whole_name(query.asset.clone())?,
+        };
+        let asset = query.control.map(|control| control.memo_asset(&asset)).unwrap_or(asset);
+        let id = BalanceId::new(&self.name, query.account.as_deref().unwrap_or_default(), &asset);
+        check_question(&self.book, &id, query.value_date).map_err(Problem::bad_request)?;
+        Ok(id)
+    }
+
+    fn empty_statement(&self, end: Option<DayEnd>) -> Movements {
+        Movements {
+            height: self.as_of.height,
+            decimals: self.book.decimals,
+            dates: PageDates::new(&self.book, end),
+            summing: false,
+            opening: Default::default(),
+            closing: Default::default(),
+            movements: Vec::new(),
+            next: None,
+        }
+    }
+
+    fn encode_statement(&self, mut page: Movements) -> Result<String, Problem> {
+        if let Some(private) = &self.private {
+            page.movements.iter_mut().try_for_each(|line| name_record(&self.node, private, &mut line.movement))?;
+        }
+        encode(&page)
+    }
+}
+
+fn page_limits(rows: Option<usize>) -> Result<PageLimits, Problem> {
+    Ok(PageLimits::new(page_limit(rows, PAGE_BALANCES, PAGE_BALANCES)?, SCANNED_BALANCES, SCANNED_MOVEMENTS))
+}
 
 pub async fn balances(
     state: web::Data<State>,
@@ -43,67 +134,50 @@ pub async fn balances(
     book: web::Path<String>,
     Query(query): Query<BalancesQuery>,
 ) -> Result<HttpResponse, Problem> {
-    let BalancesQuery { account, asset, at, height, outstanding, zero, after, limit } = query;
-    let (limit, time) = (page_limit(limit, PAGE_BALANCES, PAGE_BALANCES)?, time("at", at, parse_end)?);
+    let BalancesQuery { account, asset, at, height, value_date, outstanding, zero, after, limit } = query;
+    let limits = page_limits(limit)?;
+    let time = time("at", at, parse_end)?;
     if time.is_some() && height.is_some() {
         return Err(Problem::bad_request("at with height: give one of them"));
     }
     if outstanding && account.is_some() {
         return Err(Problem::bad_request("outstanding with account: give one of them"));
     }
-    let (book, decimals) = find_book(&state, &book, account.as_deref())?;
+    let (name, book) = find_book(&state, &book, account.as_deref())?;
+    check_question(&book, &BalanceId::new(&name, OUTSTANDING, ""), value_date).map_err(Problem::bad_request)?;
     if let Some(height) = height {
         wait::block(&state, height).await;
     }
-    let pages = Pages::<BalanceId>::of(&state, &request, RecordQuery { height, time }, after.as_deref())?;
-    let (node, who, AsOf { moment, height }) = (state.clone(), caller.identity.clone(), pages.as_of);
-    let private = BookAccess::of(&state, &who, &book).await?;
+    let pages = Pages::<BalancePlace>::of(&state, &request, RecordQuery { height, time }, after.as_deref())?;
+    let reading = Reading::open(&state, &caller.identity, (name, book), pages.as_of).await?;
     in_turn(&state.pages, &caller.identity, move || {
-        let asset = asset.map(|asset| whole_name(&node, &book, asset, &who, moment)).transpose()?;
-        let accounts_of = match private.as_ref().map(|private| &private.view) {
+        let asset = asset.map(|asset| reading.whole_name(asset)).transpose()?;
+        let accounts_of = match reading.private.as_ref().map(|private| &private.view) {
             Some(BookView::Accounts(own)) => Some(own.clone()),
             _ => None,
         };
         let account =
             account.as_deref().or(outstanding.then_some(OUTSTANDING)).or(accounts_of.as_ref().map(Name::as_str));
-        private.iter().try_for_each(|private| match account {
-            Some(account) => private.check(&BalanceId::new(&book, account, ""), Some(height)),
-            None => private.check_known(None, Some(height)),
+        let end = value_date.map(|day| reading.end_of(day)).transpose()?;
+        let page = reading.read(account, end, |books| {
+            let mut list = BalanceList::new(books, reading.as_of.moment, &reading.name, &reading.book);
+            list.account = account;
+            list.asset = asset.as_deref();
+            list.includes_zero = zero;
+            list.value_date = end;
+            Ok(list.page(pages.begin.clone(), limits)?)
         })?;
-        let ledger = node.api.ledger.state();
-        let reader: &dyn StateReader = if private.is_some() { &node.api.vault.books } else { &ledger };
-        let (mut balances, mut after) = (Vec::new(), pages.begin.clone());
-        'page: for _ in 0..SCANNED_BALANCES / ROWS_AT_ONCE {
-            let rows = BookTable::at(reader, moment).list(&book, account, after.as_ref(), ROWS_AT_ONCE)?;
-            for (id, entry) in &rows {
-                let found = entry.as_ref().map(BalanceEntry::balance).filter(|it| zero || it.balance != Decimal::ZERO);
-                if let Some(found) = found.filter(|_| asset.as_ref().is_none_or(|asset| *asset == id.asset)) {
-                    if balances.len() == limit {
-                        break 'page;
-                    }
-                    balances.push(AccountBalance::new(id.clone(), found));
-                }
-                after = Some(id.clone());
-            }
-            after = after.filter(|_| rows.len() == ROWS_AT_ONCE).map(|last| skip_to(asset.as_deref(), last));
-            if after.is_none() {
-                break;
-            }
-        }
-        private.iter().try_for_each(|private| private.check_unchanged(&node))?;
-        encode(&Balances { height, decimals, accounts_of, balances, next: after.map(|last| pages.cursor(last)) })
+        let rows = page.rows.into_iter().map(|row| AccountBalance::with_controls(row.id, row.balance, row.controls));
+        encode(&Balances {
+            height: reading.as_of.height,
+            decimals: reading.book.decimals,
+            accounts_of,
+            dates: PageDates::new(&reading.book, end),
+            balances: rows.collect(),
+            next: page.next.map(|place| pages.cursor(place)),
+        })
     })
     .await
-}
-
-/// Skips an account's other assets, of which it may have millions: to just before this one, or to the account's end.
-fn skip_to(asset: Option<&str>, last: BalanceId) -> BalanceId {
-    let target = match asset {
-        Some(asset) if *last.asset < *asset => asset.strip_suffix(|_: char| true).unwrap_or_default().to_owned(),
-        Some(_) => char::MAX.to_string(),
-        None => return last,
-    };
-    BalanceId { asset: target.max(last.asset), ..last }
 }
 
 pub async fn movements(
@@ -111,53 +185,93 @@ pub async fn movements(
     By(caller): By,
     request: HttpRequest,
     book: web::Path<String>,
-    Query(MovementsQuery { account, asset, since, until, after, limit }): Query<MovementsQuery>,
+    Query(query): Query<MovementsQuery>,
 ) -> Result<HttpResponse, Problem> {
-    let limit = page_limit(limit, PAGE_BALANCES, PAGE_BALANCES)?;
-    let (since, until) = (time("since", since, parse_time)?, time("until", until, parse_end)?);
-    if until.is_some() && since > until {
+    let limits = page_limits(query.limit)?;
+    let since = time("since", query.since.clone(), parse_time)?;
+    let until = time("until", query.until.clone(), parse_end)?;
+    if query.value_date.is_none() && until.is_some() && since > until {
         return Err(Problem::bad_request("since is after until; swap them"));
     }
-    let (book, decimals) = find_book(&state, &book, account.as_deref())?;
-    // A page begins with a posting, and a position in it.
-    let pages =
-        Pages::<(u64, usize)>::of(&state, &request, RecordQuery { height: None, time: until }, after.as_deref())?;
-    let (node, who, AsOf { moment, height }) = (state.clone(), caller.identity.clone(), pages.as_of);
-    let private = BookAccess::of(&state, &who, &book).await?;
-    in_turn(&state.pages, &caller.identity, move || {
-        let id = BalanceId::new(&book, &account.unwrap_or_default(), &whole_name(&node, &book, asset, &who, moment)?);
-        private.iter().try_for_each(|private| private.check(&id, Some(height)))?;
-        let ledger = node.api.ledger.state();
-        let reader: &dyn StateReader = if private.is_some() { &node.api.vault.books } else { &ledger };
-        let last = BookTable::at(reader, moment).entry(&id)?;
+    require_asset(&query.asset, query.control)?;
+    let book = find_book(&state, &book, query.account.as_deref())?;
+    let moment = RecordQuery { height: None, time: until };
+    let caller = &caller.identity;
+    if let Some(day) = query.value_date {
+        let pages = Pages::of(&state, &request, moment, query.after.as_deref())?;
+        let reading = Reading::open(&state, caller, book, pages.as_of).await?;
+        let make = move || by_value_date(&reading, &reading.subject(&query)?, since, day, &pages, limits);
+        return in_turn(&state.pages, caller, make).await;
+    }
+    let pages = Pages::of(&state, &request, moment, query.after.as_deref())?;
+    let reading = Reading::open(&state, caller, book, pages.as_of).await?;
+    in_turn(&state.pages, caller, move || by_commit(&reading, &reading.subject(&query)?, since, &pages, limits)).await
+}
+
+pub(super) fn require_asset(asset: &str, control: Option<Control>) -> Result<(), Problem> {
+    if asset.is_empty() && control != Some(Control::Freeze) {
+        return Err(Problem::bad_request("missing field `asset`; name one, as the list of balances does"));
+    }
+    Ok(())
+}
+
+/// A page begins with a posting, and a position in it.
+fn by_commit(
+    reading: &Reading,
+    id: &BalanceId,
+    since: Option<Timestamp>,
+    pages: &Pages<(u64, usize)>,
+    limits: PageLimits,
+) -> Result<String, Problem> {
+    let page = reading.read(Some(&id.account), None, |books| {
+        let last = BookTable::at(books, reading.as_of.moment).entry(id)?;
         let (end, closing) = last.map(|last| (last.count, last.balance())).unwrap_or_default();
-        let first = id.count_while(reader, end, |posting| Some(posting.created) < since)?;
+        let first = id.count_while(books, end, |posting| Some(posting.created) < since)?;
         let before = |number: u64| {
-            let previous = number.min(end).checked_sub(1).map(|previous| id.posting(reader, previous)).transpose();
-            previous.map(|posting| posting.and_then(|it| it.balance).unwrap_or_default())
+            let previous = number.min(end).checked_sub(1).map(|previous| id.posting(books, previous)).transpose();
+            previous.map(|posting| posting.and_then(|posting| posting.balance).unwrap_or_default())
         };
-        let mut page = Movements { height, decimals, opening: before(first)?, closing, movements: vec![], next: None };
+        let mut page = Movements { opening: before(first)?, closing, ..reading.empty_statement(None) };
         let begin = pages.begin.unwrap_or((first, 0));
         let mut after = before(begin.0)?;
-        'page: for number in begin.0..end {
-            let (posting, movements) = id.movements(reader, number)?;
-            for (at, mut movement) in movements.into_iter().enumerate() {
-                if page.movements.len() == limit {
-                    page.next = Some(pages.cursor((number, at)));
-                    break 'page;
+        for number in begin.0..end {
+            let (posting, movements) = id.movements(books, number)?;
+            for (at, movement) in movements.into_iter().enumerate() {
+                if page.movements.len() == limits.rows {
+                    return Ok(Movements { next: Some(pages.cursor((number, at))), ..page });
                 }
                 after = after.plus(movement.change()).ok_or_else(|| Problem::internal(format!("{id} overflows")))?;
-                if let Some(private) = private.as_ref().filter(|_| (number, at) >= begin) {
-                    name_record(&node, private, &mut movement)?;
-                }
                 let line = AccountMovement { movement, height: posting.height, created: posting.created, after };
                 page.movements.extend(((number, at) >= begin).then_some(line));
             }
         }
-        private.iter().try_for_each(|private| private.check_unchanged(&node))?;
-        encode(&page)
+        Ok(page)
+    })?;
+    reading.encode_statement(page)
+}
+
+fn by_value_date(
+    reading: &Reading,
+    id: &BalanceId,
+    since: Option<Timestamp>,
+    day: Day,
+    pages: &Pages<DatedPlace>,
+    limits: PageLimits,
+) -> Result<String, Problem> {
+    let end = reading.end_of(day)?;
+    let since = since.unwrap_or(Timestamp::from_millis(0));
+    let period = DatedPeriod::new(Some(since), end).map_err(Problem::bad_request)?;
+    let page = reading.read(Some(&id.account), Some(end), |books| {
+        Ok(DatedPage::read(books, reading.as_of.moment, id, period, pages.begin, limits)?)
+    })?;
+    reading.encode_statement(Movements {
+        summing: page.is_summing,
+        opening: unreserved(page.opening),
+        closing: unreserved(page.closing),
+        movements: page.movements,
+        next: page.next.map(|place| pages.cursor(place)),
+        ..reading.empty_statement(Some(end))
     })
-    .await
 }
 
 /// A private book has the private id of a revision in place of its key. A purged record keeps that.
@@ -180,8 +294,8 @@ fn time(name: &str, text: Option<String>, parse: TimeParser) -> Result<Option<Ti
     text.map(|text| parse(&text).map_err(|why| wrong(name, &text, why))).transpose()
 }
 
-/// The book's name and decimals. Also checks the account: a misspelt one must not look empty.
-fn find_book(state: &State, book: &str, account: Option<&str>) -> Result<(Name, u32), Problem> {
+/// The book's name and entry. Also checks the account: a misspelt one must not look empty.
+fn find_book(state: &State, book: &str, account: Option<&str>) -> Result<(Name, Book), Problem> {
     let (name, registry) = (part::<Name>("book", book)?, state.api.members.registry());
     let book = registry.books.get(&name).ok_or_else(|| Problem::not_found(format!("there is no book '{name}'")))?;
     if let Some(account) = account {
@@ -191,7 +305,7 @@ fn find_book(state: &State, book: &str, account: Option<&str>) -> Result<(Name, 
             return Err(Problem::not_found(format!("there is no organisation '{owner}'; correct the account")));
         }
     }
-    Ok((name, book.decimals))
+    Ok((name, book.clone()))
 }
 
 /// An asset that is a record may be named by its key alone, as in the routes of records.

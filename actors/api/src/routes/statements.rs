@@ -11,7 +11,7 @@ use futures_util::stream;
 use minidlt_parse::names;
 use minidlt_protocol::{
     block::Head,
-    books::{BalanceId, BalanceOpening, BalanceTree},
+    books::{BalanceId, BalanceOpening, BalanceTree, Control},
     contract::SharedReader,
     decision::DecisionEntry,
     private::{PrivateContent, PrivateRecord},
@@ -27,9 +27,12 @@ use minidlt_storage::{
     ledger::{ChangePosition, reader::ReadError},
     vault::Visibility,
 };
-use minidlt_wire::{BalanceProofQuery, OCTETS, ProblemKind, RecordStatementQuery, StatementQuery};
+use minidlt_wire::{
+    BalanceProofQuery, OCTETS, ProblemKind, RecordStatementQuery, StatementQuery, limits::SCANNED_MOVEMENTS,
+};
 
 use super::{
+    books::require_asset,
     private_books::{BookAccess, caught_up, read},
     records::Target,
     wait,
@@ -97,15 +100,17 @@ pub async fn of_balance(
 ) -> Result<HttpResponse, Problem> {
     check_time("since", query.since)?;
     check_time("at", query.at)?;
+    require_asset(&query.asset, query.control)?;
+    let value_date = query.value_date;
     let (book, caller): (Name, _) = (part("book", &book)?, &caller.identity);
     let (view, span) = (View::new(&state, caller, false)?, query.span(&book));
     let Some(private) = BookAccess::of(&state, caller, &book).await? else {
-        return respond(view, caller, &book, move |view| Ok(Writer::balance(&*view, span)?)).await;
+        return respond(view, caller, &book, move |view| Ok(Writer::balance_on(&*view, span, value_date)?)).await;
     };
     private.check(&span.id(), None)?;
     let (opening, head) = open(&state, &private.keeper, span.id()).await?;
     respond(View { before: Some(head), ..view }, caller, &book, move |view| {
-        Ok(Writer::private_balance(&*view, span, &private.keeper, opening)?)
+        Ok(Writer::private_balance_on(&*view, span, value_date, &private.keeper, opening)?)
     })
     .await
 }
@@ -126,8 +131,7 @@ async fn open(state: &web::Data<State>, keeper: &Name, id: BalanceId) -> Result<
             }
             let _unchanged = reader.hold();
             let opened = BalanceTree { reader, book: &id.book, organisation }.open(&id)?;
-            let unused = || format!("there was no movement of {id}, and a private book proves only what was moved");
-            let (opening, number) = opened.ok_or_else(|| Problem::not_found(unused()))?;
+            let (opening, number) = opened.ok_or_else(|| Problem::not_found(unused(&id)))?;
             Ok((opening, DecisionEntry::read(&*node.api.ledger.state(), &keeper, number)?))
         })
         .await?;
@@ -136,6 +140,15 @@ async fn open(state: &web::Data<State>, keeper: &Name, id: BalanceId) -> Result<
         }
     }
     Err(Problem::not_ready("the balances changed during each attempt to prove them; try again"))
+}
+
+fn unused(id: &BalanceId) -> String {
+    let control = match Control::of_asset(&id.asset) {
+        None => return format!("there was no movement of {id}, and a private book proves only what was moved"),
+        Some((_, Some(asset))) => format!("a credit limit for {asset}"),
+        Some((_, None)) => "a freeze".into(),
+    };
+    format!("{} never had {control} in book '{}', and a private book cannot prove that", id.account, id.book)
 }
 
 async fn respond(
@@ -147,7 +160,13 @@ async fn respond(
     let turn = view.node.transfers.wait(caller).await?;
     wait::certified(&view.node).await;
     // The work has the turn, because it goes on if the caller disconnects.
-    let work = blocking(move || Ok((begin(&mut view)?, view, turn))).await?;
+    let mut work = blocking(move || Ok((begin(&mut view)?, view, turn))).await?;
+    let mut is_prepared = false;
+    while !is_prepared {
+        let (mut writer, view, turn) = work;
+        (is_prepared, work) =
+            blocking(move || Ok((writer.prepare(&view, SCANNED_MOVEMENTS)?, (writer, view, turn)))).await?;
+    }
     let pieces = stream::try_unfold((work, Throttle::default()), async |((mut writer, view, turn), mut throttle)| {
         let made = blocking(move || Ok((writer.next(&view, PIECE_BYTES)?, (writer, view, turn))));
         let (piece, work) = made.await.map_err(|problem| io::Error::other(problem.to_string()))?;

@@ -2,8 +2,9 @@
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minidlt_protocol::{
+    book_pages::{BalanceList, PageLimits},
     bookkeeping::BookView,
-    books::{BookTable, OUTSTANDING},
+    books::OUTSTANDING,
     keyed::Moment,
     rows::{Objection, TypeVersions},
     state::StateReader,
@@ -76,14 +77,19 @@ pub(super) fn answer(network: &mut Network, user: &Identity, target: &str, body:
 
 fn balances(network: &Network, member: &Name, book: &Name, query: &Query<'_>) -> Result<Value> {
     let account = query.get("outstanding").map(|_| OUTSTANDING.into()).or(query.get("account"));
+    let definition = network.chain.registry.books.get(book);
+    let definition = definition.ok_or_else(|| Error::refusal("not-found", format!("there is no book '{book}'")))?;
     let page = |reader: &dyn StateReader, view: BookView| {
-        let all = BookTable::at(reader, Moment::LATEST).list(book, account.as_deref(), None, MAX_BALANCES)?;
-        let shown = all.iter().filter(|(id, _)| view.has(id));
-        let shown = Value::from_iter(shown.map(|(id, _)| json!({"account": id.account, "asset": id.asset})));
+        let mut list = BalanceList::new(reader, Moment::LATEST, book, definition);
+        list.account = account.as_deref();
+        list.includes_zero = true;
+        let all = list.page(None, PageLimits::new(MAX_BALANCES, MAX_BALANCES, usize::MAX))?.rows;
+        let shown = all.iter().map(|row| &row.id).filter(|id| view.has(id));
+        let shown = Value::from_iter(shown.map(|id| json!({"account": id.account, "asset": id.asset})));
         Ok(json!({"balances": shown, "accounts_of": (view != BookView::Whole).then_some(member)}))
     };
     let chain = &network.chain;
-    if chain.registry.books.get(book).is_none_or(|book| book.keeper.is_none()) {
+    if definition.keeper.is_none() {
         return page(&*chain.state, BookView::Whole);
     }
     network.node_of(member)?.bookkeeping(chain, |books| page(books.books, books.view_for(member, book)?))

@@ -7,9 +7,9 @@ use std::{
 
 use minidlt_client::{proofs::statements, time::rfc3339};
 use minidlt_protocol::{
-    books::Movement,
+    books::{Control, Movement},
     genesis::Genesis,
-    statement::{AccountMovement, Action, Entry, Line, Record, Subject, Summary},
+    statement::{AccountMovement, Action, BalanceSummary, Entry, Line, Record, Subject, Summary},
 };
 use serde_json::json;
 
@@ -25,11 +25,12 @@ pub fn verify(file: &Path, genesis: &Genesis, documents: &mut Documents) -> Resu
 pub fn show(file: &Path, genesis: &Genesis, summary: &Summary) -> Result<io::Result<()>, Flaw> {
     let mut out = say::out();
     let mut printed = writeln!(out, "    network {}", summary.network);
+    let balance = if let Subject::Balance(balance) = &summary.subject { Some(&**balance) } else { None };
     let again = statements::verify_lines(file, genesis, |line| {
         if printed.is_ok() {
             printed = match &line {
                 Line::Entry(entry) => lines(entry).try_for_each(|line| writeln!(out, "    {line}")),
-                Line::Movement(movement) => writeln!(out, "    {}", movement_line(movement)),
+                Line::Movement(movement) => writeln!(out, "    {}", movement_line(movement, balance)),
             };
         }
     });
@@ -37,11 +38,22 @@ pub fn show(file: &Path, genesis: &Genesis, summary: &Summary) -> Result<io::Res
     again.is_ok_and(|again| again == *summary).then_some(printed).ok_or_else(changed)
 }
 
-fn movement_line(AccountMovement { movement, created, after, .. }: &AccountMovement) -> String {
+fn movement_line(
+    AccountMovement { movement, created, after, .. }: &AccountMovement,
+    summary: Option<&BalanceSummary>,
+) -> String {
     let Movement { record_type, key, owner, revision, transaction, counterparty, amount, reserved, .. } = movement;
     let (time, owner) = (rfc3339(*created), owner.as_ref().map(|owner| format!("@{owner}")).unwrap_or_default());
     let other = counterparty.as_ref().map(|other| format!(", with {other}")).unwrap_or_default();
-    let change = format!("{amount:+} = {}, reserved {reserved:+} = {}", after.balance, after.reserved);
+    let mut change = format!("{amount:+} = {}", after.balance);
+    match summary.and_then(BalanceSummary::control) {
+        Some(Control::Limit) => change.insert_str(0, "credit limit "),
+        Some(_) => change.insert_str(0, "freezes "),
+        None if summary.and_then(BalanceSummary::dated).is_some() => {}
+        None => change += &format!(", reserved {reserved:+} = {}", after.reserved),
+    }
+    change.extend(movement.date.map(|date| format!(", value date {date}")));
+    change.extend(movement.forced.then_some(", forced"));
     format!("{time}  {change}  {record_type} {key}{owner}, revision {revision}{other}  {transaction}")
 }
 

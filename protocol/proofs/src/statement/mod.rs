@@ -10,20 +10,25 @@
 //!
 //! | module | holds |
 //! |---|---|
-//! | `writer` | makes one from a ledger |
+//! | `writer`, `balance_writer` | make one from a `source` |
 //! | `verifier` | divides one into parts, and checks its headers |
-//! | `period`, `history`, `balance` | check the parts of each kind |
-//! | `entry`, `summary` | what one says of each transaction, and as a whole |
+//! | `period`, `history`, `balance`, `dated` | check the parts of each kind |
+//! | `entry`, `summary`, `balance_summary` | what one says of each transaction, and as a whole |
 
 mod balance;
+mod balance_summary;
+mod balance_writer;
+mod dated;
 mod entry;
 mod history;
 mod neighbours;
 mod period;
 mod roots;
+mod source;
 mod span;
 mod summary;
 mod verifier;
+mod words;
 mod writer;
 
 use serde::{Deserialize, Serialize};
@@ -31,11 +36,13 @@ use serde_bytes::ByteBuf;
 use thiserror::Error;
 
 pub use self::{
+    balance_summary::{BalanceSummary, DatedSummary},
     entry::{AccountMovement, Action, Entry, Line, Privacy, Record},
+    source::{Source, WriteError},
     span::BalanceSpan,
-    summary::{BalanceSummary, Counts, RecoveryGap, Subject, Summary},
+    summary::{Counts, RecoveryGap, Subject, Summary},
     verifier::Verifier,
-    writer::{Source, WriteError, Writer},
+    writer::Writer,
 };
 pub use crate::state_proof::CertifiedHead;
 use crate::{
@@ -48,10 +55,12 @@ use crate::{
 };
 use minidlt_core::{
     codec::{self, CodecError},
+    decimal::Decimal,
     types::{Hash, Height, Name, Timestamp},
 };
 use minidlt_rules::{
     books::{BalanceEntry, BalanceOpening, Movement},
+    day::Day,
     decision::DecisionEntry,
     keyed::RecordId,
     tally::{Posting, Tally},
@@ -168,6 +177,46 @@ pub struct BalanceProof {
     pub next: Option<Neighbour>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub private: Option<PrivateBalance>,
+    #[cfg(feature = "unstable-types")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dated: Option<DatedProof>,
+}
+
+impl BalanceProof {
+    /// Of a public book, and without postings.
+    fn new(span: BalanceSpan, definition: ProvenEntry, entry: Option<BalanceEntry>, path: RecordPath) -> Self {
+        Self {
+            span,
+            definition,
+            member: None,
+            entry,
+            path,
+            previous: None,
+            next: None,
+            private: None,
+            #[cfg(feature = "unstable-types")]
+            dated: None,
+        }
+    }
+
+    fn dated(&self) -> Option<&DatedProof> {
+        #[cfg(feature = "unstable-types")]
+        return self.dated.as_ref();
+        #[cfg(not(feature = "unstable-types"))]
+        None
+    }
+}
+
+/// What makes a [`BalanceProof`] one by value date.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct DatedProof {
+    pub value_date: Day,
+    /// The last posting can still change it. It is stated first, so that each line has its balance as it is read.
+    pub opening: Decimal,
+    /// The closing that made the day final. `None` while that is open.
+    pub closing: Option<ProvenEntry>,
 }
 
 /// What ties a balance in a private book to the ledger.

@@ -2,9 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::value_dates::{DatedPeriod, DayEnd};
 use minidlt_core::types::{Name, Timestamp};
 use minidlt_rules::{
-    books::{BalanceId, OUTSTANDING, organisation_of},
+    books::{BalanceId, Control, OUTSTANDING, organisation_of},
     keyed::{MAX_RECORD_KEY_BYTES, check_key},
 };
 
@@ -30,12 +31,21 @@ impl BalanceSpan {
     /// `Bank/` would have the key of `Bank`. The name of a record is longer than its key.
     pub(super) fn check(&self) -> Result<(), &'static str> {
         let Self { account, asset, since, at, .. } = self;
+        let is_unnamed_limit = matches!(Control::of_asset(asset), Some((_, Some(""))));
         if account != OUTSTANDING && (check_key(account).is_err() || organisation_of(account).is_none()) {
             Err("an account is written ORGANISATION or ORGANISATION/NAME")
-        } else if !(1..=2 * MAX_RECORD_KEY_BYTES).contains(&asset.len()) {
+        } else if is_unnamed_limit || !(1..=2 * MAX_RECORD_KEY_BYTES).contains(&asset.len()) {
             Err("the name of the asset is empty or too long")
         } else {
             (at.is_none() || since <= at).then_some(()).ok_or("the period ends before it begins")
+        }
+    }
+
+    /// Its days, in a proof by value date.
+    pub(super) fn period(&self, end: DayEnd) -> Result<DatedPeriod, &'static str> {
+        match self.at {
+            Some(_) => Err("a proof ends with a time or with a value date; give one of them"),
+            None => DatedPeriod::new(self.since, end),
         }
     }
 

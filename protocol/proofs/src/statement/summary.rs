@@ -4,14 +4,16 @@ use std::fmt;
 
 use serde::Serialize;
 
-use super::{Action, BalanceSpan, Entry};
+use super::{
+    Action, BalanceSummary, Entry,
+    words::{counted, legible, number, quoted, start, time},
+};
 use crate::genesis::Genesis;
 use minidlt_core::{
     calendar::rfc3339,
     private::is_false,
     types::{Hash, Height, Name, Timestamp},
 };
-use minidlt_rules::books::{Balance, OUTSTANDING};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Summary {
@@ -52,7 +54,7 @@ impl RecoveryGap {
         let touches = |gap: &Self| match subject {
             Subject::Period { since, until, .. } => gap.since < *until && *since <= gap.until,
             Subject::Record { .. } => gap.since < created,
-            Subject::Balance(of) => gap.since < created && !of.span.is_late(gap.since),
+            Subject::Balance(of) => gap.since < created && !of.ends_before(gap.height, gap.since),
         };
         gaps.filter(touches).collect()
     }
@@ -89,23 +91,6 @@ pub enum Subject {
         first_holders: Vec<Name>,
     },
     Balance(Box<BalanceSummary>),
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct BalanceSummary {
-    #[serde(flatten)]
-    pub span: BalanceSpan,
-    /// Those of the book.
-    pub decimals: u32,
-    /// Of a private book.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub keeper: Option<Name>,
-    /// Equals `closing` if the span has no `since`.
-    pub opening: Balance,
-    pub closing: Balance,
-    pub movements: u64,
-    /// Whether the account ever had a movement of the asset, as of the statement.
-    pub used: bool,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
@@ -225,18 +210,7 @@ impl Summary {
                 });
                 begun.into_iter().chain(reader).chain([concern, parties, times, unknown]).collect()
             }
-            Subject::Balance(of) => {
-                // Escaped, because a name that only looks like the real one always has a balance of zero.
-                let [account, asset] = [&of.span.account, &of.span.asset].map(|name| name.escape_default());
-                let unused = format!("\"{account}\" never had a movement of \"{asset}\": check the spelling of both.");
-                let others = "Sub-accounts and other accounts of the same organisation are not included.".into();
-                let times = "Times are those of blocks, in UTC. Later movements and corrections are not included.";
-                let others = (of.span.account != OUTSTANDING).then_some(others);
-                let keeper = of.keeper.as_ref().map(|keeper| {
-                    format!("The book is private: its keeper {keeper} vouches for this balance. Movements name their records by private ids.")
-                });
-                (!of.used).then_some(unused).into_iter().chain(keeper).chain(others).chain([times.into()]).collect()
-            }
+            Subject::Balance(balance) => balance.caveats(),
             Subject::Record { holders, .. } => {
                 let others = "Later revisions, and other records with the same key, are not in it.";
                 let which = holders.first().map(|_| "Only a key that is shown tells which private record this is.");
@@ -280,19 +254,10 @@ impl fmt::Display for Summary {
                 write!(f, "all {all} of {record} before {until}; none is missing")
             }
             Subject::Balance(balance) => {
-                let BalanceSpan { account, asset, since, at, .. } = &balance.span;
-                let who = if account == OUTSTANDING { "all accounts together".into() } else { legible(account) };
-                let [opening, closing, reserved] =
-                    [balance.opening.balance, balance.closing.balance, balance.closing.reserved].map(|it| it.grouped());
                 let latest = format!("after block {}, as of {}", self.height, rfc3339(self.created));
-                let when = at.map_or(latest, |at| format!("at {}", rfc3339(at)));
-                write!(f, "{who} had {closing} of {} in book {of} {when}", legible(asset))?;
-                if reserved != "0" {
-                    write!(f, ", of which {reserved} reserved")?;
-                }
-                let all = counted((balance.movements, "movement"));
-                match since.map(start) {
-                    Some(since) => write!(f, "; opening balance {opening} at {since}, then {all}; none is missing"),
+                f.write_str(&balance.claim(&latest))?;
+                match balance.history() {
+                    Some(history) => write!(f, "; {history}; none is missing"),
                     None if self.recoveries.is_empty() => Ok(()),
                     None => f.write_str(", counting all movements"),
                 }
@@ -300,30 +265,4 @@ impl fmt::Display for Summary {
         }?;
         f.write_str(if self.recoveries.is_empty() { "" } else { ", except any that were lost in a recovery" })
     }
-}
-
-/// A name may have characters that cannot be seen, or words like those around it.
-fn legible(name: &str) -> String {
-    if name.bytes().all(|byte| byte.is_ascii_graphic()) { name.into() } else { format!("{name:?}") }
-}
-
-fn start(since: Timestamp) -> String {
-    if since.millis() == 0 { "the beginning".into() } else { time(since) }
-}
-
-fn quoted(names: &[String]) -> String {
-    names.iter().map(|name| format!("{name:?}")).collect::<Vec<_>>().join(", ")
-}
-
-fn counted((count, what): (u64, &str)) -> String {
-    format!("{} {what}{}", number(count), if count == 1 { "" } else { "s" })
-}
-
-fn number(count: u64) -> String {
-    if count < 1_000 { count.to_string() } else { format!("{},{:03}", number(count / 1_000), count % 1_000) }
-}
-
-/// Midnight is a date alone.
-fn time(time: Timestamp) -> String {
-    rfc3339(time).trim_end_matches("T00:00:00.000Z").into()
 }

@@ -2,74 +2,30 @@
 
 use std::{collections::BTreeSet, mem, ops::Range, vec};
 
-use thiserror::Error;
-
 use super::{
-    Anchor, BalanceProof, BalanceSpan, CertifiedHead, History, MAGIC, MAX_DISCLOSED_FIELDS, MAX_DISCLOSED_NAMES_BYTES,
-    Part, Period, PrivateBalance, RecordName, certified_by, may_disclose, neighbours, period::Definition,
+    Anchor, BalanceSpan, CertifiedHead, History, MAGIC, Part, Period, RecordName,
+    balance_writer::{BalanceDraft, BalanceProver},
+    certified_by, may_disclose, neighbours,
+    period::Definition,
+    source::{Source, WriteError, present},
 };
 use crate::{disclosure::DisclosedField, proven::ProvenEntry};
 use minidlt_core::{
-    calendar::rfc3339,
     codec,
     limits::MAX_FRAME_BYTES,
-    private::PrivateContent,
     types::{Hash, Height, Name, Timestamp},
 };
 use minidlt_rules::{
-    books::{BalanceId, BalanceOpening, BookTable, OUTSTANDING, organisation_of},
-    decision::{DecisionEntry, balances_key},
+    books::{BalanceId, BalanceOpening},
+    day::Day,
     keyed::{Moment, RecordId, RecordTable, Revision},
     private::PrivateRecord,
     registry::EntryKey,
     tagged::{Scope, TagTable},
-    tally::{Account, Excerpt, Place, PostingLog as _, Tally, purge_key},
-    transaction::{Operation, TransactionBytes, id_of, open},
+    tally::{Account, Excerpt, Place, Tally, purge_key},
+    transaction::{Operation, id_of, open},
 };
-use minidlt_state::{self as state, RECORDS_ROOT, RecordPath, StateError, StateReader};
-
-/// A ledger, as one reader sees it.
-pub trait Source {
-    fn state(&self) -> &dyn StateReader;
-    /// `None` before the first block.
-    fn head(&self) -> Result<Option<CertifiedHead>, StateError>;
-    fn transaction(&self, height: Height, position: u32) -> Result<Option<TransactionBytes>, StateError>;
-    /// The content of the private record with this id, if the reader may see it.
-    fn content(&self, id: &Hash, private: &PrivateRecord) -> Result<Option<PrivateContent>, StateError>;
-    /// The tables that have the balances: for a private book, the node's copy.
-    fn books(&self) -> &dyn StateReader {
-        self.state()
-    }
-}
-
-/// Why there is no such statement.
-#[derive(Debug, Clone, PartialEq, Eq, Error)]
-pub enum WriteError {
-    #[error(transparent)]
-    State(#[from] StateError),
-    #[error("there is no block yet")]
-    NoBlock,
-    #[error("there is no {0}")]
-    Unknown(String),
-    #[error("record type '{0}' has no tally; the members can give it one: minidlt record-type set {0} --keep --tally")]
-    NoTally(Name),
-    #[error("the tally of record type '{0}' began at {time}; ask for a later period", time = rfc3339(*.1))]
-    BeforeTally(Name, Timestamp),
-    #[error(
-        "the last block is of {time}, and nothing can be proven of the time after it; leave out the date to end \
-         there, or ask again when any later transaction is committed",
-        time = rfc3339(*.0)
-    )]
-    AfterHead(Timestamp),
-    #[error("the period must begin before it ends; its end is not included, so a day ends with the date of the next")]
-    Empty,
-    #[error("at most {MAX_DISCLOSED_FIELDS} fields can be disclosed, with {MAX_DISCLOSED_NAMES_BYTES} bytes of names")]
-    Fields,
-    #[error("{0}")]
-    Span(&'static str),
-    #[error("the keeper's root is not that of this node's balances; run `minidlt book check`, and ask the keeper")]
-    OtherRoot,
-}
+use minidlt_state::{self as state, RECORDS_ROOT, RecordPath, StateError};
 
 enum Work {
     /// The numbers of the postings that are left, and the places of the one that is begun.
@@ -77,6 +33,8 @@ enum Work {
     /// The numbers of the replaced revisions that are left, and the last revision.
     Public(RecordId, Range<u64>, Option<Box<Revision>>),
     Private(Scope, Hash, Range<u64>),
+    /// The second part of a balance is not written yet.
+    Opening(Box<BalanceDraft>),
     Balance(BalanceId, Range<u64>),
     Done,
 }
@@ -113,8 +71,8 @@ impl Writer {
     ) -> Result<Self, WriteError> {
         let (mut writer, Moment { created: latest, height }) = Self::new(source, disclose)?;
         let (reader, Account { record_type, organisation }) = (source.state(), account.clone());
-        let (definition, value) = writer.present(reader, EntryKey::RecordType(record_type.clone()))?;
-        let (member, _) = writer.present(reader, EntryKey::Organisation(organisation.clone()))?;
+        let (definition, value) = present(reader, writer.version, EntryKey::RecordType(record_type.clone()))?;
+        let (member, _) = present(reader, writer.version, EntryKey::Organisation(organisation.clone()))?;
         let begun = codec::decode::<Definition>(&value, MAX_FRAME_BYTES).ok().and_then(|found| found.tally_since);
         let begun = begun.ok_or_else(|| WriteError::NoTally(record_type.clone()))?;
         let (since, until) = match (since.map_or(begun, |since| since.max(begun)), until) {
@@ -170,20 +128,15 @@ impl Writer {
     }
 
     pub fn balance(source: &impl Source, span: BalanceSpan) -> Result<Self, WriteError> {
+        Self::balance_on(source, span, None)
+    }
+
+    /// With a value date, the span has no `at`, and its `since` is the start of a day.
+    pub fn balance_on(source: &impl Source, span: BalanceSpan, value_date: Option<Day>) -> Result<Self, WriteError> {
         span.check().map_err(WriteError::Span)?;
-        let ((writer, moment), reader, id) = (Self::new(source, &[])?, source.state(), span.id());
-        let present = |key| writer.present(reader, key).map(|(proven, _)| proven);
-        let (definition, table) = (present(EntryKey::Book(id.book.clone()))?, BookTable::at(reader, moment));
-        // A misspelt asset would prove a balance of zero.
-        let unknown = || format!("asset {:?} in book '{}'; write it as `minidlt balance list` does", id.asset, id.book);
-        table
-            .entry(&BalanceId::new(&id.book, OUTSTANDING, &id.asset))?
-            .ok_or_else(|| WriteError::Unknown(unknown()))?;
-        let (entry, path) = (table.entry(&id)?, RecordPath::of(reader, writer.version, &id.key())?);
-        let member = organisation_of(&id.account).filter(|_| entry.is_none()).map(EntryKey::Organisation);
-        let member = member.map(present).transpose()?;
-        let proof = BalanceProof { span, definition, member, entry, path, previous: None, next: None, private: None };
-        writer.with_postings(reader, proof, moment)
+        let (writer, head) = Self::new(source, &[])?;
+        let prover = BalanceProver { ledger: source.state(), version: writer.version, head, value_date };
+        Ok(Self { work: Work::Opening(prover.public(span)?.into()), ..writer })
     }
 
     /// `opening` must lead to the root that the source's head certifies.
@@ -193,37 +146,29 @@ impl Writer {
         keeper: &Name,
         opening: BalanceOpening,
     ) -> Result<Self, WriteError> {
+        Self::private_balance_on(source, span, None, keeper, opening)
+    }
+
+    pub fn private_balance_on(
+        source: &impl Source,
+        span: BalanceSpan,
+        value_date: Option<Day>,
+        keeper: &Name,
+        opening: BalanceOpening,
+    ) -> Result<Self, WriteError> {
         span.check().map_err(WriteError::Span)?;
-        let ((writer, moment), reader, id) = (Self::new(source, &[])?, source.state(), span.id());
-        let (definition, _) = writer.present(reader, EntryKey::Book(id.book.clone()))?;
-        let root = ProvenEntry::of(reader, writer.version, &balances_key(&id.book, &id.organisation(keeper)))?;
-        let is_root = |own: Hash| root.value.as_ref().is_some_and(|value| value.0 == codec::encode(&own));
-        let decision = DecisionEntry::read(reader, keeper, opening.leaf.decision)?;
-        let decision = decision.filter(|_| opening.root(&id).is_some_and(is_root)).ok_or(WriteError::OtherRoot)?;
-        let path = RecordPath::of(reader, writer.version, &DecisionEntry::key(keeper, opening.leaf.decision))?;
-        let (entry, private) =
-            (opening.leaf.entry(decision.moment()), Some(PrivateBalance { root, opening, decision }));
-        let proof = BalanceProof { span, definition, member: None, entry, path, previous: None, next: None, private };
-        writer.with_postings(source.books(), proof, moment)
+        let (writer, head) = Self::new(source, &[])?;
+        let prover = BalanceProver { ledger: source.state(), version: writer.version, head, value_date };
+        Ok(Self { work: Work::Opening(prover.private(source.books(), span, keeper, opening)?.into()), ..writer })
     }
 
-    fn with_postings(mut self, books: &dyn StateReader, proof: BalanceProof, head: Moment) -> Result<Self, WriteError> {
-        let (span, count) = (&proof.span, proof.entry.as_ref().map_or(0, |entry| entry.count));
-        if !span.is_covered(head.created) {
-            return Err(WriteError::AfterHead(head.created));
+    /// Sums about so many movements for a balance by value date, and returns whether that is all. Otherwise the first
+    /// piece does the rest at once.
+    pub fn prepare(&mut self, source: &impl Source, movements: usize) -> Result<bool, WriteError> {
+        match &mut self.work {
+            Work::Opening(draft) => Ok(draft.advance(source.books(), movements)?),
+            _ => Ok(true),
         }
-        let id = span.id();
-        let first = id.count_while(books, count, |posting| span.is_early(posting.created))?;
-        let postings = first..id.count_while(books, count, |posting| !span.is_late(posting.created))?;
-        let [previous, next] = neighbours::around(&id, books, &postings, count)?;
-        self.write(&Part::Balance(BalanceProof { previous, next, ..proof }.into()));
-        Ok(Self { work: Work::Balance(id, postings), ..self })
-    }
-
-    fn present(&self, reader: &dyn StateReader, key: EntryKey) -> Result<(ProvenEntry, Vec<u8>), WriteError> {
-        let proven = ProvenEntry::of(reader, self.version, &key.to_string())?;
-        let value = proven.value.clone().ok_or_else(|| WriteError::Unknown(key.to_string().replace('/', " ")))?;
-        Ok((proven, value.0))
     }
 
     /// The next piece: whole parts, until they have so many bytes. Empty after the last one.
@@ -271,6 +216,12 @@ impl Writer {
                 let private = PrivateRecord::new(entry.root, entry.holders_in(scope).to_vec());
                 let fields = self.fields(source, &entry.content().record, &private)?;
                 Some(Part::Revision { bytes: codec::encode(&entry).into(), fields, path })
+            }
+            Work::Opening(draft) => {
+                draft.advance(source.books(), usize::MAX)?;
+                let proof = draft.proof();
+                *work = Work::Balance(proof.span.id(), draft.postings.clone());
+                Some(Part::Balance(proof.into()))
             }
             Work::Balance(id, postings) => {
                 let Some(number) = postings.next() else { return Ok(None) };

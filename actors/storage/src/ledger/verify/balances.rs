@@ -22,7 +22,7 @@ use super::{
 /// Few, because records can be large.
 const ROWS_AT_ONCE: usize = 64;
 
-/// Returns the number of balances, without the amounts outstanding.
+/// Returns the number of balances, without the amounts outstanding, limits and freezes.
 pub fn check(
     state: &(impl StateReader + ?Sized),
     registry: &Registry,
@@ -67,11 +67,13 @@ pub fn check(
             let Some((last, _)) = rows.last() else { break };
             after = Some(last.clone());
             for (id, found) in rows.into_iter().filter_map(|(id, entry)| Some((id, entry?.balance()))) {
-                if found.balance < found.reserved {
+                // A limit may be lowered below a debt, so only the replay of the blocks can judge credit.
+                let may_owe = registry.books[book].authority().is_some() && id.control().is_none();
+                if found.balance < found.reserved && !may_owe {
                     return Err(bad(height, format_args!("{id} is overdrawn")).into());
                 }
                 add(&id, found, -1)?;
-                count += u64::from(account.is_none());
+                count += u64::from(account.is_none() && id.control().is_none());
             }
         }
     }

@@ -141,7 +141,14 @@ impl Client {
         self.commit(Operation::Change(Change::SetBook(SetBook::new(name, revision, book)).into())).await
     }
 
-    /// A page of a book's balances, now or at a date.
+    /// Makes the balances of a dated book final up to a past day, if the user's signature meets its authority.
+    #[cfg(feature = "unstable-types")]
+    pub async fn close_book(&self, name: Name, through: minidlt_protocol::day::Day) -> Result<Commit, ClientError> {
+        let close = minidlt_protocol::governance::CloseBook::new(name, through);
+        self.commit(Operation::Change(Change::CloseBook(close).into())).await
+    }
+
+    /// A page of a book's balances, now, at a time or by value date.
     pub async fn balances(&self, book: &Name, query: &BalancesQuery) -> Result<Balances, ClientError> {
         self.node.balances(book, query).await
     }

@@ -78,6 +78,8 @@ mod tests {
             balance: balance.into(),
             reserved: reserved.into(),
             available: (balance - reserved).into(),
+            limit: None,
+            frozen: false,
         };
         assert_eq!(compare(&[listed(12, 0)], 2, expected()), Ok(()));
         assert_eq!(compare(&[listed(13, 0)], 2, expected()).unwrap_err(), "Firm1 has 13 USD instead of 12");

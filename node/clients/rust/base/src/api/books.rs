@@ -25,6 +25,11 @@ impl NodeClient {
         self.get(&format!("/v1/books/{name}")).await
     }
 
+    /// A book as of the last block. [`Self::book`] is one block behind.
+    pub async fn current_book(&self, name: &Name) -> Result<Option<Book>, ClientError> {
+        Ok(self.books().await?.books.into_iter().find(|book| book.name == *name).map(|book| book.entry))
+    }
+
     /// A page of a book's balances.
     pub async fn balances(&self, book: &Name, query: &BalancesQuery) -> Result<Balances, ClientError> {
         patiently(async || self.get(&with_query(&format!("/v1/books/{book}/balances"), query)).await).await
@@ -61,8 +66,19 @@ impl NodeClient {
         patiently(async || self.get(&with_query(&format!("/v1/books/{book}/worksheet"), query)).await).await
     }
 
-    /// A page of an account statement.
+    /// A page of an account statement. Pages on which the node is still summing are skipped.
     pub async fn movements(&self, book: &Name, query: &MovementsQuery) -> Result<Movements, ClientError> {
-        patiently(async || self.get(&with_query(&format!("/v1/books/{book}/movements"), query)).await).await
+        let path = format!("/v1/books/{book}/movements");
+        let mut query = query.clone();
+        loop {
+            let page: Movements = patiently(async || self.get(&with_query(&path, &query)).await).await?;
+            if !page.is_summing() {
+                return Ok(page);
+            }
+            if page.next.is_none() || page.next == query.after {
+                return Err(self.unexpected("a statement without its balances"));
+            }
+            query.after = page.next;
+        }
     }
 }

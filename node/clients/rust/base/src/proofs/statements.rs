@@ -86,7 +86,7 @@ impl Question {
             (Self::Record(asked, query), Subject::Record { name, .. }) => {
                 query.holders.is_none() && (name == asked || name.rsplit_once('@').is_some_and(|(key, _)| key == asked))
             }
-            (Self::Balance(asked), Subject::Balance(proven)) => asked.clone().span(&by.record_type) == proven.span,
+            (Self::Balance(asked), Subject::Balance(proven)) => asked.is_answered_by(proven),
             _ => false,
         }
     }

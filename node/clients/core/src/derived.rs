@@ -57,6 +57,7 @@ impl<'a> DerivedChange<'a> {
             is_batched: sheet.is_batched(),
             matching: verdict.matching,
             targets: verdict.awaits.iter().chain(&verdict.follows).cloned().collect(),
+            seed: None,
             funds: Vec::new(),
             after: Vec::new(),
             is_tied: false,

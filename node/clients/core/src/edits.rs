@@ -139,7 +139,7 @@ pub async fn prepare<H: Host, T>(
     {
         return Err(refused(short));
     }
-    for change in changes.iter_mut().filter(|change| change.is_private() && change.private.keyed.is_none()) {
+    for change in changes.iter_mut().filter(|change| change.lacks_tag()) {
         agree_on_secret(host, (&change.edit.record_type, &change.private.holders), &commit).await?;
         change.private = edits[change.row].compare(host, types, accept_keys, edits).await?.private;
     }

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, mem};
 
-use minidlt_core::types::Name;
+use minidlt_core::types::{Hash, Name};
 use minidlt_rules::{
     inventory::Gaps,
     registry::KeyRules,
@@ -41,6 +41,10 @@ pub trait Host {
     }
     /// Waits for [`PAUSE_MILLIS`].
     fn pause(&self) -> impl Future<Output = ()>;
+    /// New random bytes for a secret. Without them, the signer chooses it, and the core cannot compute its tags.
+    fn secret_seed(&self) -> Option<Hash> {
+        None
+    }
 }
 
 pub type KeyedTypes = BTreeMap<Name, KeyRules>;

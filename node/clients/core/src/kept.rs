@@ -80,6 +80,10 @@ impl KeptChanges {
         codec::decode::<PackedChange>(packed, packed.len()).ok()?.unpack(row)
     }
 
+    pub fn has(&self, row: usize) -> bool {
+        self.position(row).is_some_and(|at| self.entries[at].packed.is_some())
+    }
+
     pub fn remove(&mut self, row: usize) {
         if let Some(at) = self.position(row) {
             self.entries[at].packed = None;

@@ -17,7 +17,8 @@
 //! | a transaction fails, and neither a holder nor the keeper is the cause | all that are left |
 //! | the load has signed a proposal, and rows depend on each other | all that are left |
 //! | the caller has waited, and calls [`Load::forget_changes`] | all that are left |
-//! | holders had no secret during the survey | theirs |
+//! | the load has sent the first secret of some holders | one of theirs, to confirm the tags that it computes |
+//! | another's secret came first, or the type is not private | all of theirs |
 //! | the file has changed | those that differ |
 //! | the limit of memory is reached | the later ones |
 
@@ -29,7 +30,7 @@ use std::{cell::RefCell, collections::BTreeMap, mem};
 
 use futures_util::{StreamExt as _, stream};
 use minidlt_core::types::Name;
-use minidlt_rules::rows::ComparedRow;
+use minidlt_rules::{rows::ComparedRow, tagged::TagSecret};
 
 pub use self::backlog::Unsent;
 use self::{
@@ -43,7 +44,7 @@ use crate::{
     error::{Error, Reason, Result},
     host::Host,
     inbox::Offer,
-    private::agree_on_secret,
+    private::{agree_on_secret, with_tag},
     sheet::{Change, InputRow, Sheet, consented_version, pages, replaced, takes_step},
     survey::{Counts, Plan},
 };
@@ -130,12 +131,44 @@ impl<'a, H: Host> Load<'a, H> {
         commit: impl AsyncFn(&[Change]) -> Result<T, H::Error>,
     ) -> Result<(), H::Error> {
         let sets = mem::take(&mut self.backlog.borrow_mut().plan.without_secret);
-        let agree = async |holders: Vec<Name>| {
-            let agreed = agree_on_secret(self.host, (&self.sheet.record_type, &holders), &commit).await;
-            agreed.or_else(|error| self.set_aside(&holders, error))
-        };
+        let agree =
+            async |holders: Vec<Name>| match agree_on_secret(self.host, (&self.sheet.record_type, &holders), &commit)
+                .await
+            {
+                Ok(sent) => Ok(sent.map(|secret| (holders, secret))),
+                Err(error) => self.set_aside(&holders, error).map(|()| None),
+            };
         let outcomes: Vec<_> = stream::iter(sets).map(&agree).buffer_unordered(H::PRIVATE_AT_ONCE).collect().await;
-        outcomes.into_iter().collect()
+        let sent = outcomes.into_iter().collect::<Result<Vec<_>, H::Error>>()?;
+        self.adopt_secrets(sent.into_iter().flatten()).await
+    }
+
+    /// Uses a secret for the kept changes of its holders if the node gives one of their rows the same tag and fields.
+    async fn adopt_secrets(&self, sent: impl Iterator<Item = (Vec<Name>, TagSecret)>) -> Result<(), H::Error> {
+        let mut samples = BTreeMap::new();
+        for (holders, secret) in sent {
+            samples.extend(self.backlog.borrow().first_kept_creation(&holders).map(|row| (row, secret)));
+        }
+        if samples.is_empty() {
+            return Ok(());
+        }
+        let rows = self.rows_among(&samples)?;
+        for (row, verdict) in rows.iter().zip(self.sheet.compare(self.host, &rows).await?) {
+            let mut backlog = self.backlog.borrow_mut();
+            if let Some(secret) = samples.remove(&row.number)
+                && let Some(kept) = backlog.plan.kept.get(row)
+                && let Some(Change { private, .. }) = with_tag(kept, &secret, &self.sheet.options.rules)
+                && verdict.private.as_ref() == Some(&private)
+            {
+                backlog.secrets.insert(private.holders, secret);
+            }
+        }
+        Ok(())
+    }
+
+    fn rows_among<T>(&self, wanted: &BTreeMap<usize, T>) -> Result<Vec<InputRow>, H::Error> {
+        let rows = (self.rows)().filter(|row| row.as_ref().map_or(true, |row| wanted.contains_key(&row.number)));
+        rows.take(wanted.len()).collect()
     }
 
     /// Lets the load continue without these holders, if the error is theirs. Otherwise returns it.
@@ -163,7 +196,8 @@ impl<'a, H: Host> Load<'a, H> {
 
     /// The changes of a page. Rows that no longer need one are skipped.
     pub async fn changes(&self, rows: Vec<InputRow>) -> Result<Vec<Change>, H::Error> {
-        let mut changes = Vec::from_iter(rows.iter().map(|row| self.backlog.borrow().plan.kept.get(row)));
+        let mut changes =
+            Vec::from_iter(rows.iter().map(|row| self.backlog.borrow().kept_change(row, &self.sheet.options.rules)));
         let (places, unknown): (Vec<_>, Vec<_>) =
             rows.into_iter().enumerate().filter(|(at, _)| changes[*at].is_none()).unzip();
         let verdicts = self.sheet.compare(self.host, &unknown).await?;
@@ -265,8 +299,7 @@ impl<'a, H: Host> Load<'a, H> {
     /// Whether the rows of these changes give others by now.
     async fn are_outdated(&self, sent: &[Change]) -> Result<bool, H::Error> {
         let sent = BTreeMap::from_iter(sent.iter().map(|change| (change.row, change)));
-        let rows = (self.rows)().filter(|row| row.as_ref().map_or(true, |row| sent.contains_key(&row.number)));
-        let rows = rows.take(sent.len()).collect::<Result<Vec<_>, _>>()?;
+        let rows = self.rows_among(&sent)?;
         let mut differs = false;
         for (row, verdict) in rows.iter().zip(self.sheet.compare(self.host, &rows).await?) {
             let Some(new) = self.change_of(row, &verdict)? else { continue };

@@ -8,9 +8,11 @@ use minidlt_core::{
     types::{Hash, Identity, Name, Timestamp},
 };
 use minidlt_rules::{
-    keyed::{Edit, EditConsent},
+    keyed::{Edit, EditConsent, RecordId},
     private::{PrivateEdit, PrivateRecord},
+    registry::KeyRules,
     rows::{ComparedRow, PrivateFields, Rows, SheetRow},
+    tagged::TagSecret,
     transaction::Operation,
 };
 use serde_json::json;
@@ -32,22 +34,25 @@ pub fn holders(own: &Name, others: &[Name]) -> Vec<Name> {
 }
 
 /// Commits a secret for the tags of a type, unless the holders have one. Of several at once, the first counts.
+/// Returns the one that it has sent, unless that is known to have lost.
 pub async fn agree_on_secret<H: Host, T>(
     host: &H,
     (record_type, holders): (&Name, &[Name]),
     commit: impl AsyncFnOnce(&[Change]) -> Result<T, H::Error>,
-) -> Result<(), H::Error> {
+) -> Result<Option<TagSecret>, H::Error> {
     let no_rows = Rows { holders: holders.to_vec(), ..Rows::default() };
     if !host.compare(record_type, &no_rows).await?.secret_missing {
-        return Ok(());
+        return Ok(None);
     }
     let private = PrivateFields { keyed: Some(PrivateEdit::Secret), holders: holders.to_vec(), ..Default::default() };
     let edit = Edit::create(record_type.clone(), secret());
-    let outcome = commit(&[Change { private, ..Change::new(0, edit, ComparedRow::default()) }]).await;
+    let seed = host.secret_seed();
+    let outcome = commit(&[Change { private, seed, ..Change::new(0, edit, ComparedRow::default()) }]).await;
+    let sent = seed.filter(|_| outcome.is_ok()).and_then(|seed| tag_secret(&seed, holders.first()?));
     outcome.err().filter(|error| !error.is_conflict()).map_or(Ok(()), Err)?;
     for _ in 0..TRIES {
         if !host.compare(record_type, &no_rows).await?.secret_missing {
-            return Ok(());
+            return Ok(sent);
         }
         host.pause().await;
     }
@@ -57,6 +62,27 @@ pub async fn agree_on_secret<H: Host, T>(
 /// The content's random seed is the secret.
 fn secret() -> Content {
     Content::from_json(&json!({"secret": true}))
+}
+
+fn tag_secret(seed: &Hash, holder: &Name) -> Option<TagSecret> {
+    let any_author = Identity::new(holder.clone(), holder.clone());
+    TagSecret::of(&PrivateContent::new(any_author, *seed.as_bytes(), secret()))
+}
+
+/// Completes a creation that was compared before its holders had this secret.
+pub(crate) fn with_tag(mut change: Change, secret: &TagSecret, rules: &KeyRules) -> Option<Change> {
+    change.private.keyed = Some(PrivateEdit::Create { tag: secret.tag(&id_of(&change, rules)?) });
+    Some(change)
+}
+
+fn id_of(change: &Change, rules: &KeyRules) -> Option<RecordId> {
+    let record_type = change.edit.record_type.clone();
+    let name = change.name.as_ref()?;
+    if rules.common {
+        return Some(RecordId { record_type, key: name.clone(), owner: None });
+    }
+    let (key, owner) = name.rsplit_once('@')?;
+    Some(RecordId { record_type, key: key.into(), owner: Some(owner.parse().ok()?) })
 }
 
 pub(crate) fn check_holders<E>(changes: &[Change]) -> Result<(), E> {
@@ -72,9 +98,11 @@ pub(crate) fn check_holders<E>(changes: &[Change]) -> Result<(), E> {
 pub fn build<E>(changes: &[Change], author: &Identity, seed: &Hash) -> Result<(Operation, Vec<PrivateContent>), E> {
     check_holders::<E>(changes)?;
     let (mut records, mut contents) = (Vec::new(), Vec::new());
-    for (Change { edit, private, .. }, at) in changes.iter().filter(|change| change.is_private()).zip(0..) {
+    for (Change { edit, private, seed: chosen, .. }, at) in changes.iter().filter(|change| change.is_private()).zip(0..)
+    {
         let record = record_of(edit, private).ok_or(Error::Node("another revision"))?;
-        let content = PrivateContent::new(author.clone(), *derived(seed, at).as_bytes(), record);
+        let seed = chosen.unwrap_or_else(|| derived(seed, at));
+        let content = PrivateContent::new(author.clone(), *seed.as_bytes(), record);
         let content = content.with_attachments(attachments(private, &edit.documents));
         let record = private.record(&edit.record_type, content.root().map_err(Error::unfit)?);
         records.push(PrivateRecord { deadline: deadline(private, changes), ..record });

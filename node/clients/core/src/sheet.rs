@@ -2,7 +2,12 @@
 
 use std::{collections::BTreeSet, iter};
 
-use minidlt_core::{content::Content, limits::MAX_BATCH_RECORDS, private::Attachment, types::Name};
+use minidlt_core::{
+    content::Content,
+    limits::MAX_BATCH_RECORDS,
+    private::Attachment,
+    types::{Hash, Name},
+};
 use minidlt_rules::{
     books::Funds,
     keyed::{Edit, FieldChange, Matching, terms_of},
@@ -119,6 +124,8 @@ pub struct Change {
     /// Whether it may share a transaction even if it is private.
     pub is_batched: bool,
     pub matching: Option<Matching>,
+    /// That of its private content, if the core must know it.
+    pub(crate) seed: Option<Hash>,
     pub(crate) funds: Vec<Funds>,
     /// The rows that it must not precede.
     pub(crate) after: Vec<usize>,
@@ -146,6 +153,7 @@ impl Change {
             targets,
             matching,
             funds,
+            seed: None,
             after: vec![],
             is_batched: false,
             is_tied: false,
@@ -158,6 +166,11 @@ impl Change {
 
     pub fn is_private(&self) -> bool {
         !self.private.holders.is_empty()
+    }
+
+    /// A node can tell the tag only once the holders have a secret.
+    pub(crate) fn lacks_tag(&self) -> bool {
+        self.is_private() && self.private.keyed.is_none()
     }
 }
 

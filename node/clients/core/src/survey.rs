@@ -282,11 +282,11 @@ impl<'a, H: Host> Surveyor<'a, H> {
     }
 
     fn keep(&mut self, row: &InputRow, change: Change) {
-        // A node can tell the tag only once the holders have a secret.
-        let lacks_tag = change.is_private() && change.private.keyed.is_none();
+        // Without a secret, a node tells the other private fields only for a private type.
+        let lacks_fields = change.lacks_tag() && !self.sheet.has_private_type();
         let will_be_sent =
             change.waits_for.is_empty() || takes_step(change.matching) || self.sheet.options.sends_waiting;
-        if will_be_sent && !lacks_tag {
+        if will_be_sent && !lacks_fields {
             self.plan.kept.add(row, change);
         }
     }

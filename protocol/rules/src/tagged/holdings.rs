@@ -2,18 +2,17 @@
 
 use std::{cell::RefCell, collections::BTreeMap};
 
-use hmac::{Hmac, Mac as _};
-use sha2::Sha256;
-
 pub use super::contents::{Contents, HoldingsError, Location};
-use super::table::{Scope, Standing, TagEntry, TagTable};
+use super::{
+    secret::TagSecret,
+    table::{Scope, Standing, TagEntry, TagTable},
+};
 use crate::{
     keyed::{EditRefusal, Lookup, Moment, RecordId, keyed_type, split_name},
     private::{PrivateRefused, Purges, without},
     registry::Registry,
 };
 use minidlt_core::{
-    codec,
     private::PrivateContent,
     types::{Hash, Name},
 };
@@ -63,7 +62,7 @@ pub struct Holdings<'a, R: ?Sized> {
     pub(super) are_books_behind: bool,
     /// See [`Self::isolated`].
     pub(super) is_isolated: bool,
-    secrets: RefCell<BTreeMap<Scope, Option<Hmac<Sha256>>>>,
+    secrets: RefCell<BTreeMap<Scope, Option<TagSecret>>>,
 }
 
 impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
@@ -110,14 +109,12 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
         Ok(self.secret(scope)?.is_some())
     }
 
-    fn secret(&self, scope: &Scope) -> Result<Option<Hmac<Sha256>>, HoldingsError> {
+    fn secret(&self, scope: &Scope) -> Result<Option<TagSecret>, HoldingsError> {
         if let Some(known) = self.secrets.borrow().get(scope) {
             return Ok(known.clone());
         }
         let secret = self.table().get(scope, None, 1)?.filter(|_| scope.holders.contains(self.own)).map(|entry| {
-            // A salt is a hash of the content's seed.
-            let fields = self.contents.content(&entry.content())?.and_then(|content| content.fields().ok());
-            let secret = fields.and_then(|fields| Hmac::new_from_slice(fields.first()?.salt.as_bytes()).ok());
+            let secret = self.contents.content(&entry.content())?.as_ref().and_then(TagSecret::of);
             Ok::<_, HoldingsError>(secret.ok_or(PrivateRefused::NotHere)?)
         });
         let secret = secret.transpose()?;
@@ -127,8 +124,7 @@ impl<'a, R: StateReader + ?Sized> Holdings<'a, R> {
 
     /// `None` if the holders have no secret yet, or this organisation is not one of them.
     pub fn tag(&self, scope: &Scope, id: &RecordId) -> Result<Option<Hash>, HoldingsError> {
-        let mac = self.secret(scope)?.map(|secret| secret.chain_update(codec::encode(&(&id.key, &id.owner))));
-        Ok(mac.map(|mac| Hash::from_bytes(mac.finalize().into_bytes().into())))
+        Ok(self.secret(scope)?.map(|secret| secret.tag(id)))
     }
 
     /// The record at a location. `None` if it did not exist at that moment.

@@ -11,6 +11,7 @@
 //!
 //! | module | holds |
 //! |---|---|
+//! | `secret` | how a tag is computed |
 //! | `scope`, `table` | what the state has of them, and their execution |
 //! | `endorsers` | the `needs` of a step that no holder can veto |
 //! | `absence` | when execution lets a revision do without some of its holders |
@@ -37,6 +38,7 @@ mod needs;
 mod parties;
 mod purge;
 mod scope;
+mod secret;
 mod table;
 mod targets;
 mod view;
@@ -48,6 +50,7 @@ pub use self::{
     holdings::{Contents, HeldRecord, Holdings, HoldingsError, Location, MAX_LOOKBACK, Occasion},
     needs::needs,
     purge::check_purge,
+    secret::TagSecret,
     table::{MAX_SCOPES, Scope, Standing, TagEntry, TagTable},
     view::{PrivateRevision, RecordView, ViewedRecord},
 };

@@ -1,14 +1,15 @@
 //! Which rows of a load are still open, and what became of the others.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use minidlt_core::types::Name;
-use minidlt_rules::{keyed::Matching, rows::RowStatus};
+use minidlt_rules::{keyed::Matching, registry::KeyRules, rows::RowStatus, tagged::TagSecret};
 
 use crate::{
     inbox::Offer,
     plan::Plan,
-    sheet::{Change, waits_for_party},
+    private::with_tag,
+    sheet::{Change, InputRow, waits_for_party},
 };
 
 pub(super) struct Backlog<E> {
@@ -18,6 +19,8 @@ pub(super) struct Backlog<E> {
     pub waiting: BTreeSet<usize>,
     pub breaks: Vec<Change>,
     pub unsent: Vec<Unsent<E>>,
+    /// Those that this load has committed, by their holders.
+    pub secrets: BTreeMap<Vec<Name>, TagSecret>,
 }
 
 /// Rows that were set aside, because a holder did not take one of them, or their keeper refused them.
@@ -32,7 +35,22 @@ pub struct Unsent<E> {
 impl<E> Backlog<E> {
     pub fn new(mut plan: Plan) -> Self {
         plan.counts = plan.skipped;
-        Self { plan, waiting: BTreeSet::new(), breaks: Vec::new(), unsent: Vec::new() }
+        Self { plan, waiting: BTreeSet::new(), breaks: Vec::new(), unsent: Vec::new(), secrets: BTreeMap::new() }
+    }
+
+    /// `None` if the row must be compared again.
+    pub fn kept_change(&self, row: &InputRow, rules: &KeyRules) -> Option<Change> {
+        let change = self.plan.kept.get(row)?;
+        if !change.lacks_tag() {
+            return Some(change);
+        }
+        let secret = self.secrets.get(&change.private.holders)?;
+        with_tag(change, secret, rules)
+    }
+
+    pub fn first_kept_creation(&self, holders: &[Name]) -> Option<usize> {
+        let is_new = |row: usize| self.plan.open[row] == Some(0);
+        self.open_rows_of(holders).into_iter().find(|row| is_new(*row) && self.plan.kept.has(*row))
     }
 
     pub fn is_due(&self, row: usize) -> bool {

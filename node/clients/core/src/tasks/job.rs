@@ -63,6 +63,10 @@ impl Host for Job {
     async fn pause(&self) {
         let _always_ends = self.exchange.request("pause", PAUSE_MILLIS.into()).await;
     }
+
+    fn secret_seed(&self) -> Option<Hash> {
+        Some(self.next_seed())
+    }
 }
 
 impl Job {

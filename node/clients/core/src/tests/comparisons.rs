@@ -14,6 +14,7 @@ use minidlt_rules::{
     keyed::{changes, matching_row, merged},
     registry::KeyRules,
     rows::{ComparedRows, Rows, SheetRow},
+    tagged::TagSecret,
 };
 use serde_json::{Value, json};
 
@@ -219,14 +220,40 @@ fn load_consents_to_no_version_that_came_after_its_survey() {
     }
 }
 
+/// The tag of a sale under the first secret of its holders, or under that of a faster client.
+fn tag_of(node: &Node, key: &Value, holders: &Value, has_rival: bool) -> Option<Value> {
+    let mut content = node.private.iter().find(|sent| sent[0]["holders"] == *holders)?[1].clone();
+    if has_rival {
+        content["seed"] = json!(Hash::ZERO);
+    }
+    let id = read(&json!({"type": "lot", "key": key, "owner": "Org01"}));
+    Some(json!({"create": {"tag": TagSecret::of(&read(&content))?.tag(&id)}}))
+}
+
 #[test]
-fn new_secret_has_only_the_rows_of_its_holders_compared_again() {
-    let mut node = Node { is_private: true, ..Node::default() };
-    node.load(json!({}), &sales(2));
-    let mut compared = 0;
-    let outcome = run(json!({}), json!({"load": {}}), &sales(9), |request| {
-        node.answer(request).inspect(|answer| compared += answer["rows"].as_array().map_or(0, Vec::len))
-    });
-    assert_eq!(outcome["done"]["new"], 7);
-    assert_eq!(compared, 9 + 3);
+fn new_secret_has_one_row_compared_again_unless_another_came_first() {
+    for (has_rival, compared_again) in [(false, 1), (true, 1 + 10)] {
+        let mut node = Node { is_private: true, ..Node::default() };
+        node.load(json!({}), &sales(2));
+        let earlier = node.private.len();
+        let mut compared = 0;
+        let outcome = run(json!({}), json!({"load": {}}), &sales(30), |request| {
+            let mut answer = node.answer(request)?;
+            for verdict in answer.get_mut("rows").and_then(Value::as_array_mut).into_iter().flatten() {
+                compared += 1;
+                let key = verdict["name"].take();
+                verdict["name"] = format!("{}@Org01", key.as_str().unwrap()).into();
+                verdict["private"]["keyed"] = json!(tag_of(&node, &key, &verdict["private"]["holders"], has_rival));
+            }
+            Ok(answer)
+        });
+        assert_eq!(outcome["done"]["new"], 28);
+        assert_eq!(compared, 30 + compared_again);
+        for sent in node.private[earlier..].iter().filter(|sent| sent[0]["keyed"] != "secret") {
+            assert_eq!(
+                sent[0]["keyed"],
+                json!(tag_of(&node, &sent[1]["record"]["id"], &sent[0]["holders"], has_rival))
+            );
+        }
+    }
 }

@@ -235,7 +235,7 @@ impl Signer {
     }
 }
 
-fn random_seed() -> Result<[u8; 32], ClientError> {
+pub(crate) fn random_seed() -> Result<[u8; 32], ClientError> {
     let mut seed = [0; 32];
     openssl::rand::rand_bytes(&mut seed)?;
     Ok(seed)

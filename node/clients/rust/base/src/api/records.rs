@@ -9,7 +9,13 @@ use minidlt_client_core::{
     inbox::{Break, breaks},
     private::edits_of,
 };
-use minidlt_protocol::{draft::Draft, keyed::Edit, private::PrivateContent, transaction::Operation, types::Name};
+use minidlt_protocol::{
+    draft::Draft,
+    keyed::Edit,
+    private::PrivateContent,
+    transaction::Operation,
+    types::{Hash, Name},
+};
 use minidlt_wire::{
     ComparedRow, ComparedRows, LinksQuery, OneRecordQuery, ProblemKind, Record, RecordHistory, RecordLinks, RecordPage,
     RecordQuery, RecordsQuery, RevisionsQuery, Rows, WithGaps,
@@ -22,6 +28,7 @@ use super::retry::patiently;
 use crate::{
     error::ClientError,
     notices::counted,
+    signer::random_seed,
     transport::{
         node::{JSON, NodeClient},
         url::{record_path, with_query},
@@ -215,6 +222,10 @@ impl Host for NodeClient {
 
     async fn pause(&self) {
         sleep(Duration::from_millis(PAUSE_MILLIS)).await;
+    }
+
+    fn secret_seed(&self) -> Option<Hash> {
+        random_seed().ok().map(Hash::from_bytes)
     }
 }
 

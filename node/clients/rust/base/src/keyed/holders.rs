@@ -44,7 +44,7 @@ impl Holders<'_> {
         signer: impl FnOnce() -> Result<Signer, ClientError>,
     ) -> Result<(), ClientError> {
         let commit = async |part: &[Change]| commit_secret(nodes, signer(), part).await;
-        agree_on_secret(node, (record_type, &self.names), commit).await.map_err(|error| node.error_of(error))
+        agree_on_secret(node, (record_type, &self.names), commit).await.map(drop).map_err(|error| node.error_of(error))
     }
 
     /// Has the node check an amendment or a cancellation. Returns its fields, and the people who must sign, in words.

@@ -79,6 +79,9 @@ pub struct Bench {
     /// Make one account pay or receive in every move
     #[arg(long, requires = "moves", conflicts_with_all = ["keyed", "contract"], help_heading = "Workload")]
     busy_account: bool,
+    /// Use a dated book with an authority: accounts pay on credit limits, with value dates in the 30 days before today
+    #[arg(long, requires = "moves", conflicts_with_all = ["keyed", "contract"], help_heading = "Workload")]
+    dated: bool,
     /// Number of keyed records to commit before the measurement
     #[arg(long, value_name = "N", default_value_t = 0, requires = "series", help_heading = "Workload")]
     fill: u32,
@@ -111,7 +114,7 @@ pub struct Bench {
     network: Option<PathBuf>,
 }
 
-const NOT_FOR_A_DAY: [&str; 17] = [
+const NOT_FOR_A_DAY: [&str; 18] = [
     "nodes",
     "down",
     "duration",
@@ -121,6 +124,7 @@ const NOT_FOR_A_DAY: [&str; 17] = [
     "moves",
     "accounts",
     "busy_account",
+    "dated",
     "fill",
     "random_keys",
     "tally",
@@ -237,6 +241,7 @@ impl Bench {
                 private: self.private,
                 accounts: self.moves.then_some(self.accounts as usize),
                 busy_account: self.busy_account,
+                dated: self.dated,
             }),
         };
         Ok(block_on(bench::run(plan, &say::notices()))?)

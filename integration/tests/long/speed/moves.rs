@@ -36,6 +36,13 @@ fn moves_keep_most_of_the_keyed_rate_also_with_a_busy_account() {
 }
 
 #[test]
+fn dated_moves_on_credit_keep_the_rate_of_other_moves() {
+    let rate = |flags: &[&str]| figure(&measure(flags), "committed_per_s");
+    let rounds = (0..if is_strict() { 3 } else { 1 }).map(|_| rate(&["--moves", "--dated"]) / rate(&["--moves"]));
+    check("dated moves to moves", rounds.collect(), 0.9);
+}
+
+#[test]
 fn batched_moves_are_twice_as_fast_as_the_settlement_contract() {
     let contract = measure(&["--contract", "settlement", "--modules", built().to_str().expect("a path of text")]);
     let moves = measure(&["--moves", "--records-per-transaction", "100"]);

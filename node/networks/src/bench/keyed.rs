@@ -4,7 +4,7 @@
 
 use std::{
     cell::RefCell,
-    fs,
+    fs, iter,
     path::Path,
     pin::pin,
     time::{Duration, Instant},
@@ -13,10 +13,11 @@ use std::{
 use futures_util::{StreamExt as _, stream};
 use minidlt_client_base::{NodeClient, Notices, time::now};
 use minidlt_protocol::{
+    day::Day,
     governance::{Change, SetBook, SetRecordType},
     keyed::{Edit, EditConsent, RecordConsent},
     limits::MAX_BATCH_RECORDS,
-    registry::{Check, EntryKey, KeyRules, Move, Policy, Privacy, Role},
+    registry::{Book, Check, Control, EntryKey, KeyRules, Move, Policy, Privacy, Role},
     transaction::{Content, Operation},
     types::{Height, Name},
 };
@@ -48,8 +49,10 @@ const BASKET_TRADES: usize = 5;
 /// Also the name of its only asset.
 const BOOK: &str = "bench-bonds";
 const ISSUE_TYPE: &str = "bench-issue";
-/// What each account is issued: more than any run can spend.
+/// What each account is issued, or may owe: more than any run can spend.
 const FUNDS: u64 = 100_000_000_000;
+/// Value dates are spread over so many days before today.
+const PAST_DAYS: usize = 30;
 
 /// How long each request took.
 #[derive(Debug, Default)]
@@ -69,6 +72,8 @@ pub struct Series {
     holders: Vec<Name>,
     /// The trader's. It has all accounts, so a move needs one signature, as other records do.
     organisation: Name,
+    /// Empty unless the book is dated.
+    days: Vec<Day>,
     id: usize,
     keyed: Keyed,
 }
@@ -82,15 +87,17 @@ impl Series {
         notices: &Notices,
     ) -> Result<Self, BenchError> {
         // Separate types, so that different runs can share a network.
-        let privacy = if keyed.private { "-private" } else { "" };
+        let variant = [if keyed.dated { "-dated" } else { "" }, if keyed.private { "-private" } else { "" }].concat();
         let suffix =
-            [if keyed.checks { "-checked" } else { "" }, keyed.accounts.map_or("", |_| "-moves"), privacy].concat();
-        let [issue_type, book] = [ISSUE_TYPE, BOOK].map(|stem| name(&format!("{stem}{privacy}")));
+            [if keyed.checks { "-checked" } else { "" }, keyed.accounts.map_or("", |_| "-moves"), &variant].concat();
+        let [issue_type, book] = [ISSUE_TYPE, BOOK].map(|stem| name(&format!("{stem}{variant}")));
         let [record_type, basket_type] = [TYPE, BASKET_TYPE].map(|stem| name(&format!("{stem}{suffix}")));
         let mut users = Users::of(directory.to_owned(), notices.clone());
         let organisation = users.settings(TRADER)?.identity.organisation.clone();
         let holders = if keyed.private { private::holders(&mut users)? } else { vec![] };
-        let mut series = Self { record_type, basket_type, issue_type, book, holders, organisation, id: 1, keyed };
+        let past = iter::successors(Day::of(now()).previous(), |day| day.previous());
+        let days = if keyed.dated { past.take(PAST_DAYS).collect() } else { vec![] };
+        let mut series = Self { record_type, basket_type, issue_type, book, holders, organisation, days, id: 1, keyed };
         for (key, change) in series.definitions() {
             if node.revision(&key).await?.is_none() {
                 let change = Operation::Change(change.into());
@@ -126,28 +133,38 @@ impl Series {
         let holders = self.holders.iter().map(Name::to_string).collect();
         trades.private = self.keyed.private.then(|| Privacy { holders, ..Privacy::default() });
         if self.keyed.accounts.is_some() {
-            let (spend, asset, to) = (Role::Submitter, Some(BOOK.into()), Some("/buyer".into()));
-            let issue = Some(Policy::Leaf { organisation: self.organisation.clone(), role: spend.into() });
-            let book = SetBook {
-                keeper: self.holders.last().cloned(),
-                name: self.book.clone(),
-                revision: None,
-                decimals: 0,
-                issue,
-                spend,
-                assets: None,
-                authority: None,
-                dated: false,
+            let dated = self.keyed.dated;
+            let credit = Move {
+                asset: Some(BOOK.into()),
+                to: Some("/buyer".into()),
+                ..Move::new(self.book.clone(), "/volume".into())
             };
-            all.push((EntryKey::Book(self.book.clone()), Change::SetBook(book)));
-            trades.moves = vec![Move { asset, to, ..Move::new(self.book.clone(), "/volume".into()) }];
+            all.push((EntryKey::Book(self.book.clone()), Change::SetBook(self.new_book())));
+            trades.moves = vec![Move { control: dated.then_some(Control::Limit), ..credit.clone() }];
             all.push(record_type(&self.issue_type, trades.clone(), vec![]));
-            trades.moves[0].from = Some("/seller".into());
+            trades.moves = vec![Move { from: Some("/seller".into()), date: dated.then(|| "/date".into()), ..credit }];
         }
         all.push(record_type(&self.record_type, trades, checks));
         // A public record cannot name a private one.
         all.extend((!self.keyed.private).then(|| record_type(&self.basket_type, baskets, vec![])));
         all
+    }
+
+    fn new_book(&self) -> SetBook {
+        let member = |of: &Name, role: Role| Policy::Leaf { organisation: of.clone(), role: role.into() };
+        let book = Book {
+            keeper: self.holders.last().cloned(),
+            issue: Some(member(&self.organisation, Role::Submitter)),
+            authority: self.authority().map(|of| member(of, Role::Admin)),
+            dated: self.keyed.dated,
+            ..Book::new(0)
+        };
+        SetBook::new(self.book.clone(), None, book)
+    }
+
+    /// In a private book, it must be the keeper.
+    fn authority(&self) -> Option<&Name> {
+        self.keyed.dated.then(|| self.holders.last().unwrap_or(&self.organisation))
     }
 
     /// Funds the accounts, and commits the records that the ledger is to have before the load.
@@ -159,26 +176,31 @@ impl Series {
                 json!({KEY_FIELD: format!("{time}-{number:07}"), "buyer": self.account(number), "volume": FUNDS});
             self.create(&self.issue_type, &content)
         };
-        self.commit_all(self.keyed.accounts.unwrap_or(0), issue, (directory, nodes, notices)).await?;
-        self.commit_all(self.keyed.fill, |number| self.trade(number), (directory, nodes, notices)).await
+        let admin = self.authority().map(|of| admin_of(of, directory)).transpose()?;
+        self.commit_all(self.keyed.accounts.unwrap_or(0), issue, admin.as_deref(), (directory, nodes, notices)).await?;
+        self.commit_all(self.keyed.fill, |number| self.trade(number), None, (directory, nodes, notices)).await
     }
 
     async fn commit_all(
         &self,
         total: usize,
         edit: impl Fn(usize) -> Edit,
+        endorser: Option<&str>,
         (directory, nodes, notices): (&Path, &[NodeClient], &Notices),
     ) -> Result<(), BenchError> {
         let users = RefCell::new(Users::of(directory.to_owned(), notices.clone()));
         let send = async |first: usize| {
             let edits = Vec::from_iter((first..(first + FILL_RECORDS).min(total)).map(&edit));
             let count = edits.len();
-            let (id, bytes) = match nodes.first().filter(|_| self.keyed.private) {
+            let (id, mut bytes) = match nodes.first().filter(|_| self.keyed.private) {
                 Some(node) => {
                     private::changes(edits, node).await.and_then(|all| users.borrow_mut().sign_changes(TRADER, &all))?
                 }
                 None => users.borrow_mut().sign(&[TRADER.into()], Operation::Revise(edits), now())?,
             };
+            if let Some(endorser) = endorser {
+                bytes = users.borrow_mut().endorse(endorser, bytes)?;
+            }
             Ok::<_, BenchError>((count, succeed(nodes, &id, &bytes, "filling the ledger").await?))
         };
         let mut commits = pin!(stream::iter((0..total).step_by(FILL_RECORDS)).map(&send).buffered(FILL_UNDER_WAY));
@@ -285,7 +307,9 @@ impl Series {
     }
 
     fn create(&self, record_type: &Name, content: &Value) -> Edit {
-        let after = self.keyed.accounts.map(|_| RecordConsent { terms: 0, parties: vec![self.organisation.clone()] });
+        let is_limit = self.keyed.dated && *record_type == self.issue_type;
+        let parties = if is_limit { vec![] } else { vec![self.organisation.clone()] };
+        let after = self.keyed.accounts.map(|_| RecordConsent { terms: 0, parties });
         let consent = after.map(|after| Box::new(EditConsent { before: None, after }));
         Edit { consent, ..Edit::create(record_type.clone(), Content::from_json(content)) }
     }
@@ -307,6 +331,9 @@ impl Series {
             let pair = [one, (one + 1 + distance % (count - 1)) % count];
             content["seller"] = self.account(pair[number % 2]).into();
             content["buyer"] = self.account(pair[1 - number % 2]).into();
+        }
+        if let Some(day) = number.checked_rem(self.days.len()) {
+            content["date"] = json!(self.days[day]);
         }
         content
     }
@@ -337,4 +364,15 @@ fn admins(directory: &Path) -> Result<Vec<String>, BenchError> {
     let mut admins: Vec<String> = names.filter(|name| name == "admin" || name.starts_with("admin-")).collect();
     admins.sort_unstable();
     Ok(admins)
+}
+
+fn admin_of(organisation: &Name, directory: &Path) -> Result<String, BenchError> {
+    let mut users = Users::of(directory.to_owned(), Notices::default());
+    for admin in admins(directory)? {
+        if users.settings(&admin)?.identity.organisation == *organisation {
+            return Ok(admin);
+        }
+    }
+    let reason = format!("{} has no admin of {organisation}", directory.display());
+    Err(BenchError::Preparing { what: "giving credit limits".into(), reason })
 }

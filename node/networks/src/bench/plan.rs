@@ -55,4 +55,6 @@ pub struct Keyed {
     pub accounts: Option<usize>,
     /// Whether the first account is in every move.
     pub busy_account: bool,
+    /// Whether moves have value dates, and accounts have credit limits instead of funds.
+    pub dated: bool,
 }

@@ -64,6 +64,7 @@ impl Report {
         report.add("checks", json!(keyed.is_some_and(|keyed| keyed.checks)));
         report.add("private", json!(keyed.is_some_and(|keyed| keyed.private)));
         report.add("accounts", json!(keyed.and_then(|keyed| keyed.accounts)));
+        report.add("dated", json!(keyed.is_some_and(|keyed| keyed.dated)));
         report.add("busy_account", json!(keyed.is_some_and(|keyed| keyed.busy_account)));
         report.add("keys", json!(facts.plan.keys.to_string()));
         report.add("signatures_per_transaction", rounded(facts.signatures));

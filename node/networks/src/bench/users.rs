@@ -6,6 +6,7 @@ use minidlt_client_base::{ClientError, Notices, Session, keyed::Change, signer::
 use minidlt_config::user::{self, UserSettings};
 use minidlt_protocol::{
     crypto::SecretKey,
+    draft::Draft,
     limits::MAX_LIFETIME_MILLIS,
     transaction::{Endorsement, Operation, TransactionBytes, open, statement_of},
     types::{Hash, Height, Timestamp},
@@ -57,6 +58,15 @@ impl Users {
     pub fn sign_changes(&mut self, author: &str, changes: &[Change]) -> Result<(Hash, TransactionBytes), BenchError> {
         let signed = self.known(author)?.signer.sign_changes(changes)?;
         Ok((signed.id, signed.bytes))
+    }
+
+    /// Adds a signature to a transaction, which may have private contents.
+    pub fn endorse(&mut self, endorser: &str, bytes: TransactionBytes) -> Result<TransactionBytes, BenchError> {
+        let Account { settings, key, .. } = self.known(endorser)?;
+        let mut draft = Draft::of(bytes, &settings.network).map_err(BenchError::Transaction)?;
+        let signature = key.sign(&draft.statement());
+        draft.signed.endorsements.push(Endorsement { endorser: settings.identity.clone(), signature });
+        Ok(draft.to_bytes())
     }
 
     /// Signs a transaction as the first of these users. The others endorse it.

@@ -1,13 +1,13 @@
 //! The registry: users, nodes, organisations, policies, record types and contracts, each as a list, by itself, with its
 //! proof, and with its history.
 
-use std::borrow::Cow;
+use std::{borrow::Cow, mem};
 
 use minidlt_protocol::{
     contract::Contract,
     membership::MembershipProof,
     record_type::RecordType,
-    registry::{Check, KeyRules, MemberStatus, Node, Organisation, Policy, PolicyEntry, Registry, User},
+    registry::{Check, KeyRules, MemberStatus, Move, Node, Organisation, Policy, PolicyEntry, Registry, User},
     rows::TypeVersions,
     state_proof::StateProof,
     types::{Height, Name, Timestamp},
@@ -161,13 +161,23 @@ pub struct VersionedType {
     /// Left out if a change of the type applies to all its records.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub versions: Option<TypeVersions>,
+    /// In place of `keyed.moves`, if any has `when`, `signed`, `date`, `forced` or `control`. Libraries of 0.4.0 would
+    /// otherwise refuse the whole list.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub moves: Vec<Move>,
+}
+
+impl VersionedType {
+    fn new(mut listed: ListedRecordType, registry: &Registry) -> Self {
+        let with_options = listed.keyed.as_mut().filter(|rules| rules.moves.iter().any(Move::needs_fifth_rules));
+        let moves = with_options.map(|rules| mem::take(&mut rules.moves)).unwrap_or_default();
+        Self { versions: TypeVersions::of(&listed.name, registry), listed, moves }
+    }
 }
 
 impl VersionedTypes {
     pub fn new(types: impl Iterator<Item = ListedRecordType>, registry: &Registry) -> Self {
-        let versioned =
-            types.map(|listed| VersionedType { versions: TypeVersions::of(&listed.name, registry), listed });
-        Self { record_types: versioned.collect() }
+        Self { record_types: types.map(|listed| VersionedType::new(listed, registry)).collect() }
     }
 }
 

@@ -1,15 +1,17 @@
-//! Libraries of 0.4.0 show payments by the current version of a type. Their users must not sign other ones unseen.
+//! Libraries of 0.4.0 show payments by the current version of a type, and none if a move has an option of rules 5.
+//! Their users must not sign other ones unseen.
 
 use super::{request::Request, verdicts::objection};
 use crate::{
-    registry::{RecordType, States, Step},
+    registry::{Move, RecordType, States, Step},
     rows::Objection,
 };
 
 /// Objects to an edit under this version, if the client would show it wrongly.
 pub(super) fn misread_version(request: &Request<'_>, version: &RecordType) -> Option<Objection> {
     let current = request.registry.record_types.get(request.record_type)?;
-    if request.knows_versions || version.terms == current.terms || pay_alike(version, current) {
+    let is_readable = || !version.moves().iter().any(Move::needs_fifth_rules);
+    if request.knows_versions || (is_readable() && (version.terms == current.terms || pay_alike(version, current))) {
         return None;
     }
     let detail = format!(

@@ -1,6 +1,9 @@
 //! The rules of keyed types. A record lives under the version that was signed, which need not be the current one.
 
-use std::{collections::BTreeMap, ops::Deref};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Deref,
+};
 
 use minidlt_core::{content::Content, types::Name};
 use minidlt_rules::{
@@ -8,8 +11,10 @@ use minidlt_rules::{
     keyed::{Edit, EditRefusal, RecordConsent, RecordId, terms_of},
     registry::KeyRules,
     rows::TypeVersions,
+    transaction::Operation,
 };
 use serde::Deserialize;
+use serde_json::Value;
 
 use crate::{
     error::{Error, Result},
@@ -45,7 +50,8 @@ impl TypeCatalog {
     }
 
     pub async fn fetch<H: Host>(host: &H) -> Result<Self, H::Error> {
-        let answer = host.get("/v1/record-types").await?;
+        let mut answer = host.get("/v1/record-types").await?;
+        answer.get_mut("record_types").and_then(Value::as_array_mut).into_iter().flatten().for_each(restore_moves);
         let listed = Vec::deserialize(&answer["record_types"]).map_err(|_| Error::Node("no list of record types"))?;
         let mut catalog = Self::default();
         for ListedType { name, keyed, versions } in listed {
@@ -109,6 +115,18 @@ impl TypeCatalog {
         changed.map(|(name, _)| name).filter(move |name| *name != target && self.all_rules(name).any(refers))
     }
 
+    /// The books that any version of a type moves, with repetitions.
+    pub fn books(&self, name: &Name) -> impl Iterator<Item = Name> {
+        self.all_rules(name).flat_map(|rules| &rules.moves).map(|stated| stated.book.clone())
+    }
+
+    /// The same for all records of an operation.
+    pub fn books_of(&self, operation: &Operation) -> BTreeSet<Name> {
+        let public = operation.edits().iter().map(|edit| &edit.record_type);
+        let private = operation.private_records().iter().flat_map(|record| &record.record_type);
+        public.chain(private).flat_map(|name| self.books(name)).collect()
+    }
+
     pub fn has_moves(&self, name: &Name) -> bool {
         self.get(name).is_some_and(|rules| !rules.moves.is_empty())
     }
@@ -143,6 +161,23 @@ impl From<KeyedTypes> for TypeCatalog {
 impl<const N: usize> From<[(Name, KeyRules); N]> for TypeCatalog {
     fn from(types: [(Name, KeyRules); N]) -> Self {
         KeyedTypes::from(types).into()
+    }
+}
+
+/// Puts the moves of a listed type among its rules. Nodes list them apart if libraries of 0.4.0 cannot read them.
+/// Without the feature `unstable-types`, neither can this one. The type then has no moves, and its rows are refused.
+pub fn restore_moves(listed: &mut Value) {
+    let Some(listed) = listed.as_object_mut() else { return };
+    let reads_options = cfg!(feature = "unstable-types");
+    let apart = listed.remove("moves");
+    let is_unreadable = !reads_options
+        && (apart.is_some() || listed.get("versions").is_some_and(|all| TypeVersions::deserialize(all).is_err()));
+    let Some(Value::Object(rules)) = listed.get_mut("keyed") else { return };
+    if is_unreadable {
+        rules.remove("moves");
+        listed.remove("versions");
+    } else {
+        rules.extend(apart.map(|moves| ("moves".into(), moves)));
     }
 }
 

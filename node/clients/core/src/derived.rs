@@ -88,9 +88,14 @@ pub(crate) fn objection(
     let options = &sheet.options;
     let may_amend = options.amend == Amend::All || (options.amend == Amend::Named && row.given.revision.is_some());
     let is_report = verdict.matching == Some(Matching::Match) || waits_for_party(verdict.matching, &verdict.waits_for);
+    let lacks_moves = options.rules.moves.is_empty() && options.versions.is_none();
     match verdict.status {
         RowStatus::Refused => Some(Reason::Refused(verdict.refusal.clone().unwrap_or_default())),
         _ if verdict.name.is_none() => Some(Reason::NoKey {}),
+        // See `restore_moves`.
+        _ if !cfg!(feature = "unstable-types") && verdict.consent.is_some() && lacks_moves => {
+            Some(Reason::refused("bad-move", "the moves of its type need the client's Cargo feature unstable-types"))
+        }
         RowStatus::Changed if !may_amend && !is_report => Some(Reason::Differs {}),
         RowStatus::Changed if takes_step(verdict.matching) && !derived?.has_only_moves_of(row) => {
             Some(Reason::refused("bad-move", "the record has moves that the row does not state; add their fields"))

@@ -19,7 +19,7 @@ use serde_json::{Value, json};
 use crate::say::{self, one_line};
 
 /// What an operation can set of an entry.
-const PARTS: [&str; 29] = [
+const PARTS: [&str; 32] = [
     "standing",
     "policy",
     "key",
@@ -35,6 +35,9 @@ const PARTS: [&str; 29] = [
     "spend",
     "assets",
     "keeper",
+    "authority",
+    "dated",
+    "closed_through",
     "checks",
     "private",
     "indexes",
@@ -167,6 +170,9 @@ fn set_by(operation: &Operation, now: &Value) -> Value {
                 set[part] = set[part].take();
             }
             set
+        }
+        Operation::Change(change) if matches!(**change, Change::CloseBook(_)) => {
+            json!({"closed_through": set["through"]})
         }
         // The CA before takes the place of the former one. Without a new CA, there is no former one any more.
         Operation::Change(change) if matches!(**change, Change::ChangeOrganisation(_)) => {

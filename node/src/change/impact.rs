@@ -60,9 +60,16 @@ pub fn warn_of_ambiguous_checks(name: &Name, record_type: &RecordType) {
 async fn warn_of_balances(organisation: &Name, session: Session) -> Result<(), ClientError> {
     let (node, status) = session.first_alive().await?;
     let books = if status.rules.version < Book::SINCE { Vec::new() } else { node.books().await?.books };
-    for NamedEntry { name: book, entry: Book { keeper, .. } } in &books {
+    for NamedEntry { name: book, entry: Book { keeper, authority, .. } } in &books {
         if keeper.as_ref() == Some(organisation) {
             say::warn(format_args!("{organisation} keeps book {book}: all its balances will be frozen permanently"));
+        }
+        if authority.iter().any(|authority| authority.organisations().any(|named| named == organisation)) {
+            say::warn(format_args!(
+                "{organisation} signs as the authority of book {book}. Unless others can do that without it, freezes \
+                 and credit limits will stay for ever, and no more days can be closed; have it hand over first: \
+                 minidlt book set {book}"
+            ));
         }
         let query = BalancesQuery { account: Some(organisation.to_string()), ..BalancesQuery::default() };
         let mut page = match (node.balances(book, &query).await, keeper) {

@@ -6,19 +6,22 @@ use std::{
 };
 
 use minidlt_client::{
-    ClientError, Session, block_on,
+    ClientError, Session,
+    api::authorities::AuthorityNotices,
+    block_on,
     changes::{advice, bad_draft, check_endorser, endorse, is_signed_by, read_draft, unsign, write_draft},
     counted,
     keyed::{Audiences, Keys},
     time::rfc3339,
 };
+use minidlt_client_core::authority::notice;
 use minidlt_config::user::{self, UserSettings};
 use minidlt_protocol::{
     crypto::{PublicKey, Signature},
     draft::Draft,
     keyed::Edit,
     registry::EntryKey,
-    types::{Identity, Name},
+    types::{Height, Identity, Name},
 };
 use thiserror::Error;
 
@@ -102,8 +105,10 @@ impl Endorse {
         let mut keys = Keys::of_genesis(&user.genesis);
         let is_kept = draft.body.operation.private_records().iter().any(|record| record.consent.is_some());
         if is_kept || draft.body.operation.edits().iter().any(|edit| edit.consent.is_some()) {
-            keys =
-                block_on(async { open()?.first_alive().await?.0.type_catalog().await }).map_or(keys, Keys::of_catalog);
+            match block_on(async { current_types(draft, open()?).await }) {
+                Ok(current) => keys = current,
+                Err(_) => note_first_authorities(draft, user, &keys),
+            }
         }
         let moves = is_kept.then(|| block_on(async { Some(connect().await.ok()?.private_moves(draft).await) }));
         show((draft, &moves.flatten().unwrap_or_default()), &user.identity.organisation, &keys)?;
@@ -149,6 +154,21 @@ impl Endorse {
         let found = node.user(&session.user.identity).await?.map(|user| user.public_key);
         found.ok_or_else(|| ClientError::NoEntry { url: node.url().to_string(), key })
     }
+}
+
+/// Also tells of the authorities of the books that the transaction moves.
+async fn current_types(draft: &Draft, session: Session) -> Result<Keys, ClientError> {
+    let (node, _) = session.first_alive().await?;
+    let types = node.type_catalog().await?;
+    node.note_authorities(types.books_of(&draft.body.operation), &AuthorityNotices::default()).await?;
+    Ok(Keys::of_catalog(types))
+}
+
+/// Offline, only those of the genesis are known.
+fn note_first_authorities(draft: &Draft, user: &UserSettings, keys: &Keys) {
+    let books = &user.genesis.at(Height::GENESIS).books;
+    let of_book = |name: &Name| notice(name, books.get(name)?.authority()?, &user.identity.organisation);
+    keys.catalog().books_of(&draft.body.operation).iter().filter_map(of_book).for_each(say::note);
 }
 
 #[derive(Debug, Error)]

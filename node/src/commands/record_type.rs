@@ -14,13 +14,16 @@ use minidlt_protocol::{
     governance::{AcceptRecordType, Change, SetRecordType},
     inventory::Purges,
     record_type::Schema,
-    registry::{Check, KeyRules, MemberStatus, Policy, Privacy, SignerRole, States},
+    registry::{Check, KeyRules, MemberStatus, Move, Policy, Privacy, SignerRole, States},
     types::Name,
 };
 use minidlt_wire::ListedRecordType;
 use serde_json::json;
 
-use super::{template::Template, type_check::TypeCheck};
+use super::{
+    template::Template,
+    type_check::{TypeCheck, check_conditions},
+};
 use crate::{
     change::author::{Act as _, Author},
     entries::{self, EntryAction, Kind},
@@ -197,6 +200,9 @@ impl Set {
             {
                 return Err(error);
             }
+            if let Some((path, compiled)) = from.as_ref().or(path.as_ref()).zip(set.compile().ok()) {
+                check_conditions(path, &compiled)?;
+            }
             note_added_parties(&set, listed.as_ref());
             warn_of_removed_checks(&set, listed.as_ref());
             if rules < Purges::CONSENT_SINCE {
@@ -234,10 +240,20 @@ fn kept(given: Option<KeyRules>, now: Option<KeyRules>) -> Option<KeyRules> {
             references: if given.references.is_empty() { now.references } else { given.references },
             states: kept_states(given.states, now.states),
             private: given.private.or(now.private),
-            moves: if given.moves.is_empty() { now.moves } else { given.moves },
+            moves: kept_moves(given.moves, now.moves),
         }),
         (given, now) => given.or(now),
     }
+}
+
+/// A type file has `moves`, `limits` and `freezes` apart, so each is kept unless it is given.
+fn kept_moves(given: Vec<Move>, mut now: Vec<Move>) -> Vec<Move> {
+    if !given.is_empty() {
+        now.retain(|old| given.iter().all(|new| new.control() != old.control()));
+        now.extend(given);
+        now.sort_by_key(Move::control);
+    }
+    now
 }
 
 /// Keeps `pending` and `posted`, and each step's `checks` and `match`, unless they are given.

@@ -7,7 +7,7 @@ use std::{
 };
 
 use minidlt_client::{ClientError, api::record_types::fields, counted, submission::input, time::now};
-use minidlt_client_core::{move_fields::locate, sheet::InputRow, states::with_first_state};
+use minidlt_client_core::{move_fields::locate, move_options, sheet::InputRow, states::with_first_state};
 use minidlt_config::{TypeFile, load_book};
 use minidlt_import::{Layout, Options, Place, Record, RecordError};
 use minidlt_protocol::{
@@ -15,7 +15,7 @@ use minidlt_protocol::{
     keyed::{Edit, MAX_KEYED_RECORD_BYTES, demands, matching_row, references},
     limits::MAX_TRANSACTION_BYTES,
     record_type::{Fit, RecordType, Schema},
-    registry::{DefinitionError, Organisation, Registry},
+    registry::{DefinitionError, Move, Organisation, Registry},
     rows::Objection,
     transaction::Content,
     types::{Name, RulesVersion},
@@ -38,7 +38,8 @@ const MAX_KEYS: usize = 10_000_000;
 /// Check a type file, and optionally records, without a network
 ///
 /// Rows are checked as new records, by the latest rules. Referenced types and books are read from NAME.yaml beside the
-/// type file. Organisations, roles, referenced records, and a book's balances and decimals are not checked for rows.
+/// type file. Organisations, roles, referenced records, and a book's balances, decimals and open days are not checked
+/// for rows.
 #[derive(Debug, clap::Args)]
 pub struct TypeCheck {
     /// The type file, as for `record-type set --from`
@@ -60,10 +61,12 @@ impl TypeCheck {
         let (path, name) = (&self.definition, "unnamed".parse::<Name>().map_err(Failure::usage)?);
         let of = load(path)?;
         let targets = targets(path, &of)?;
-        of.validate_new_checks(&name, &targets, self.rules.unwrap_or(RulesVersion::LATEST))
-            .map_err(|error| invalid(path, error))?;
+        let rules = self.rules.unwrap_or(RulesVersion::LATEST);
+        of.validate_new_checks(&name, &targets, rules).map_err(|error| invalid(path, error))?;
         of.ambiguous_checks().for_each(|error| say::warn(format_args!("{}: {error}", path.display())));
-        check_moves(path, &of, &name)?;
+        check_conditions(path, &of)?;
+        check_moves(path, &of, &name, rules)?;
+        move_options::describe(of.moves()).iter().for_each(say::note);
         let vetoes = targets.iter().filter_map(|(name, target)| veto_warning(&of, name, target.keyed.as_ref()?));
         vetoes.for_each(|warning| say::warn(format_args!("{}: {warning}", path.display())));
         writeln!(say::out(), "{} is a valid record type", path.display()).map_err(Failure::failed)?;
@@ -140,9 +143,18 @@ fn targets(path: &Path, of: &RecordType) -> Result<BTreeMap<Name, RecordType>, C
     Ok(found)
 }
 
+/// A node does not say why a `when` is invalid.
+pub fn check_conditions(path: &Path, of: &RecordType) -> Result<(), ClientError> {
+    of.moves().iter().try_for_each(|stated| of.check_condition(stated)).map_err(|reason| invalid(path, reason))
+}
+
 /// Checks the moves against the books beside the file, assuming that the organisations exist.
-fn check_moves(path: &Path, of: &RecordType, name: &Name) -> Result<(), ClientError> {
-    let (mut registry, mut name) = (Registry::new(ConsensusMode::Bft, []), name.clone());
+fn check_moves(path: &Path, of: &RecordType, name: &Name, rules: RulesVersion) -> Result<(), ClientError> {
+    let mut name = name.clone();
+    let mut registry = Registry::new(ConsensusMode::Bft, []);
+    if of.moves().iter().any(Move::needs_fifth_rules) {
+        registry.rules = rules;
+    }
     for one in of.moves() {
         for name in one.from.iter().chain(&one.to).filter_map(|account| organisation_of(account)) {
             registry.organisations.insert(name.clone(), Organisation::new(name, String::new()));
@@ -150,7 +162,7 @@ fn check_moves(path: &Path, of: &RecordType, name: &Name) -> Result<(), ClientEr
         match load_book(&path.with_file_name(format!("{}.yaml", one.book))) {
             Ok(book) => {
                 // Only the type of a book's assets may leave the asset out.
-                name = book.assets.clone().filter(|_| one.asset.is_none()).unwrap_or(name);
+                name = book.assets.clone().filter(|_| one.asset.is_none() && one.control().is_none()).unwrap_or(name);
                 registry.books.insert(one.book.clone(), book);
             }
             Err(error) => {
@@ -305,6 +317,19 @@ checks:
             fs::write(&file, format!(r#"{{"id": "L-1", "kg": {kg}}}"#)).unwrap();
             assert_eq!(TypeCheck { file: Some(file), ..command(directory.path(), lot) }.run().is_ok(), fits);
         }
+    }
+
+    #[test]
+    fn options_of_moves_are_checked() {
+        let directory = tempfile::tempdir().unwrap();
+        let freeze =
+            "{schema: {type: object}, key: [id], freezes: [{book: cash, account: /firm, when: has(self.firm)}]}";
+        let error_of = |definition: &str| command(directory.path(), definition).run().unwrap_err().to_string();
+        assert!(error_of(&freeze.replace("self", "oldSelf")).contains("can read only self.FIELD"));
+        fs::write(directory.path().join("cash.yaml"), "{decimals: 0, issue: {majority: admin}}").unwrap();
+        assert!(error_of(freeze).contains("need an 'authority'"));
+        fs::write(directory.path().join("cash.yaml"), "{decimals: 0, authority: {majority: admin}}").unwrap();
+        command(directory.path(), freeze).run().unwrap();
     }
 
     #[test]

@@ -3,7 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use minidlt_core::types::Name;
-use minidlt_rules::{lookalikes::plain, registry::organisation_of};
+use minidlt_rules::{
+    lookalikes::plain,
+    registry::{Control, organisation_of},
+};
 use serde::Deserialize as _;
 
 use crate::{
@@ -14,6 +17,7 @@ use crate::{
 /// Limit: most pages of a book's assets, or of an organisation's balances, in which a client looks for similar names.
 /// Names on later pages count as new.
 const SEARCHED_PAGES: usize = 100;
+const OUTSTANDING: &str = "outstanding=true";
 
 /// The names in a book that could be confused with each other.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -84,6 +88,7 @@ pub(crate) struct BookNames<'a> {
     book: &'a Name,
     /// Whether its assets are records. The rules then find each by its key.
     pub has_records: bool,
+    has_authority: bool,
     access: Access,
 }
 
@@ -108,7 +113,7 @@ impl<'a> BookNames<'a> {
                 Err(error) => return Err(error),
             };
         }
-        Ok(Self { book, has_records: !entry["assets"].is_null(), access })
+        Ok(Self { book, has_records: !entry["assets"].is_null(), has_authority: !entry["authority"].is_null(), access })
     }
 
     /// What selects the balances that have all names of a scope. `None` if the user may not read them.
@@ -117,7 +122,7 @@ impl<'a> BookNames<'a> {
             (_, Access::None) => None,
             (Scope::SubAccounts(of), Access::AccountsOf(own)) if of != own => None,
             (Scope::SubAccounts(of), _) | (_, Access::AccountsOf(of)) => Some(format!("account={of}")),
-            (_, Access::Whole) => Some("outstanding=true".into()),
+            (_, Access::Whole) => Some(OUTSTANDING.into()),
         }
     }
 
@@ -130,13 +135,30 @@ impl<'a> BookNames<'a> {
     ) -> Result<UnknownNames<'n>, H::Error> {
         let mut unknown = UnknownNames::from_iter(names.iter().map(|name| (*name, None)));
         let Some(filter) = self.filter(scope) else { return Ok(unknown) };
+        self.search(host, scope, &format!("&{filter}"), SEARCHED_PAGES, &mut unknown).await?;
+        // Of an asset that is only paid on credit, nothing is outstanding. The first accounts probably have it.
+        if filter == OUTSTANDING && self.has_authority && !self.has_records && !unknown.is_empty() {
+            self.search(host, scope, "", 1, &mut unknown).await?;
+        }
+        Ok(unknown)
+    }
+
+    async fn search<H: Host>(
+        &self,
+        host: &H,
+        scope: &Scope,
+        filter: &str,
+        most_pages: usize,
+        unknown: &mut UnknownNames<'_>,
+    ) -> Result<(), H::Error> {
         let mut index = NameIndex::new(scope);
-        names.into_iter().for_each(|name| index.add(name));
+        unknown.keys().copied().for_each(|name| index.add(name));
         let mut after = String::new();
-        for _ in 0..SEARCHED_PAGES {
-            let page = host.get(&format!("/v1/books/{}/balances?zero=true&{filter}{after}", self.book)).await?;
+        for _ in 0..most_pages {
+            let page = host.get(&format!("/v1/books/{}/balances?zero=true{filter}{after}", self.book)).await?;
             let balances = page["balances"].as_array().ok_or(Error::Node("no list of balances"))?;
-            for known in balances.iter().filter_map(|balance| balance[scope.noun()].as_str()) {
+            let names = balances.iter().filter_map(|balance| balance[scope.noun()].as_str());
+            for known in names.filter(|name| Control::of_asset(name).is_none()) {
                 unknown.remove(known);
                 if self.has_records {
                     unknown.remove(scope.split(known).0);
@@ -150,7 +172,7 @@ impl<'a> BookNames<'a> {
             let Some(next) = page["next"].as_str().filter(|_| !unknown.is_empty()) else { break };
             after = format!("&after={}", escaped(next));
         }
-        Ok(unknown)
+        Ok(())
     }
 }
 

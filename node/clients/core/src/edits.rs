@@ -4,6 +4,7 @@ use minidlt_core::types::Name;
 use minidlt_rules::{
     detail::ErrorDetail,
     keyed::Edit,
+    registry::Control,
     rows::{ComparedRow, RowStatus, Rows, SheetRow},
 };
 use serde::Deserialize;
@@ -134,8 +135,8 @@ pub async fn prepare<H: Host, T>(
     }
     let mut funding = Funding::default();
     changes.iter().for_each(|change| funding.add(change.row, &change.name, &change.funds, &[]));
-    // What an edit with its own consent pays is not known.
-    if let Some(short) = funding.cover().shortfalls.pop().filter(|_| edits.iter().all(|one| one.edit.consent.is_none()))
+    if let Some(short) = funding.cover().shortfalls.pop()
+        && are_funds_known(types, edits)
     {
         return Err(refused(short));
     }
@@ -144,6 +145,13 @@ pub async fn prepare<H: Host, T>(
         change.private = edits[change.row].compare(host, types, accept_keys, edits).await?.private;
     }
     Ok(changes)
+}
+
+/// What an edit with its own consent pays is not known, nor what a credit limit lets the other edits pay.
+fn are_funds_known(types: &TypeCatalog, edits: &[HeldEdit]) -> bool {
+    let rules = edits.iter().flat_map(|held| types.all_rules(&held.edit.record_type));
+    let has_limits = rules.flat_map(|rules| &rules.moves).any(|stated| stated.control() == Some(Control::Limit));
+    edits.iter().all(|held| held.edit.consent.is_none()) && (edits.len() == 1 || !has_limits)
 }
 
 fn check_kept<E>(types: &TypeCatalog, changes: &[Change]) -> Result<(), E> {

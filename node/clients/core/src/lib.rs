@@ -3,6 +3,7 @@
 #![forbid(unsafe_code)]
 
 pub mod audience;
+pub mod authority;
 pub mod batches;
 pub mod book_names;
 pub mod catalog;
@@ -12,6 +13,7 @@ pub mod currency;
 mod derived;
 pub mod differences;
 pub mod edits;
+mod effects;
 pub mod error;
 mod funding;
 pub mod host;
@@ -22,6 +24,7 @@ mod kept;
 pub mod load;
 pub mod merge;
 pub mod move_fields;
+pub mod move_options;
 mod new_names;
 pub mod order;
 pub mod payments;

@@ -3,8 +3,9 @@
 use minidlt_core::{content::Content, decimal::Decimal};
 use minidlt_rules::{
     books::Moves,
+    day::Day,
     detail::ErrorDetail,
-    keyed::RecordId,
+    keyed::{EditRefusal, RecordId},
     registry::{KeyRules, Move},
     rows::Objection,
 };
@@ -15,6 +16,7 @@ pub(crate) enum Part {
     Asset,
     Account,
     Amount,
+    Date,
 }
 
 /// A value that a move reads from a record.
@@ -29,13 +31,13 @@ pub(crate) struct MoveField<'a> {
     pub value: &'a Value,
 }
 
-/// In the order of the moves and their lines. Constants are left out.
+/// In the order of the moves and their lines. Constants are left out, and so are lines that fail the condition.
 pub(crate) fn move_fields<'a>(rules: &'a KeyRules, record: &'a Value) -> Vec<MoveField<'a>> {
     let mut fields = Vec::new();
     for of in &rules.moves {
-        for line in lines(of, record) {
-            for (part, source) in [Part::Asset, Part::Account, Part::Account, Part::Amount].into_iter().zip(of.values())
-            {
+        for line in lines(of, record).into_iter().filter(|line| applies(of, record, line) == Ok(true)) {
+            let values = [Part::Asset, Part::Account, Part::Account, Part::Amount].into_iter().zip(of.values());
+            for (part, source) in values.chain([(Part::Date, of.date())]) {
                 let Some(source) = source.filter(|source| source.starts_with('/')) else { continue };
                 let in_line = [&line, source].concat();
                 let (pointer, value) = match find(record, &in_line) {
@@ -47,6 +49,11 @@ pub(crate) fn move_fields<'a>(rules: &'a KeyRules, record: &'a Value) -> Vec<Mov
         }
     }
     fields
+}
+
+fn applies(of: &Move, record: &Value, line: &str) -> Result<bool, EditRefusal> {
+    let subject = of.when().and_then(|_| record.pointer(line));
+    subject.map_or(Ok(true), |subject| of.applies_to(&Content::from_json(subject)))
 }
 
 /// [`Value::pointer`] copies each step twice, and most pointers are just a name.
@@ -72,12 +79,29 @@ pub fn locate(rules: &KeyRules, content: &Content, refusal: &mut Objection) {
     let [error] = refusal.errors.as_mut_slice() else { return };
     let record = content.to_json().unwrap_or_default();
     let cause = move_fields(rules, &record).into_iter().find(|field| field.causes(error));
-    if let Some(field) = cause.filter(|field| field.pointer != field.source) {
-        refusal.detail = match error.values.contains_key("pointer") {
-            true => refusal.detail.replacen(field.source, &field.pointer, 1),
-            false => format!("at {}: {}", field.pointer, refusal.detail),
-        };
-        error.field = Some(field.pointer);
+    let pointer = match cause {
+        // The refusal of a closed or future date names no field at all.
+        Some(field) => (field.pointer != field.source || field.part == Part::Date).then_some(field.pointer),
+        None => rules.moves.iter().find_map(|of| undecided_at(of, &record, error)),
+    };
+    let Some(pointer) = pointer else { return };
+    refusal.detail = match error.values.get("pointer") {
+        Some(named) => refusal.detail.replacen(named, &pointer, 1),
+        None => format!("at {pointer}: {}", refusal.detail),
+    };
+    error.field = Some(pointer);
+}
+
+/// Where the condition of a move fails with this error: the field if that is known, or else the line.
+fn undecided_at(of: &Move, record: &Value, error: &ErrorDetail) -> Option<String> {
+    let read = Vec::from_iter(of.when()?.fields());
+    let is_same = |own: &ErrorDetail| own.code == error.code && own.values == error.values;
+    let fails = |line: &String| applies(of, record, line).is_err_and(|own| own.details().iter().any(is_same));
+    let line = lines(of, record).into_iter().find(fails)?;
+    match (error.values.get("pointer"), &read[..]) {
+        (Some(missing), _) => Some(format!("{line}{missing}")),
+        (None, [only]) => Some(format!("{line}/{}", only.replace('~', "~0").replace('/', "~1"))),
+        (None, _) => Some(line).filter(|line| !line.is_empty()),
     }
 }
 
@@ -88,17 +112,28 @@ impl MoveField<'_> {
         text.filter(|text| !text.is_empty())
     }
 
+    fn is_empty(&self) -> bool {
+        self.value.is_null() || self.value == ""
+    }
+
     fn causes(&self, error: &ErrorDetail) -> bool {
         let names = |name: &str, value: &str| error.values.get(name).is_some_and(|named| named == value);
         match (error.code.as_str(), self.part) {
             ("too-many-decimals", Part::Amount) => {
                 names("book", self.of.book.as_str())
-                    && Decimal::try_from(self.value).is_ok_and(|amount| names("amount", &amount.to_string()))
+                    && Decimal::try_from(self.value).is_ok_and(|amount| names("amount", &amount.abs().to_string()))
             }
             ("account-not-member" | "account-not-holder", Part::Account) => {
                 self.text().is_some_and(|text| names("account", &text))
             }
             ("unclear-asset" | "circular-asset", Part::Asset) => self.text().is_some_and(|text| names("asset", &text)),
+            ("date-closed" | "date-in-future", Part::Date) => self.text().is_some_and(|text| names("date", &text)),
+            ("move-field-missing", Part::Date) => names("pointer", self.source) && self.is_empty(),
+            ("bad-value-date", Part::Date) => {
+                let is_date = self.value.as_str().is_some_and(|text| text.parse::<Day>().is_ok());
+                names("pointer", self.source) && !self.is_empty() && !is_date
+            }
+            (_, Part::Amount) if self.of.is_signed() && Decimal::try_from(self.value).is_ok() => false,
             (code, _) => names("pointer", self.source) && self.own_error().is_some_and(|own| own.code == code),
         }
     }

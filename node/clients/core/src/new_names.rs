@@ -54,7 +54,7 @@ impl NewNames {
         }
         let content = row.content.to_json().unwrap_or_default();
         for field in move_fields(rules, &content) {
-            if field.part != Part::Amount
+            if matches!(field.part, Part::Asset | Part::Account)
                 && let Some(name) = field.text()
                 && let Some(scope) = scope_of(rules, &field, &name)
                 && known.insert((&field.of.book, field.part, name.clone()))
@@ -94,7 +94,7 @@ fn scope_of(rules: &KeyRules, field: &MoveField<'_>, name: &str) -> Option<Scope
         Part::Asset if is_reference() => Some(Scope::References),
         Part::Asset => Some(Scope::Assets),
         Part::Account => Scope::of_account(name),
-        Part::Amount => None,
+        Part::Amount | Part::Date => None,
     }
 }
 

@@ -1,19 +1,18 @@
-//! Tells a signer what edits make their organisation pay and receive.
+//! Tells a signer what edits make their organisation pay and receive, and what they do as an authority.
 
 use std::collections::BTreeMap;
 
 use minidlt_core::{decimal::Decimal, types::Name};
 use minidlt_rules::{
-    books::Transfer,
     draft::Draft,
     keyed::{Edit, EditRefusal},
-    registry::{KeyRules, Phase, organisation_of},
+    registry::{KeyRules, Phase},
 };
 use serde::Serialize;
 
 use crate::{
     catalog::{EditMoves, TypeCatalog},
-    currency,
+    effects::{Effect, EffectKind, effects},
     host::KeyedTypes,
     private::creation,
     states::later_states,
@@ -21,10 +20,12 @@ use crate::{
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Payment {
-    /// `pay`, `receive`, `reserve`, `release`, or `issue`.
+    /// `pay`, `receive`, `reserve`, `release`, or `issue`. For the acts of an authority: `raise-limit`, `lower-limit`,
+    /// `freeze`, `unfreeze`, `forced-pay`, `forced-refund`, `forced-reserve`, or `forced-release`.
     pub kind: &'static str,
     pub book: Name,
     pub account: String,
+    /// Empty for a freeze, whose amount is only a count.
     pub asset: String,
     pub amount: Decimal,
     /// The state in which it happens, unless that is now.
@@ -49,7 +50,7 @@ pub(crate) struct PaymentSums(BTreeMap<SumKey, Decimal>);
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct SumKey {
     upon: Option<String>,
-    kind: &'static str,
+    kind: EffectKind,
     book: Name,
     account: String,
     asset: String,
@@ -104,10 +105,10 @@ impl PaymentSums {
 
     pub fn into_payments(self) -> Vec<Payment> {
         let all = self.0.into_iter().map(|(SumKey { upon, kind, book, account, asset }, amount)| {
-            let verb = if kind == "issue" { "is issued".into() } else { format!("{kind}s") };
+            let effect = Effect { kind, book: &book, account: &account, asset: &asset, amount };
             let when = upon.as_ref().map_or("now".into(), |state| format!("upon '{state}'"));
-            let text = format!("{account} {verb} {} of {asset} (book {book}) {when}", currency::shown(amount, &asset));
-            Payment { kind, book, account, asset, amount, upon, text }
+            let text = format!("{} {when}", effect.text());
+            Payment { kind: kind.name(), book, account, asset, amount, upon, text }
         });
         all.collect()
     }
@@ -124,7 +125,8 @@ pub fn payments_of(
 }
 
 impl TypeCatalog {
-    /// The sums for the accounts of `organisation`, and all issues. `author` is the organisation that made the edits.
+    /// The sums for the accounts of `organisation`, and all issues and acts of an authority.
+    /// `author` is the organisation that made the edits.
     pub fn payments<'a>(
         &self,
         edits: impl IntoIterator<Item = &'a Edit>,
@@ -165,30 +167,17 @@ impl TypeCatalog {
 /// What an edit adds to the sums of an organisation.
 fn amounts(edit: &Edit, moves: &EditMoves<'_>, organisation: &Name) -> Result<Vec<(SumKey, Decimal)>, EditRefusal> {
     let EditMoves { rules, before, after, .. } = moves;
-    let is_own = |account: &&String| organisation_of(account).as_ref() == Some(organisation);
     let upon = if after.phase == Phase::Posted { None } else { posting_state(rules, edit) };
     let changed = after.since(before)?;
     let now = changed.iter().map(|transfer| (None, transfer));
     let later = after.transfers.iter().filter(|_| upon.is_some()).map(|transfer| (upon, transfer));
 
     let mut amounts = Vec::new();
-    for (upon, Transfer { book, asset, from, to, amount, reserved, .. }) in now.chain(later) {
-        let payer = from.as_ref().filter(is_own);
-        let receiver = to.as_ref().filter(is_own);
-        let effects = [
-            (payer, "pay", *amount),
-            (payer, "receive", -*amount),
-            (payer, "reserve", *reserved),
-            (payer.filter(|_| *amount <= Decimal::ZERO), "release", -*reserved),
-            (receiver, "receive", *amount),
-            (receiver, "pay", -*amount),
-            (to.as_ref().filter(|_| from.is_none()), "issue", *amount),
-        ];
-        for (account, kind, amount) in effects {
-            if let Some(account) = account.filter(|_| amount > Decimal::ZERO).cloned() {
-                let key = SumKey { upon: upon.cloned(), kind, book: book.clone(), account, asset: asset.clone() };
-                amounts.push((key, amount));
-            }
+    for (upon, transfer) in now.chain(later) {
+        for Effect { kind, book, account, asset, amount } in effects(transfer, organisation) {
+            let key =
+                SumKey { upon: upon.cloned(), kind, book: book.clone(), account: account.into(), asset: asset.into() };
+            amounts.push((key, amount));
         }
     }
     Ok(amounts)

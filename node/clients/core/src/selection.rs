@@ -2,10 +2,10 @@
 
 use minidlt_core::types::Name;
 use minidlt_rules::{
-    books::Moves,
+    books::{Moves, Transfer},
     inventory::Gaps,
     keyed::RecordId,
-    registry::KeyRules,
+    registry::{KeyRules, organisation_of},
     rows::{COMPARED_ROWS, Record},
 };
 
@@ -18,7 +18,7 @@ use crate::{
 /// Limit: most records of one run, which are in memory.
 const MAX_RECORDS: usize = 200_000;
 pub const KEEPER_REFUSAL: &str =
-    "the keeper of its books refused it: an account has too little; ask its parties to check theirs";
+    "the keeper of its books refused it: an account has too little or is frozen; ask its parties to check theirs";
 
 /// Returns what the node lacks.
 pub async fn for_each_record<H: Host>(
@@ -45,9 +45,14 @@ pub fn selects_key(conditions: &[String], rules: &KeyRules) -> bool {
     rules.key.iter().all(is_selected)
 }
 
+/// What an authority does to an account makes its owner no party.
 pub fn is_party(rules: &KeyRules, record: &Record, own: &Name) -> bool {
     let id = RecordId::new(&record.record_type, rules, record.key.clone(), &record.owner);
-    Moves::of(rules, &id, &record.content).is_ok_and(|moves| moves.parties().contains(own))
+    let takes_part = |transfer: &Transfer| {
+        let mut accounts = transfer.consenting_payer().into_iter().chain(transfer.to.as_deref());
+        transfer.control().is_none() && accounts.any(|account| organisation_of(account).as_ref() == Some(own))
+    };
+    Moves::of(rules, &id, &record.content).is_ok_and(|moves| moves.transfers.iter().any(takes_part))
 }
 
 /// An error for each missing record, under its private id, and one for those that the node does not name.

@@ -1,5 +1,7 @@
 //! The vectors and the failures of a load, against a small model of a node.
 
+#[cfg(feature = "unstable-types")]
+mod authority;
 mod books;
 mod comparisons;
 mod verdicts;

@@ -275,7 +275,7 @@ fn unagreed(types: &TypeCatalog, edit: &Edit, record: &Record, own: &Name) -> Op
     }
     // If the moves cannot be read, the node refuses the row.
     let payments = types.payments([edit], own, own).ok()?;
-    let owed = payments.iter().filter(|payment| matches!(payment.kind, "pay" | "reserve" | "issue"));
+    let owed = payments.iter().filter(|payment| !matches!(payment.kind, "receive" | "release"));
     let owed = Vec::from_iter(owed.map(|payment| payment.text.as_str())).join(", ");
     let detail = format!("you have not agreed that {owed}; to agree, give the option consent");
     (!owed.is_empty()).then(|| Reason::refused(CONSENT_REQUIRED, detail))

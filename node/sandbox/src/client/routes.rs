@@ -59,7 +59,7 @@ pub(super) fn answer(network: &mut Network, user: &Identity, target: &str, body:
         ["books"] => {
             let books = registry.books.iter();
             let books = books.map(
-                |(name, book)| json!({"name": name, "keeper": book.keeper, "assets": book.assets, "issue": book.issue}),
+                |(name, book)| json!({"name": name, "keeper": book.keeper, "assets": book.assets, "issue": book.issue, "authority": book.authority()}),
             );
             json!({"books": Value::from_iter(books)})
         }

@@ -11,6 +11,7 @@ use std::{
 use minidlt_client::{
     ClientError, NodeClient, Session,
     api::{
+        authorities::AuthorityNotices,
         patiently,
         proposals::{Proposal, missing},
     },
@@ -164,6 +165,7 @@ async fn sign_one(id: &Hash, session: &Session, node: &NodeClient) -> Result<(),
 async fn sign_all(choices: &[Choice], session: &Session, node: &NodeClient) -> Result<(), Failure> {
     let (user, keys, complete) = (&*session.user, Keys::of_node(node).await, RefCell::new(Vec::new()));
     let key = signing_key(user)?;
+    let authorities = AuthorityNotices::default();
     let sign = async |choice: &Choice| -> Result<Option<String>, Failure> {
         let review = choice.fetch(node, &user.network).await?;
         if review.proposal.endorsers.contains(&user.identity) {
@@ -171,6 +173,7 @@ async fn sign_all(choices: &[Choice], session: &Session, node: &NodeClient) -> R
         }
         check_asked(&review.proposal, &user.identity)?;
         choice.check(&review, &user.identity.organisation, &keys)?;
+        node.note_authorities(keys.catalog().books_of(&review.draft.body.operation), &authorities).await?;
         impact::show(&review.draft.body.operation, || Ok(session.clone())).await;
         let proposal = patiently(async || review.sign(node, &user.identity, &key).await).await?;
         complete.borrow_mut().extend(proposal.complete.then(|| Choice::of(choice.id)));

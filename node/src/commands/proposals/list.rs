@@ -10,7 +10,10 @@ use std::{
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use minidlt_client::{
     ClientError, NodeClient, Progress as _, Session,
-    api::proposals::{Proposal, missing},
+    api::{
+        authorities::AuthorityNotices,
+        proposals::{Proposal, missing},
+    },
     counted,
     files::write_private,
     keyed::Keys,
@@ -178,7 +181,9 @@ async fn write_review(
     };
     let (mut reviews, mut progress) = (stream::iter(proposals).map(fetch).buffered(UNDER_WAY), Meter::new("proposals"));
     let mut lines = Vec::new();
+    let mut books = Vec::new();
     while let Some(review) = reviews.try_next().await? {
+        books.extend(keys.catalog().books_of(&review.draft.body.operation));
         lines.push(format!(
             "{}  {}\n",
             review.draft.id,
@@ -187,6 +192,7 @@ async fn write_review(
         progress.update(lines.len() as u64, proposals.len() as u64, "read");
     }
     progress.finish();
+    node.note_authorities(books, &AuthorityNotices::default()).await?;
     write_private(path, lines.concat(), to_device)?;
     let (count, path) = (counted(lines.len(), "proposal"), path.display());
     say::note(format_args!("{count} in {path}; delete the lines of those that you leave out, and give it as --from"));

@@ -8,7 +8,7 @@ use std::{
 
 use minidlt_client::{
     ClientError, NodeClient, Session,
-    api::{attachments::FileOwner, proposals::missing},
+    api::{attachments::FileOwner, authorities::AuthorityNotices, proposals::missing},
     files::write_private,
     keyed::Keys,
     proposals::{ProposalProof, Review, SigningKeys, files},
@@ -130,6 +130,7 @@ pub async fn present(review: &Review, session: &Session, node: &NodeClient) -> R
     }
     let mut printed = endorse::show((draft, moves), &session.user.identity.organisation, &keys);
     if printed.is_ok() && proposal.ended.is_none() {
+        node.note_authorities(keys.catalog().books_of(&draft.body.operation), &AuthorityNotices::default()).await?;
         printed = comparison::show(node, &draft.body.operation).await;
         impact::show(&draft.body.operation, || Ok(session.clone())).await;
     }

@@ -5,7 +5,10 @@ use std::{io::Write as _, path::PathBuf};
 use minidlt_client::{
     ClientError, NodeClient, Session,
     api::attachments::AttachmentFile,
-    api::record_types::{fields, type_of},
+    api::{
+        authorities::AuthorityNotices,
+        record_types::{fields, type_of},
+    },
     block_on,
     files::read_text,
     keyed::{Audiences, HeldEdit, Keys, Request, changes_of, first_refused, held_privately},
@@ -244,6 +247,7 @@ fn revise(
         let draft = Draft::of(signed.bytes, &session.user.network).map_err(Failure::usage)?;
         Audiences::of(&draft.body.operation).lines().iter().for_each(say::note);
         let private = Vec::from_iter(all.iter().filter(|one| one.is_private()).map(|one| Some(one.edit.clone())));
+        node.note_authorities(keys.catalog().books_of(&draft.body.operation), &AuthorityNotices::default()).await?;
         payments((&draft, &private), own, &keys).iter().for_each(say::note);
         if how.may_sign_equal()
             && let Some(equal) = sign_equal(&session, &node, &all).await?

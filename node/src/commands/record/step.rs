@@ -43,7 +43,7 @@ pub struct Step {
     /// Show what would happen without signing anything
     #[arg(long)]
     check: bool,
-    /// Also take the records that your organisation has not yet agreed to pay or issue; review them first
+    /// Also take the records that your organisation has not yet agreed to pay, issue or authorise; review them first
     #[arg(long)]
     consent: bool,
 }

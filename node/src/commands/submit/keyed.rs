@@ -4,7 +4,7 @@ use std::{io::Write as _, path::Path};
 
 use minidlt_client::{
     ClientError, NodeClient, Progress, Session,
-    api::{attachments::AttachmentFile, record_types::fields},
+    api::{attachments::AttachmentFile, authorities::AuthorityNotices, record_types::fields},
     changes::write_new_draft,
     keyed::{Change, Counts, Holders, Load, LoadError, PrivateMatches, Sending, Sheet, Survey, SurveyOptions},
     proofs::receipts::{ReceiptCounts, fetch_all},
@@ -103,6 +103,8 @@ impl KeyedSubmission<'_> {
         }
         self.print_audience(&survey);
         self.check_attachments(survey.counts)?;
+        let books = survey.plan.payments.iter().map(|payment| payment.book.clone());
+        node.note_authorities(books, &AuthorityNotices::default()).await?;
         flags.print_preview(&survey)?;
         if flags.check {
             return Load::new(&sheet, survey).check_sent().map_err(Failure::failed);

@@ -38,10 +38,10 @@ impl Submit {
         Ok(())
     }
 
-    /// What the organisation gives comes first.
+    /// What the organisation gives, or does as an authority, comes first.
     fn print_payments(&self, payments: &[Payment]) {
         let mut payments = Vec::from_iter(payments);
-        payments.sort_by_key(|payment| !matches!(payment.kind, "pay" | "reserve"));
+        payments.sort_by_key(|payment| matches!(payment.kind, "issue" | "receive" | "release"));
         let most = if self.check { usize::MAX } else { PRINTED_PAYMENTS };
         payments.iter().take(most).for_each(|payment| say::note(&payment.text));
         if payments.len() > most {

@@ -23,6 +23,14 @@ impl Change {
             _ => Ok(()),
         }
     }
+
+    /// Refuses a new authority with a role that nobody has, even among alternatives.
+    pub(crate) fn check_authority_roles(&self, registry: &Registry) -> Result<(), ChangeRefused> {
+        let Self::SetBook(set) = self else { return Ok(()) };
+        let before = registry.books.get(&set.name).and_then(Book::authority);
+        let Some(new) = set.authority().filter(|new| Some(*new) != before) else { return Ok(()) };
+        new.check_roles(registry).map_err(|error| refusal(&set.name, OptionError::AuthorityPolicy(error.to_string())))
+    }
 }
 
 /// It names no revision, because a closing only ever moves forward.

@@ -158,7 +158,7 @@ coded! { EditRefusal:
     MoveList(pointer) => "bad-move-list", "{pointer} must be a list of objects, each of which makes a move";
     Amount(pointer) => "bad-amount",
         "{pointer} must be an exact amount of zero or more, written as text beyond 15 digits; record a return as a move \
-         in the opposite direction";
+         in the opposite direction, or from rules version 5 on give the move 'signed: true'";
     Account(pointer) => "bad-account", "{pointer} is not an account; write ORGANISATION or ORGANISATION/NAME";
     Asset(pointer) => "bad-asset", "{pointer} is not an asset; write a short text without spaces around it";
     UnclearAsset(asset) => "unclear-asset",

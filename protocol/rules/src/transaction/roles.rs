@@ -57,6 +57,10 @@ impl Transaction {
 
     /// Refuses to set a policy with a role that nobody has. This is a check on arrival only.
     pub(super) fn check_roles_are_held(&self, registry: &Registry) -> Result<(), Refusal> {
+        #[cfg(feature = "unstable-types")]
+        if let Effect::Change(change) = &self.effect {
+            change.check_authority_roles(registry)?;
+        }
         let Err(reason) = self.effect.policies().iter().try_for_each(|policy| policy.check_roles(registry)) else {
             return Ok(());
         };

@@ -8,12 +8,13 @@ use serde_json::Value;
 use super::transfer::Transfer;
 use crate::{
     keyed::{
+        edit::in_place,
         id::{MAX_RECORD_KEY_BYTES, RecordId, check_key},
         refusal::{BookRefusal, EditRefusal},
     },
     registry::{Move, organisation_of, pointer_steps},
 };
-use minidlt_core::{codec::Json, decimal::Decimal};
+use minidlt_core::{codec::Json, content::Content, decimal::Decimal};
 
 /// Room for a key with its owner.
 const VALUE_BYTES: usize = 2 * MAX_RECORD_KEY_BYTES;
@@ -85,6 +86,13 @@ impl<'a> Line<'a> {
             None => id.name(),
         };
         Ok(self.stated.control().map(|control| control.memo_asset(&asset)).unwrap_or(asset))
+    }
+}
+
+impl Move {
+    /// Whether a record, or with `each` an item, meets its condition.
+    pub fn applies_to(&self, subject: &Content) -> Result<bool, EditRefusal> {
+        applies(self, in_place(subject)?)
     }
 }
 

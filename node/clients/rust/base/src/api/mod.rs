@@ -3,6 +3,7 @@
 
 mod archive;
 pub mod attachments;
+pub mod authorities;
 pub mod blocks;
 mod books;
 mod contents;

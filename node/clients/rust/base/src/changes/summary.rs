@@ -2,10 +2,11 @@
 
 use std::fmt;
 
+use minidlt_client_core::{authority::powers, move_options};
 use minidlt_protocol::{
     contract::{ContractChange, PendingProposal},
     governance::{
-        AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeUser, JoinRequest, RemoveOrganisation,
+        AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeUser, JoinRequest, RemoveOrganisation, SetBook,
         SetRecordType,
     },
     keyed::Edit,
@@ -81,12 +82,14 @@ pub fn advice(operation: &Operation) -> Option<String> {
                 "beside the new CA, {organisation} keeps only the one that it has now: its nodes and users that still have a \
                  certificate of an earlier one are cut off"
             )),
-            Change::SetBook(set) => set.keeper.as_ref().map(|keeper| {
-                format!(
-                    "book {} is private: its keeper {keeper} sees all of it, and nothing moves without it",
-                    set.name
-                )
-            }),
+            Change::SetBook(set) => joined(&book_terms(set)),
+            #[cfg(feature = "unstable-types")]
+            Change::CloseBook(close) => Some(format!(
+                "this makes the balances of book {} final through {}, and cannot be undone; corrections then need a \
+                 later date",
+                close.name, close.through
+            )),
+            Change::SetRecordType(set) => joined(&move_options::describe(&set.keyed.as_ref()?.moves)),
             Change::AcceptRecordType(accept) => {
                 let added = accept.holders.iter().cloned().chain(accept.readers.iter().map(ToString::to_string));
                 let (added, name) = (Vec::from_iter(added).join(", "), &accept.name);
@@ -96,6 +99,26 @@ pub fn advice(operation: &Operation) -> Option<String> {
         },
         _ => None,
     }
+}
+
+fn joined(parts: &[String]) -> Option<String> {
+    (!parts.is_empty()).then(|| parts.join("; "))
+}
+
+fn book_terms(set: &SetBook) -> Vec<String> {
+    let name = &set.name;
+    let mut terms = Vec::new();
+    if let Some(keeper) = &set.keeper {
+        terms.push(format!("book {name} is private: its keeper {keeper} sees all of it, and nothing moves without it"));
+    }
+    if let Some(authority) = set.authority() {
+        terms.push(powers(name, authority));
+        terms.extend((set.issue.is_none() && set.assets.is_none()).then(|| "it also issues, and gives credit".into()));
+        terms.push("no majority can replace it".into());
+    }
+    #[cfg(feature = "unstable-types")]
+    terms.extend(set.dated.then(|| format!("moves in book {name} can be dated in the past")));
+    terms
 }
 
 impl From<&Operation> for Summary {

@@ -13,6 +13,7 @@ use minidlt_wire::Objection;
 
 use super::load::{failure, nodes_for};
 use crate::{
+    api::authorities::AuthorityNotices,
     changes::decide,
     error::ClientError,
     notices::Progress,
@@ -56,7 +57,9 @@ pub async fn step_all_with(
 ) -> Result<StepReport, ClientError> {
     let (first, mut session) = (session.first_to_sign_for().await?.0, session.clone());
     let node = session.node_for(first, &[of]).await?;
-    let sheet = Sheet::new(of, &node.type_catalog().await?, Options { consent, ..Options::default() });
+    let types = node.type_catalog().await?;
+    node.note_authorities(types.books(of), &AuthorityNotices::default()).await?;
+    let sheet = Sheet::new(of, &types, Options { consent, ..Options::default() });
     let signer = RefCell::new(signer);
     let commit = async |part: &[Change]| -> Result<Hash, Error<ClientError>> {
         let ready = signer.take().map_or_else(|| Signer::new(&session.user, RUN_LIFETIME_MILLIS), Ok)?;

@@ -16,7 +16,7 @@ use minidlt_protocol::{
 
 use super::{offers::sign_offer, proposer::Proposer};
 use crate::{
-    api::patiently,
+    api::{authorities::AuthorityNotices, patiently},
     error::ClientError,
     keyed::{RUN_LIFETIME_MILLIS, commit_changes},
     notices::Progress,
@@ -50,6 +50,7 @@ pub async fn upgrade_all(
              upgrade them, too"
         ));
     }
+    node.note_authorities(types.books(of), &AuthorityNotices::default()).await?;
     let sheet = Sheet::new(of, &types, Options::default());
     let plan = run.plan(&node, sheet, &session.user.identity).await.map_err(|error| node.error_of(error))?;
     plan.report.payments.iter().for_each(|payment| progress.note(&payment.text));

@@ -9,6 +9,7 @@
 //! |---|---|
 //! | `view` | what an organisation has of the books, and what it has found |
 //! | `entry` | what the private records of a transaction move |
+//! | `open_days` | the value dates to which a committed decision could post |
 //! | `extract` | what a decision does to one organisation's accounts in one book |
 //! | `keeper` | makes a decision |
 //! | `recheck`, `passed` | repeat the holders' check for it, and remember what needs no repeating |
@@ -19,7 +20,7 @@
 //! | `following` | whose decisions a node follows, and when it begins again |
 //! | `pass`, `recount` | its work on each extract, and on the records |
 //! | `gaps`, `rows` | what is missing, and where to continue when it arrives |
-//! | `worksheet`, `restating` | prepare a restatement, and follow one |
+//! | `worksheet`, `stated_move`, `restating` | prepare a restatement, and follow one |
 //! | `replaced`, `review` | find what it replaces, and check it before it is endorsed |
 //! | `reset` | empties one keeper's books, to rebuild them |
 //! | `charges` | whose quota extracts count against |
@@ -40,6 +41,7 @@ mod following;
 mod gaps;
 mod inspection;
 mod keeper;
+mod open_days;
 mod pass;
 mod passed;
 mod recheck;
@@ -49,6 +51,7 @@ mod reset;
 mod restating;
 mod review;
 mod rows;
+mod stated_move;
 mod view;
 mod visit;
 mod worksheet;

@@ -29,8 +29,8 @@ use crate::{
 /// Restate accounts of a private book after an extract or a record is lost for good
 ///
 /// For an admin of the keeper. Write a worksheet with --worksheet, complete the records that are marked as lost, and sign
-/// it with --from. The book's issuer and an admin of the organisation must sign, too. Every node that has or later gets
-/// the original checks the restatement against it.
+/// it with --from. The book's issuer and authority, and an admin of the organisation, must sign, too. Every node that has
+/// or later gets the original checks the restatement against it.
 #[derive(Debug, clap::Args)]
 #[command(group = clap::ArgGroup::new("step").required(true))]
 pub struct BookRestate {
@@ -46,7 +46,7 @@ pub struct BookRestate {
     /// Sign this completed worksheet
     #[arg(long, value_name = "FILE", group = "step")]
     from: Option<PathBuf>,
-    /// Release what this lost record reserves; purge it first
+    /// Release what this lost record reserves, and lift its limits and freezes; purge it first
     #[arg(long, value_name = "ID", group = "step")]
     release: Option<Hash>,
     /// Write the transaction to FILE for `minidlt endorse` and `minidlt send`, instead of submitting it

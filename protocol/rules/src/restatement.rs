@@ -7,7 +7,7 @@
 //! | it | `follows` | `balances` of each extract |
 //! |---|---|---|
 //! | replaces lost extracts | zeros | the id of the lost extract |
-//! | releases what a lost record reserves | the id of the record | zeros |
+//! | releases what a lost record reserves, and lifts its controls | the id of the record | zeros |
 
 use std::collections::BTreeSet;
 
@@ -100,6 +100,10 @@ impl Restatement<'_> {
             && !is_gone(&issuer)
         {
             policies.push((format!("issue in book '{}'", self.book), issuer));
+        }
+        // It can change limits, freezes and closed days.
+        if let Some(authority) = registry.books.get(self.book).and_then(|book| book.authority()) {
+            policies.push((format!("authority of book '{}'", self.book), authority.clone()));
         }
         policies
     }

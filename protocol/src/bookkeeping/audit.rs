@@ -11,6 +11,7 @@ use super::{
     findings::note_skipped,
     gaps::note_progress,
     inspection::{Inspection, Inspector},
+    open_days::OpenDays,
     pass::Pass,
     registries::RegistryHistory,
     restating::{begun_key, correctable_key, misstated_key, note_restatement},
@@ -20,9 +21,10 @@ use super::{
 };
 use crate::{
     decision::{Decision, ExtractRoots, KeeperEntry},
+    keyed::Moment,
     private::ContentId,
     state::StateError,
-    tagged::Contents as _,
+    tagged::{Contents as _, TagTable},
     types::Name,
 };
 
@@ -97,7 +99,7 @@ impl<'a> Bookkeeping<'a> {
                 has_whole_book: self.audits(committed.decision)?.values().any(|audit| !audit.is_partial),
                 registry,
                 version,
-                found: inspection,
+                found: Inspection { registry: Some(registry.clone()), ..inspection },
             };
             inspection = inspector.run(committed, number)?;
         }
@@ -135,10 +137,13 @@ impl<'a> Bookkeeping<'a> {
         let mut after = DecisionProgress::default();
         // A replacement is posted with the decision whose extract it replaces.
         if committed.decision.restatement().is_none_or(|restatement| restatement.released().is_some()) {
+            let block = committed.entry.moment();
             let pass = Pass {
                 books: self,
                 committed,
                 number,
+                rules: TagTable::at(self.ledger, Moment::LATEST).rules_of_books(block, self.registry)?,
+                days: OpenDays::new(self, block),
                 is_erased,
                 audits: &audits,
                 inspection,

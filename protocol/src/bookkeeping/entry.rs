@@ -64,8 +64,22 @@ impl From<EditRefusal> for Obstacle {
 
 impl<'a> Bookkeeping<'a> {
     /// Those of the records that it holds, or that move a book which it has whole. Those that are not here are added
-    /// to `absent`.
+    /// to `absent`. Closed dates are deferred as in the next block.
     pub(super) fn entries(
+        &self,
+        transaction: &'a Transaction,
+        is_whole: impl Fn(&Name) -> bool,
+        absent: &mut Vec<AbsentRecord<'a>>,
+    ) -> Result<Vec<Entry<'a>>, Obstacle> {
+        let mut entries = self.written_entries(transaction, is_whole, absent)?;
+        for transfer in entries.iter_mut().flat_map(|entry| &mut entry.moved.transfers) {
+            transfer.defer(self.registry);
+        }
+        Ok(entries)
+    }
+
+    /// The same with the dates as they are written.
+    pub(super) fn written_entries(
         &self,
         transaction: &'a Transaction,
         is_whole: impl Fn(&Name) -> bool,

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{entry::Entry, view::Bookkeeping};
 use crate::{
-    books::{BalanceId, BalanceTree, BookTable, Journal, Movement, movements_under},
+    books::{BalanceId, BalanceTree, BookTable, Control, Journal, Movement, OUTSTANDING, movements_under},
     codec,
     day::Day,
     decimal::Decimal,
@@ -37,6 +37,17 @@ pub struct ExtractLine {
     pub asset: String,
     /// Its `key` is the private id of the revision.
     pub movement: Movement,
+}
+
+impl ExtractLine {
+    pub(super) fn is_control(&self) -> bool {
+        Control::of_asset(&self.asset).is_some()
+    }
+
+    /// What it adds to that which only its record or a release can take back: a reservation, or a control.
+    pub(super) fn releasable(&self) -> Decimal {
+        if self.is_control() && self.account != OUTSTANDING { self.movement.amount } else { self.movement.reserved }
+    }
 }
 
 impl Extract {
@@ -133,7 +144,7 @@ pub(super) struct Drafts(pub BTreeMap<(Name, Name), Draft>);
 /// What an extract does to a node's copy.
 pub(super) struct Outcome {
     pub root: Hash,
-    /// Whether it overdraws an account, releases more than was reserved, or repeats an asset.
+    /// Whether it overdraws an account, pays from a frozen one, releases more than was reserved, or repeats an asset.
     pub breaks_rules: bool,
     /// The balances that it opens.
     pub opened: Vec<BalanceId>,
@@ -192,21 +203,41 @@ impl Bookkeeping<'_> {
         Ok(if resets == 0 { codec::encode(&true) } else { codec::encode(&resets) })
     }
 
-    /// Writes what an extract does. `secret` is that of its content.
+    /// Writes what an extract does in the next block.
     pub(super) fn post(
         &self,
+        accounts: (&Name, &Name),
+        extract: (Extract, Hash),
+        when: (u64, Moment),
+        writes: &mut Writes,
+    ) -> Result<Outcome, StateError> {
+        self.post_under(self.registry.rules, accounts, extract, when, writes)
+    }
+
+    /// The same in a block of these rules. `secret` is that of the extract's content.
+    pub(super) fn post_under(
+        &self,
+        rules: RulesVersion,
         (book, organisation): (&Name, &Name),
         (Extract { lines, assets }, secret): (Extract, Hash),
         (decision, moment): (u64, Moment),
         writes: &mut Writes,
     ) -> Result<Outcome, StateError> {
-        let (table, mut journal) = (BookTable::at(self.books, Moment::LATEST), Journal::default());
+        let table = BookTable::at(self.books, Moment::LATEST);
+        let mut journal = Journal::default();
         let mut breaks_rules = BTreeSet::from_iter(&assets).len() < assets.len();
         let mut released = Vec::new();
+        let mut movements = Vec::with_capacity(lines.len());
         for ExtractLine { account, asset, movement } in lines {
             let id = BalanceId { book: book.clone(), account, asset };
             released.extend((movement.reserved < Decimal::ZERO).then(|| id.clone()));
-            breaks_rules |= journal.add(&id, movement, &table, self.registry)?.is_err();
+            movements.push((id, movement));
+        }
+        let lengths = group_lengths(&movements);
+        let mut movements = movements.into_iter();
+        for length in lengths {
+            let uncovered = journal.add_all(movements.by_ref().take(length), rules, &table, self.registry)?;
+            breaks_rules |= !uncovered.is_empty();
         }
         breaks_rules |= released.iter().filter_map(|id| journal.balance(id)).any(|left| left.reserved < Decimal::ZERO);
         for asset in assets {
@@ -218,6 +249,22 @@ impl Bookkeeping<'_> {
         journal.write(moment, writes)?;
         Ok(Outcome { root, breaks_rules, opened })
     }
+}
+
+/// Divides an extract into the movements that are judged together. It does not show which transactions the keeper has
+/// netted, so each run counts as one group. If the keeper's groups are covered, so is the run.
+fn group_lengths(movements: &[(BalanceId, Movement)]) -> Vec<usize> {
+    let mut lengths = Vec::new();
+    let mut is_in_run = false;
+    for transaction in movements.chunk_by(|(_, movement), (_, next)| movement.transaction == next.transaction) {
+        let may_be_netted = !transaction.iter().any(|(id, movement)| id.prevents_netting(movement));
+        match lengths.last_mut() {
+            Some(length) if is_in_run && may_be_netted => *length += transaction.len(),
+            _ => lengths.push(transaction.len()),
+        }
+        is_in_run = may_be_netted;
+    }
+    lengths
 }
 
 fn asset_key(book: &Name, asset: &str) -> Vec<u8> {

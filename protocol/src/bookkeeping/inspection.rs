@@ -17,6 +17,7 @@ use super::{
     audited_contents::AuditedContents,
     breach::Breach,
     definitions::{definition_keys, has_references, versions_for},
+    extract::Extract,
     findings::{Finding, SkipReason, SkippedTransaction},
     recheck::{CheckOutcome, Recheck},
     registries::RegistryHistory,
@@ -26,7 +27,7 @@ use super::{
 use crate::{
     decision::Basis,
     private::ContentId,
-    registry::Registry,
+    registry::{PolicyContext, Registry},
     state::StateError,
     tagged::{Contents as _, HoldingsError},
     transaction::Transaction,
@@ -46,6 +47,27 @@ pub(super) struct Inspection {
     pub awaited: BTreeSet<ContentId>,
     /// Whether the node's index was not ready, so that all must be repeated.
     pub is_postponed: bool,
+    /// That before the decision's block. `None` if signatures are not checked.
+    pub registry: Option<Arc<Registry>>,
+}
+
+impl Inspection {
+    /// Whether the book's authority has signed for each control and forced move in an extract. This needs no record.
+    pub fn is_authorised(&self, book: &Name, extract: &Extract, accepted: &[&Transaction]) -> bool {
+        let Some(registry) = &self.registry else { return true };
+        let authority = registry.books.get(book).and_then(|book| book.authority());
+        let mut acts = extract.lines.iter().filter(|line| line.is_control() || line.movement.is_forced());
+        let named = BTreeSet::from_iter(acts.clone().map(|line| line.movement.transaction));
+        let mut signed = BTreeSet::new();
+        for transaction in accepted.iter().filter(|transaction| named.contains(&transaction.id)) {
+            let signers = transaction.signers(registry);
+            if authority.is_some_and(|authority| authority.is_met(&PolicyContext::without_content(&signers, registry)))
+            {
+                signed.extend(transaction.private_ids().map(|(record, _)| record.to_string()));
+            }
+        }
+        acts.all(|line| signed.contains(&line.movement.key))
+    }
 }
 
 pub(super) struct Inspector<'i, 'a> {

@@ -3,7 +3,7 @@
 //! | the node has, for one extract | it posts | it checks |
 //! |---|---|---|
 //! | all its records | what they say | the keeper's two roots |
-//! | the extract, and some records | the extract | those records, the root of the balances, and the sums |
+//! | the extract, and some records | the extract | those records, the root of the balances, the sums, the dates, and the authority's signature |
 //! | neither | nothing, and nothing later of these accounts | nothing yet |
 //! | the keeper's mark | nothing | that nothing moves |
 //! | a restatement | that | the records, the original extract, and the sums |
@@ -15,6 +15,7 @@ use super::{
     extract::Extract,
     findings::note_finding,
     inspection::Inspection,
+    open_days::OpenDays,
     recount::{Expectation, Recount, Sums, have_same_effect},
     restating::note_skipped_root,
     rows::{AccountsRow, DecisionProgress, Evidence, ExtractProgress, NumberSet, Rows, Stage},
@@ -24,18 +25,19 @@ use super::{
 use crate::{
     books::BalanceTree,
     decision::{DecisionEntry, ExtractRoots},
-    keyed::Moment,
     private::{ContentId, PrivateContent},
     restatement::{Replacement, Restatement},
     state::StateError,
-    tagged::TagTable,
-    types::{Hash, Name},
+    types::{Hash, Name, RulesVersion},
 };
 
 pub(super) struct Pass<'p, 'a> {
     pub books: &'p Bookkeeping<'a>,
     pub committed: &'p CommittedDecision<'a>,
     pub number: u64,
+    /// Those of its block.
+    pub rules: RulesVersion,
+    pub days: OpenDays<'a>,
     pub is_erased: Erased<'p>,
     pub audits: &'p Audits<'a>,
     pub inspection: &'p Inspection,
@@ -63,13 +65,16 @@ struct BookSummary {
     replacements: Vec<Replacement>,
 }
 
+fn is_whole(audits: &Audits<'_>, book: &Name) -> bool {
+    audits.get(book).is_some_and(|audit| !audit.is_partial)
+}
+
 impl<'a> Pass<'_, 'a> {
     pub fn run(mut self) -> Result<DecisionProgress, StateError> {
         let CommittedDecision { entry, decision, .. } = *self.committed;
-        let rules =
-            TagTable::at(self.books.ledger, Moment::LATEST).rules_of_books(entry.moment(), self.books.registry)?;
+        let is_whole = |book: &Name| is_whole(self.audits, book);
         let mut recount =
-            self.books.recount(&self.committed.accepted, self.keeper(), rules, |book| self.is_whole(book))?;
+            self.books.recount(&self.committed.accepted, self.keeper(), self.rules, &mut self.days, is_whole)?;
         let authors = Authors::of(self.committed, self.books.registry);
         let mut summaries = BTreeMap::<&Name, BookSummary>::new();
         self.after.entry = Some(entry);
@@ -105,7 +110,7 @@ impl<'a> Pass<'_, 'a> {
     }
 
     fn is_whole(&self, book: &Name) -> bool {
-        self.audits.get(book).is_some_and(|audit| !audit.is_partial)
+        is_whole(self.audits, book)
     }
 
     fn report(&mut self, entry: DecisionEntry, book: &Name, organisation: &Name, kind: DifferenceKind) {
@@ -168,7 +173,9 @@ impl<'a> Pass<'_, 'a> {
             Some(self.recomputed(roots, id, content, &draft.extract, authors)?)
         } else {
             let content = self.stored(roots, id, authors)?;
-            content.and_then(|content| self.original(&content, &expected))
+            let original = content.and_then(|content| self.original(&content, &expected));
+            self.check_lines(self.committed.entry, roots, original.as_ref())?;
+            original
         };
         let moves = *found.as_ref().map_or(&draft.extract, |found| &found.extract) != Extract::default();
         let mut stage = self.stage(roots, &id.record, moves)?;
@@ -176,11 +183,15 @@ impl<'a> Pass<'_, 'a> {
         if stage != Stage::Marked {
             replacement = Replacement::read(self.books.ledger, book, organisation, &id.record)?;
             if let Some(replacement) = replacement {
+                let lacks_original = found.is_none();
                 found = self.restated(replacement, found, &expected)?;
+                self.check_lines(replacement.entry, roots, found.as_ref().filter(|_| lacks_original))?;
             }
             summary.lacks_extracts |= found.is_none();
         }
-        found.iter().for_each(|found| summary.sums.add(&found.extract.lines));
+        // A release has one extract, so a control that it lifts has no other side.
+        let lines = found.iter().flat_map(|found| &found.extract.lines);
+        summary.sums.add(lines.filter(|line| !(self.is_release() && line.is_control())));
         if matches!(stage, Stage::Missing | Stage::Queued) {
             stage = found.map_or(Ok(Stage::Missing), |found| self.post(roots, found, replacement))?;
         }
@@ -190,6 +201,20 @@ impl<'a> Pass<'_, 'a> {
         summary.is_unchecked |= progress.is_unchecked() || stage == Stage::RootSkipped;
         summary.replacements.extend(replacement);
         self.after.extracts.insert(id.record, progress);
+        Ok(())
+    }
+
+    /// The part of the holders' check that an extract allows without its records. `source` has stated it.
+    fn check_lines(
+        &mut self,
+        source: DecisionEntry,
+        ExtractRoots { book, organisation, .. }: &ExtractRoots,
+        found: Option<&Found>,
+    ) -> Result<(), StateError> {
+        let Some(Found { extract, .. }) = found.filter(|_| !self.is_release()) else { return Ok(()) };
+        if !self.days.admit(book, extract)? || !self.inspection.is_authorised(book, extract, &self.committed.accepted) {
+            self.report(source, book, organisation, DifferenceKind::Rules);
+        }
         Ok(())
     }
 
@@ -314,7 +339,8 @@ impl<'a> Pass<'_, 'a> {
             extract = released;
         }
         let when = (self.number, entry.moment());
-        let outcome = self.books.post((book, organisation), (extract, secret), when, &mut self.rows.writes)?;
+        let outcome =
+            self.books.post_under(self.rules, (book, organisation), (extract, secret), when, &mut self.rows.writes)?;
         let has_other_root = outcome.root != *balances && !self.is_release();
         if outcome.breaks_rules {
             self.report(culprit, book, organisation, DifferenceKind::Rules);

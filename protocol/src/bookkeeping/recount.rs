@@ -3,12 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
-    entry::{AbsentRecord, Obstacle},
+    entry::{AbsentRecord, Entry, Obstacle},
     extract::{Drafts, Extract, ExtractLine},
+    open_days::OpenDays,
     view::Bookkeeping,
 };
 use crate::{
-    books::{Balance, BalanceId, OUTSTANDING},
+    books::{Balance, BalanceId, Movement, OUTSTANDING},
+    day::Day,
     decimal::Decimal,
     state::StateError,
     transaction::{ExtractReaders, Transaction},
@@ -29,17 +31,33 @@ impl<'a> Bookkeeping<'a> {
         accepted: &[&'a Transaction],
         keeper: &Name,
         rules: RulesVersion,
+        days: &mut OpenDays<'_>,
         is_whole: impl Fn(&Name) -> bool,
     ) -> Result<Recount<'a>, StateError> {
         let mut recount = Recount::default();
         for transaction in accepted {
-            match self.entries(transaction, &is_whole, &mut recount.absent) {
+            match self.committed_entries(transaction, days, &is_whole, &mut recount.absent) {
                 Ok(entries) => self.add(&mut recount.drafts, (transaction.id, keeper), rules, entries),
                 Err(Obstacle::State(error)) => return Err(error),
                 Err(Obstacle::Invalid) => transaction.add_extracts(&mut recount.invalid, self.registry),
             }
         }
         Ok(recount)
+    }
+
+    /// The [entries](Self::entries) of a committed transaction. `days` are those of its block.
+    pub(super) fn committed_entries(
+        &self,
+        transaction: &'a Transaction,
+        days: &mut OpenDays<'_>,
+        is_whole: impl Fn(&Name) -> bool,
+        absent: &mut Vec<AbsentRecord<'a>>,
+    ) -> Result<Vec<Entry<'a>>, Obstacle> {
+        let mut entries = self.written_entries(transaction, is_whole, absent)?;
+        for transfer in entries.iter_mut().flat_map(|entry| &mut entry.moved.transfers) {
+            days.defer(transfer)?;
+        }
+        Ok(entries)
     }
 }
 
@@ -90,12 +108,33 @@ pub(super) fn have_same_effect(first: &Extract, second: &Extract) -> bool {
         && BTreeSet::from_iter(&first.assets) == BTreeSet::from_iter(&second.assets)
 }
 
+/// Amounts of one asset offset each other only if these are equal.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Attributes {
+    date: Option<Day>,
+    is_forced: bool,
+}
+
+impl Attributes {
+    fn of(movement: &Movement) -> Self {
+        Self { date: movement.date(), is_forced: movement.is_forced() }
+    }
+}
+
+/// By record, account and asset.
+type Effect<'a> = BTreeMap<([&'a str; 3], Attributes), Balance>;
+
 /// What each record does to each account and asset. `None` after an overflow.
-fn effect<'a>(lines: impl IntoIterator<Item = &'a ExtractLine>) -> Option<BTreeMap<[&'a str; 3], Balance>> {
-    let mut sums = BTreeMap::<_, Balance>::new();
+fn effect<'a>(lines: impl IntoIterator<Item = &'a ExtractLine>) -> Option<Effect<'a>> {
+    let mut sums = Effect::new();
     for ExtractLine { account, asset, movement } in lines {
-        let sum = sums.entry([movement.key.as_str(), account, asset]).or_default();
-        *sum = sum.plus(movement.change())?;
+        let subject = [movement.key.as_str(), account, asset];
+        let attributes = Attributes::of(movement);
+        let posted = &mut sums.entry((subject, attributes)).or_default().balance;
+        *posted = posted.checked_add(movement.amount).ok()?;
+        // A reservation has no date.
+        let reserved = &mut sums.entry((subject, Attributes { date: None, ..attributes })).or_default().reserved;
+        *reserved = reserved.checked_add(movement.reserved).ok()?;
     }
     sums.retain(|_, sum| *sum != Balance::default());
     Some(sums)
@@ -103,7 +142,7 @@ fn effect<'a>(lines: impl IntoIterator<Item = &'a ExtractLine>) -> Option<BTreeM
 
 /// For each asset of a book, what the accounts gain less what is issued. `None` after an overflow.
 #[derive(Default)]
-pub(super) struct Sums(BTreeMap<String, Option<Decimal>>);
+pub(super) struct Sums(BTreeMap<String, BTreeMap<Attributes, Option<Decimal>>>);
 
 impl Sums {
     pub fn of<'a>(lines: impl IntoIterator<Item = &'a ExtractLine>) -> Self {
@@ -115,16 +154,20 @@ impl Sums {
     pub fn add<'a>(&mut self, lines: impl IntoIterator<Item = &'a ExtractLine>) {
         for ExtractLine { account, asset, movement } in lines {
             let amount = if account == OUTSTANDING { -movement.amount } else { movement.amount };
-            let sum = self.0.entry(asset.clone()).or_insert(Some(Decimal::ZERO));
+            let of_asset = self.0.entry(asset.clone()).or_default();
+            let sum = of_asset.entry(Attributes::of(movement)).or_insert(Some(Decimal::ZERO));
             *sum = sum.and_then(|sum| sum.checked_add(amount).ok());
         }
     }
 
     pub fn creates_nothing(&self) -> bool {
-        self.0.values().all(|sum| sum.is_some_and(|sum| sum <= Decimal::ZERO))
+        self.0.values().all(|of_asset| {
+            let total = of_asset.values().try_fold(Decimal::ZERO, |total, sum| total.checked_add((*sum)?).ok());
+            total.is_some_and(|total| total <= Decimal::ZERO)
+        })
     }
 
     pub fn is_balanced(&self) -> bool {
-        self.0.values().all(|sum| *sum == Some(Decimal::ZERO))
+        self.0.values().flat_map(BTreeMap::values).all(|sum| *sum == Some(Decimal::ZERO))
     }
 }

@@ -170,7 +170,7 @@ impl Bookkeeping<'_> {
         self.release(book, organisation, &release)
     }
 
-    /// The extract that releases what a record reserves in an organisation's accounts, by their postings.
+    /// The extract that releases what a record reserves in an organisation's accounts, and lifts its controls, by their postings.
     pub(super) fn release(
         &self,
         book: &Name,
@@ -210,24 +210,28 @@ impl Bookkeeping<'_> {
 
     /// `count` is the number of the balance's postings.
     fn releasing_moves(&self, id: &BalanceId, count: u64, revisions: &[TagEntry]) -> Result<Vec<Transfer>, StateError> {
+        let is_control = id.control().is_some();
         let mut sums = BTreeMap::new();
         for revision in revisions {
             let record = revision.content().record.to_string();
             let first = id.count_while(self.books, count, |posting| posting.height < revision.height)?;
             for number in first..id.count_while(self.books, count, |posting| posting.height <= revision.height)? {
                 let (_, movements) = id.movements(self.books, number)?;
-                for Movement { counterparty, reserved, .. } in
+                for Movement { counterparty, amount, reserved, .. } in
                     movements.into_iter().filter(|movement| movement.key == record)
                 {
                     let sum = sums.entry(counterparty).or_insert(Decimal::ZERO);
-                    *sum = sum.checked_add(-reserved).unwrap_or(*sum);
+                    *sum = sum.checked_sub(if is_control { amount } else { reserved }).unwrap_or(*sum);
                 }
             }
         }
         sums.retain(|_, sum| *sum != Decimal::ZERO);
-        let transfer = |(to, reserved)| {
+        let transfer = |(to, change)| {
             let BalanceId { book, account, asset } = id.clone();
-            Transfer { from: Some(account), to, reserved, ..Transfer::new(book, asset, Decimal::ZERO) }
+            if is_control {
+                return Transfer { to: Some(account), ..Transfer::new(book, asset, change) };
+            }
+            Transfer { from: Some(account), to, reserved: change, ..Transfer::new(book, asset, Decimal::ZERO) }
         };
         Ok(sums.into_iter().map(transfer).collect())
     }

@@ -7,6 +7,7 @@ use thiserror::Error;
 
 use super::{
     extract::{Extract, ExtractLine},
+    open_days::OpenDays,
     recount::{Expectation, Recount, Sums, have_same_effect},
     restating::release_key,
     rows::{Rows, Source},
@@ -53,7 +54,7 @@ struct Side {
     replacement: Option<Extract>,
 }
 
-/// Changes of reserved amounts, by private id, account and asset.
+/// Changes of reserved amounts and of controls, by private id, account and asset.
 #[derive(Default)]
 struct Reservations(BTreeMap<(Hash, String, String), Decimal>);
 
@@ -65,8 +66,8 @@ impl Reservations {
     }
 
     fn replace(&mut self, old: Extract, new: Extract) -> Result<(), RestatementError> {
-        let old = old.lines.into_iter().map(|line| (-line.movement.reserved, line));
-        for (amount, line) in new.lines.into_iter().map(|line| (line.movement.reserved, line)).chain(old) {
+        let old = old.lines.into_iter().map(|line| (-line.releasable(), line));
+        for (amount, line) in new.lines.into_iter().map(|line| (line.releasable(), line)).chain(old) {
             self.add((line.movement.key.parse().unwrap_or(Hash::ZERO), line.account, line.asset), amount)?;
         }
         Ok(())
@@ -135,9 +136,10 @@ impl Bookkeeping<'_> {
         ledger: &dyn RecordReader,
     ) -> Result<Option<Extract>, RestatementError> {
         let accepted = accepted_by(replaced, ledger)?;
+        let mut days = OpenDays::new(self, Moment { created: replaced.created, height: replaced.height });
         // Only effects are compared, and those are the same under any rules.
         let Recount { mut drafts, absent, .. } =
-            self.recount(&Vec::from_iter(&accepted), self.own, self.registry.rules, |_| true)?;
+            self.recount(&Vec::from_iter(&accepted), self.own, self.registry.rules, &mut days, |_| true)?;
         let mut sides = BTreeMap::new();
         let extracts = replaced.decision.extracts.iter().zip(replaced.decision.records(replaced.id, self.own));
         for (roots, (record, _)) in extracts.filter(|(roots, _)| roots.book == *book) {
@@ -155,6 +157,11 @@ impl Bookkeeping<'_> {
         if let Some(original) = &own.original {
             have_same_effect(original, stated).then_some(()).ok_or(RestatementError::Movements(*lost))?;
             return Ok(own.replacement.or(own.original));
+        }
+        if !days.admit(book, stated)? {
+            return Err(RestatementError::Invalid(
+                "a move has a date that was closed or in the future at its commit; a step took the first open day",
+            ));
         }
         let counterparty = |line: &ExtractLine| {
             line.movement.counterparty.as_deref().and_then(organisation_of).unwrap_or_else(|| self.own.clone())

@@ -10,12 +10,14 @@ use serde_json::json;
 use super::{
     entry::Obstacle,
     extract::{Extract, ExtractLine},
+    open_days::OpenDays,
     rows::{NumberSet, Rows, Stage},
+    stated_move::{self, StatedMove},
     view::Bookkeeping,
     visit::CommittedDecision,
 };
 use crate::{
-    books::{OUTSTANDING, RecordTransfers, Transfer, latest, movements, organisation_of},
+    books::{Control, OUTSTANDING, RecordTransfers, Transfer, latest, movements, organisation_of},
     codec,
     decimal::Decimal,
     decision::{Decision, ExtractRoots},
@@ -66,6 +68,8 @@ pub struct StatedRecord {
     /// Only for the keeper's accounts: the name under which it became an asset.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub asset: Option<String>,
+    #[serde(with = "stated_move")]
+    #[schemars(with = "Vec<StatedMove>")]
     pub moves: Vec<Transfer>,
 }
 
@@ -134,7 +138,10 @@ impl Worksheet {
             if from.iter().chain(to).any(|account| check_key(account).is_err() || organisation_of(account).is_none()) {
                 return Err("write each account as ORGANISATION or ORGANISATION/NAME".into());
             }
-            asset.rsplitn(2, '@').try_for_each(check_key).map_err(|why| format!("an asset {why}"))?;
+            if let Some(asset) = Control::of_asset(asset).map_or(Some(asset.as_str()), |(_, limited)| limited) {
+                asset.rsplitn(2, '@').try_for_each(check_key).map_err(|why| format!("an asset {why}"))?;
+            }
+            check_options(transfer, book)?;
             if ![amount, reserved].into_iter().all(|amount| book.holds((*amount).max(-*amount))) {
                 return Err(format!("an amount is too large, or has more than {} decimals", book.decimals));
             }
@@ -192,8 +199,9 @@ impl<'a> Bookkeeping<'a> {
         if let Some(restatement) = decision.restatement() {
             stated.records = self.released_by(&restatement)?.records;
         }
+        let mut days = OpenDays::new(self, entry.moment());
         for transaction in &committed.accepted {
-            stated.records.extend(self.stated_records(sheet, transaction, &mut shown)?);
+            stated.records.extend(self.stated_records(sheet, transaction, &mut days, &mut shown)?);
         }
         sheet.extracts.push(stated);
         Ok(())
@@ -204,9 +212,10 @@ impl<'a> Bookkeeping<'a> {
         &self,
         sheet: &Worksheet,
         transaction: &'a Transaction,
+        days: &mut OpenDays<'_>,
         shown: &mut BTreeMap<String, Vec<Transfer>>,
     ) -> Result<Vec<StatedRecord>, StateError> {
-        let mut entries = match self.entries(transaction, |_| true, &mut Vec::new()) {
+        let mut entries = match self.committed_entries(transaction, days, |_| true, &mut Vec::new()) {
             Ok(entries) => BTreeMap::from_iter(entries.into_iter().map(|entry| (entry.moved.index, entry))),
             Err(Obstacle::State(error)) => return Err(error),
             Err(Obstacle::Invalid) => return Ok(vec![]),
@@ -252,7 +261,7 @@ impl<'a> Bookkeeping<'a> {
         }
         let stated = self.release(book, organisation, &release)?;
         if stated.records.iter().all(|record| record.moves.is_empty()) {
-            return Ok(Err("it reserves nothing in these accounts"));
+            return Ok(Err("it reserves nothing in these accounts, and sets no credit limit or freeze"));
         }
         let mut readers = ExtractReaders::new();
         transaction.add_extracts(&mut readers, self.registry);
@@ -265,17 +274,44 @@ impl<'a> Bookkeeping<'a> {
     }
 }
 
+fn check_options(transfer: &Transfer, book: &Book) -> Result<(), &'static str> {
+    let has_control_form = transfer.from.is_none()
+        && transfer.reserved == Decimal::ZERO
+        && transfer.date().is_none()
+        && !transfer.is_forced();
+    if transfer.needs_authority() && book.authority().is_none() {
+        Err("the book has no authority, so no move has `control` or `forced`")
+    } else if transfer.date().is_some() && (!book.is_dated() || transfer.amount == Decimal::ZERO) {
+        Err("only an amount that is posted in a dated book has a `date`")
+    } else if transfer.control().is_some() && !has_control_form {
+        Err("a move with `control` has no `from`, `date` or `forced`, and reserves nothing")
+    } else {
+        Ok(())
+    }
+}
+
 /// The move of which a line is one side. What the other side reserved does not show.
 fn transfer_of(book: &Name, ExtractLine { account, asset, movement }: ExtractLine) -> Transfer {
     let gain = if account == OUTSTANDING { -movement.amount } else { movement.amount };
     let own = Some(account).filter(|account| account != OUTSTANDING);
+    if Control::of_asset(&asset).is_some() {
+        return Transfer { to: own.or(movement.counterparty), ..Transfer::new(book.clone(), asset, movement.amount) };
+    }
     let [from, to] = if gain > Decimal::ZERO { [movement.counterparty, own] } else { [own, movement.counterparty] };
-    Transfer { from, to, ..Transfer::new(book.clone(), asset, gain.abs()) }
+    Transfer {
+        from,
+        to,
+        #[cfg(feature = "unstable-types")]
+        date: movement.date,
+        #[cfg(feature = "unstable-types")]
+        forced: movement.forced,
+        ..Transfer::new(book.clone(), asset, gain.abs())
+    }
 }
 
 /// The asset that these moves issue, if it is just one.
 fn only_issue(moves: &[Transfer]) -> Option<String> {
-    let issues = moves.iter().filter(|transfer| transfer.from.is_none());
+    let issues = moves.iter().filter(|transfer| transfer.is_issue());
     let mut assets = BTreeSet::from_iter(issues.map(|transfer| transfer.asset.clone()));
     assets.pop_first().filter(|_| assets.is_empty())
 }

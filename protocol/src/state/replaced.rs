@@ -7,13 +7,15 @@ use crate::{
     decision::{Decision, ExtractRoots},
     private::ID_PREFIX_BYTES,
     transaction::{Operation, open},
-    types::{Hash, Height},
+    types::{Hash, Height, Timestamp},
 };
 
 /// The decision or the release that has a replaced extract.
 pub(crate) struct ReplacedDecision {
     pub id: Hash,
     pub height: Height,
+    /// The time of its block.
+    pub created: Timestamp,
     pub decision: Box<Decision>,
 }
 
@@ -32,6 +34,6 @@ impl ReplacedDecision {
             roots.book == stated.book && roots.organisation == stated.organisation && roots.readers == stated.readers
         });
         let is_original = decision.restatement().is_none_or(|restatement| restatement.released().is_some());
-        Ok((fits && is_original).then_some(Self { id, height: found.height, decision }))
+        Ok((fits && is_original).then_some(Self { id, height: found.height, created: found.created, decision }))
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! A peer of each holder must endorse the transaction. Its signature says that it has the content on disk, and that the
 //! content has this root and fits the record type. This is a rule of blocks. Only an agreed step of a record with
-//! moves can do without [some holders](PrivateRecord::absentees).
+//! moves, or an act of a book's authority, can do without [some holders](PrivateRecord::absentees).
 
 mod endorsers;
 mod purge_consent;

@@ -17,9 +17,10 @@ use crate::{
         books::{Funds, Transfer},
         terms_of,
     },
-    registry::{KeyRules, Registry, SignerRole},
+    registry::{KeyRules, Policy, Registry, SignerRole},
     tagged::{PrivateRevision, ViewedRecord},
     transaction::Refusal,
+    unstable::if_unstable,
 };
 
 /// Most rows of one request.
@@ -236,6 +237,27 @@ pub struct ComparedRows {
     /// If the request has `private`: some row lacks `keyed` for that reason.
     #[serde(default, skip_serializing_if = "is_false")]
     pub secret_missing: bool,
+    /// The `needs` of that secret, if the caller's organisation can commit it without the other holders.
+    #[cfg(feature = "unstable-types")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub secret_needs: Option<Policy>,
+}
+
+impl ComparedRows {
+    /// Rows that lack no secret.
+    pub fn new(height: Height, rows: Vec<ComparedRow>) -> Self {
+        Self {
+            height,
+            rows,
+            secret_missing: false,
+            #[cfg(feature = "unstable-types")]
+            secret_needs: None,
+        }
+    }
+
+    pub fn secret_needs(&self) -> Option<&Policy> {
+        if_unstable!(self.secret_needs.as_ref())
+    }
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]

@@ -82,7 +82,15 @@ pub fn compare_keyed<R: StateReader + ?Sized, N: ComparingNode>(
         node.finish_row();
     }
     let secret_missing = comparer.is_secret_missing(&rows)?;
-    Ok(ComparedRows { height: request.height, rows, secret_missing })
+    Ok(ComparedRows {
+        secret_missing,
+        #[cfg(feature = "unstable-types")]
+        secret_needs: request
+            .registry
+            .secret_needs(request.record_type, comparer.sheet.author)
+            .filter(|_| secret_missing),
+        ..ComparedRows::new(request.height, rows)
+    })
 }
 
 impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {

@@ -20,7 +20,7 @@ pub fn compare_unkeyed(request: &Request<'_>, record_type: &RecordType, holders:
     let mut signers = SignerFinder::of(request);
     let rows = request.asked.rows.iter();
     let rows = rows.map(|row| signers.without_key(&row.content, (request.record_type, record_type), holders));
-    ComparedRows { height: request.height, rows: rows.collect(), secret_missing: false }
+    ComparedRows::new(request.height, rows.collect())
 }
 
 /// Tells who must sign a row. One that nobody could sign is refused.

@@ -38,10 +38,13 @@ pub async fn agree_on_secret<H: Host, T>(
     commit: impl AsyncFnOnce(&[Change]) -> Result<T, H::Error>,
 ) -> Result<(), H::Error> {
     let no_rows = Rows { holders: holders.to_vec(), ..Rows::default() };
-    if !host.compare(record_type, &no_rows).await?.secret_missing {
+    let compared = host.compare(record_type, &no_rows).await?;
+    if !compared.secret_missing {
         return Ok(());
     }
-    let private = PrivateFields { keyed: Some(PrivateEdit::Secret), holders: holders.to_vec(), ..Default::default() };
+    let needs = compared.secret_needs().cloned();
+    let private =
+        PrivateFields { keyed: Some(PrivateEdit::Secret), needs, holders: holders.to_vec(), ..Default::default() };
     let edit = Edit::create(record_type.clone(), secret());
     let outcome = commit(&[Change { private, ..Change::new(0, edit, ComparedRow::default()) }]).await;
     outcome.err().filter(|error| !error.is_conflict()).map_or(Ok(()), Err)?;

@@ -17,8 +17,8 @@ use crate::{
 
 /// Limit: most records of one run, which are in memory.
 const MAX_RECORDS: usize = 200_000;
-pub const KEEPER_REFUSAL: &str =
-    "the keeper of its books refused it: an account has too little; ask its parties to check theirs";
+pub const KEEPER_REFUSAL: &str = "the keeper of its books refused it: an account has too little, is frozen or would exceed its credit limit; \
+     ask its parties to check theirs";
 
 /// Returns what the node lacks.
 pub async fn for_each_record<H: Host>(

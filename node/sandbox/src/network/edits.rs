@@ -57,7 +57,8 @@ impl Network {
     }
 
     fn commit_secret(&mut self, author: &Identity, record_type: &Name, holders: Vec<Name>) -> Result<()> {
-        let private = Some(PrivateFields { keyed: Some(PrivateEdit::Secret), holders, ..Default::default() });
+        let needs = self.chain.registry.secret_needs(record_type, &author.organisation);
+        let private = Some(PrivateFields { keyed: Some(PrivateEdit::Secret), needs, holders, ..Default::default() });
         let edit = Edit::create(record_type.clone(), Content::from_json(&json!({"secret": true})));
         let draft = self.draft(author, &[Change::new(0, edit, ComparedRow { private, ..Default::default() })])?;
         let submission = self.sign(author, draft)?;

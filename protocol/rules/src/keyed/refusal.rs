@@ -177,8 +177,9 @@ coded! { EditRefusal:
     NotAHolder(account) => "account-not-holder",
         "it moves the account {account}, whose organisation would not hold it; list that field among the type's holders";
     KeeperRefused(keeper) => "refused-by-keeper",
-        "{keeper}, the keeper of its books, refused it: an account has too little, its key or asset exists already, or \
-         what its checks read has changed; check your balances, ask the other party to check theirs, and try again";
+        "{keeper}, the keeper of its books, refused it: an account has too little, is frozen or would exceed its credit \
+         limit, its value date is closed, its key or asset exists already, or what its checks read has changed; check \
+         your balances, ask the other party to check theirs, and try again";
     NotAMember(account) => "account-not-member",
         "the account {account} belongs to no current member of the network; correct the name, or if that organisation \
          was removed, cancel its unsettled records";
@@ -218,8 +219,8 @@ coded! { VersionRefusal:
     OtherVersion(version) => "other-version",
         "it has version {version} of its type, and this edit is for another; compare it with a current client, and sign again";
     HolderAbsent => "holder-absent",
-        "it needs a peer of each holder, because it changes its version or an absent holder's consent, or its record is \
-         from before rules version 5; compare it, and sign again";
+        "it needs a peer of each holder, because it is new, changes its version or an absent holder's consent, or its \
+         record is from before rules version 5; compare it, and sign again";
     NeedsUpgrade { version, current } => "needs-upgrade",
         "it has version {version} of its type, and a higher or redirected amount needs version {current}; upgrade it \
          (minidlt record upgrade), or make a new record";

@@ -5,13 +5,13 @@
 
 use super::table::{Scope, TagEntry, TagTable};
 use crate::{
-    keyed::{Moment, RecordConsent, terms_of},
+    keyed::{Moment, Origin, RecordConsent, terms_of},
     private::{PrivateEdit, PrivateRecord},
     registry::Registry,
 };
 use minidlt_core::{
     codec,
-    types::{Hash, RulesVersion},
+    types::{Hash, Name, RulesVersion},
 };
 use minidlt_state::{StateError, StateReader, StateRow};
 
@@ -27,6 +27,10 @@ pub fn adoption_row(before: RulesVersion, after: RulesVersion, block: Moment) ->
 /// Has the number of the revision that upgraded a legacy record.
 fn upgrade_key(scope: &Scope, tag: &Hash) -> Vec<u8> {
     format!("upgraded/{}", scope.record(tag)).into_bytes()
+}
+
+fn consenting<'a>(holders: &[&'a Name], consent: Option<&RecordConsent>) -> Vec<&'a Name> {
+    holders.iter().copied().filter(|holder| consent.is_some_and(|consent| consent.parties.contains(holder))).collect()
 }
 
 impl<R: StateReader + ?Sized> TagTable<'_, R> {
@@ -66,22 +70,29 @@ impl<R: StateReader + ?Sized> TagTable<'_, R> {
         Ok(self.permanent::<u64>(&upgrade_key(scope, tag))?.is_none_or(|upgrade| upgrade > revision))
     }
 
-    /// Whether a revision can do without its absentees. `last` is the one that it replaces.
+    /// Whether a revision or a secret can do without its absentees. `last` is the revision that it replaces.
     pub(super) fn allows_absence(
         &self,
         private: &PrivateRecord,
-        (scope, tag): (&Scope, &Hash),
-        last: &TagEntry,
-        registry: &Registry,
+        scope: &Scope,
+        last: Option<&TagEntry>,
+        &Origin { author, registry, .. }: &Origin<'_>,
     ) -> Result<bool, StateError> {
         let absentees = private.absentees(registry);
+        if absentees.is_empty() {
+            return Ok(true);
+        }
+        let author = &author.organisation;
         let cancels = matches!(private.keyed, Some(PrivateEdit::Cancel { .. }));
-        let lists = |consent: &Option<RecordConsent>, holder| consent.iter().any(|all| all.parties.contains(holder));
-        let changes_consent = |holder| lists(&last.consent, holder) != (lists(&private.consent, holder) && !cancels);
-        Ok(absentees.is_empty()
-            || (private.terms() == terms_of(last.consent.as_ref())
-                && !absentees.into_iter().any(changes_consent)
-                && !self.is_legacy(scope, tag, last.revision, registry)?))
+        let before = consenting(&absentees, last.and_then(|last| last.consent.as_ref()));
+        let after = consenting(&absentees, private.consent.as_ref().filter(|_| !cancels));
+        let same_version = last.filter(|last| private.terms() == terms_of(last.consent.as_ref()));
+        let Some((last, tag)) = same_version.zip(private.keyed.as_ref().and_then(PrivateEdit::tag)) else {
+            // A secret, a new record or an upgrade.
+            return Ok(before.is_empty() && after.is_empty() && private.may_be_act_of_authority(author, registry));
+        };
+        let may_end_consent = cancels && private.may_be_cancelled_by_authority(author, registry);
+        Ok((before == after || may_end_consent) && !self.is_legacy(scope, tag, last.revision, registry)?)
     }
 
     /// What a successful revision also writes if it upgrades a legacy record. It does so by changing the version, or by

@@ -7,6 +7,7 @@ use super::{
     content_checks::{ContentChecks, check_lifetime},
     endorsers::names_due_endorsers,
     holdings::{HeldRecord, Holdings, HoldingsError, Occasion},
+    move_checks::{check_cancellable, check_joining_dates},
     needs::needs,
     parties::{holders_after, privacy_of},
     table::{Scope, TagEntry},
@@ -152,6 +153,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         let TypeVersion { name, record_type, rules } = derivation.versions.after;
         if private.joining.contains(self.own) {
             report.is_partial = true;
+            check_joining_dates(self.own, &derivation, created)?;
             self.check_moves(private, &derivation, sizes)?;
             return Ok(Some(Candidate::joining(record_type, &content.record)));
         }
@@ -207,6 +209,7 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
         if private.joining.contains(self.own) {
             check_joining(self.own, after, (consent, private.needs.as_ref()), self.registry)?;
         }
+        check_cancellable(private, after, self.registry)?;
         sizes.add(derivation.transfers()?).then_some(()).ok_or(PrivateRefused::ManyMoves)
     }
 
@@ -234,8 +237,11 @@ impl<R: StateReader + ?Sized> Holdings<'_, R> {
                 check_lifetime(held, lifetime)?;
                 check_needs(row, name, record_type.policy_for_private(&content.record), author)?
             }
-            _ if content.attachments.is_empty() => check_needs(row, name, None, author)?,
-            _ => return Err(PrivateRefused::Claim("a secret has no attachments").into()),
+            _ if !content.attachments.is_empty() => {
+                return Err(PrivateRefused::Claim("a secret has no attachments").into());
+            }
+            _ if private.needs == self.registry.secret_needs(name, author) => {}
+            _ => check_needs(row, name, None, author)?,
         }
         Ok(None)
     }

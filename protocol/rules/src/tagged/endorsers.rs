@@ -5,13 +5,26 @@ use std::collections::BTreeSet;
 
 use super::needs::needs_with_peers;
 use crate::{
-    keyed::{Demand, Derivation},
+    keyed::{Demand, Derivation, books::Transfer},
     private::PrivateRecord,
     registry::Policy,
 };
 use minidlt_core::types::{Name, RulesVersion};
 
-/// The `needs` of a revision after the first, with its endorsers. `None` if it has only the usual form.
+/// Whether the keeper writes it, and the record has only controls and forced moves, before and after.
+fn is_act_of_authority(private: &PrivateRecord, derivation: &Derivation<'_>) -> bool {
+    private.may_be_act_of_authority(derivation.author, derivation.registry)
+        && derivation
+            .moves()
+            .is_ok_and(|both| both.iter().flat_map(|moves| &moves.transfers).all(Transfer::needs_authority))
+}
+
+/// Whether it changes no field, so that naming its endorsers would upgrade a legacy record. An authority has none.
+pub(super) fn is_renewal(private: &PrivateRecord, derivation: &Derivation<'_>) -> bool {
+    derivation.repeats_content() && !is_act_of_authority(private, derivation)
+}
+
+/// The `needs` of a revision, with its endorsers. `None` if it has only the usual form.
 pub(super) fn needs_with_endorsers(
     private: &PrivateRecord,
     derivation: &Derivation<'_>,
@@ -19,18 +32,20 @@ pub(super) fn needs_with_endorsers(
 ) -> Option<Policy> {
     let Derivation { edit, author, registry, versions, .. } = *derivation;
     let keeper = registry.keeper_of(&edit.record_type).filter(|_| registry.rules >= RulesVersion::FIFTH)?;
-    if edit.before.is_none() || private.changes_holders() || private.terms() != versions.before.number() {
+    let is_act = is_act_of_authority(private, derivation);
+    let keeps_version = edit.before.is_some() && private.terms() == versions.before.number();
+    if private.changes_holders() || !(keeps_version || is_act) {
         return None;
     }
     let members = BTreeSet::from_iter(private.holders.iter().filter(|holder| registry.is_active(holder)));
     let policies = Vec::from_iter(demands.iter().map(|demand| demand.policy.clone()));
     let with_peers = |peers: &_| needs_with_peers(&policies, &private.holders, peers, author, registry);
-    if derivation.repeats_content() {
-        // Naming all of them upgrades a legacy record.
+    if is_renewal(private, derivation) {
         return with_peers(&members);
     }
     let changes_state = derivation.step.is_some_and(|step| step.from != step.to);
-    if edit.content.is_some() && !(changes_state && derivation.is_pure_step()) {
+    let is_step = changes_state && derivation.is_pure_step();
+    if edit.content.is_some() && !is_step && !is_act {
         return None;
     }
     let fewest = BTreeSet::from([keeper, author]);
@@ -45,7 +60,7 @@ pub(super) fn needs_with_endorsers(
 /// Whether a private record names its endorsers, may do so, and has the `needs` that follow from the `demands` of its edit.
 pub(super) fn names_due_endorsers(private: &PrivateRecord, derivation: &Derivation<'_>, demands: &[Demand]) -> bool {
     // Whoever signs for a file does not expect an upgrade.
-    let only_attaches = derivation.repeats_content() && !derivation.edit.documents.is_empty();
+    let only_attaches = is_renewal(private, derivation) && !derivation.edit.documents.is_empty();
     private.names_endorsers(derivation.registry)
         && !only_attaches
         && needs_with_endorsers(private, derivation, demands) == private.needs

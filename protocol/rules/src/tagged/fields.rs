@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    endorsers::needs_with_endorsers,
+    endorsers::{is_renewal, needs_with_endorsers},
     holdings::{HeldRecord, Holdings, HoldingsError},
     needs::needs,
     parties::{holders_after, privacy_of},
@@ -139,10 +139,11 @@ impl<R: StateReader + ?Sized> Sheet<'_, RecordView<'_, R>> {
         fields.needs = needs(name, demands.iter().map(|demand| demand.policy.clone()), &fields.holders, self.author)?;
         fields.consent.clone_from(&compared.consent);
         let mut record = fields.record(name, Hash::ZERO);
-        // A legacy record names its endorsers only in its upgrade, and any other record only in its steps.
+        // A legacy record names its endorsers only in its upgrade, and no other record does so in a renewal.
         let is_legacy =
             |held: &HeldRecord| holdings.table().is_legacy(&held.scope, &held.tag, held.last.revision, self.registry);
-        let may_name_endorsers = is_upgrade || (!derivation.repeats_content() && !held.map_or(Ok(false), is_legacy)?);
+        let may_name_endorsers =
+            is_upgrade || (!is_renewal(&record, derivation) && !held.map_or(Ok(false), is_legacy)?);
         if may_name_endorsers && let Some(needs) = needs_with_endorsers(&record, derivation, demands) {
             record.needs = Some(needs.clone());
             fields.needs = Some(needs);

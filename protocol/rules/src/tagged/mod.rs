@@ -12,14 +12,14 @@
 //! | module | holds |
 //! |---|---|
 //! | `scope`, `table` | what the state has of them, and their execution |
-//! | `endorsers` | the `needs` of a step that no holder can veto |
+//! | `endorsers` | the `needs` of a step, or of an act of an authority, that no holder can veto |
 //! | `absence` | when execution lets a revision do without some of its holders |
 //! | `needs` | the signatures that a content asks for, as others may see them |
 //! | `contents`, `holdings` | the records that one organisation has |
 //! | `parties` | who holds a revision, and what a new holder gets |
 //! | `targets` | which records a private one may name |
 //! | `kept_targets`, `bought` | the same for a keeper, and for the buyer of an asset |
-//! | `check`, `content_checks` | what a holder checks before it endorses, and a keeper and its auditors again |
+//! | `check`, `content_checks`, `move_checks` | what a holder checks before it endorses, and a keeper and its auditors again |
 //! | `purge` | the same for a purge |
 //! | `view` | public and private records together |
 //! | `fields` | what a compared row needs to become a private record |
@@ -33,6 +33,7 @@ mod endorsers;
 mod fields;
 mod holdings;
 mod kept_targets;
+mod move_checks;
 mod needs;
 mod parties;
 mod purge;

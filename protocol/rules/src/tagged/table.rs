@@ -284,9 +284,7 @@ impl<'a, R: StateReader + ?Sized> TagTable<'a, R> {
         if let Some(conflict) = conflict {
             return Ok(Err(conflict.into()));
         }
-        if let Some((last, tag)) = last.as_ref().zip(keyed.tag())
-            && !self.allows_absence(private, (&scope, tag), last, origin.registry)?
-        {
+        if !self.allows_absence(private, &scope, last.as_ref(), origin)? {
             return Ok(Err(EditRefusal::from(VersionRefusal::HolderAbsent).into()));
         }
         let standing = if matches!(keyed, PrivateEdit::Cancel { .. }) { Standing::Cancelled } else { Standing::Active };

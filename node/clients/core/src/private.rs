@@ -41,10 +41,13 @@ pub async fn agree_on_secret<H: Host, T>(
     commit: impl AsyncFnOnce(&[Change]) -> Result<T, H::Error>,
 ) -> Result<Option<TagSecret>, H::Error> {
     let no_rows = Rows { holders: holders.to_vec(), ..Rows::default() };
-    if !host.compare(record_type, &no_rows).await?.secret_missing {
+    let compared = host.compare(record_type, &no_rows).await?;
+    if !compared.secret_missing {
         return Ok(None);
     }
-    let private = PrivateFields { keyed: Some(PrivateEdit::Secret), holders: holders.to_vec(), ..Default::default() };
+    let needs = compared.secret_needs().cloned();
+    let private =
+        PrivateFields { keyed: Some(PrivateEdit::Secret), needs, holders: holders.to_vec(), ..Default::default() };
     let edit = Edit::create(record_type.clone(), secret());
     let seed = host.secret_seed();
     let outcome = commit(&[Change { private, seed, ..Change::new(0, edit, ComparedRow::default()) }]).await;

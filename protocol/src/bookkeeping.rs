@@ -10,7 +10,8 @@
 //! | `view` | what an organisation has of the books, and what it has found |
 //! | `entry` | what the private records of a transaction move |
 //! | `extract` | what a decision does to one organisation's accounts in one book |
-//! | `keeper` | makes a decision |
+//! | `keeper`, `progress` | make a decision, and judge each of its transactions |
+//! | `groups`, `netting` | await and accept transactions that are covered only together |
 //! | `recheck`, `passed` | repeat the holders' check for it, and remember what needs no repeating |
 //! | `audit` | follows a committed one, and compares it with the records |
 //! | `inspection`, `breach` | its check of each record and its signatures |
@@ -38,10 +39,13 @@ mod finding_prover;
 mod findings;
 mod following;
 mod gaps;
+mod groups;
 mod inspection;
 mod keeper;
+mod netting;
 mod pass;
 mod passed;
+mod progress;
 mod recheck;
 mod recount;
 mod registries;
@@ -60,6 +64,7 @@ pub use self::{
     finding_proof::{FindingError, FindingProof, ProvenFinding},
     findings::{Finding, SkipReason, SkippedChecks},
     gaps::{BlockedAccounts, MAX_LISTED_GAPS, UncheckedDecision},
+    groups::WaitingGroups,
     keeper::{DecisionDraft, KeeperChecks, Round},
     passed::PassedChecks,
     recheck::{CheckOutcome, Recheck},

@@ -31,8 +31,8 @@ pub use minidlt_core::{
 };
 pub use minidlt_proofs::{membership, receipt, record_proof, state_proof, statement, validator_history};
 pub use minidlt_rules::{
-    block, books, day, decision, detail, draft, evidence, failure, governance, inventory, keyed, load, record_type,
-    registry, restatement, rows, tagged, tally, transaction, values, withdrawal,
+    block, books, day, decision, detail, draft, evidence, failure, governance, inventory, keyed, load, netting,
+    record_type, registry, restatement, rows, tagged, tally, transaction, values, withdrawal,
 };
 
 /// Private records: their content, what the ledger holds of it, and the proof of single fields.

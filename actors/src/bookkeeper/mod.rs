@@ -24,7 +24,7 @@ use actix::{MailboxError, Recipient};
 
 use minidlt_protocol::{
     block::SharedTransaction,
-    bookkeeping::{DecisionDraft, KeeperChecks, Round},
+    bookkeeping::{DecisionDraft, KeeperChecks, Round, WaitingGroups},
     decision::{Basis, KeeperEntry},
     private::ContentId,
     registry::{NodeRole, Registry},
@@ -79,6 +79,7 @@ pub struct Bookkeeper {
     metrics: Arc<Metrics>,
     under_way: Option<OwnDecision>,
     turns: Turns,
+    groups: Arc<WaitingGroups>,
     /// The transactions for which the last round lacked a content.
     lacking: BTreeSet<Hash>,
     /// The transaction that has waited longest for a keeper, and since when this node knows that.
@@ -104,6 +105,7 @@ impl Bookkeeper {
             metrics,
             under_way: None,
             turns: Turns::default(),
+            groups: Arc::default(),
             lacking: BTreeSet::new(),
             oldest: None,
             warnings: LogLimit::default(),
@@ -155,6 +157,7 @@ impl Bookkeeper {
         }
         let (mut waiting, now) = (self.waiting().await?, self.links.members.ledger_clock().now);
         waiting.retain(|one| one.check_time(now).is_ok() && one.keeper(&registry) == Some(own));
+        let mut waiting = self.without_incomplete_groups(waiting, now).await;
         let is_under_way = self.is_under_way(&waiting);
         waiting.retain(|transaction| !over_quota.contains(&transaction.author.organisation));
         if is_under_way || waiting.is_empty() {
@@ -171,6 +174,7 @@ impl Bookkeeper {
         let ready = authors(waiting.iter().filter(|one| !self.lacking.contains(&one.id)));
         let served = self.turns.next(&ready, Instant::now());
         waiting.retain(|one| served.contains(&one.author.organisation) || !ready.contains(&one.author.organisation));
+        let groups = self.groups.clone();
         let candidates = waiting.clone();
         let (vault, reader, me) = (self.links.vault.clone(), self.links.reader.clone(), self.me.clone());
         let round = blocking::or_stop(move || -> Result<Round, StateError> {
@@ -183,7 +187,7 @@ impl Bookkeeper {
             let contents = vault.contents(&me.organisation, &state);
             let has_passed = |id: &Hash| vault.passed_checks().has(id, &registry);
             let checks = KeeperChecks::new(&basis, &contents, &has_passed);
-            vault.bookkeeping(&state, &registry, |books| books.decide_checked(&me, open, now, &checks))
+            vault.bookkeeping(&state, &registry, |books| books.decide_checked(&me, open, &groups, now, &checks))
         });
         match round.await {
             Ok(Round { draft, lacking }) => {
@@ -197,6 +201,31 @@ impl Bookkeeper {
             Err(_) if self.links.vault.books.is_damaged() => Ok(()),
             Err(error) => fatal::stop(error),
         }
+    }
+
+    /// They are left out before turns are given, so that they take nobody's turn. A later tick ends their wait.
+    async fn without_incomplete_groups(
+        &mut self,
+        mut waiting: Vec<SharedTransaction>,
+        now: Timestamp,
+    ) -> Vec<SharedTransaction> {
+        if !waiting.iter().all(|transaction| self.groups.is_unlabelled(&transaction.id)) {
+            let mut groups = Arc::unwrap_or_clone(std::mem::take(&mut self.groups));
+            let vault = self.links.vault.clone();
+            let reader = self.links.reader.clone();
+            let listed = waiting.clone();
+            let updated = blocking::or_stop(move || {
+                let listed = listed.iter().map(|transaction| &***transaction);
+                let outcome =
+                    vault.bookkeeping(&reader.state(), &reader.registry(), |books| groups.update(listed, books, now));
+                outcome.map(|()| groups)
+            });
+            self.groups = Arc::new(updated.await.unwrap_or_else(|error| fatal::stop(error)));
+        }
+        // A late member must not void the decision that has given up on it.
+        let decided = self.under_way.as_ref().map_or(&[][..], |own| &own.transactions);
+        waiting.retain(|transaction| !self.groups.is_held(&transaction.id) || decided.contains(&transaction.id));
+        waiting
     }
 
     /// Whether this node's last decision is still worth waiting for. If not, notes how it has ended.

@@ -23,6 +23,7 @@ pub mod inventory;
 pub mod keyed;
 pub mod load;
 pub mod lookalikes;
+pub mod netting;
 pub mod optional;
 mod postings;
 pub mod private;

@@ -2,32 +2,31 @@
 //!
 //! A transaction waits if it moves accounts whose extract the node lacks. If their owner only holds its records, as the
 //! keeper always does, the decision *marks* the accounts: it repeats their last root, which otherwise always changes.
+//!
+//! From version 5 of the rules, a labelled group is netted in its turn. What lacks only cover is netted at the end.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{collections::BTreeSet, mem, ops::ControlFlow};
 
 use super::{
-    definitions::has_references,
-    entry::{Entry, Obstacle},
     extract::Drafts,
-    recheck::{CheckOutcome, Recheck},
+    groups::WaitingGroups,
+    netting::{Netted, NettingSet},
+    progress::{Accepted, Progress, Scrutiny, Verdict},
+    recheck::Recheck,
     view::Bookkeeping,
 };
 use crate::{
-    books::{BalanceId, BookTable, ExtractSizes, Journal, Transfer, latest},
-    decimal::Decimal,
-    decision::{Basis, Decision, ExtractRoots, MAX_DECIDED, MAX_EXTRACTS, balances_key},
-    keyed::{Moment, Origin, RecordId},
+    books::latest,
+    decision::{Basis, Decision, ExtractRoots, MAX_DECIDED, balances_key},
+    keyed::Moment,
     load::{BLOCK, BlockUsage},
-    private::{PrivateContent, PrivateRecord},
-    restatement::Restatement,
+    netting,
+    private::{ContentId, PrivateContent},
     state::{StateError, Writes},
     tagged::Contents,
-    transaction::{ExtractReaders, Transaction},
-    types::{Hash, Identity, Name, Timestamp},
+    transaction::Transaction,
+    types::{Hash, Identity, Timestamp},
 };
-
-/// With more, a decision takes no further transaction, so that the keeper's extract fits into a message.
-const MAX_NEW_ASSETS: usize = 2_000;
 
 /// What a keeper's node makes of the transactions that wait.
 #[derive(Default)]
@@ -60,37 +59,121 @@ impl<'a> KeeperChecks<'a> {
     }
 }
 
-/// Those checks while a decision is made.
-struct Scrutiny<'a> {
-    recheck: Recheck<'a>,
-    has_passed: &'a dyn Fn(&Hash) -> bool,
+/// The lists of a decision while it is made.
+struct Selection<'b, 'a> {
+    progress: Progress<'b, 'a>,
+    transactions: Vec<Hash>,
+    refused: Vec<Hash>,
+    lacking: Vec<Hash>,
+    usage: BlockUsage,
+    /// The refused transactions that lack only cover.
+    uncovered: NettingSet<'a>,
 }
 
-/// What the transactions of a decision have done so far.
-#[derive(Default)]
-struct Progress<'a> {
-    scrutiny: Option<Scrutiny<'a>>,
-    records: Writes,
-    journal: Journal,
-    assets: BTreeSet<(Name, String)>,
-    sizes: ExtractSizes,
-    extracts: ExtractReaders<'a>,
-    drafts: Drafts,
-    blocked: Blocked<'a>,
-    /// The balances that waiting transactions would move.
-    unsettled: BTreeSet<BalanceId>,
-}
+impl<'b, 'a> Selection<'b, 'a> {
+    fn new(progress: Progress<'b, 'a>) -> Self {
+        Self {
+            progress,
+            transactions: Vec::new(),
+            refused: Vec::new(),
+            lacking: Vec::new(),
+            usage: BlockUsage::default(),
+            uncovered: NettingSet::default(),
+        }
+    }
 
-/// The organisations whose accounts are blocked, for each book that has some.
-type Blocked<'a> = BTreeMap<&'a Name, BTreeSet<Name>>;
+    fn usage_with(&self, more: &[&Transaction]) -> BlockUsage {
+        let usages = more.iter().map(|transaction| BlockUsage::of(transaction, self.progress.books.registry));
+        usages.fold(self.usage, BlockUsage::plus)
+    }
 
-enum Verdict {
-    Accept,
-    Refuse,
-    /// A content is not here.
-    Wait,
-    /// It fits only a later decision.
-    Postpone,
+    fn has_room(&self, more: usize, usage: BlockUsage) -> bool {
+        self.transactions.len() + more <= MAX_DECIDED && usage.weight() <= BLOCK.bytes / 2
+    }
+
+    /// Breaks if the decision is full.
+    fn add(&mut self, transaction: &'a Transaction) -> Result<ControlFlow<()>, StateError> {
+        let is_first = self.transactions.is_empty();
+        let usage = self.usage_with(&[transaction]);
+        if !is_first && !self.has_room(1, usage) {
+            return Ok(ControlFlow::Break(()));
+        }
+        match self.progress.judge(transaction)? {
+            Verdict::Accept => {}
+            Verdict::Postpone if !is_first => return Ok(ControlFlow::Break(())),
+            Verdict::Refuse | Verdict::Postpone => self.refused.push(transaction.id),
+            Verdict::Uncovered(candidate) => {
+                self.refused.push(transaction.id);
+                if self.progress.books.registry.rules >= netting::SINCE {
+                    self.uncovered.add(candidate);
+                }
+            }
+            Verdict::Wait => {
+                self.lacking.push(transaction.id);
+                return Ok(ControlFlow::Continue(()));
+            }
+        }
+        self.transactions.push(transaction.id);
+        self.usage = usage;
+        Ok(ControlFlow::Continue(()))
+    }
+
+    /// The same for a group. The members that do not net, or all if no decision has room for them, are judged one by one.
+    fn add_group(&mut self, mut members: Vec<&'a Transaction>) -> Result<ControlFlow<()>, StateError> {
+        if members.len() > 1 {
+            match self.net_group(&members)? {
+                Some(Netted::Accepted(ids)) => {
+                    let accepted = Vec::from_iter(members.extract_if(.., |member| ids.contains(&member.id)));
+                    self.usage = self.usage_with(&accepted);
+                    self.transactions.extend(ids);
+                }
+                Some(Netted::Postponed) if self.transactions.is_empty() => {}
+                Some(Netted::Postponed) => return Ok(ControlFlow::Break(())),
+                None => self.lacking.extend(members.drain(..).map(|member| member.id)),
+            }
+        }
+        for member in members {
+            if self.add(member)?.is_break() {
+                return Ok(ControlFlow::Break(()));
+            }
+        }
+        Ok(ControlFlow::Continue(()))
+    }
+
+    /// `None` if the group waits for a content.
+    fn net_group(&mut self, members: &[&'a Transaction]) -> Result<Option<Netted>, StateError> {
+        if !self.has_room(members.len(), self.usage_with(members)) {
+            return Ok(Some(Netted::Postponed));
+        }
+        let mut set = NettingSet::default();
+        let mut may_get_funds = false;
+        for member in members {
+            match self.progress.examine(member)? {
+                Ok((candidate, _)) => {
+                    may_get_funds |= self.progress.may_get_funds(&candidate);
+                    set.add(candidate);
+                }
+                Err(Verdict::Wait) => return Ok(None),
+                Err(Verdict::Postpone) => return Ok(Some(Netted::Postponed)),
+                Err(_) => {}
+            }
+        }
+        Ok(match set.settle(&mut self.progress)? {
+            Netted::Accepted(ids) if ids.is_empty() && may_get_funds => None,
+            netted => Some(netted),
+        })
+    }
+
+    /// Those that are accepted after all move to the end of the decision.
+    fn net_uncovered(&mut self) -> Result<(), StateError> {
+        if let Netted::Accepted(ids) = mem::take(&mut self.uncovered).settle(&mut self.progress)? {
+            let accepted = BTreeSet::from_iter(&ids);
+            self.refused.retain(|id| !accepted.contains(id));
+            self.transactions.retain(|id| !accepted.contains(id));
+            self.transactions.extend(&ids);
+        }
+        Ok(())
+    }
 }
 
 impl<'a> Bookkeeping<'a> {
@@ -99,11 +182,16 @@ impl<'a> Bookkeeping<'a> {
         &self,
         author: &Identity,
         waiting: impl IntoIterator<Item = &'a Transaction>,
+        groups: &WaitingGroups,
         now: Timestamp,
         &KeeperChecks { basis, contents, has_passed }: &KeeperChecks<'a>,
     ) -> Result<Round, StateError> {
-        let recheck = basis.moment().map(|moment| Recheck::of_keeper(self, contents, moment));
-        self.round(author, waiting, now, basis, recheck.map(|recheck| Scrutiny { recheck, has_passed }))
+        // A content that has arrived after the labels were read may belong to a group, so it counts only in the next round.
+        let read = |id: &ContentId| if groups.is_unread(id) { Ok(None) } else { (self.contents)(id) };
+        let books = Bookkeeping { contents: &read, ..*self };
+        let recheck = basis.moment().map(|moment| Recheck::of_keeper(&books, contents, moment));
+        let waiting: Vec<&Transaction> = waiting.into_iter().collect();
+        books.round(author, waiting, groups, now, basis, recheck.map(|recheck| Scrutiny { recheck, has_passed }))
     }
 
     /// The same without repeating the holders' check. That is enough only up to version 4 of the rules.
@@ -113,13 +201,14 @@ impl<'a> Bookkeeping<'a> {
         waiting: impl IntoIterator<Item = &'a Transaction>,
         now: Timestamp,
     ) -> Result<Round, StateError> {
-        self.round(author, waiting, now, &Basis::read(self.ledger, self.own)?, None)
+        self.round(author, waiting, &WaitingGroups::default(), now, &Basis::read(self.ledger, self.own)?, None)
     }
 
     fn round(
         &self,
         author: &Identity,
         waiting: impl IntoIterator<Item = &'a Transaction>,
+        groups: &WaitingGroups,
         now: Timestamp,
         basis: &Basis,
         scrutiny: Option<Scrutiny<'a>>,
@@ -129,27 +218,16 @@ impl<'a> Bookkeeping<'a> {
         if self.position(self.own)?.decisions != decisions {
             return Ok(Round::default());
         }
-        let (mut transactions, mut refused, mut lacking) = (Vec::new(), Vec::new(), Vec::new());
-        let mut progress = Progress { scrutiny, blocked: self.all_blocked()?, ..Progress::default() };
-        let mut usage = BlockUsage::default();
-        for transaction in waiting.into_iter().filter(|one| one.keeper(self.registry) == Some(self.own)) {
-            let more = usage.plus(BlockUsage::of(transaction, self.registry));
-            let is_first = transactions.is_empty();
-            if transactions.len() == MAX_DECIDED || (!is_first && more.weight() > BLOCK.bytes / 2) {
+        let mut selection = Selection::new(Progress::new(self, block, scrutiny)?);
+        let own = waiting.into_iter().filter(|transaction| transaction.keeper(self.registry) == Some(self.own));
+        for group in groups.arrange(own) {
+            if selection.add_group(group)?.is_break() {
                 break;
             }
-            match self.judge(transaction, &mut progress, block)? {
-                Verdict::Accept => {}
-                Verdict::Postpone if !is_first => break,
-                Verdict::Refuse | Verdict::Postpone => refused.push(transaction.id),
-                Verdict::Wait => {
-                    lacking.push(transaction.id);
-                    continue;
-                }
-            }
-            transactions.push(transaction.id);
-            usage = more;
         }
+        selection.net_uncovered()?;
+
+        let Selection { progress, transactions, refused, lacking, .. } = selection;
         if transactions.is_empty() {
             return Ok(Round { draft: None, lacking });
         }
@@ -158,158 +236,9 @@ impl<'a> Bookkeeping<'a> {
         Ok(Round { draft: Some(DecisionDraft { decision, extracts: contents }), lacking })
     }
 
-    fn judge(
-        &self,
-        transaction: &'a Transaction,
-        so_far: &mut Progress<'a>,
-        block: Moment,
-    ) -> Result<Verdict, StateError> {
-        let (Transaction { author, id, created, .. }, registry) = (transaction, self.registry);
-        let head = Moment::LATEST;
-        let origin = Origin { author, transaction: *id, created: *created, head, block, registry };
-        let Ok(rows) = transaction.private_rows(&origin, self.ledger, &so_far.records)? else {
-            return Ok(Verdict::Refuse);
-        };
-        let mut absent = Vec::new();
-        let entries = match self.entries(transaction, |_| true, &mut absent) {
-            Ok(entries) => entries,
-            Err(Obstacle::State(error)) => return Err(error),
-            Err(Obstacle::Invalid) => return Ok(Verdict::Refuse),
-        };
-        let balances =
-            || entries.iter().flat_map(|entry| &entry.moved.transfers).flat_map(Transfer::sides).map(|(id, ..)| id);
-        // A purged record has failed above.
-        if !absent.is_empty() || entries.iter().any(|entry| self.needs_blocked(entry, &so_far.blocked)) {
-            so_far.unsettled.extend(balances());
-            return Ok(Verdict::Wait);
-        }
-        let created = Vec::from_iter(entries.iter().filter_map(|entry| Some((entry.private, entry.new_id.clone()?))));
-        match so_far.scrutiny.as_ref().map(|scrutiny| self.recheck(transaction, &created, scrutiny)).transpose()? {
-            None | Some(CheckOutcome::Passed(_)) => {}
-            Some(CheckOutcome::Missing) => {
-                so_far.unsettled.extend(balances());
-                return Ok(Verdict::Wait);
-            }
-            Some(CheckOutcome::Purged | CheckOutcome::Refused(_)) => return Ok(Verdict::Refuse),
-        }
-        let (mut sizes, mut extracts) = (so_far.sizes.clone(), ExtractReaders::new());
-        transaction.add_extracts(&mut extracts, registry);
-        extracts.retain(|key, _| !so_far.extracts.contains_key(key));
-        if !entries.iter().all(|entry| sizes.add(&entry.moved.transfers))
-            || so_far.extracts.len() + extracts.len() > MAX_EXTRACTS
-            || so_far.assets.len() > MAX_NEW_ASSETS
-        {
-            return Ok(Verdict::Postpone);
-        }
-        let Some(assets) = self.new_assets(&entries, &so_far.assets)? else { return Ok(Verdict::Refuse) };
-        if self.releases_too_much(&entries, &so_far.journal)? {
-            return Ok(Verdict::Refuse);
-        }
-        let moved = Vec::from_iter(entries.iter().map(|entry| entry.moved.clone()));
-        if so_far.journal.post((*id, &moved), &BookTable::at(self.books, head), registry)?.is_err() {
-            // An earlier transaction that is only late may bring the funds.
-            return Ok(if balances().any(|id| so_far.unsettled.contains(&id)) {
-                Verdict::Wait
-            } else {
-                Verdict::Refuse
-            });
-        }
-        if let Some(scrutiny) = &mut so_far.scrutiny {
-            scrutiny.recheck.add(&rows, created, &author.organisation);
-        }
-        so_far.records.extend(rows);
-        so_far.assets.extend(assets);
-        transaction.add_extracts(&mut so_far.extracts, registry);
-        so_far.sizes = sizes;
-        self.add(&mut so_far.drafts, (*id, self.own), self.registry.rules, entries);
-        Ok(Verdict::Accept)
-    }
-
-    /// Besides the registry, only other records can change the result of a check: by their keys, or as its targets.
-    fn recheck(
-        &self,
-        transaction: &Transaction,
-        created: &[(&PrivateRecord, RecordId)],
-        Scrutiny { recheck, has_passed }: &Scrutiny<'_>,
-    ) -> Result<CheckOutcome, StateError> {
-        if has_passed(&transaction.id) && !has_references(transaction, self.registry) {
-            recheck.check_keys(created, &transaction.author.organisation)
-        } else {
-            recheck.check(transaction)
-        }
-    }
-
-    /// After a false restatement, an account may have reserved less than its records say.
-    fn releases_too_much(&self, entries: &[Entry<'_>], journal: &Journal) -> Result<bool, StateError> {
-        let table = BookTable::at(self.books, Moment::LATEST);
-        let transfers = || entries.iter().flat_map(|entry| &entry.moved.transfers);
-        let mut reserved = BTreeMap::new();
-        let releases = transfers().filter(|transfer| transfer.reserved < Decimal::ZERO);
-        for (payer, ..) in releases.filter_map(|transfer| transfer.sides().next()) {
-            let balance = journal.balance(&payer).map_or_else(|| table.balance(&payer), Ok)?;
-            reserved.insert(payer, balance.reserved);
-        }
-        for (id, change, _) in
-            transfers().filter(|transfer| transfer.reserved != Decimal::ZERO).flat_map(Transfer::sides)
-        {
-            reserved.entry(id).and_modify(|sum| *sum = sum.checked_add(change.reserved).unwrap_or(*sum));
-        }
-        Ok(reserved.values().any(|left| *left < Decimal::ZERO))
-    }
-
-    fn all_blocked(&self) -> Result<Blocked<'a>, StateError> {
-        let mut blocked = Blocked::new();
-        for book in self.registry.books.keys().filter(|book| self.keeps(book)) {
-            blocked.insert(book, self.blocked_organisations(book)?);
-        }
-        blocked.retain(|_, organisations| !organisations.is_empty());
-        Ok(blocked)
-    }
-
-    fn needs_blocked(&self, entry: &Entry<'_>, blocked: &Blocked<'_>) -> bool {
-        blocked.iter().filter(|(book, _)| entry.books.contains(*book)).any(|(book, organisations)| {
-            if self.registry.rules < Restatement::SINCE {
-                return entry.private.holders.iter().any(|holder| organisations.contains(holder));
-            }
-            let mut sides = entry.moved.transfers.iter().flat_map(Transfer::sides);
-            sides.any(|(id, ..)| id.book == **book && organisations.contains(&id.organisation(self.own)))
-                || (self.asset(book, entry).is_some() && organisations.contains(self.own))
-        })
-    }
-
-    /// Whether this organisation is the keeper of a transaction, and cannot decide it for lack of an extract.
-    pub fn is_blocked(&self, transaction: &'a Transaction) -> Result<bool, StateError> {
-        let is_keeper = transaction.keeper(self.registry) == Some(self.own);
-        let blocked = if is_keeper { self.all_blocked()? } else { Blocked::new() };
-        if blocked.is_empty() {
-            return Ok(false);
-        }
-        match self.entries(transaction, |_| true, &mut Vec::new()) {
-            Ok(entries) => Ok(entries.iter().any(|entry| self.needs_blocked(entry, &blocked))),
-            Err(Obstacle::State(error)) => Err(error),
-            Err(Obstacle::Invalid) => Ok(false),
-        }
-    }
-
-    /// `None` if one exists already.
-    fn new_assets(
-        &self,
-        entries: &[Entry<'_>],
-        earlier: &BTreeSet<(Name, String)>,
-    ) -> Result<Option<BTreeSet<(Name, String)>>, StateError> {
-        let mut new = BTreeSet::new();
-        for (book, entry) in entries.iter().flat_map(|entry| entry.books.iter().map(move |book| (*book, entry))) {
-            let Some(asset) = self.asset(book, entry).map(|name| (book.clone(), name.to_owned())) else { continue };
-            if earlier.contains(&asset) || self.has_asset(book, &asset.1)? || !new.insert(asset) {
-                return Ok(None);
-            }
-        }
-        Ok(Some(new))
-    }
-
     fn seal(
         &self,
-        Progress { drafts: Drafts(drafts), extracts, blocked, .. }: Progress<'_>,
+        Progress { drafts: Drafts(drafts), accepted: Accepted { extracts, .. }, blocked, .. }: Progress<'_, '_>,
         author: &Identity,
         number: u64,
     ) -> Result<(Vec<ExtractRoots>, Vec<PrivateContent>), StateError> {

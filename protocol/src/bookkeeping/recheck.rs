@@ -41,6 +41,7 @@ impl CheckOutcome {
 }
 
 /// The ledger and one organisation's contents, partway through a decision.
+#[derive(Clone)]
 pub struct Recheck<'a> {
     ledger: &'a dyn StateReader,
     registry: &'a Registry,

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use minidlt_protocol::{
-    bookkeeping::{DecisionDraft, KeeperChecks},
+    bookkeeping::{DecisionDraft, KeeperChecks, WaitingGroups},
     decision::Basis,
     private::ContentId,
     transaction::Operation,
@@ -32,7 +32,7 @@ impl Network {
         Ok(())
     }
 
-    /// What an honest keeper would decide now.
+    /// What an honest keeper would decide if nothing else arrived. So it does not wait for the rest of a group.
     pub fn draft_decision(&self, keeper: &Name) -> Result<Option<DecisionDraft>> {
         let _stage = meter::enter(Stage::Keeper);
         let Ok(node) = self.node_of(keeper) else { return Ok(None) };
@@ -43,7 +43,11 @@ impl Network {
         let has_passed = |id: &_| node.passed.has(id, &self.chain.registry);
         let checks = KeeperChecks::new(&basis, &contents, &has_passed);
         let round = node.bookkeeping(&self.chain, |books| match node.is_honest {
-            true => books.decide_checked(&node.identity, waiting, self.now, &checks),
+            true => {
+                let mut groups = WaitingGroups::default();
+                groups.update(waiting.iter().copied(), books, self.now)?;
+                books.decide_checked(&node.identity, waiting, &groups, self.now, &checks)
+            }
             false => books.decide(&node.identity, waiting, self.now),
         });
         Ok(round?.draft)

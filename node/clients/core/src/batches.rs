@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::{StreamExt as _, stream};
-use minidlt_core::{codec, limits::MAX_BULK_TRANSACTION_BYTES};
-use minidlt_rules::keyed::Edit;
+use minidlt_core::{codec, decimal::Decimal, limits::MAX_BULK_TRANSACTION_BYTES};
+use minidlt_rules::{books::Funds, keyed::Edit};
 
 use crate::{
     error::{Error, REFUSED_BY_KEEPER, Result},
@@ -34,6 +34,31 @@ pub fn waits_for(changes: &[Change]) -> Option<&str> {
     changes.iter().map(|change| change.waits_for.as_str()).find(|people| !people.is_empty())
 }
 
+/// With which others a change may share a transaction.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Sharing {
+    Ordinary,
+    /// A forced move fails if its transaction also uses the account's credit.
+    Forced,
+    Alone {
+        row: usize,
+    },
+}
+
+impl Sharing {
+    fn of(change: &Change) -> Self {
+        let is_forced = change.funds.iter().any(Funds::is_forced);
+        let may_use_credit = change.funds.iter().any(|funds| funds.limit().is_some() && funds.change < Decimal::ZERO);
+        if change.is_break() || (is_forced && may_use_credit) {
+            Self::Alone { row: change.row }
+        } else if is_forced {
+            Self::Forced
+        } else {
+            Self::Ordinary
+        }
+    }
+}
+
 /// Puts changes with the same holders and signers together, so that no party holds up another's rows. Each change comes
 /// after those that it refers to or that fund it. Each break is alone.
 pub fn by_parties(changes: Vec<Change>) -> Vec<Vec<Change>> {
@@ -51,7 +76,7 @@ pub fn by_parties(changes: Vec<Change>) -> Vec<Vec<Change>> {
         let signers: BTreeSet<_> = group
             .iter()
             .map(|at| &changes[*at])
-            .map(|one| (&one.private.holders, &one.needs, &one.waits_for, one.is_break().then_some(one.row)))
+            .map(|change| (&change.private.holders, &change.needs, &change.waits_for, Sharing::of(change)))
             .collect();
         let earliest = group.iter().flat_map(|at| &named[*at]).map(|at| batch_of[*at]).max().unwrap_or(0);
         let batch = latest.get(&signers).copied().filter(|batch| *batch >= earliest).unwrap_or(batches.len());

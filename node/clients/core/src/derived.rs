@@ -60,6 +60,7 @@ impl<'a> DerivedChange<'a> {
             funds: Vec::new(),
             after: Vec::new(),
             is_tied: false,
+            label: None,
         };
         Ok(Some(Self { change, types, moves: OnceCell::new() }))
     }

@@ -1,17 +1,23 @@
 //! Finds the rows that balances cover, and an order in which they fund each other.
 
+mod account;
+#[cfg(all(test, feature = "unstable-types"))]
+mod tests;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
-    mem, slice,
+    mem,
 };
 
 use minidlt_core::{decimal::Decimal, types::Name};
 use minidlt_rules::{
-    books::{BalanceId, Funds},
+    books::{BalanceId, Funds, Transfer},
     detail::ErrorDetail,
+    netting::MAX_GROUP_TRANSACTIONS,
     rows::{COMPARED_ROWS, Objection},
 };
 
+use self::account::{Account, Leg, add, plus};
 use crate::{
     error::{Reason, RowError},
     order::groups,
@@ -23,12 +29,15 @@ pub(crate) struct Funding {
     accounts: Vec<Account>,
     /// The rows that are not covered yet, with the names of their records.
     open: BTreeMap<usize, Option<String>>,
-    /// What each row adds to accounts.
-    changes: BTreeMap<usize, Vec<(usize, Decimal)>>,
+    legs: BTreeMap<usize, Vec<Leg>>,
     /// The rows that pay an account from itself, each with that account. Such a credit funds only later transactions.
     self_transfers: BTreeSet<(usize, usize)>,
     /// The rows of each set of holders. Only these can share a transaction.
     sets: BTreeMap<Vec<Name>, Vec<usize>>,
+    /// The rows that a keeper nets with those of other holders.
+    ring_rows: BTreeMap<usize, RingRow>,
+    /// The rows to be tried alone.
+    due: BTreeSet<usize>,
     covered: Coverage,
 }
 
@@ -37,106 +46,97 @@ pub(crate) struct Coverage {
     pub shortfalls: Vec<RowError>,
     /// Each row with one that it must not precede.
     pub links: Vec<(usize, usize)>,
-    /// The rows that must share a transaction, each with its wave. Only earlier waves fund it, so all transactions of
+    /// The rows that must be judged together, each with its wave. Only earlier waves fund it, so all transactions of
     /// one wave can be sent at once.
     pub groups: Vec<(Vec<usize>, usize)>,
 }
 
-struct Account {
-    id: BalanceId,
-    available: Decimal,
-    /// What is left if all its debits come first. The order of its rows matters only if this is negative.
-    lowest: Decimal,
-    last_row: Option<usize>,
-    /// The rows that wait for a credit.
-    blocked: Vec<usize>,
-    /// What is left to spend in `wave`, which is the earliest for its next debit.
-    usable: Decimal,
-    wave: usize,
-    /// The rest of what is available, by the first wave that can spend it.
-    later: BTreeMap<usize, Decimal>,
+struct RingRow {
+    /// The first row with the same holders.
+    set: usize,
+    /// Its moves in the book in which it has the most.
+    moves: usize,
 }
 
-impl Account {
-    /// Returns the first wave in which the debit is covered.
-    fn spend(&mut self, change: Decimal) -> usize {
-        add(&mut self.usable, change);
-        while self.usable < Decimal::ZERO
-            && let Some((wave, credit)) = self.later.pop_first()
-        {
-            add(&mut self.usable, credit);
-            self.wave = self.wave.max(wave);
-        }
-        self.wave
+/// What is left of an account while rows are netted.
+struct Budget {
+    moved: Decimal,
+    /// The least opening amount of its debits so far. Cover is judged at the end, so that binds the later ones, too.
+    opening: Option<Decimal>,
+}
+
+impl Budget {
+    fn opening_with(&self, leg: &Leg) -> Decimal {
+        self.opening.map_or(leg.opening, |opening| opening.min(leg.opening))
     }
-}
 
-/// A sum that overflows is left for the ledger to refuse.
-fn add(sum: &mut Decimal, amount: Decimal) {
-    *sum = sum.checked_add(amount).unwrap_or(*sum);
+    fn covers(&self, leg: &Leg) -> bool {
+        plus(self.opening_with(leg), self.moved) >= -leg.change.min(Decimal::ZERO)
+    }
+
+    fn spend(&mut self, leg: &Leg) {
+        self.opening = Some(self.opening_with(leg));
+        add(&mut self.moved, leg.change.min(Decimal::ZERO));
+    }
 }
 
 impl Funding {
     /// `funds` lack the accounts of a private book that the node does not have. Those are left to the keeper.
     pub fn add(&mut self, row: usize, name: &Option<String>, funds: &[Funds], holders: &[Name]) {
-        if !funds.is_empty() {
-            self.sets.entry(holders.to_vec()).or_default().push(row);
+        if funds.is_empty() {
+            return;
         }
-        for funds @ &Funds { available, change, .. } in funds {
+        self.sets.entry(holders.to_vec()).or_default().push(row);
+        self.open.insert(row, name.clone());
+        let legs = self.legs.entry(row).or_default();
+        for funds in funds {
             let at = *self.numbers.entry(funds.id()).or_insert(self.accounts.len());
             if at == self.accounts.len() {
-                self.accounts.push(Account {
-                    id: funds.id(),
-                    available,
-                    lowest: available,
-                    last_row: None,
-                    blocked: vec![],
-                    usable: available,
-                    wave: 0,
-                    later: BTreeMap::new(),
-                });
+                self.accounts.push(Account::default());
             }
-            add(&mut self.accounts[at].lowest, change.min(Decimal::ZERO));
-            let changes = self.changes.entry(row).or_default();
-            if changes.last().is_some_and(|(previous, _)| *previous == at) {
+            if legs.last().is_some_and(|previous| previous.account == at) {
                 self.self_transfers.insert((row, at));
             }
-            changes.push((at, change));
-            self.open.insert(row, name.clone());
+            legs.push(self.accounts[at].add_leg(at, funds));
         }
+    }
+
+    /// Lets an added row net with those of other holders, unless its moves [prevent that](BalanceId::prevents_netting).
+    pub fn allow_in_rings(&mut self, row: usize, transfers: &[Transfer], holders: &[Name]) {
+        let mut moves = BTreeMap::<_, usize>::new();
+        for transfer in transfers {
+            if transfer.is_forced() || transfer.control().is_some() || transfer.from == transfer.to {
+                return;
+            }
+            *moves.entry(&transfer.book).or_default() += 1;
+        }
+        if let Some(rows) = self.sets.get(holders) {
+            self.ring_rows.insert(row, RingRow { set: rows[0], moves: moves.into_values().max().unwrap_or(1) });
+        }
+    }
+
+    pub fn forbid_rings(&mut self) {
+        self.ring_rows.clear();
     }
 
     /// Earlier rows have priority.
     pub fn cover(mut self) -> Coverage {
         let mut sets = Vec::from_iter(mem::take(&mut self.sets).into_values());
         sets.iter_mut().for_each(|rows| rows.sort_unstable());
-        let mut due = BTreeSet::from_iter(self.open.keys().copied());
+        self.due = self.open.keys().copied().collect();
         loop {
-            while let Some(row) = due.pop_first() {
-                match self.lack(row) {
-                    _ if !self.open.contains_key(&row) => {}
-                    Some((at, _)) => self.accounts[at].blocked.push(row),
-                    None => due.extend(self.take(slice::from_ref(&row))),
-                }
-            }
+            self.take_single_rows();
             sets.iter_mut().for_each(|rows| rows.retain(|row| self.open.contains_key(row)));
             sets.retain(|rows| !rows.is_empty());
-            let (cycles, mut is_done) = (Vec::from_iter(sets.iter().flat_map(|rows| self.cycles(rows))), true);
+            self.ring_rows.retain(|row, _| self.open.contains_key(row));
             // Cycles come first: a row outside of one could claim the amount that it passes around.
-            for cycle in cycles.iter().flat_map(|cycle| cycle.chunks(COMPARED_ROWS)) {
-                let group = self.netted(cycle);
-                is_done &= group.is_empty();
-                due.extend(self.take(&group));
-            }
-            if is_done {
-                let mut netted = sets.iter().flat_map(|rows| rows.chunks(COMPARED_ROWS)).map(|rows| self.netted(rows));
-                let Some(group) = netted.find(|group| !group.is_empty()) else { break };
-                due.extend(self.take(&group));
+            if !(self.take_cycles(&sets) || self.take_rings() || self.take_any_netted(&sets)) {
+                break;
             }
         }
         let shortfall = |(&row, name): (&usize, &Option<String>)| {
-            let (at, change) = self.lack(row)?;
-            let refusal = self.accounts[at].id.shortfall(self.accounts[at].available, -change);
+            let leg = self.lack(row)?;
+            let refusal = self.accounts[leg.account].shortfall(&leg);
             let errors = vec![ErrorDetail { index: Some(row), ..refusal.detail() }];
             let refusal = Objection { kind: refusal.kind().into(), detail: refusal.to_string(), errors };
             Some(RowError { row, name: name.clone(), changes: vec![], reason: Reason::Refused(refusal) })
@@ -144,55 +144,109 @@ impl Funding {
         Coverage { shortfalls: self.open.iter().filter_map(shortfall).collect(), ..self.covered }
     }
 
-    fn lack(&self, row: usize) -> Option<(usize, Decimal)> {
-        self.changes[&row].iter().copied().find(|&(at, change)| self.accounts[at].available < -change)
+    fn take_single_rows(&mut self) {
+        while let Some(row) = self.due.pop_first() {
+            match self.lack(row) {
+                _ if !self.open.contains_key(&row) => {}
+                Some(leg) => self.accounts[leg.account].blocked.push(row),
+                None => self.take(&[row]),
+            }
+        }
     }
 
-    /// Applies the rows of one transaction, and returns those that they may fund.
-    fn take(&mut self, group: &[usize]) -> Vec<usize> {
-        let (mut funded, mut sums) = (Vec::new(), BTreeMap::new());
-        let mut returned = Vec::new();
+    /// Nets the cycles within each set of holders. Returns whether that has covered a row.
+    fn take_cycles(&mut self, sets: &[Vec<usize>]) -> bool {
+        let before = self.open.len();
+        let cycles = Vec::from_iter(sets.iter().flat_map(|rows| self.cycles(rows)));
+        for cycle in cycles.iter().flat_map(|cycle| cycle.chunks(COMPARED_ROWS)) {
+            self.take(&self.netted(cycle));
+        }
+        self.open.len() < before
+    }
+
+    /// The same for cycles across sets of holders.
+    fn take_rings(&mut self) -> bool {
+        let before = self.open.len();
+        for cycle in self.cycles(&Vec::from_iter(self.ring_rows.keys().copied())) {
+            for rows in self.cut_for_keeper(&cycle, usize::MAX) {
+                self.take(&self.netted_by_keeper(rows));
+            }
+        }
+        self.open.len() < before
+    }
+
+    /// The same for the first rows that net in any other way.
+    fn take_any_netted(&mut self, sets: &[Vec<usize>]) -> bool {
+        let ring_rows = Vec::from_iter(self.ring_rows.keys().copied());
+        let within = sets.iter().flat_map(|rows| rows.chunks(COMPARED_ROWS)).map(|rows| self.netted(rows));
+        let across = self.cut_for_keeper(&ring_rows, usize::MAX).into_iter().map(|rows| self.netted_by_keeper(rows));
+        let Some(group) = within.chain(across).find(|group| !group.is_empty()) else { return false };
+        self.take(&group);
+        true
+    }
+
+    fn lack(&self, row: usize) -> Option<Leg> {
+        self.legs[&row].iter().copied().find(|leg| self.accounts[leg.account].lacks(leg))
+    }
+
+    /// Applies rows that are judged together. Those that they may fund become due.
+    fn take(&mut self, group: &[usize]) {
         for (&row, &next) in group.iter().zip(group.iter().cycle().skip(1)) {
             self.open.remove(&row);
             if row != next {
                 self.covered.links.push((row, next));
             }
-            for &(at, change) in &self.changes[&row] {
-                let account = &mut self.accounts[at];
-                add(&mut account.available, change);
-                if change > Decimal::ZERO && self.self_transfers.contains(&(row, at)) {
-                    returned.push((at, change));
-                } else {
-                    add(sums.entry(at).or_default(), change);
-                }
-                if let Some(last) =
-                    account.last_row.replace(row).filter(|last| *last != row && account.lowest < Decimal::ZERO)
-                {
+            for leg in &self.legs[&row] {
+                let account = &mut self.accounts[leg.account];
+                add(&mut account.moved, leg.change);
+                if let Some(last) = account.last_row.replace(row).filter(|last| *last != row && account.is_tight()) {
                     self.covered.links.push((row, last));
                 }
-                if change > Decimal::ZERO {
-                    funded.append(&mut account.blocked);
+                if leg.change > Decimal::ZERO {
+                    self.due.extend(account.blocked.drain(..));
                 }
             }
         }
-        let (debits, credits): (Vec<_>, _) = sums.into_iter().partition(|(_, sum)| *sum < Decimal::ZERO);
-        let wave = debits.into_iter().map(|(at, sum)| self.accounts[at].spend(sum)).max().unwrap_or(0);
-        for (at, sum) in credits.into_iter().chain(returned) {
-            add(self.accounts[at].later.entry(wave + 1).or_default(), sum);
-        }
+
+        let legs = self.net_legs(group);
+        let debits = legs.iter().filter(|leg| leg.change < Decimal::ZERO);
+        let wave = debits.map(|leg| self.accounts[leg.account].spend(leg)).max().unwrap_or(0);
+        legs.iter().for_each(|leg| self.accounts[leg.account].schedule(leg, wave));
         self.covered.groups.push((group.to_vec(), wave));
-        funded
+    }
+
+    /// One leg for each account, and those by which an account gets back what it pays itself.
+    fn net_legs(&self, group: &[usize]) -> Vec<Leg> {
+        let mut sums = BTreeMap::<usize, Leg>::new();
+        let mut returned = Vec::new();
+        for &row in group {
+            for &leg in &self.legs[&row] {
+                if leg.change > Decimal::ZERO && self.self_transfers.contains(&(row, leg.account)) {
+                    returned.push(leg);
+                } else if let Some(sum) = sums.get_mut(&leg.account) {
+                    add(&mut sum.change, leg.change);
+                    sum.opening = sum.opening.min(leg.opening);
+                    sum.is_forced |= leg.is_forced;
+                } else {
+                    sums.insert(leg.account, leg);
+                }
+            }
+        }
+        sums.into_values().chain(returned).collect()
     }
 
     /// The sets of rows that wait for each other's credits. In the graph, the accounts follow the rows.
     fn cycles(&self, rows: &[usize]) -> Vec<Vec<usize>> {
+        if rows.is_empty() {
+            return vec![];
+        }
         let mut named = vec![Vec::new(); rows.len() + self.accounts.len()];
         for (place, row) in rows.iter().enumerate() {
-            for &(at, change) in &self.changes[row] {
-                if change > Decimal::ZERO {
-                    named[rows.len() + at].push(place);
-                } else if self.accounts[at].available < -change {
-                    named[place].push(rows.len() + at);
+            for leg in &self.legs[row] {
+                if leg.change > Decimal::ZERO {
+                    named[rows.len() + leg.account].push(place);
+                } else if self.accounts[leg.account].lacks(leg) {
+                    named[place].push(rows.len() + leg.account);
                 }
             }
         }
@@ -200,7 +254,32 @@ impl Funding {
         groups(&named).into_iter().filter(|group| group.len() > 1).map(|group| sorted(group).collect()).collect()
     }
 
-    /// Those of these rows that are covered if they share a transaction. Finding such a set is as hard as subset sum,
+    /// Parts whose moves fit into one decision, each with at most so many sets of holders.
+    fn cut_for_keeper<'r>(&self, mut rows: &'r [usize], most_sets: usize) -> Vec<&'r [usize]> {
+        let mut parts = Vec::new();
+        while !rows.is_empty() {
+            let mut sets = BTreeSet::new();
+            let mut moves = 0;
+            let fits = |row: &&usize| {
+                sets.insert(self.ring_rows[*row].set);
+                moves += self.ring_rows[*row].moves;
+                sets.len() <= most_sets && moves <= COMPARED_ROWS
+            };
+            let (part, rest) = rows.split_at(rows.iter().take_while(fits).count().max(1));
+            parts.push(part);
+            rows = rest;
+        }
+        parts
+    }
+
+    /// Those of these rows that are covered as one group of transactions.
+    fn netted_by_keeper(&self, rows: &[usize]) -> Vec<usize> {
+        let netted = self.netted(rows);
+        let parts = self.cut_for_keeper(&netted, MAX_GROUP_TRANSACTIONS);
+        parts.into_iter().map(|part| self.netted(part)).find(|group| !group.is_empty()).unwrap_or_default()
+    }
+
+    /// Those of these rows that are covered if they are judged together. Finding such a set is as hard as subset sum,
     /// so only two orders are tried: an early row may claim the credit that later ones need to net.
     fn netted(&self, rows: &[usize]) -> Vec<usize> {
         let group = self.netted_in_order(rows.to_vec());
@@ -210,23 +289,31 @@ impl Funding {
     fn netted_in_order(&self, mut rows: Vec<usize>) -> Vec<usize> {
         let mut count = 0;
         while mem::replace(&mut count, rows.len()) != rows.len() {
-            let mut budgets = BTreeMap::new();
-            for &row in &rows {
-                for &(at, change) in &self.changes[&row] {
-                    let budget = budgets.entry(at).or_insert(self.accounts[at].available);
-                    if !self.self_transfers.contains(&(row, at)) {
-                        add(budget, change.max(Decimal::ZERO));
-                    }
-                }
-            }
+            let mut budgets = self.budgets(&rows);
             rows.retain(|row| {
-                let is_covered = self.changes[row].iter().all(|&(at, change)| budgets[&at] >= -change);
-                for &(at, change) in self.changes[row].iter().filter(|_| is_covered) {
-                    add(budgets.entry(at).or_default(), change.min(Decimal::ZERO));
+                let debits = || self.legs[row].iter().filter(|leg| leg.needs_cover());
+                let is_covered = debits().all(|leg| budgets[&leg.account].covers(leg));
+                for leg in debits().filter(|_| is_covered) {
+                    budgets.entry(leg.account).and_modify(|budget| budget.spend(leg));
                 }
                 is_covered
             });
         }
         rows
+    }
+
+    /// What each account has after the credits of these rows.
+    fn budgets(&self, rows: &[usize]) -> BTreeMap<usize, Budget> {
+        let mut budgets = BTreeMap::new();
+        for &row in rows {
+            for leg in &self.legs[&row] {
+                let moved = self.accounts[leg.account].moved;
+                let budget = budgets.entry(leg.account).or_insert(Budget { moved, opening: None });
+                if !self.self_transfers.contains(&(row, leg.account)) {
+                    add(&mut budget.moved, leg.change.max(Decimal::ZERO));
+                }
+            }
+        }
+        budgets
     }
 }

@@ -24,6 +24,7 @@
 mod backlog;
 mod paging;
 mod pass;
+mod rings;
 
 use std::{cell::RefCell, collections::BTreeMap, mem};
 

@@ -72,9 +72,13 @@ pub(crate) fn check_holders<E>(changes: &[Change]) -> Result<(), E> {
 pub fn build<E>(changes: &[Change], author: &Identity, seed: &Hash) -> Result<(Operation, Vec<PrivateContent>), E> {
     check_holders::<E>(changes)?;
     let (mut records, mut contents) = (Vec::new(), Vec::new());
-    for (Change { edit, private, .. }, at) in changes.iter().filter(|change| change.is_private()).zip(0..) {
+    for (Change { edit, private, label, .. }, at) in changes.iter().filter(|change| change.is_private()).zip(0..) {
         let record = record_of(edit, private).ok_or(Error::Node("another revision"))?;
-        let content = PrivateContent::new(author.clone(), *derived(seed, at).as_bytes(), record);
+        let mut seed = *derived(seed, at).as_bytes();
+        if let Some(label) = label {
+            label.write_into(&mut seed);
+        }
+        let content = PrivateContent::new(author.clone(), seed, record);
         let content = content.with_attachments(attachments(private, &edit.documents));
         let record = private.record(&edit.record_type, content.root().map_err(Error::unfit)?);
         records.push(PrivateRecord { deadline: deadline(private, changes), ..record });

@@ -6,6 +6,7 @@ use minidlt_core::{content::Content, limits::MAX_BATCH_RECORDS, private::Attachm
 use minidlt_rules::{
     books::Funds,
     keyed::{Edit, FieldChange, Matching, terms_of},
+    netting::GroupLabel,
     registry::KeyRules,
     rows::{COMPARED_ROWS, ComparedRow, NeededSigner, PrivateFields, Record, RowStatus, Rows, SheetRow, TypeVersions},
 };
@@ -73,6 +74,9 @@ pub struct Options {
     /// Whether rows that need other people are refused.
     #[serde(skip)]
     pub is_alone: bool,
+    /// Whether rows with different holders may fund each other in a cycle. Their keeper must then net them.
+    #[serde(skip)]
+    pub nets_rings: bool,
     /// Whether a run over a filter may agree to pay or issue what its records say.
     pub consent: bool,
     /// Refuses the rows that would do so.
@@ -126,6 +130,8 @@ pub struct Change {
     pub(crate) targets: Vec<String>,
     /// Whether it must share a transaction with the next change.
     pub(crate) is_tied: bool,
+    /// Only the first change of a transaction in a group has one.
+    pub(crate) label: Option<GroupLabel>,
 }
 
 impl Change {
@@ -149,6 +155,7 @@ impl Change {
             after: vec![],
             is_batched: false,
             is_tied: false,
+            label: None,
         }
     }
 

@@ -104,6 +104,8 @@ impl StepRun {
         options.signer = None;
         options.is_alone = !self.endorsers;
         options.sends_waiting = self.endorsers;
+        // A type with moves has versions under just those rules under which its keeper nets.
+        options.nets_rings = options.rules.private.is_some() && options.versions.is_some();
         if !options.consent && !options.rules.moves.is_empty() {
             options.consent_guard = Some(ConsentGuard::read(host, own, self.endorsers).await?);
         }

@@ -279,6 +279,11 @@ impl<'a, H: Host> Surveyor<'a, H> {
     fn add_funds(&mut self, row: usize, verdict: &ComparedRow) {
         let holders = verdict.private.as_ref().map(|fields| fields.holders.as_slice());
         self.funding.add(row, &verdict.name, &verdict.funds, holders.unwrap_or_default());
+        if self.sheet.options.nets_rings
+            && let Some(holders) = holders
+        {
+            self.funding.allow_in_rings(row, &verdict.transfers, holders);
+        }
     }
 
     fn keep(&mut self, row: &InputRow, change: Change) {
@@ -294,11 +299,18 @@ impl<'a, H: Host> Surveyor<'a, H> {
     async fn finish(mut self) -> Result<Plan, H::Error> {
         self.choose_offers();
         self.plan.payments = self.payments.finish::<H::Error>(&self.plan.offers)?;
+        // A reference could tie further rows to a ring.
+        let nets_rings = self.sheet.options.nets_rings && !self.refers_to_own_rows();
+        if !nets_rings {
+            self.funding.forbid_rings();
+        }
         self.check_cover().await?;
         self.link_references();
         self.plan.defer_dependents();
         self.check_held();
-        self.check_cycles();
+        if !nets_rings {
+            self.check_cycles();
+        }
         Ok(self.plan)
     }
 
@@ -323,6 +335,10 @@ impl<'a, H: Host> Surveyor<'a, H> {
         suspicious.into_values().chain(coverage.shortfalls.drain(..)).for_each(&mut self.refuse);
         self.plan.order_by_funds(coverage, !self.references.is_empty());
         Ok(())
+    }
+
+    fn refers_to_own_rows(&self) -> bool {
+        self.references.iter().any(|reference| self.keys.exact.contains_key(&digest(&reference.target)))
     }
 
     fn link_references(&mut self) {

@@ -7,7 +7,11 @@ use std::{
 
 use futures_util::{StreamExt as _, stream};
 
-use super::{Load, Sending, backlog::Unsent};
+use super::{
+    Load, Sending,
+    backlog::Unsent,
+    rings::{has_rings, send_rings},
+};
 use crate::{
     batches::{Pace, by_parties, cut, send_all},
     error::{Error, REFUSED_BY_KEEPER, Result},
@@ -112,7 +116,18 @@ impl<'p, 'a, H: Host, T> Pass<'p, 'a, H, T> {
         for wave in waves {
             let batches = by_parties(wave);
             let settle = |sent: &[Change], outcome| self.settle(sent, outcome);
-            send_all(cut(&batches, most), pace, || self.continues(), commit, settle).await;
+            let mut parts = cut(&batches, most);
+            if pace.at_once > 1 {
+                // Their order does not matter then.
+                parts.sort_by_key(|part| has_rings(part));
+            }
+            for alike in parts.chunk_by(|part, next| has_rings(part) == has_rings(next)) {
+                if has_rings(alike[0]) {
+                    send_rings(alike, pace.at_once, || self.continues(), commit, settle).await;
+                } else {
+                    send_all(alike.to_vec(), pace, || self.continues(), commit, settle).await;
+                }
+            }
         }
     }
 

@@ -1,0 +1,57 @@
+//! Sends rings: rows that fund each other, and cannot share a transaction because their holders differ.
+//!
+//! Each set of holders gets a transaction. All are labelled as one group, which their keeper awaits and nets.
+
+use std::{array, collections::BTreeMap};
+
+use futures_util::{StreamExt as _, stream};
+use minidlt_core::codec;
+use minidlt_rules::netting::GroupLabel;
+use sha2::{Digest as _, Sha256};
+
+use crate::{error::Result, sheet::Change};
+
+/// Whether the changes that were cut for one transaction are rings instead.
+pub(super) fn has_rings(part: &[Change]) -> bool {
+    let mut holders = part.iter().filter(|change| change.is_private()).map(|change| &change.private.holders);
+    holders.next().is_some_and(|first| holders.any(|other| other != first))
+}
+
+/// A ring is sent whole even if it has more than `at_once` transactions, because each of them waits for the others.
+pub(super) async fn send_rings<T, E>(
+    parts: &[&[Change]],
+    at_once: usize,
+    continues: impl Fn() -> bool,
+    send: impl AsyncFn(&[Change]) -> Result<T, E>,
+    report: impl Fn(&[Change], Result<T, E>),
+) {
+    let rings = parts.iter().flat_map(|part| part.split_inclusive(|change| !change.is_tied));
+    let groups = Vec::from_iter(rings.map(transactions));
+    let largest = groups.iter().map(Vec::len).max().unwrap_or(1);
+
+    let send_member = async |changes: Vec<Change>| report(&changes, send(&changes).await);
+    let send_group = async |group: Vec<Vec<Change>>| {
+        if continues() {
+            stream::iter(group).for_each_concurrent(None, &send_member).await;
+        }
+    };
+    stream::iter(groups).for_each_concurrent((at_once / largest).max(1), &send_group).await;
+}
+
+fn transactions(ring: &[Change]) -> Vec<Vec<Change>> {
+    let mut by_holders = BTreeMap::<_, Vec<Change>>::new();
+    // The ledger shows these tags anyway, so the group's id tells nothing about contents.
+    let mut tags = Sha256::new();
+    for change in ring {
+        by_holders.entry(&change.private.holders).or_default().push(change.clone());
+        tags.update(codec::encode(&change.private.keyed));
+    }
+    let digest = tags.finalize();
+    let group = array::from_fn(|at| digest[at]);
+
+    let size = by_holders.len();
+    for (position, changes) in by_holders.values_mut().enumerate() {
+        changes[0].label = GroupLabel::new(group, position, size);
+    }
+    by_holders.into_values().collect()
+}

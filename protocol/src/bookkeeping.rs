@@ -11,7 +11,8 @@
 //! | `entry` | what the private records of a transaction move |
 //! | `open_days` | the value dates to which a committed decision could post |
 //! | `extract` | what a decision does to one organisation's accounts in one book |
-//! | `keeper` | makes a decision |
+//! | `keeper`, `progress` | make a decision, and judge each of its transactions |
+//! | `groups`, `netting` | await and accept transactions that are covered only together |
 //! | `recheck`, `passed` | repeat the holders' check for it, and remember what needs no repeating |
 //! | `audit` | follows a committed one, and compares it with the records |
 //! | `inspection`, `breach` | its check of each record and its signatures |
@@ -39,11 +40,14 @@ mod finding_prover;
 mod findings;
 mod following;
 mod gaps;
+mod groups;
 mod inspection;
 mod keeper;
+mod netting;
 mod open_days;
 mod pass;
 mod passed;
+mod progress;
 mod recheck;
 mod recount;
 mod registries;
@@ -63,6 +67,7 @@ pub use self::{
     finding_proof::{FindingError, FindingProof, ProvenFinding},
     findings::{Finding, SkipReason, SkippedChecks},
     gaps::{BlockedAccounts, MAX_LISTED_GAPS, UncheckedDecision},
+    groups::WaitingGroups,
     keeper::{DecisionDraft, KeeperChecks, Round},
     passed::PassedChecks,
     recheck::{CheckOutcome, Recheck},

@@ -11,6 +11,7 @@ use minidlt_core::{
 use minidlt_rules::{
     books::Funds,
     keyed::{Edit, FieldChange, Matching, terms_of},
+    netting::GroupLabel,
     registry::KeyRules,
     rows::{COMPARED_ROWS, ComparedRow, NeededSigner, PrivateFields, Record, RowStatus, Rows, SheetRow, TypeVersions},
 };
@@ -78,6 +79,9 @@ pub struct Options {
     /// Whether rows that need other people are refused.
     #[serde(skip)]
     pub is_alone: bool,
+    /// Whether rows with different holders may fund each other in a cycle. Their keeper must then net them.
+    #[serde(skip)]
+    pub nets_rings: bool,
     /// Whether a run over a filter may agree to pay or issue what its records say.
     pub consent: bool,
     /// Refuses the rows that would do so.
@@ -133,6 +137,8 @@ pub struct Change {
     pub(crate) targets: Vec<String>,
     /// Whether it must share a transaction with the next change.
     pub(crate) is_tied: bool,
+    /// Only the first change of a transaction in a group has one.
+    pub(crate) label: Option<GroupLabel>,
 }
 
 impl Change {
@@ -157,6 +163,7 @@ impl Change {
             after: vec![],
             is_batched: false,
             is_tied: false,
+            label: None,
         }
     }
 

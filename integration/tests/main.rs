@@ -83,6 +83,7 @@ mod statements;
 mod terminal;
 mod type_versions;
 mod unseen_payments;
+mod value_dates;
 mod waiting;
 mod webhooks;
 mod websocket;

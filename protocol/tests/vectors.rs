@@ -3,10 +3,14 @@
 //! A difference means that a format has changed. Nodes with the old and the new format would not understand each other,
 //! and one could not verify the ledger of the other. `protocol/docs/changing-a-format.md` says what to do then.
 
+#[path = "vectors/authority.rs"]
+mod authority;
 #[path = "vectors/books.rs"]
 mod books;
 #[path = "common/cash.rs"]
 mod cash;
+#[path = "common/clearing.rs"]
+mod clearing;
 mod common;
 #[path = "vectors/libraries.rs"]
 mod libraries;
@@ -92,6 +96,7 @@ fn formats_equal_the_pinned_vectors() {
     state_and_proofs(&mut vectors);
     successor(&mut vectors);
     books::add(&mut vectors);
+    authority::add(&mut vectors);
     libraries::add(&mut vectors);
 
     // Read at run time, because several checkouts may share compiled tests.

@@ -13,6 +13,7 @@ use minidlt_protocol::{
 
 use crate::{
     cash::{moving, with_cash},
+    clearing::{charge, limit, with_clearing},
     common::{Network, TRADER, genesis, identity, name},
     keyed::{module, read},
     support::{FUEL, World, returned},
@@ -71,4 +72,15 @@ fn module_that_reads_balances_is_refused_before_version_4() {
     let signed = deploy(&mut world);
     let refusal = world.parsed(&signed).check_rules(&world.ledger.registry).unwrap_err();
     assert!(refusal.to_string().ends_with("(minidlt rules adopt 4)"), "{refusal}");
+}
+
+#[test]
+fn call_sees_a_debt_as_a_negative_balance() {
+    let mut world = World::of(Network::of(with_clearing(genesis(ConsensusMode::Bft))));
+    let policy = Policy::Leaf { organisation: name("Org01"), role: Role::Submitter.into() };
+    let deploy = world.deploy("reader", &module("balance", &[("own", ["clearing", "Org01", "EUR"])]), policy);
+    assert_eq!(world.commit(&[deploy]), [ExecutionResult::Ok]);
+    let debt = Operation::Revise(vec![limit("Org01", "EUR", 100), charge(30, "2023-10-20")]);
+    let block = [world.sign(TRADER, debt), read(&mut world, "own")];
+    assert_eq!(returned(&world.commit(&block)[1]).result, r#"{"available":"-30","balance":"-30","reserved":"0"}"#);
 }

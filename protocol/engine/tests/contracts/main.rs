@@ -8,6 +8,8 @@ mod blocks;
 mod books;
 #[path = "../../../tests/common/cash.rs"]
 mod cash;
+#[path = "../../../tests/common/clearing.rs"]
+mod clearing;
 mod compiling;
 mod consent;
 mod depth;

@@ -2,7 +2,10 @@
 
 mod balances;
 mod books;
+mod november;
+mod pages;
 mod private_types;
+mod value_dates;
 mod vectors;
 
 use minidlt_protocol::{

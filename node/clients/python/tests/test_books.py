@@ -11,7 +11,7 @@ from fake_node import DIRECTORY, FakeNode, status, user
 from minidlt import BadProof, Ledger
 from minidlt.operations import signed_form
 
-VECTORS = json.loads((Path(__file__).parents[4] / "protocol/tests/balances.json").read_bytes())
+VECTORS = json.loads((Path(__file__).parents[4] / "protocol/tests/value-dates.json").read_bytes())
 
 
 class Books(unittest.TestCase):
@@ -24,14 +24,22 @@ class Books(unittest.TestCase):
         unused = {"when": None, "date": None, "control": None, "signed": False, "forced": False}
         self.assertEqual(signed_form({"moves": [move | unused]}), {"moves": [move]})
 
-    def test_balance_by_commit_answers_no_other_question(self):
-        node = self.node(lambda _: b64decode(VECTORS["files"]["balance"]))
-        asked = {"account": "Org01", "asset": "EUR", "at": "2023-11-14T22:13:22Z"}
+    def assert_answers_only(self, name, asked, *others):
+        node = self.node(lambda _: b64decode(VECTORS["files"][name]))
         with Ledger(replace(user(node), genesis=VECTORS["genesis"])) as ledger:
-            ledger.balance_proof("cash", DIRECTORY / "proof", **asked)
-            for other in {"value_date": "2023-11-14"}, {"control": "limit"}:
+            ledger.balance_proof("clearing", DIRECTORY / "proof", asset="EUR", **asked)
+            for other in others:
                 with self.assertRaisesRegex(BadProof, "not the one that was asked for", msg=other):
-                    ledger.balance_proof("cash", DIRECTORY / "proof", **asked | other)
+                    ledger.balance_proof("clearing", DIRECTORY / "proof", asset="EUR", **asked | other)
+
+    def test_proof_is_of_the_value_date_that_was_asked_for(self):
+        asked = {"account": "Org02", "value_date": "2023-12-01"}
+        self.assert_answers_only("open", asked, {"value_date": "2023-11-30"}, {"value_date": None})
+
+    def test_limit_does_not_pass_for_a_balance(self):
+        self.assert_answers_only(
+            "limit", {"account": "Org01", "since": "1970-01-01", "control": "limit"}, {"control": None}
+        )
 
     def test_statement_waits_for_the_sums(self):
         summing = {"summing": True, "closing": {"balance": "0"}, "movements": [], "next": "more"}

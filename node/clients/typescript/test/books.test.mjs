@@ -1,13 +1,17 @@
 // The options of books: what is signed of them, and which answers are accepted.
 
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { after, test } from "node:test";
 
 import { Ledger } from "minidlt";
 
 import { structure } from "../dist/encoding/operation.js";
 import { closeAll, node, open, status } from "./nodes.mjs";
-import { balances } from "./statement-vectors.mjs";
+
+const vectors = JSON.parse(
+  readFileSync(new URL("../../../../protocol/tests/value-dates.json", import.meta.url), "utf8"),
+);
 
 after(closeAll);
 
@@ -20,15 +24,27 @@ test("unused options are not signed", () => {
   assert.deepEqual(structure({ moves: [{ ...move, ...unused }] }), { moves: [move] });
 });
 
-test("a balance by commit answers no other question", async (t) => {
-  const { user } = open([await answering(() => balances.balance)]);
-  const ledger = new Ledger({ ...user, genesis: balances.genesis }, { patienceMs: 0 });
+async function assertAnswersOnly(t, name, asked, ...others) {
+  const { user } = open([await answering(() => Buffer.from(vectors.files[name], "base64"))]);
+  const ledger = new Ledger({ ...user, genesis: vectors.genesis }, { patienceMs: 0 });
   t.after(() => ledger.close());
-  const asked = { account: "Org01", asset: "EUR", at: "2023-11-14T22:13:22Z" };
-  await ledger.balanceProof("cash", asked);
-  for (const other of [{ valueDate: "2023-11-14" }, { control: "limit" }]) {
-    await assert.rejects(ledger.balanceProof("cash", { ...asked, ...other }), /about something other/);
-  }
+  const prove = (other) => ledger.balanceProof("clearing", { asset: "EUR", ...asked, ...other });
+  await prove();
+  for (const other of others) await assert.rejects(prove(other), /about something other/);
+}
+
+test("a proof is of the value date that was asked for", async (t) => {
+  const asked = { account: "Org02", valueDate: "2023-12-01" };
+  await assertAnswersOnly(t, "open", asked, { valueDate: "2023-11-30" }, { valueDate: undefined });
+});
+
+test("a limit does not pass for a balance", async (t) => {
+  await assertAnswersOnly(
+    t,
+    "limit",
+    { account: "Org01", since: "1970-01-01", control: "limit" },
+    { control: undefined },
+  );
 });
 
 test("a statement waits for the sums", async () => {

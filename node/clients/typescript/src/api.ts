@@ -1989,11 +1989,16 @@ export interface components {
         AccountBalance: {
             /** @description Empty for the amount outstanding. */
             account: string;
+            /** @description Empty for a frozen account that has no asset. */
             asset: string;
-            /** @description The rest of the balance. */
+            /** @description The rest of the balance, plus the credit limit. Negative beyond that limit. */
             available: string;
             /** @description An exact decimal number. */
             balance: string;
+            /** @description Whether the account or its organisation is frozen. It then cannot pay what is available. */
+            frozen?: boolean;
+            /** @description The credit limit, unless it is zero. */
+            limit?: string;
             /** @description The part of the balance that pending records hold. */
             reserved: string;
         };
@@ -2007,6 +2012,10 @@ export interface components {
             counterparty?: string;
             /** @description The time of its block. */
             created: components["schemas"]["Time"];
+            /** @description Its value date. If left out, the day on which it was committed. */
+            date?: string;
+            /** @description Whether the book's authority signed instead of the payer. */
+            forced?: boolean;
             height: number;
             key: string;
             /** @description Left out if the type's keys are common. */
@@ -2099,11 +2108,17 @@ export interface components {
             /** @description In a private book of which this node has only one organisation's accounts: that organisation. */
             accounts_of?: components["schemas"]["Name"];
             balances: components["schemas"]["AccountBalance"][];
+            /** @description The last day that the book's authority has closed by now. */
+            closed_through?: string;
             /** @description Those of the book. */
             decimals: number;
+            /** @description With `value_date`: whether that day was closed as of this page, so that its figures never change. */
+            final?: boolean;
             height: number;
             /** @description Null on the last page. */
             next: string | null;
+            /** @description That of the query. */
+            value_date?: string;
         };
         /** @description A private record of a batch. */
         BatchRecord: {
@@ -2173,9 +2188,15 @@ export interface components {
         Book: {
             /** @description The type whose records are its assets. If left out, any text is one. Never changes. */
             assets?: components["schemas"]["Name"];
+            /** @description Who signs for credit limits, freezes, forced moves and closings. Only a new book can get one. From version 5 of the rules on. */
+            authority?: components["schemas"]["Policy"];
+            /** @description The last day that its authority has closed. The ledger sets it. */
+            closed_through?: string;
+            /** @description Whether its moves can have value dates. Never changes. From version 5 of the rules on. */
+            dated?: boolean;
             /** @description Most digits after the point. Never changes. */
             decimals: number;
-            /** @description Who must sign to issue an amount. Optional with `assets`. */
+            /** @description Who must sign to issue an amount. Optional with `assets`, and with an `authority`, which then signs. */
             issue?: components["schemas"]["Policy"];
             /** @description Makes it private: this organisation sees all of it and decides its moves, and each party sees its own accounts. Never changes. */
             keeper?: components["schemas"]["Name"];
@@ -2278,6 +2299,7 @@ export interface components {
             change_node?: components["schemas"]["ChangeNode"];
             change_organisation?: components["schemas"]["ChangeOrganisation"];
             change_user?: components["schemas"]["ChangeUser"];
+            close_book?: components["schemas"]["CloseBook"];
             enrol_node?: components["schemas"]["EnrolNode"];
             enrol_user?: components["schemas"]["EnrolUser"];
             join?: components["schemas"]["Join"];
@@ -2346,6 +2368,12 @@ export interface components {
             /** @description An expression in a subset of CEL, such as `self.due >= self.issued`. */
             rule: string;
         };
+        /** @description The authority of a dated book makes its balances final, up to a past day. From version 5 of the rules on. */
+        CloseBook: {
+            name: components["schemas"]["Name"];
+            /** @description The last closed day, in UTC. */
+            through: string;
+        };
         /** @description The signature of one validator in a certificate. */
         CommitSignature: {
             signature: components["schemas"]["Signature"];
@@ -2413,6 +2441,8 @@ export interface components {
             rows: components["schemas"]["ComparedRow"][];
             /** @description The holders have no secret for this type yet, so no row has `private`. Submit one, and compare again. If the request has `private`: some row lacks `keyed` for that reason. */
             secret_missing?: boolean;
+            /** @description The `needs` of that secret, if the caller's organisation can commit it without the other holders. */
+            secret_needs?: components["schemas"]["Policy"];
         };
         /** @description How far the validators have agreed on the next block. */
         ConsensusStatus: {
@@ -2888,6 +2918,10 @@ export interface components {
             book: components["schemas"]["Name"];
             /** @description An exact decimal number. */
             change: string;
+            /** @description Whether the change is forced, and so cannot use credit. */
+            forced?: boolean;
+            /** @description The credit limit, which `available` includes. */
+            limit?: string;
         };
         /** @description A private content that the ledger gives to the caller's organisation, and that the node does not have. */
         Gap: {
@@ -3304,6 +3338,8 @@ export interface components {
             indexes?: string[];
             /** @description Left out if its records have no key. */
             keyed?: components["schemas"]["KeyRules"];
+            /** @description In place of `keyed.moves`, if any has `when`, `signed`, `date`, `forced` or `control`. Libraries of 0.4.0 would otherwise refuse the whole list. */
+            moves?: components["schemas"]["Move"][];
             name: components["schemas"]["Name"];
             policy: components["schemas"]["Policy"] | null;
             revision: number;
@@ -3359,23 +3395,44 @@ export interface components {
             /** @description If left out, the record itself. */
             asset?: string;
             book: components["schemas"]["Name"];
+            /**
+             * @description Instead of paying the account `to`, it gives that a credit limit, or freezes it. A freeze has no asset, and the amount 1.
+             * @enum {string}
+             */
+            control?: "limit" | "freeze";
+            /** @description Its value date in a dated book. If left out, the day on which it is committed. */
+            date?: string;
             /** @description A pointer to a list. Each item makes a move, whose pointers are looked up in the item, then in the record. */
             each?: string;
+            /** @description Whether the book's authority signs instead of the payer. */
+            forced?: boolean;
             /** @description The account that pays: `ORGANISATION` or `ORGANISATION/NAME`. If left out, the amount is issued. */
             from?: string;
+            /** @description Whether the amount may be negative, which swaps the payer and the receiver. */
+            signed?: boolean;
             /** @description The account that receives. If left out, the amount is consumed. */
             to?: string;
+            /** @description A condition in the language of checks, where `self` is the record, or with `each` the item. This and the following need version 5 of the rules. */
+            when?: string;
         };
         /** @description A page of an account's statement. `opening` and `closing` are those of the whole period. */
         Movements: {
+            /** @description The last day that the book's authority has closed by now. */
+            closed_through?: string;
             closing: components["schemas"]["Balance"];
             /** @description Those of the book. */
             decimals: number;
+            /** @description With `value_date`: whether that day was closed as of this page, so that its figures never change. */
+            final?: boolean;
             height: number;
             movements: components["schemas"]["AccountMovement"][];
             /** @description Null on the last page. */
             next: string | null;
             opening: components["schemas"]["Balance"];
+            /** @description Only by value date, for a very busy account: `opening` and `closing` are not known yet, and given as zero. Skip this page, which has no movements. */
+            summing?: boolean;
+            /** @description That of the query. */
+            value_date?: string;
         };
         /** @description The name of a node, user, organisation, network or policy: 1 to 64 of `A-Z a-z 0-9 . _ -`, starting with a letter or digit. So it is safe in a file name, a URL and the subject of a certificate. */
         Name: string;
@@ -4216,9 +4273,13 @@ export interface components {
             state: "active" | "unconfirmed" | "unknown" | "refused";
             user: components["schemas"]["Identity"] | null;
         };
-        /** @description A new book, or another `issue` for an existing one. From version 4 of the rules on. */
+        /** @description A new book, or another `issue` or `authority` for an existing one. From version 4 of the rules on. */
         SetBook: {
             assets?: components["schemas"]["Name"];
+            /** @description Who signs for credit limits, freezes, forced moves and closings. Only a new book can get one. From version 5 of the rules on. */
+            authority?: components["schemas"]["Policy"];
+            /** @description Whether its moves can have value dates. Never changes. From version 5 of the rules on. */
+            dated?: boolean;
             decimals: number;
             issue?: components["schemas"]["Policy"];
             keeper?: components["schemas"]["Name"];
@@ -4420,6 +4481,28 @@ export interface components {
             /** @description The private id of the lost extract. Left out if it releases what its record reserves. */
             replaces?: components["schemas"]["Hash"];
         };
+        /** @description An amount that goes from one account to another. */
+        StatedMove: {
+            /** @description Negative if it is taken back. */
+            amount: string;
+            asset: string;
+            book: components["schemas"]["Name"];
+            /**
+             * @description What it puts on the account `to`, or lifts if `amount` is negative. A freeze has an empty `asset`.
+             * @enum {string}
+             */
+            control?: "limit" | "freeze";
+            /** @description Its value date. If left out, the day on which it was committed. */
+            date?: string;
+            /** @description Whether the book's authority signed instead of the payer. */
+            forced?: boolean;
+            /** @description Left out if the amount is issued. */
+            from?: string;
+            /** @description The change of what the payer has reserved for it. */
+            reserved: string;
+            /** @description Left out if the amount is consumed. */
+            to?: string;
+        };
         /** @description What one revision did to the accounts. */
         StatedRecord: {
             /** @description Only for the keeper's accounts: the name under which it became an asset. */
@@ -4428,7 +4511,7 @@ export interface components {
             id: components["schemas"]["Hash"];
             /** @description Whether the node lacks it. Then `moves` has only what the extracts of others show, and people must complete it. */
             lost: boolean;
-            moves: components["schemas"]["Transfer"][];
+            moves: components["schemas"]["StatedMove"][];
             revision: number;
             transaction: components["schemas"]["Hash"];
             type: components["schemas"]["Name"];
@@ -4586,6 +4669,10 @@ export interface components {
             amount: string;
             asset: string;
             book: components["schemas"]["Name"];
+            /** @description Its value date. If left out, the day on which it was committed. */
+            date?: string;
+            /** @description Whether the book's authority signed instead of the payer. */
+            forced?: boolean;
             /** @description Left out if the amount is issued. */
             from?: string;
             /** @description The change of what the payer has reserved for it. */
@@ -4935,6 +5022,7 @@ export type ChangeOrganisation = components['schemas']['ChangeOrganisation'];
 export type ChangeUser = components['schemas']['ChangeUser'];
 export type Changes = components['schemas']['Changes'];
 export type Check = components['schemas']['Check'];
+export type CloseBook = components['schemas']['CloseBook'];
 export type CommitSignature = components['schemas']['CommitSignature'];
 export type Committed = components['schemas']['Committed'];
 export type ComparedRow = components['schemas']['ComparedRow'];
@@ -5132,6 +5220,7 @@ export type StateEntry = components['schemas']['StateEntry'];
 export type StatePage = components['schemas']['StatePage'];
 export type StateProof = components['schemas']['StateProof'];
 export type StatedExtract = components['schemas']['StatedExtract'];
+export type StatedMove = components['schemas']['StatedMove'];
 export type StatedRecord = components['schemas']['StatedRecord'];
 export type States = components['schemas']['States'];
 export type Status = components['schemas']['Status'];
@@ -5704,7 +5793,9 @@ export interface operations {
                 limit?: number;
                 /** @description List the amount outstanding of each asset. Not with `account`. */
                 outstanding?: boolean;
-                /** @description Include balances of zero. */
+                /** @description In a dated book: count only movements with a value date up to this day, and no reservations, limits or freezes. */
+                value_date?: string;
+                /** @description Include balances of zero. Those with a reservation, a credit limit or a freeze are always included. */
                 zero?: boolean;
             };
             header?: never;
@@ -5716,7 +5807,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description By account, then by asset. A page may be short or empty, and still have `next`. */
+            /** @description By account, then by asset; those with only a credit limit come first. A page may be short or empty, and still have `next`. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -6017,14 +6108,18 @@ export interface operations {
                 account?: string;
                 /** @description `next` of the previous page. */
                 after?: string;
-                /** @description A text, or a record as `KEY` or `KEY@OWNER`. */
+                /** @description A text, or a record as `KEY` or `KEY@OWNER`. Required, except with `control=freeze`. */
                 asset?: string;
+                /** @description Instead of the balance: the account's credit limit, or the number of its freezes. Not with `value_date`. */
+                control?: "limit" | "freeze";
                 /** @description Most movements of a page. */
                 limit?: number;
                 /** @description From this time on: RFC 3339, milliseconds, or a date in UTC. */
                 since?: string;
                 /** @description Up to and including this time or date. */
                 until?: string;
+                /** @description In a dated book: only movements with a value date up to this day, and no reservations. `since` is then a value date, too, and all balances are by value date. */
+                value_date?: string;
             };
             header?: never;
             path: {
@@ -6035,7 +6130,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description The oldest first. Within a transaction, credits come first. */
+            /** @description In the order of commits. Within a transaction, credits come first. By value date, a page may be short or empty, and still have `next`. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -6091,12 +6186,16 @@ export interface operations {
             query?: {
                 /** @description Exactly this account. If left out, the amount outstanding. */
                 account?: string;
-                /** @description A text, or the whole name of a record. */
+                /** @description A text, or the whole name of a record. Required, except with `control=freeze`. */
                 asset?: string;
                 /** @description Up to and including this time, which must be before that of the last block. By default the latest state. */
                 at?: components["schemas"]["Time"];
+                /** @description Instead of the balance: the account's credit limit, or the number of its freezes. Not with `value_date`. */
+                control?: "limit" | "freeze";
                 /** @description Also prove the opening balance, and all movements from this time on. */
                 since?: components["schemas"]["Time"];
+                /** @description In a dated book: prove the balance by this value date, and whether it is final. `since` is then the start of a value date. Not with `at`. */
+                value_date?: string;
             };
             header?: never;
             path: {

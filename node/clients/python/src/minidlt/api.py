@@ -12,10 +12,15 @@ class AccountBalance(TypedDict):
     account: str
     """Empty for the amount outstanding."""
     asset: str
+    """Empty for a frozen account that has no asset."""
     available: str
-    """The rest of the balance."""
+    """The rest of the balance, plus the credit limit. Negative beyond that limit."""
     balance: str
     """An exact decimal number."""
+    frozen: NotRequired[bool]
+    """Whether the account or its organisation is frozen. It then cannot pay what is available."""
+    limit: NotRequired[str]
+    """The credit limit, unless it is zero."""
     reserved: str
     """The part of the balance that pending records hold."""
 
@@ -498,6 +503,37 @@ class StatePage(TypedDict):
     """The `from` of the next page; null on the last one."""
 
 
+StatedMove = TypedDict(
+    "StatedMove",
+    {
+        "amount": str,
+        "asset": str,
+        "book": Name,
+        "control": NotRequired[Literal["limit", "freeze"]],
+        "date": NotRequired[str],
+        "forced": NotRequired[bool],
+        "from": NotRequired[str],
+        "reserved": str,
+        "to": NotRequired[str],
+    },
+)
+
+
+class StatedRecord(TypedDict):
+    """What one revision did to the accounts."""
+
+    asset: NotRequired[str]
+    """Only for the keeper's accounts: the name under which it became an asset."""
+    id: Hash
+    """Its private id."""
+    lost: bool
+    """Whether the node lacks it. Then `moves` has only what the extracts of others show, and people must complete it."""
+    moves: list[StatedMove]
+    revision: int
+    transaction: Hash
+    type: Name
+
+
 class Stopping(TypedDict):
     status: Literal["stopping"]
 
@@ -530,6 +566,8 @@ Transfer = TypedDict(
         "amount": str,
         "asset": str,
         "book": Name,
+        "date": NotRequired[str],
+        "forced": NotRequired[bool],
         "from": NotRequired[str],
         "reserved": str,
         "to": NotRequired[str],
@@ -631,6 +669,10 @@ class AccountMovement(TypedDict):
     """The other account. Left out if the amount was issued or consumed."""
     created: Time
     """The time of its block."""
+    date: NotRequired[str]
+    """Its value date. If left out, the day on which it was committed."""
+    forced: NotRequired[bool]
+    """Whether the book's authority signed instead of the payer."""
     height: int
     key: str
     owner: NotRequired[Name]
@@ -684,11 +726,17 @@ class Balances(TypedDict):
     accounts_of: NotRequired[Name]
     """In a private book of which this node has only one organisation's accounts: that organisation."""
     balances: list[AccountBalance]
+    closed_through: NotRequired[str]
+    """The last day that the book's authority has closed by now."""
     decimals: int
     """Those of the book."""
+    final: NotRequired[bool]
+    """With `value_date`: whether that day was closed as of this page, so that its figures never change."""
     height: int
     next: str | None
     """Null on the last page."""
+    value_date: NotRequired[str]
+    """That of the query."""
 
 
 class BatchRecord(TypedDict):
@@ -750,6 +798,14 @@ class ChangeOrganisation(TypedDict):
     """The certificate of the new CA, in PEM. If left out, the former CA is removed."""
     organisation: Name
     revision: int
+
+
+class CloseBook(TypedDict):
+    """The authority of a dated book makes its balances final, up to a past day. From version 5 of the rules on."""
+
+    name: Name
+    through: str
+    """The last closed day, in UTC."""
 
 
 class CustodyChangePurge(TypedDict):
@@ -900,6 +956,10 @@ class Funds(TypedDict):
     book: Name
     change: str
     """An exact decimal number."""
+    forced: NotRequired[bool]
+    """Whether the change is forced, and so cannot use credit."""
+    limit: NotRequired[str]
+    """The credit limit, which `available` includes."""
 
 
 class Gap(TypedDict):
@@ -1073,9 +1133,14 @@ Move = TypedDict(
         "amount": str,
         "asset": NotRequired[str],
         "book": Name,
+        "control": NotRequired[Literal["limit", "freeze"]],
+        "date": NotRequired[str],
         "each": NotRequired[str],
+        "forced": NotRequired[bool],
         "from": NotRequired[str],
+        "signed": NotRequired[bool],
         "to": NotRequired[str],
+        "when": NotRequired[str],
     },
 )
 
@@ -1083,14 +1148,22 @@ Move = TypedDict(
 class Movements(TypedDict):
     """A page of an account's statement. `opening` and `closing` are those of the whole period."""
 
+    closed_through: NotRequired[str]
+    """The last day that the book's authority has closed by now."""
     closing: Balance
     decimals: int
     """Those of the book."""
+    final: NotRequired[bool]
+    """With `value_date`: whether that day was closed as of this page, so that its figures never change."""
     height: int
     movements: list[AccountMovement]
     next: str | None
     """Null on the last page."""
     opening: Balance
+    summing: NotRequired[bool]
+    """Only by value date, for a very busy account: `opening` and `closing` are not known yet, and given as zero. Skip this page, which has no movements."""
+    value_date: NotRequired[str]
+    """That of the query."""
 
 
 class NamedUser(TypedDict):
@@ -1596,9 +1669,13 @@ class Session(TypedDict):
 
 
 class SetBook(TypedDict):
-    """A new book, or another `issue` for an existing one. From version 4 of the rules on."""
+    """A new book, or another `issue` or `authority` for an existing one. From version 4 of the rules on."""
 
     assets: NotRequired[Name]
+    authority: NotRequired[Policy]
+    """Who signs for credit limits, freezes, forced moves and closings. Only a new book can get one. From version 5 of the rules on."""
+    dated: NotRequired[bool]
+    """Whether its moves can have value dates. Never changes. From version 5 of the rules on."""
     decimals: int
     issue: NotRequired[Policy]
     keeper: NotRequired[Name]
@@ -1679,19 +1756,11 @@ class Simulation(TypedDict):
     writes: list[StateEntry]
 
 
-class StatedRecord(TypedDict):
-    """What one revision did to the accounts."""
-
-    asset: NotRequired[str]
-    """Only for the keeper's accounts: the name under which it became an asset."""
-    id: Hash
-    """Its private id."""
-    lost: bool
-    """Whether the node lacks it. Then `moves` has only what the extracts of others show, and people must complete it."""
-    moves: list[Transfer]
-    revision: int
-    transaction: Hash
-    type: Name
+class StatedExtract(TypedDict):
+    readers: list[Name]
+    records: list[StatedRecord]
+    replaces: NotRequired[Hash]
+    """The private id of the lost extract. Left out if it releases what its record reserves."""
 
 
 Step = TypedDict(
@@ -1847,6 +1916,14 @@ class Withdrawal(TypedDict):
     """Its author or an endorser: the user who withdraws, or for an admin any user of the organisation."""
 
 
+class Worksheet(TypedDict):
+    """What a restatement says about one organisation's accounts in one book."""
+
+    book: Name
+    extracts: list[StatedExtract]
+    organisation: Name
+
+
 class Activity(TypedDict):
     """What a node saw in the last hours."""
 
@@ -1882,10 +1959,16 @@ class Book(TypedDict):
 
     assets: NotRequired[Name]
     """The type whose records are its assets. If left out, any text is one. Never changes."""
+    authority: NotRequired[Policy]
+    """Who signs for credit limits, freezes, forced moves and closings. Only a new book can get one. From version 5 of the rules on."""
+    closed_through: NotRequired[str]
+    """The last day that its authority has closed. The ledger sets it."""
+    dated: NotRequired[bool]
+    """Whether its moves can have value dates. Never changes. From version 5 of the rules on."""
     decimals: int
     """Most digits after the point. Never changes."""
     issue: NotRequired[Policy]
-    """Who must sign to issue an amount. Optional with `assets`."""
+    """Who must sign to issue an amount. Optional with `assets`, and with an `authority`, which then signs."""
     keeper: NotRequired[Name]
     """Makes it private: this organisation sees all of it and decides its moves, and each party sees its own accounts. Never changes."""
     name: NotRequired[Name]
@@ -2031,6 +2114,8 @@ class ComparedRows(TypedDict):
     rows: list[ComparedRow]
     secret_missing: NotRequired[bool]
     """The holders have no secret for this type yet, so no row has `private`. Submit one, and compare again. If the request has `private`: some row lacks `keyed` for that reason."""
+    secret_needs: NotRequired[Policy]
+    """The `needs` of that secret, if the caller's organisation can commit it without the other holders."""
 
 
 class ConsensusStatus(TypedDict):
@@ -2523,13 +2608,6 @@ class SignedTransaction(TypedDict):
     """The author's: Ed25519 over the message, or ECDSA with SHA-256 over it, which is ECDSA over the digest. 64 bytes; for ECDSA R and S, or DER."""
 
 
-class StatedExtract(TypedDict):
-    readers: list[Name]
-    records: list[StatedRecord]
-    replaces: NotRequired[Hash]
-    """The private id of the lost extract. Left out if it releases what its record reserves."""
-
-
 class States(TypedDict):
     """The values that a field goes through."""
 
@@ -2559,14 +2637,6 @@ class WithdrawOperation(TypedDict):
     lifetime_s: NotRequired[int]
     """One hour if it is left out. More than a day needs version 3 of the rules."""
     withdraw: Withdrawal
-
-
-class Worksheet(TypedDict):
-    """What a restatement says about one organisation's accounts in one book."""
-
-    book: Name
-    extracts: list[StatedExtract]
-    organisation: Name
 
 
 class Acceptance(TypedDict):
@@ -2804,6 +2874,7 @@ class Change(TypedDict):
     change_node: NotRequired[ChangeNode]
     change_organisation: NotRequired[ChangeOrganisation]
     change_user: NotRequired[ChangeUser]
+    close_book: NotRequired[CloseBook]
     enrol_node: NotRequired[EnrolNode]
     enrol_user: NotRequired[EnrolUser]
     join: NotRequired[Join]
@@ -3227,6 +3298,8 @@ class ListedRecordType(TypedDict):
     indexes: NotRequired[list[str]]
     keyed: NotRequired[KeyRules]
     """Left out if its records have no key."""
+    moves: NotRequired[list[Move]]
+    """In place of `keyed.moves`, if any has `when`, `signed`, `date`, `forced` or `control`. Libraries of 0.4.0 would otherwise refuse the whole list."""
     name: Name
     policy: Policy | None
     revision: int

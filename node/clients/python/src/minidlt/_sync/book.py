@@ -6,7 +6,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import date, datetime
 from decimal import Decimal
-from typing import Any
+from typing import Any, Literal
 
 from ..parameters import millis
 from ..user import User
@@ -14,6 +14,8 @@ from ..values import Json, plain, with_decimals
 from .connection import route
 from .submission import Committed
 from .tasks import Sender
+
+Control = Literal["limit", "freeze"]
 
 
 class Book:
@@ -24,14 +26,21 @@ class Book:
         self.name = name
 
     def define(self, definition: Mapping[str, Json], *, endorsers: Sequence[User] = ()) -> Committed:
-        """Set the book, such as ``define({"decimals": 2, "issue": policy})``. Only `issue` can change later.
+        """Set the book, such as ``define({"decimals": 2, "issue": policy})``.
 
+        Only a new book can get an `authority`, or be `dated`. Later, only `issue` and `authority` can be replaced.
         With a `keeper`, it is private. Then a party's node has only its own accounts, and refuses to show others.
         """
         listed: Json = self._ledger.connection.json(route("books"))
         revision = next((one["revision"] for one in listed["books"] if one["name"] == self.name), None)
-        change = {"set_book": {"spend": "submitter", **definition, "name": self.name, "revision": revision}}
-        return (self._ledger.send({"change": change}, endorsers=endorsers)).committed()
+        book = {"spend": "submitter", **definition, "name": self.name, "revision": revision}
+        # A listed book has it, but only a closing sets it.
+        book.pop("closed_through", None)
+        return self._change({"set_book": book}, endorsers)
+
+    def close(self, through: date | str, *, endorsers: Sequence[User] = ()) -> Committed:
+        """As the authority of a dated book, make its balances final through a past day. This cannot be undone."""
+        return self._change({"close_book": {"name": self.name, "through": through}}, endorsers)
 
     def balances(
         self,
@@ -42,35 +51,62 @@ class Book:
         height: int | None = None,
         zero: bool = False,
         outstanding: bool = False,
+        value_date: date | str | None = None,
     ) -> Iterator[dict[str, Any]]:
         """Yield each `account` and `asset` with `balance`, `reserved` and `available`, all as of one moment.
 
         An organisation includes its sub-accounts, and a date means the end of that day. `zero` includes balances of
         zero. With `outstanding`, yield the amount outstanding of each asset.
+
+        An account may also be `frozen`, and have a credit `limit`, which `available` includes. With `value_date`,
+        only movements dated up to that day count, and no reservations, limits or freezes.
         """
-        query = {"account": account, "asset": asset, "at": at, "height": height}
+        query = {"account": account, "asset": asset, "at": at, "height": height, "value_date": value_date}
         return self._items("balances", {**query, "zero": zero, "outstanding": outstanding})
 
     def balance(
-        self, account: str, asset: str, *, at: date | None = None, height: int | None = None
+        self,
+        account: str,
+        asset: str,
+        *,
+        at: date | None = None,
+        height: int | None = None,
+        value_date: date | str | None = None,
     ) -> dict[str, Any]:
         """Return the balance of one account, without its sub-accounts."""
-        for one in self.balances(account, asset, at=at, height=height):
+        for one in self.balances(account, asset, at=at, height=height, value_date=value_date):
             if one["account"] == account:
                 return one
         return {"account": account, "asset": asset, **dict.fromkeys(("balance", "reserved", "available"), Decimal(0))}
 
     def movements(
-        self, account: str | None, asset: str, *, since: date | None = None, until: date | None = None
+        self,
+        account: str | None,
+        asset: str = "",
+        *,
+        since: date | None = None,
+        until: date | None = None,
+        value_date: date | str | None = None,
+        control: Control | None = None,
     ) -> dict[str, Any]:
         """Return the statement of an account, or with `None` of the amount outstanding. The period includes both ends.
 
         It has the `opening` and `closing` balances, and an iterator of the `movements`, the oldest first.
+
+        With `value_date`, `since` is a value date, too, and `final` tells whether the day is closed. With `control`,
+        it is the history of the credit limit or of the number of freezes. Only a freeze needs no `asset`.
         """
         query = {"account": account, "asset": asset, "since": since, "until": until}
+        query |= {"value_date": value_date, "control": control}
         page = self._page("movements", query)
+        # For a very busy account, a node needs several requests to sum the balances.
+        while page.get("summing"):
+            page = self._page("movements", {**query, "after": page["next"]})
         summary = {name: value for name, value in page.items() if name != "next"}
         return summary | {"movements": self._items("movements", query, page)}
+
+    def _change(self, change: Json, endorsers: Sequence[User]) -> Committed:
+        return (self._ledger.send({"change": change}, endorsers=endorsers)).committed()
 
     def _items(self, part: str, query: Mapping[str, Any], page: Any = None) -> Iterator[Any]:
         page = page or self._page(part, query)

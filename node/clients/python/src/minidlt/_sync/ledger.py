@@ -26,6 +26,7 @@ from ..encoding import Json, PrivateContent, Signed, content, sign, to_json
 from ..errors import BadDraft, LedgerError, Unanswered
 from ..gaps import GapHandler
 from ..keys import Key
+from ..listed_types import restore_moves
 from ..lists import check_records
 from ..model import Block, Event, Folder, Found, Parties, PrivateRecord, ProposalResult, RowsResult, Transaction
 from ..operations import signed_form
@@ -39,7 +40,7 @@ from ..user import User
 from ..values import plain, text, with_decimals
 from ..verifier import ask
 from .batch import Progress
-from .book import Book
+from .book import Book, Control
 from .bulk import Bulk, Results, RefusalHandler
 from .connection import Connection, route
 from .io import Records, aside, begin
@@ -332,6 +333,7 @@ class Ledger:
         """Return what the user's organisation pays and receives by a draft. Show each `text` to whoever signs.
 
         Each has a `kind`, `book`, `account`, `asset` and `amount`, and the state `upon` which it happens, if not now.
+        Issues, credit limits, freezes and forced moves are listed for any account.
         """
         question: Json = {"network": draft.network, "transaction": b64encode(draft.signed.item).decode()}
         # A private revision does not repeat the one that it replaces, so a node must be asked.
@@ -766,22 +768,34 @@ class Ledger:
         book: str,
         path: str | Path,
         *,
-        asset: str,
+        asset: str = "",
         account: str = "",
         since: date | str | None = None,
         at: date | str | None = None,
+        value_date: date | str | None = None,
+        control: Control | None = None,
     ) -> Statement:
         """Like `statement`, for the balance of exactly this account, or else the amount outstanding.
 
         With `since`, it also proves all `movements`. Times are inclusive, and a date is a whole day in UTC. The ledger
         must have a block after `at`; the default is the latest state.
+
+        With `value_date` instead of `at`, ``details["final"]`` tells whether that day is closed. With `control`, it
+        proves the credit limit or the number of freezes. Only a freeze needs no `asset`.
         """
-        names = {"account": text(account, "account"), "asset": text(asset, "asset")}
-        return fetch_balance(self._table(text(book, "book"), None), Path(path), names, since, at)
+        subject = {
+            "account": text(account, "account"),
+            "asset": "" if control == "freeze" else text(asset, "asset"),
+            "value_date": plain(value_date, "value_date"),
+            "control": control,
+        }
+        return fetch_balance(self._table(text(book, "book"), None), Path(path), subject, since, at)
 
     def entries(self, kind: str) -> list[dict[str, Any]]:
         """List ``users``, ``nodes``, ``organisations``, ``policies``, ``record-types``, ``books`` or ``contracts``."""
         found: dict[str, Any] = self.connection.json(route(kind))
+        if kind == "record-types":
+            restore_moves(found)
         return list(next(value for value in found.values() if isinstance(value, list)))
 
     def entry(self, kind: str, name: str) -> dict[str, Any]:

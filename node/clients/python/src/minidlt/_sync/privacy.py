@@ -10,6 +10,7 @@ from contextlib import suppress
 from typing import Any
 
 from ..errors import LedgerError
+from ..listed_types import restore_moves
 from ..refusals import RecordDoesNotFit
 from ..user import User
 from ..values import plain
@@ -52,6 +53,7 @@ class Privacy:
             except LedgerError:
                 self._retry_at = began + _BACKOFF * (time.monotonic() - began)
         listed, is_own = answer or first(get, is_enough=lambda: not retries)
+        restore_moves(listed)
         found = {one["name"]: bool((one.get("keyed") or {}).get("private")) for one in listed["record_types"]}
         for name in names:
             if not (is_own or found.get(name)) and self._is_provably_private(name, name in found):

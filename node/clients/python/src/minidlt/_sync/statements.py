@@ -75,13 +75,13 @@ def fetch_history(table: Table, url: str, name: str, path: Path, disclose: Itera
 
 
 def fetch_balance(
-    book: Table, path: Path, names: Mapping[str, str], since: date | str | None, at: date | str | None
+    book: Table, path: Path, subject: Mapping[str, Any], since: date | str | None, at: date | str | None
 ) -> Statement:
-    """Fetch the proof of a balance. `names` are its account and asset."""
-    query = {**names, "since": _bound(since, time.min), "at": _bound(at, time.max)}
+    """Fetch the proof of a balance. `subject` has its account, asset, value date and control."""
+    query = {**subject, "since": _bound(since, time.min), "at": _bound(at, time.max)}
 
     def is_answer(said: Mapping[str, Any]) -> bool:
-        return said["subject"] == "balance" and all(said[name] == value for name, value in query.items())
+        return said["subject"] == "balance" and all(said.get(name) == value for name, value in query.items())
 
     scope = Scope(query, book.ledger._privacy.nodes_for_book(book.record_type))
     return _fetch(book, route("books", book.record_type, "proof"), scope, path, is_answer)

@@ -9,8 +9,10 @@
 //! |---|---|
 //! | `view` | what an organisation has of the books, and what it has found |
 //! | `entry` | what the private records of a transaction move |
+//! | `open_days` | the value dates to which a committed decision could post |
 //! | `extract` | what a decision does to one organisation's accounts in one book |
-//! | `keeper` | makes a decision |
+//! | `keeper`, `progress` | make a decision, and judge each of its transactions |
+//! | `groups`, `netting` | await and accept transactions that are covered only together |
 //! | `recheck`, `passed` | repeat the holders' check for it, and remember what needs no repeating |
 //! | `audit` | follows a committed one, and compares it with the records |
 //! | `inspection`, `breach` | its check of each record and its signatures |
@@ -19,7 +21,7 @@
 //! | `following` | whose decisions a node follows, and when it begins again |
 //! | `pass`, `recount` | its work on each extract, and on the records |
 //! | `gaps`, `rows` | what is missing, and where to continue when it arrives |
-//! | `worksheet`, `restating` | prepare a restatement, and follow one |
+//! | `worksheet`, `stated_move`, `restating` | prepare a restatement, and follow one |
 //! | `replaced`, `review` | find what it replaces, and check it before it is endorsed |
 //! | `reset` | empties one keeper's books, to rebuild them |
 //! | `charges` | whose quota extracts count against |
@@ -38,10 +40,14 @@ mod finding_prover;
 mod findings;
 mod following;
 mod gaps;
+mod groups;
 mod inspection;
 mod keeper;
+mod netting;
+mod open_days;
 mod pass;
 mod passed;
+mod progress;
 mod recheck;
 mod recount;
 mod registries;
@@ -49,6 +55,7 @@ mod reset;
 mod restating;
 mod review;
 mod rows;
+mod stated_move;
 mod view;
 mod visit;
 mod worksheet;
@@ -60,6 +67,7 @@ pub use self::{
     finding_proof::{FindingError, FindingProof, ProvenFinding},
     findings::{Finding, SkipReason, SkippedChecks},
     gaps::{BlockedAccounts, MAX_LISTED_GAPS, UncheckedDecision},
+    groups::WaitingGroups,
     keeper::{DecisionDraft, KeeperChecks, Round},
     passed::PassedChecks,
     recheck::{CheckOutcome, Recheck},

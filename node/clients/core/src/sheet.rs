@@ -2,10 +2,16 @@
 
 use std::{collections::BTreeSet, iter};
 
-use minidlt_core::{content::Content, limits::MAX_BATCH_RECORDS, private::Attachment, types::Name};
+use minidlt_core::{
+    content::Content,
+    limits::MAX_BATCH_RECORDS,
+    private::Attachment,
+    types::{Hash, Name},
+};
 use minidlt_rules::{
     books::Funds,
     keyed::{Edit, FieldChange, Matching, terms_of},
+    netting::GroupLabel,
     registry::KeyRules,
     rows::{COMPARED_ROWS, ComparedRow, NeededSigner, PrivateFields, Record, RowStatus, Rows, SheetRow, TypeVersions},
 };
@@ -73,6 +79,9 @@ pub struct Options {
     /// Whether rows that need other people are refused.
     #[serde(skip)]
     pub is_alone: bool,
+    /// Whether rows with different holders may fund each other in a cycle. Their keeper must then net them.
+    #[serde(skip)]
+    pub nets_rings: bool,
     /// Whether a run over a filter may agree to pay or issue what its records say.
     pub consent: bool,
     /// Refuses the rows that would do so.
@@ -119,6 +128,8 @@ pub struct Change {
     /// Whether it may share a transaction even if it is private.
     pub is_batched: bool,
     pub matching: Option<Matching>,
+    /// That of its private content, if the core must know it.
+    pub(crate) seed: Option<Hash>,
     pub(crate) funds: Vec<Funds>,
     /// The rows that it must not precede.
     pub(crate) after: Vec<usize>,
@@ -126,6 +137,8 @@ pub struct Change {
     pub(crate) targets: Vec<String>,
     /// Whether it must share a transaction with the next change.
     pub(crate) is_tied: bool,
+    /// Only the first change of a transaction in a group has one.
+    pub(crate) label: Option<GroupLabel>,
 }
 
 impl Change {
@@ -146,9 +159,11 @@ impl Change {
             targets,
             matching,
             funds,
+            seed: None,
             after: vec![],
             is_batched: false,
             is_tied: false,
+            label: None,
         }
     }
 
@@ -158,6 +173,11 @@ impl Change {
 
     pub fn is_private(&self) -> bool {
         !self.private.holders.is_empty()
+    }
+
+    /// A node can tell the tag only once the holders have a secret.
+    pub(crate) fn lacks_tag(&self) -> bool {
+        self.is_private() && self.private.keyed.is_none()
     }
 }
 

@@ -11,15 +11,16 @@
 //!
 //! | module | holds |
 //! |---|---|
+//! | `secret` | how a tag is computed |
 //! | `scope`, `table` | what the state has of them, and their execution |
-//! | `endorsers` | the `needs` of a step that no holder can veto |
+//! | `endorsers` | the `needs` of a step, or of an act of an authority, that no holder can veto |
 //! | `absence` | when execution lets a revision do without some of its holders |
 //! | `needs` | the signatures that a content asks for, as others may see them |
 //! | `contents`, `holdings` | the records that one organisation has |
 //! | `parties` | who holds a revision, and what a new holder gets |
 //! | `targets` | which records a private one may name |
 //! | `kept_targets`, `bought` | the same for a keeper, and for the buyer of an asset |
-//! | `check`, `content_checks` | what a holder checks before it endorses, and a keeper and its auditors again |
+//! | `check`, `content_checks`, `move_checks` | what a holder checks before it endorses, and a keeper and its auditors again |
 //! | `purge` | the same for a purge |
 //! | `view` | public and private records together |
 //! | `fields` | what a compared row needs to become a private record |
@@ -33,10 +34,12 @@ mod endorsers;
 mod fields;
 mod holdings;
 mod kept_targets;
+mod move_checks;
 mod needs;
 mod parties;
 mod purge;
 mod scope;
+mod secret;
 mod table;
 mod targets;
 mod view;
@@ -48,6 +51,7 @@ pub use self::{
     holdings::{Contents, HeldRecord, Holdings, HoldingsError, Location, MAX_LOOKBACK, Occasion},
     needs::needs,
     purge::check_purge,
+    secret::TagSecret,
     table::{MAX_SCOPES, Scope, Standing, TagEntry, TagTable},
     view::{PrivateRevision, RecordView, ViewedRecord},
 };

@@ -2,6 +2,7 @@
 //! The scenarios run with public books, and again with private ones.
 
 mod absence;
+mod absent_owner;
 
 use std::{fs, thread};
 

@@ -14,14 +14,14 @@ const DEPOSIT: &str = "deposit {number: D, account: Fjord, amount: 90}";
 
 impl Example {
     /// Has all holders endorse an edit, which then waits for its keeper.
-    fn endorsed(&mut self, signers: &str, edit: &str) -> Submission {
+    pub(super) fn endorsed(&mut self, signers: &str, edit: &str) -> Submission {
         let submission = self.sign(signers, edit).expect(edit);
         self.network.submit(&submission).expect(edit);
         submission
     }
 
     /// Signs a private record again with another value, as a client without checks could.
-    fn with_field(&mut self, valid: &Submission, field: &str, value: &str) -> Submission {
+    pub(super) fn with_field(&mut self, valid: &Submission, field: &str, value: &str) -> Submission {
         let mut private = self.network.verify(valid).expect("valid").private_records()[0].clone();
         let mut content = valid.contents[0].clone();
         let mut record = content.record.to_json().expect("JSON");
@@ -33,19 +33,19 @@ impl Example {
         self.network.sign(&author, draft).expect("signed")
     }
 
-    fn is_refused_by_keeper(&mut self, submission: &Submission) -> bool {
+    pub(super) fn is_refused_by_keeper(&mut self, submission: &Submission) -> bool {
         self.network.settle().expect("blocks");
         let result = self.network.result_of(&submission.id);
         result.inspect_err(|error| assert!(error.to_string().contains("the keeper of its books"), "{error}")).is_err()
     }
 
-    fn set_running(&mut self, organisation: &str, is_running: bool) {
+    pub(super) fn set_running(&mut self, organisation: &str, is_running: bool) {
         self.network.nodes.get_mut(&name(organisation)).expect("a node").is_running = is_running;
         self.network.catch_up().expect("it follows");
     }
 
     /// The block with the depository's decision on what waits.
-    fn decided(&mut self) -> Vec<SharedTransaction> {
+    pub(super) fn decided(&mut self) -> Vec<SharedTransaction> {
         let network = &mut self.network;
         let author = network.nodes[&name("Depository")].identity.clone();
         let draft = network.draft_decision(&author.organisation).expect("books").expect("a decision");

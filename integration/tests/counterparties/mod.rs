@@ -1,5 +1,6 @@
 //! The examples against a dishonest counterparty, in memory.
 
+mod authority;
 mod examples;
 mod keeper;
 

@@ -3,6 +3,7 @@
 
 mod absence;
 mod pilots;
+mod absent_owner;
 
 use std::{fs, thread};
 

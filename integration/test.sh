@@ -115,6 +115,8 @@ tests() {
 
 # Released tests are never edited. Those that assert a wrong result are named here, and a newer test has the right one.
 wrong_results=(
+    # It demands that a circle of private trades stays unsettled.
+    --skip private_books_work_as_public_ones
     # It demands that a CA with a company's name is refused beside another CA.
     --skip ca_in_a_users_settings_is_that_of_the_organisation_in_its_subject
     # It goes on using the certificate of an admin who was replaced.

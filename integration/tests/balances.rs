@@ -2,6 +2,7 @@
 //! The scenarios run with public books, and again with private ones.
 
 mod absence;
+mod rings;
 
 use std::{fs, thread};
 

@@ -2,6 +2,7 @@
 
 mod examples;
 mod keeper;
+mod netting;
 
 use std::fs;
 

@@ -137,7 +137,7 @@ impl Funding {
         let shortfall = |(&row, name): (&usize, &Option<String>)| {
             let leg = self.lack(row)?;
             let refusal = self.accounts[leg.account].shortfall(&leg);
-            let errors = vec![ErrorDetail { index: Some(row), ..refusal.detail() }];
+            let errors = refusal.details().into_iter().map(|error| ErrorDetail { index: Some(row), ..error }).collect();
             let refusal = Objection { kind: refusal.kind().into(), detail: refusal.to_string(), errors };
             Some(RowError { row, name: name.clone(), changes: vec![], reason: Reason::Refused(refusal) })
         };

@@ -4,6 +4,7 @@
 mod absence;
 mod pilots;
 mod absent_owner;
+mod rings;
 
 use std::{fs, thread};
 

@@ -3,6 +3,7 @@
 mod authority;
 mod examples;
 mod keeper;
+mod netting;
 
 use std::fs;
 

@@ -82,6 +82,7 @@ mod start_up;
 mod statements;
 mod terminal;
 mod type_versions;
+mod unseen_authority;
 mod unseen_payments;
 mod waiting;
 mod webhooks;

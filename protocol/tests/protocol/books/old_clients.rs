@@ -28,9 +28,12 @@ impl ComparingNode for PublicNode {
 
 /// The verdict on a row that gives the matched trade this status.
 fn verdict(market: &Market, status: &str, knows_versions: bool) -> String {
+    verdict_on(market, &with(report(), json!({"status": status})), knows_versions)
+}
+
+fn verdict_on(market: &Market, content: &Value, knows_versions: bool) -> String {
     let ledger = &market.0.ledger;
     let registry = &*ledger.registry;
-    let content = with(report(), json!({"status": status}));
     let request = Request {
         caller: &"admin@Org04".parse().unwrap(),
         record_type: &name("trade"),
@@ -62,4 +65,14 @@ fn old_client_changes_only_records_whose_payments_it_shows_rightly() {
         assert_eq!(verdict(&market, "matched", false), "Unchanged");
         assert_eq!(verdict(&market, "settled", true), "Changed");
     }
+}
+
+#[test]
+fn old_client_creates_no_record_whose_moves_have_options() {
+    let mut market = Market::adopted();
+    let new = deal("U", ("Org04", "Org02"), 1, "reported");
+    assert_eq!(verdict_on(&market, &new, false), "New");
+    market.redefine("trade", "/keyed/moves/0", json!({"when": "self.quantity > 0"}));
+    says(verdict_on(&market, &new, false), "upgrade the library");
+    assert_eq!(verdict_on(&market, &new, true), "New");
 }

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use minidlt_client_base::{ClientError, Session};
 use minidlt_protocol::{
     bookkeeping::Extract,
-    books::{Balance, BalanceId, organisation_of},
+    books::{BalanceId, organisation_of},
     decimal::Decimal,
     private::{ContentId, PrivateContent, private_id},
     transaction::Operation,
@@ -20,12 +20,12 @@ use minidlt_protocol::{
 use serde_json::json;
 
 use crate::{
-    database::{Database, Dialect, literal},
+    database::{Database, literal},
     error::MirrorError,
     fetch::contents,
-    holding::{Holding, PAGE, PrivateStorage},
-    layout::{BALANCES_VIEW, PRIVATE_BOOKS_STEP, PRIVATE_EXTRACTS, PRIVATE_POSTINGS},
-    postings::{self, balances_before},
+    holding::{Holding, PAGE},
+    layout::{PRIVATE_EXTRACTS, PRIVATE_POSTINGS},
+    postings::{Balances, Posting},
     row::{Cells, Place, SqlRow},
 };
 
@@ -39,18 +39,6 @@ pub struct Extracts {
     partial: BTreeSet<String>,
     /// The latest replacement of each restated extract.
     replacements: BTreeMap<(Accounts, Hash), ContentId>,
-}
-
-/// Adds the tables, and extends the views of books.
-pub async fn create(database: &Database, keeping: PrivateStorage) -> Result<(), MirrorError> {
-    let anew = PRIVATE_BOOKS_STEP.replace("create or replace view", "create view");
-    let script = match (database.dialect(), keeping) {
-        (Dialect::Postgres, _) => PRIVATE_BOOKS_STEP.into(),
-        (_, PrivateStorage::Database) => format!("drop view ledger_postings; drop view ledger_movements; {anew}"),
-        // Temporary views hide the stored ones, which cannot read them.
-        (_, PrivateStorage::Memory) => anew + BALANCES_VIEW,
-    };
-    database.execute_atomically(&keeping.of(&database.dialect().of(&script))).await
 }
 
 impl Extracts {
@@ -223,8 +211,9 @@ pub async fn rows(
     {
         return Ok(None);
     }
-    let (height, ids) = (holding.place.0, lines.iter().map(|(_, id, _)| id).collect());
-    let mut balances = balances_before(database, PRIVATE_POSTINGS, holding.place, ids).await?;
+    let height = holding.place.0;
+    let ids = lines.iter().map(|(_, id, _)| id).collect();
+    let mut balances = Balances::before(database, PRIVATE_POSTINGS, holding.place, ids).await?;
     let wanted = BTreeSet::from_iter(lines.iter().map(|(.., movement)| movement.transaction));
     let found = format!("ledger_transactions t where t.id = w.value ->> 0 and t.height = {height}");
     let mut positions = BTreeMap::<Hash, usize>::new();
@@ -238,13 +227,16 @@ pub async fn rows(
         let position = positions.get(&movement.transaction).or(release)?;
         let is_record = |item: Option<u16>| private_id(&movement.transaction, item) == record;
         let item = if is_record(None) { 0 } else { (0..u16::MAX).find(|item| is_record(Some(*item)))? };
-        let (change, after) = (
-            Balance { balance: movement.amount, reserved: movement.reserved },
-            balances.entry(id.clone()).or_default(),
-        );
-        *after = after.plus(change)?;
+        let posting = Posting {
+            id,
+            counterparty: movement.counterparty.as_ref(),
+            change: movement.change(),
+            date: movement.date(),
+            is_forced: movement.is_forced(),
+        };
+        let after = balances.post(&posting)?;
         let cells = Cells::default().plain(holding.id).plain(ordinal).plain(height).plain(position).plain(item);
-        Some(postings::row(cells.plain(record), id, movement.counterparty.as_ref(), change, *after))
+        Some(posting.row(cells.plain(record), after))
     });
     Ok(rows.collect())
 }

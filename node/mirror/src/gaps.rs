@@ -8,26 +8,23 @@ use minidlt_protocol::types::{Hash, Name};
 use crate::{
     database::{Database, Dialect},
     error::MirrorError,
-    holding::{PAGE, PrivateStorage},
-    layout::{GAPS, IS_COPIED, PRIVATE_GAPS_STEP, insert_extract_gaps},
+    holding::PAGE,
+    layout::{GAPS, IS_COPIED, insert_extract_gaps},
     purges::is_held,
 };
 
 /// How the error begins that a query gets from a book with a gap.
 pub const UNKNOWN_BALANCES: &str = "balances are unknown, because this copy lacks an extract of book ";
 
-pub async fn create(database: &Database, keeping: PrivateStorage) -> Result<(), MirrorError> {
+/// An expression that fails for the gap of an extract.
+pub fn failure(dialect: Dialect) -> String {
     // Neither database lets a view raise an error, but both quote a malformed value. It is null for a record's gap.
     // Without the id, SQLite would take it for a constant in a query of one book, and evaluate it even without a gap.
     let message = format!("'{UNKNOWN_BALANCES}' || book || ' (' || id || '); see {GAPS}'");
-    let script = match database.dialect() {
-        Dialect::Postgres => PRIVATE_GAPS_STEP.replace("FAILURE", &format!("cast({message} as integer)")),
-        Dialect::Sqlite => PRIVATE_GAPS_STEP
-            .replace("FAILURE", &format!("json_extract('0', {message})"))
-            .replace("grant select on ledger_private_gaps to public;", "")
-            .replace("create or replace view", "drop view ledger_postings; create view"),
-    };
-    database.execute_atomically(&keeping.of(&database.dialect().of(&script))).await
+    match dialect {
+        Dialect::Postgres => format!("cast({message} as integer)"),
+        Dialect::Sqlite => format!("json_extract('0', {message})"),
+    }
 }
 
 /// Removes the gaps that are closed, and adds those of the blocks after this one. Returns the last block.

@@ -11,7 +11,7 @@
 //!
 //! | module | holds |
 //! |---|---|
-//! | `table`, `layout` | the tables, their versions, and the position |
+//! | `table`, `layout`, `book_layout` | the tables, their versions, and the position |
 //! | `row`, `batch`, `registry`, `links`, `postings` | blocks as rows |
 //! | `feed` | the task that reads blocks while rows are written |
 //! | `database` | PostgreSQL and SQLite behind one set of calls |
@@ -25,6 +25,7 @@
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
 
 mod batch;
+mod book_layout;
 mod database;
 mod error;
 mod extracts;

@@ -10,6 +10,7 @@ use minidlt_protocol::{
 use tokio::time::{Instant, sleep_until, timeout};
 
 use crate::{
+    book_layout,
     database::{Access, Database, Target},
     error::{Fault, MirrorError},
     feed::{Delivery, Feed, FeedEvent},
@@ -104,6 +105,7 @@ impl Mirror {
         let (database, lineage) =
             (Database::open(&self.target, Access::Write).await?, Lineage::of(&self.session.user.genesis));
         layout::migrate(&database).await?;
+        book_layout::migrate(&database).await?;
         layout::check_network(&database, &lineage).await?;
         if let Some(height) = self.redo_from {
             layout::delete_from(&database, height).await?;

@@ -17,6 +17,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use crate::{
+    book_layout,
     database::{Database, literal},
     error::MirrorError,
     extracts::{self, Accounts, Extracts},
@@ -150,10 +151,7 @@ impl Contents {
             database.execute("commit").await?;
         }
         if !database.has(PRIVATE_POSTINGS.name).await? {
-            extracts::create(database, keeping).await?;
-        }
-        if !database.has(GAPS).await? {
-            gaps::create(database, keeping).await?;
+            book_layout::add_private(database, keeping).await?;
         }
         let extracts = Extracts::of(database, own).await?;
         gaps::add_extracts(database, &extracts.is_wanted(), 0).await?;

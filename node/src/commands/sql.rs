@@ -61,7 +61,8 @@ pub struct SqlCommand {
 impl SqlCommand {
     pub fn run(self) -> Result<(), Failure> {
         let query = if self.query == "-" { read_query()? } else { self.query.clone() };
-        let with_private = ["_private", "ledger_balances", "ledger_movements", "ledger_postings"];
+        let with_private =
+            ["_private", "ledger_balances", "ledger_movements", "ledger_postings", "ledger_controls", "ledger_journal"];
         if self.private && !with_private.iter().any(|name| query.to_lowercase().contains(name)) {
             say::warn("private records are only in views such as invoice_private, and this query names none");
         }

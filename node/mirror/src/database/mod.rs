@@ -71,7 +71,7 @@ pub enum Dialect {
 }
 
 /// What SQLite has instead. With the last one, version 3.40 would read all revisions of a record to find the next.
-const SQLITE: [(&str, &str); 10] = [
+const SQLITE: [(&str, &str); 16] = [
     ("jsonb_array_elements", "json_each"),
     (
         "create or replace view ledger_private_revisions",
@@ -81,6 +81,12 @@ const SQLITE: [(&str, &str); 10] = [
         "create or replace view ledger_private_current",
         "drop view ledger_private_current; create view ledger_private_current",
     ),
+    ("create or replace view", "create view"),
+    ("grant select on ledger_private_gaps to public;", ""),
+    ("split_part(p.account, '/', 1)", "substr(p.account, 1, instr(p.account || '/', '/') - 1)"),
+    (" at time zone 'UTC'", ""),
+    (" as date)", " as text)"),
+    (" date date", " date text"),
     (" jsonb", " text"),
     (" timestamptz", " text"),
     (" using hash", ""),

@@ -15,6 +15,8 @@ pub const GAPS: &str = "ledger_private_gaps";
 /// Whether the copy has the extract `e`.
 pub const IS_COPIED: &str = "exists (select 1 from ledger_private_extracts x where x.id = e.id)";
 
+/// Today's layout. The module `book_layout` takes the last step to it.
+const LATEST: usize = 3;
 /// Each step makes the next layout, and writes its number to `ledger_mirror`: for PostgreSQL, and for SQLite.
 const STEPS: [[&str; 2]; 2] = [
     [include_str!("1.sql"); 2],
@@ -25,16 +27,13 @@ const STEPS: [[&str; 2]; 2] = [
 ];
 /// PostgreSQL refuses to update a published table that has neither a primary key nor this. A new key would not do: the
 /// subscribers' tables would lack it.
-const REPLICA_IDENTITY: &str = "alter table ledger_mirror replica identity full;";
+pub const REPLICA_IDENTITY: &str = "alter table ledger_mirror replica identity full;";
 /// The indexes and triggers that users have added to the tables that SQLite rebuilds for layout 2, as a script.
 const ADDED_TO_REBUILT: &str = "select coalesce(group_concat(sql || char(10) || ';', ''), '') from sqlite_master \
     where type in ('index', 'trigger') and lower(tbl_name) in ('ledger_commitments', 'ledger_holders') \
     and name != 'ledger_commitments_by_tag'";
 pub const PRIVATE_STEP: &str = include_str!("private.sql");
 pub const PRIVATE_KEYS_STEP: &str = include_str!("private-2.sql");
-pub const PRIVATE_BOOKS_STEP: &str = include_str!("private-books.sql");
-pub const PRIVATE_GAPS_STEP: &str = include_str!("private-gaps.sql");
-pub const BALANCES_VIEW: &str = include_str!("balances.sql");
 
 pub const BLOCKS: Table = Table::new("ledger_blocks", 1, "height, network, hash, created, proposer, transactions");
 pub const TRANSACTIONS: Table = Table::new(
@@ -55,7 +54,7 @@ pub const POSTINGS: Table = Table::new(
     "ledger_public_postings",
     4,
     "height, position, item, ordinal, book, account, asset, counterparty, amount, reserved, balance_after, \
-     reserved_after, available_after",
+     reserved_after, available_after, date, forced, control, control_change, control_after",
 );
 pub const EVENTS: Table = Table::new("ledger_events", 3, "height, position, item, contract, name, data, original");
 pub const REGISTRY: Table =
@@ -77,7 +76,7 @@ pub const PRIVATE_POSTINGS: Table = Table::new(
     "ledger_private_postings",
     2,
     "extract_id, ordinal, height, position, item, private_id, book, account, asset, counterparty, amount, reserved, \
-     balance_after, reserved_after, available_after",
+     balance_after, reserved_after, available_after, date, forced, control, control_change, control_after",
 );
 
 /// Those whose rows follow from the blocks. The last three are found among those before them.
@@ -97,10 +96,10 @@ pub const CHAIN: [Table; 13] = [
     PURGES,
 ];
 
-/// Makes the tables, or brings them to today's layout: wholly, or not at all.
+/// Makes the tables, or brings them to layout 2: wholly, or not at all.
 pub async fn migrate(database: &Database) -> Result<(), MirrorError> {
     let (found, is_sqlite) = (version(database).await?, database.dialect() == Dialect::Sqlite);
-    if found == STEPS.len() {
+    if found >= STEPS.len() {
         return Ok(());
     }
     let mut script = String::new();
@@ -120,7 +119,7 @@ pub async fn migrate(database: &Database) -> Result<(), MirrorError> {
 pub async fn check_version(database: &Database) -> Result<(), MirrorError> {
     match version(database).await? {
         0 => Err(database.fault(Fault::Empty)),
-        found if found == STEPS.len() => Ok(()),
+        LATEST => Ok(()),
         _ => Err(database.fault(Fault::Other("its layout is older; run minidlt mirror on it first".into()))),
     }
 }
@@ -131,7 +130,7 @@ pub async fn version(database: &Database) -> Result<usize, MirrorError> {
         return Ok(0);
     }
     match database.value::<usize>("select layout from ledger_mirror").await? {
-        Some(found) if found > STEPS.len() => Err(database.fault(Fault::Newer(found))),
+        Some(found) if found > LATEST => Err(database.fault(Fault::Newer(found))),
         Some(found @ 1..) => Ok(found),
         _ => {
             Err(database.fault(Fault::Unfit("ledger_mirror has lost its row; restore it, or start a new copy".into())))

@@ -33,7 +33,10 @@ const BOOK_VIEWS: &str = "
     select name, replace(substr(sql, instr(sql, 'select ')), ' as numeric)', ' as text) collate decimal')
     from (select name, sql from temp.sqlite_schema union all
           select name, sql from main.sqlite_schema where name not in (select name from temp.sqlite_schema))
-    where name in ('ledger_movements', 'ledger_balances')";
+    where name in ('ledger_movements', 'ledger_balances', 'ledger_controls')";
+/// The amounts that a table of postings has in its layout.
+const AMOUNTS: &str = "
+    select name, null from pragma_table_info(?) where name in ('amount', 'reserved', 'control_change') or name glob '*_after'";
 /// A time in the stored form. An offset may lack its minutes.
 const STORED_TIME: &str = "
     select coalesce(strftime('%Y-%m-%d %H:%M:%f', upper(?1)), strftime('%Y-%m-%d %H:%M:%f', upper(?1) || ':00'))
@@ -107,11 +110,11 @@ fn long_decimals(
 fn long_balances(connection: &Connection, words: &BTreeSet<&str>) -> Result<bool, Error> {
     let mut views = pairs(connection, BOOK_VIEWS, [])?;
     views.retain(|(name, _)| words.contains(name.as_str()));
-    let is_long = ["amount", "reserved", "balance_after", "reserved_after", "available_after"].map(is_long_text);
     // Not `ledger_postings`, which fails if any book has a gap.
     let mut is_needed = false;
     for table in ["ledger_public_postings", "ledger_private_postings"].into_iter().filter(|_| !views.is_empty()) {
-        if connection.prepare("select 1 from pragma_table_info(?)")?.exists([table])? {
+        let is_long = Vec::from_iter(pairs(connection, AMOUNTS, [table])?.iter().map(|(name, _)| is_long_text(name)));
+        if !is_long.is_empty() {
             is_needed |=
                 connection.prepare(&format!("select 1 from {table} where {}", is_long.join(" or ")))?.exists([])?;
         }

@@ -24,11 +24,15 @@ impl Omissions {
         if sources.contains("ledger_private") && has(GAPS) {
             omissions.gaps = gaps(connection, query, sources)?;
         }
-        if sources.contains("ledger_postings") && has("ledger_extracts") && !has("ledger_private_postings") {
+        let reads_any = |views: &[&str]| views.iter().any(|view| sources.contains(*view));
+        if reads_any(&["ledger_journal", "ledger_postings"])
+            && has("ledger_extracts")
+            && !has("ledger_private_postings")
+        {
             let mut select = connection.prepare("select distinct book from ledger_extracts order by 1")?;
             let books: Vec<String> = select.query_map([], |row| row.get(0))?.collect::<Result<_, _>>()?;
             omissions.named_book = books.iter().find(|book| query.contains(&format!("'{book}'"))).cloned();
-            if sources.contains("ledger_balances") || sources.contains("ledger_movements") {
+            if reads_any(&["ledger_balances", "ledger_movements", "ledger_controls"]) {
                 omissions.books = books;
             }
         }

@@ -9,6 +9,7 @@ use std::{
 use minidlt_client_base::time::rfc3339;
 use minidlt_protocol::{
     contract,
+    governance::CloseBook,
     inventory::{Commitment, ContentKind, InventoryChange},
     keyed::Edit,
     private::{Attachment, PrivateRecord, Purge, Share},
@@ -28,9 +29,12 @@ const PURGED: &str = "private.purged";
 const MISSING: &str = "private.missing";
 pub const EMITTED: &str = "contract.emitted";
 pub const MOVED: &str = "balance.moved";
+pub const CONTROL: &str = "control.changed";
+pub const CLOSED: &str = "book.closed";
 pub const PROPOSAL: &str = "proposal.waiting";
 pub const ENDED: &str = "proposal.ended";
-pub const KINDS: [&str; 10] = [CREATED, AMENDED, CANCELLED, PRIVATE, SHARED, PURGED, EMITTED, MOVED, PROPOSAL, ENDED];
+pub const KINDS: [&str; 12] =
+    [CREATED, AMENDED, CANCELLED, PRIVATE, SHARED, PURGED, EMITTED, MOVED, CONTROL, CLOSED, PROPOSAL, ENDED];
 
 /// The private revisions of a transaction that subscriptions ask for.
 #[derive(Default)]
@@ -59,6 +63,9 @@ pub enum Fact<'a> {
     Edit(&'a Edit, Option<(Hash, &'a PrivateRecord)>),
     /// An edit in a type with moves. It is an event only if it changes a balance.
     Moves(&'a Edit, Option<(Hash, &'a PrivateRecord)>),
+    /// The same, if it changes a credit limit or a freeze.
+    Controls(&'a Edit, Option<(Hash, &'a PrivateRecord)>),
+    Closing(&'a CloseBook),
     Private(Hash, &'a PrivateRecord),
     Missing(Hash, &'a PrivateRecord),
     Share(&'a Share),
@@ -91,9 +98,11 @@ impl<'a> Fact<'a> {
         let all = Self::public(body, result).into_iter().map(Some).chain(commitments).chain(edits);
         let moves = body.operation.edits().iter().filter(|edit| edit.consent.is_some());
         let private_moves = private().filter(|(_, one)| one.consent.is_some());
-        let private_moves = private_moves.map(|(id, one)| Some(Self::Moves(revisions.get(&id)?, Some((id, one)))));
-        let all = all.chain(moves.map(|edit| Some(Self::Moves(edit, None)))).chain(private_moves);
+        let private_moves = private_moves.map(|(id, record)| Some((revisions.get(&id)?, Some((id, record)))));
+        let moving = Vec::from_iter(moves.map(|edit| Some((edit, None))).chain(private_moves));
+        let all = all.chain(moving.iter().map(|found| found.map(|(edit, private)| Self::Moves(edit, private))));
         let all = all.chain(private().map(|(id, record)| missing.contains(&id).then_some(Self::Missing(id, record))));
+        let all = all.chain(moving.iter().map(|found| found.map(|(edit, private)| Self::Controls(edit, private))));
         all.zip(0..).filter_map(|(fact, number)| Some((fact?, number))).collect()
     }
 
@@ -102,6 +111,7 @@ impl<'a> Fact<'a> {
             (Operation::Record { record_type, contents, documents }, _) => {
                 contents.iter().map(|content| Self::Record(record_type.as_ref(), content, documents)).collect()
             }
+            (Operation::Change(change), _) => change.closing().map(Self::Closing).into_iter().collect(),
             (_, ExecutionResult::Returned(output)) => {
                 let of = |contract| output.events.iter().map(move |event| Self::Emission(contract, event));
                 operation.kind().contract().into_iter().flat_map(of).collect()
@@ -116,6 +126,8 @@ impl<'a> Fact<'a> {
             Self::Edit(Edit { content: None, .. }, _) => CANCELLED,
             Self::Edit(..) => AMENDED,
             Self::Moves(..) => MOVED,
+            Self::Controls(..) => CONTROL,
+            Self::Closing(_) => CLOSED,
             Self::Private(..) => PRIVATE,
             Self::Missing(..) => MISSING,
             Self::Share(_) => SHARED,
@@ -131,7 +143,8 @@ impl<'a> Fact<'a> {
             Self::Record(record_type, content, documents) => {
                 json!({ "type": record_type, "content": content, "documents": documents })
             }
-            Self::Edit(edit, _) | Self::Moves(edit, _) => json!({ "type": edit.record_type }),
+            Self::Edit(edit, _) | Self::Moves(edit, _) | Self::Controls(edit, _) => json!({ "type": edit.record_type }),
+            Self::Closing(closing) => json!({ "book": closing.name, "through": closing.through }),
             Self::Private(id, record) | Self::Missing(id, record) => {
                 let PrivateRecord { record_type, holders, until, keyed, .. } = record;
                 json!({ "type": record_type, "holders": holders, "until": until, "keyed": keyed, "private_id": id })

@@ -15,7 +15,9 @@ use minidlt_client_base::{
     proofs::{receipts, state},
 };
 use minidlt_protocol::{
+    books::Transfer,
     genesis::Lineage,
+    keyed::Edit,
     registry::{EntryKey, KeyRules, RecordType},
     transaction::{Body, Operation},
     types::{Hash, Height, Name, Timestamp},
@@ -26,8 +28,10 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, timeout_at};
 
 use super::{
+    closings::Closings,
+    controls::ControlChange,
     event::{Event, Fact, Revisions},
-    positions::{Cursor, Positions},
+    positions::{Bookmark, Cursor, Positions},
     private::PrivateSource,
     purges,
     receiver::Receiver,
@@ -55,6 +59,8 @@ pub struct Feed<'a> {
     /// How far the receiver has come when it has the batch, as a place and as a time.
     cursor: Cursor,
     reached: Timestamp,
+    /// After the last whole block of the cursor.
+    closings: Closings,
     /// Today's rules and formats. Of the rules, only the parts that never change are used.
     types: BTreeMap<Name, (KeyRules, Formats)>,
     definitions: transfers::Definitions,
@@ -67,7 +73,8 @@ pub struct Feed<'a> {
 
 impl<'a> Feed<'a> {
     pub fn new(receiver: &'a Receiver, session: &'a Session, positions: &'a Positions) -> Self {
-        let (cursor, reached) = (positions.of(&receiver.name).cursor, receiver.reporter.status.borrow().reached);
+        let Bookmark { cursor, closings, .. } = positions.of(&receiver.name);
+        let reached = receiver.reporter.status.borrow().reached;
         let (batch, types, prover) = Default::default();
         let recoveries = Lineage::of(&session.user.genesis).recoveries().iter().map(|one| one.height).collect();
         Self {
@@ -79,6 +86,7 @@ impl<'a> Feed<'a> {
             due: Instant::now(),
             cursor,
             reached,
+            closings,
             types,
             definitions: transfers::Definitions::new(Lineage::of(&session.user.genesis).founding().registry()),
             recoveries,
@@ -121,6 +129,7 @@ impl<'a> Feed<'a> {
                 if block.position.height >= self.receiver.settings.from {
                     self.read(&block).await;
                 }
+                self.closings.add(&block);
                 self.cursor = Cursor { after: Some(block.position), event: None };
             }
             Step::Current(time) => {
@@ -209,23 +218,47 @@ impl<'a> Feed<'a> {
     async fn flush(&mut self) {
         self.receiver.send(&take(&mut self.batch)).await;
         self.bytes = 0;
-        self.positions.change(&self.receiver.name, |bookmark| bookmark.cursor = self.cursor);
+        self.positions.change(&self.receiver.name, |bookmark| {
+            bookmark.cursor = self.cursor;
+            bookmark.closings.clone_from(&self.closings);
+        });
         let height = self.cursor.after.map(|after| after.height).unwrap_or_default();
         self.receiver.reporter.status.send_modify(|status| (status.height, status.reached) = (height, self.reached));
     }
 
-    /// `None` for moves of which no subscription wants a transfer.
+    /// `None` for an edit of which no subscription wants a transfer or a control.
     async fn data(&mut self, fact: Fact<'_>, author: &Name) -> Option<Value> {
-        let (mut data, receiver) = (fact.data(), self.receiver);
-        let Fact::Moves(edit, _) = fact else { return Some(data) };
-        let all = transfers::of(edit, author, &mut self.definitions, self.session, &receiver.reporter).await;
-        data["transfers"] = json!(all);
-        receiver.settings.events.iter().any(|one| all.iter().any(|it| one.wants_transfer(fact, it))).then_some(data)
+        let mut data = fact.data();
+        let mut subscriptions = self.receiver.settings.events.iter();
+        let is_wanted = match fact {
+            Fact::Moves(edit, _) => {
+                let mut transfers = self.transfers(edit, author).await;
+                transfers.retain(|transfer| transfer.control().is_none());
+                data["transfers"] = json!(transfers);
+                subscriptions.any(|wanted| transfers.iter().any(|transfer| wanted.wants_transfer(fact, transfer)))
+            }
+            Fact::Controls(edit, _) => {
+                let transfers = self.transfers(edit, author).await;
+                let controls = Vec::from_iter(transfers.iter().filter_map(ControlChange::of));
+                data["controls"] = json!(controls);
+                subscriptions.any(|wanted| controls.iter().any(|control| wanted.wants_control(fact, control)))
+            }
+            _ => true,
+        };
+        is_wanted.then_some(data)
+    }
+
+    async fn transfers(&mut self, edit: &Edit, author: &Name) -> Vec<Transfer> {
+        let mut all = transfers::of(edit, author, &mut self.definitions, self.session, &self.receiver.reporter).await;
+        all.iter_mut().for_each(|transfer| self.closings.defer(transfer));
+        all
     }
 
     /// The revision that an edit made; null for other facts.
     async fn revision(&mut self, fact: Fact<'_>, origin: (Hash, u64, &Body)) -> Value {
-        let (Fact::Edit(edit, private) | Fact::Moves(edit, private)) = fact else { return Value::Null };
+        let (Fact::Edit(edit, private) | Fact::Moves(edit, private) | Fact::Controls(edit, private)) = fact else {
+            return Value::Null;
+        };
         let event = RecordEvent::of(edit, &self.record_type(&edit.record_type).await.0, origin);
         match private {
             Some((id, private)) => json!(event.map(|event| event.with_private(id, private))),

@@ -7,6 +7,8 @@
 #![forbid(unsafe_code)]
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
 
+mod closings;
+mod controls;
 mod endpoint;
 mod event;
 mod feed;

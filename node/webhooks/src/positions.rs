@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tokio::{sync::watch, time::sleep};
 
-use super::DeliveryError;
+use super::{DeliveryError, closings::Closings};
 
 /// Limit: the time between two writes. A crash repeats the events since the last one.
 const SAVE_EVERY: Duration = Duration::from_millis(250);
@@ -42,6 +42,9 @@ pub struct Cursor {
 #[serde(deny_unknown_fields)]
 pub struct Bookmark {
     pub cursor: Cursor,
+    /// After the last block that is done.
+    #[serde(default, skip_serializing_if = "Closings::is_empty")]
+    pub closings: Closings,
     /// Those that were announced, and still wait.
     pub proposals: BTreeSet<Hash>,
     /// The proposals of or for the organisation whose end is still to be told.

@@ -19,7 +19,10 @@ use minidlt_wire::{
 use serde::Deserialize;
 use serde_json::json;
 
-use super::event::{AMENDED, CREATED, EMITTED, Fact, KINDS, MOVED, PRIVATE};
+use super::{
+    controls::{ControlChange, includes},
+    event::{AMENDED, CLOSED, CONTROL, CREATED, EMITTED, Fact, KINDS, MOVED, PRIVATE},
+};
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, expecting = "an entry of `events`, such as {event: proposal}")]
@@ -61,7 +64,7 @@ pub struct Subscription {
     /// An organisation includes its sub-accounts.
     account: Option<String>,
     asset: Option<String>,
-    /// Whether events of records or balances include private ones, with their content.
+    /// Whether events of records, balances or controls include private ones, with their content.
     private: bool,
 }
 
@@ -80,16 +83,17 @@ impl TryFrom<Entry> for Subscription {
             Some(Conditions::List(all)) => all,
         };
         let is_like = |kind: &str| family(&event) == family(kind);
+        let is_of_account = is_like(MOVED) || is_like(CONTROL);
         let misplaced = [
-            ("type", record_type.is_some() && !is_like(CREATED) && !is_like(MOVED) && !covers(&event, PRIVATE)),
+            ("type", record_type.is_some() && !is_like(CREATED) && !is_of_account && !covers(&event, PRIVATE)),
             ("where", !conditions.is_empty() && !is_like(CREATED)),
-            ("private", private && !is_like(CREATED) && !is_like(MOVED)),
+            ("private", private && !is_like(CREATED) && !is_of_account),
             ("changed", changed.is_some() && event != AMENDED),
             ("contract", contract.is_some() && !is_like(EMITTED)),
             ("name", name.is_some() && !is_like(EMITTED)),
-            ("book", book.is_some() && !is_like(MOVED)),
-            ("account", account.is_some() && !is_like(MOVED)),
-            ("asset", asset.is_some() && !is_like(MOVED)),
+            ("book", book.is_some() && !is_of_account && !is_like(CLOSED)),
+            ("account", account.is_some() && !is_of_account),
+            ("asset", asset.is_some() && !is_of_account),
         ];
         if let Some((setting, _)) = misplaced.iter().find(|(_, is_misplaced)| *is_misplaced) {
             return Err(format!("{setting} cannot be used with {event}; see node/docs/build/webhooks.md"));
@@ -123,7 +127,7 @@ impl Subscription {
 
     pub fn wants_content(&self, PrivateRecord { record_type, consent, .. }: &PrivateRecord) -> bool {
         self.private
-            && (consent.is_some() || !self.covers(MOVED))
+            && (consent.is_some() || !(self.covers(MOVED) || self.covers(CONTROL)))
             && (self.filter.record_type.is_none() || self.filter.record_type == *record_type)
     }
 
@@ -162,11 +166,18 @@ impl Subscription {
     }
 
     pub fn wants_transfer(&self, fact: Fact<'_>, Transfer { book, asset, from, to, .. }: &Transfer) -> bool {
-        let mut accounts = from.iter().chain(to).flat_map(|it| it.split('/').take(1).chain([it.as_str()]));
+        let mut accounts = from.iter().chain(to);
         self.wants(fact, &Formats::default())
             && self.book.as_ref().is_none_or(|wanted| wanted == book)
             && self.asset.as_ref().is_none_or(|wanted| wanted == asset)
-            && self.account.as_deref().is_none_or(|wanted| accounts.any(|account| account == wanted))
+            && self.account.as_deref().is_none_or(|wanted| accounts.any(|account| includes(wanted, account)))
+    }
+
+    pub fn wants_control(&self, fact: Fact<'_>, change: &ControlChange<'_>) -> bool {
+        self.wants(fact, &Formats::default())
+            && self.book.as_ref().is_none_or(|wanted| wanted == change.book)
+            && self.asset.as_deref().zip(change.asset).is_none_or(|(wanted, asset)| wanted == asset)
+            && self.account.as_deref().is_none_or(|wanted| change.affects(wanted))
     }
 
     /// `formats` are those of [`Self::compared_type`].
@@ -182,9 +193,10 @@ impl Subscription {
                         && filter.passes(Some(&edit.record_type), edit.content.as_ref().or(edit.before.as_ref()))
                         && self.changed.as_deref().is_none_or(|field| changes(edit, field, formats))
                 }
-                Fact::Moves(edit, private) => {
+                Fact::Moves(edit, private) | Fact::Controls(edit, private) => {
                     (self.private || private.is_none()) && filter.passes(Some(&edit.record_type), None)
                 }
+                Fact::Closing(closing) => is(&self.book, &closing.name),
                 Fact::Private(_, private) => filter.passes(private.record_type.as_ref(), None),
                 Fact::Missing(_, private) => self.wants_content(private),
                 Fact::Share(_) | Fact::Purge(_) => true,

@@ -52,6 +52,7 @@ impl Definitions {
     }
 }
 
+/// They include controls, and have the dates that the record states.
 pub async fn of(
     edit: &Edit,
     author: &Name,
@@ -68,7 +69,8 @@ pub async fn of(
             let key = EntryKey::Book(name.clone());
             let prove = async || Ok(state::entry_from_any::<Book>(nodes, &key, &user.genesis).await?);
             let book = reporter.insist(Work::Blocks, prove).await;
-            registry.books.insert(name.clone(), book);
+            // Today's closed day must not defer the transfers of an earlier block.
+            registry.books.insert(name.clone(), Book { assets: book.assets, ..Book::new(book.decimals) });
         }
     }
     let (registry, revision) = (&*registry, edit.replaces.unwrap_or(0) + 1);

@@ -222,8 +222,8 @@ pub async fn rows(
     }
     let rows = lines.iter().map(|(ordinal, id, movement)| {
         let record = movement.key.parse::<Hash>().ok()?;
-        // A release names a record of an earlier block.
-        let release = (movement.amount == Decimal::ZERO).then_some(&holding.place.1);
+        // The release of a reservation or a control names a record of an earlier block.
+        let release = (movement.amount == Decimal::ZERO || id.control().is_some()).then_some(&holding.place.1);
         let position = positions.get(&movement.transaction).or(release)?;
         let is_record = |item: Option<u16>| private_id(&movement.transaction, item) == record;
         let item = if is_record(None) { 0 } else { (0..u16::MAX).find(|item| is_record(Some(*item)))? };

@@ -1,5 +1,6 @@
 //! `minidlt mirror` and `minidlt sql`, with real databases. Other programs read what they wrote: `psql`, and Python's SQLite.
 
+mod authority;
 pub mod books;
 mod chain;
 mod connections;

@@ -357,6 +357,11 @@ long_histories() {
     tests --test histories -- --nocapture
 }
 
+long_hledger() {
+    command -v hledger >/dev/null || install_packages hledger
+    tests --test hledger -- --nocapture
+}
+
 long_install() { integration/install.sh; }
 
 long_keycloak() {

@@ -17,6 +17,8 @@ features! {
     /// Users, nodes, keys, policies, further organisations, and a contract.
     Administration,
     Adoption,
+    /// Books with an authority: limits, freezes and forced moves.
+    Authority,
     Batches,
     BookChanges,
     Cancellations,
@@ -34,13 +36,15 @@ features! {
     /// Wiped disks, and archives.
     Losses,
     Matching,
+    /// `signed` and `when`.
+    MoveOptions,
     Outages,
     PartyChanges,
     Privacy,
     Proposals,
     PurgePolicy,
     Purges,
-    /// Transactions that were prepared from the same state share a block.
+    /// Transactions that were prepared from the same state share a block. Also rings of debts.
     Races,
     Readers,
     RecordAssets,
@@ -52,4 +56,6 @@ features! {
     Shares,
     Sheets,
     TypeChanges,
+    /// With an authority, also closings.
+    ValueDates,
 }

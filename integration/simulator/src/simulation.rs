@@ -177,6 +177,7 @@ impl Simulation {
             let occasion =
                 Occasion { action, block, commit: &commit, revised: &revised, world: &self.world, model: &self.model };
             self.coverage.count_commit(&commit.operation, self.marks.meet(&occasion));
+            self.coverage.count_cases(&revised, &self.model);
             self.checkers.after_commit(&commit, &revised, &self.model);
         }
         Ok(())

@@ -7,7 +7,7 @@ use minidlt_sandbox::Result;
 
 use crate::{
     history::{Action, Run},
-    model::{Model, Org, Record, Revision, Route},
+    model::{Model, Record, Revision, Route},
     violation::{Promise::Consent, Violation},
     world::World,
 };
@@ -21,7 +21,7 @@ pub fn check_run(run: &Run, record: &Record, index: usize) -> Option<Violation> 
     }
     let own = run.author.organisation;
     let moves = record.moves(revision);
-    let pays = moves.iter().any(|(route, amount)| *amount > 0 && route.from.as_deref().and_then(Org::of) == Some(own));
+    let pays = moves.iter().any(|(route, amount)| *amount > 0 && route.consenting_payer() == Some(own));
     if pays && revision.consent.contains(&own) && !before.consent.contains(&own) {
         return Some(Consent.violation("a run agrees to a payment unasked", &record.name));
     }
@@ -30,7 +30,7 @@ pub fn check_run(run: &Run, record: &Record, index: usize) -> Option<Violation> 
         .any(|old| record.moves(old) == moves && old.origin.signers.iter().any(|signer| signer.organisation == own));
     let is_new_issue = |route: &Route| {
         let issuer = revision.origin.definitions.books[&route.book].issue.as_ref();
-        route.from.is_none()
+        route.is_issue()
             && issuer.is_some_and(|issuer| issuer.members(&revision.content).contains(&run.author))
             && !record.flows(before).contains_key(route)
     };

@@ -1,7 +1,7 @@
 //! Promise 2: whoever loses or issues an amount has signed that revision, or an earlier one whose terms allow it.
 
 use crate::{
-    model::{Breach, Commit, Definitions, Fields, Member, Model, Org, Origin, Record, Role, Transition},
+    model::{Breach, Definitions, Fields, Member, Model, Org, Origin, Record, Role, Transition},
     violation::{KnownFault, Promise::Consent, Violation},
 };
 
@@ -18,11 +18,14 @@ pub fn check(record: &Record, model: &Model) -> Vec<Violation> {
             |account: &str| Org::of(account).map(|owner| owner.member(model.definitions.books[&route.book].spend));
         if change.posted > 0 || change.reserved > 0 {
             violations.extend(match &route.from {
+                Some(_) if route.is_forced => None,
                 Some(account) => spender(account).and_then(|payer| check_payment(record, payer, model)),
+                None if route.is_limit() => check_issuer(record, &route.book, model),
+                None if route.is_control() => None,
                 None => check_issue(record, &route.book, model),
             });
         }
-        if change.posted < 0 {
+        if change.posted < 0 && !route.is_control() {
             violations.extend(match &route.to {
                 Some(account) => spender(account).and_then(|receiver| check_reversal(record, receiver)),
                 None => check_issuer(record, &route.book, model),
@@ -169,7 +172,8 @@ fn check_amended_issue(record: &Record, model: &Model) -> Option<Violation> {
 
 /// In a book that began without an issuer, each record's owner issues it.
 fn check_owner(record: &Record, book: &str, model: &Model) -> Option<Violation> {
-    if model.binding(&record.revisions[0].origin).books.get(book)?.issue.is_some() {
+    let first = model.binding(&record.revisions[0].origin).books.get(book)?;
+    if first.issue.is_some() || first.assets.is_none() {
         return None;
     }
     let is_allowed = |transition: &Transition<'_>, _: &Signature<'_>| {
@@ -227,10 +231,15 @@ fn check_type(record: &Record, model: &Model) -> Option<Violation> {
 /// Consent is given by a signature, and what was agreed changes only with all who agreed.
 fn check_parties(record: &Record, model: &Model) -> Option<Violation> {
     let transition = record.last_transition();
+    if transition.is_cancelled_by_authority() {
+        return None;
+    }
     let earlier = transition.before.map_or(&[][..], |before| &before.consent);
     let mut parties = [earlier, &transition.after.consent].concat();
     if transition.step().is_some_and(|step| step.is_match) {
-        parties.extend(record.parties(transition.after));
+        for (route, _) in record.moves(transition.after) {
+            parties.extend(route.consenting_payer().into_iter().chain(route.receiver()));
+        }
     }
     let is_carried =
         |party: &Org| earlier.contains(party) && transition.after.consent.contains(party) && transition.keeps_terms();
@@ -240,16 +249,4 @@ fn check_parties(record: &Record, model: &Model) -> Option<Violation> {
     }
     let missing = parties.iter().find(|party| model.is_member(**party) && !has_signed(party) && !is_carried(party))?;
     Some(Consent.violation("a party's consent is assumed", format!("{missing} has not signed {}", record.name)))
-}
-
-/// Only an issuer hands over its book.
-pub fn check_issuer_change(commit: &Commit, model: &Model) -> Option<Violation> {
-    let book = commit.operation["change"]["set_book"]["name"].as_str()?;
-    let Some(former) = model.issuers.get(book)?.iter().nth_back(1)? else {
-        let gains_issuer = model.definitions.keeps_versions() && model.definitions.issuer(book).is_some();
-        return gains_issuer.then(|| Consent.violation("a book without an issuer gets one", book));
-    };
-    let former = former.as_issuer(model.rules);
-    (!former.is_met(&commit.origin.signers, &Fields::default()))
-        .then(|| Consent.violation("an issuer is replaced without its signature", book))
 }

@@ -1,5 +1,5 @@
-//! Promise 1: each balance is the sum of what the records move, and none is overdrawn. The model posts both sides of
-//! each move, so its assets add up by construction.
+//! Promise 1: each balance is the sum of what the records move. The model posts both sides of each move, so its
+//! assets add up by construction.
 
 use std::collections::BTreeMap;
 
@@ -23,12 +23,6 @@ pub const MISFIT: &str = "an amount does not fit its book";
 
 pub fn check_revision(record: &Record, model: &Model) -> Option<Violation> {
     let name = &record.name;
-    let flows = record.last_change();
-    if let Some((account, balance)) = model.balances.overdraft(&flows) {
-        return Some(
-            Conservation.violation("an account is overdrawn", format!("{name} leaves {account:?} at {balance:?}")),
-        );
-    }
     for (route, amount) in record.moves(record.current()) {
         let book = &model.definitions.books[&route.book];
         if amount < 0 || (book.decimals == 0 && amount % 100 != 0) {
@@ -51,16 +45,6 @@ pub fn check_inputs(revised: &[usize], model: &Model) -> Option<Violation> {
     let changes = Vec::from_iter(revised.iter().map(|position| model.records[*position].last_change()));
     (is_circular(&changes, &model.definitions) && !model.has_dishonest_keeper(second))
         .then(|| Conservation.violation("assets are made of each other", &second.name))
-}
-
-/// For the same records.
-pub fn check_self_transfers(revised: &[usize], model: &Model) -> Option<Violation> {
-    if model.rules < 5 || model.has_dishonest_keeper(&model.records[*revised.first()?]) {
-        return None;
-    }
-    let changes = Vec::from_iter(revised.iter().map(|position| model.records[*position].last_change()));
-    let account = model.balances.uncovered_self_transfer(&changes)?;
-    Some(Conservation.violation("an account pays itself more than it has", format!("{account:?}")))
 }
 
 /// Compares the public books, and each member's view of the private ones.
@@ -121,7 +105,7 @@ fn compare(
 /// The balances that are not zero.
 pub fn read_book(reader: &dyn StateReader, book: &Name) -> Result<BTreeMap<Account, Balance>> {
     let table = BookTable::at(reader, Moment::LATEST);
-    let hundredths = |amount: Decimal| amount.to_units(2).map_or(Amount::MIN, |units| units as Amount);
+
     let mut balances = BTreeMap::new();
     for accounts in [None, Some(OUTSTANDING)] {
         for (id, entry) in table.list(book, accounts, None, 10_000)? {
@@ -133,4 +117,8 @@ pub fn read_book(reader: &dyn StateReader, book: &Name) -> Result<BTreeMap<Accou
     }
     balances.retain(|_, balance| *balance != Balance::default());
     Ok(balances)
+}
+
+pub fn hundredths(amount: Decimal) -> Amount {
+    amount.to_units(2).map_or(Amount::MIN, |units| units as Amount)
 }

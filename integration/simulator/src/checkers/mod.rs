@@ -2,9 +2,12 @@
 
 mod accountability;
 mod authority;
+mod book_authority;
 mod clients;
+mod closings;
 mod consent;
 mod conservation;
+mod cover;
 mod custody;
 mod no_veto;
 mod one_meaning;
@@ -25,7 +28,7 @@ use self::{
 };
 use crate::{
     history::Action,
-    model::{Commit, Model},
+    model::{Commit, Model, Movement},
     violation::Violation,
     world::World,
 };
@@ -36,6 +39,8 @@ pub struct Checkers {
     authority: authority::Authority,
     reproducibility: reproducibility::Reproducibility,
     accountability: Accountability,
+    closings: closings::Closings,
+    cover: cover::Cover,
     custody: CustodyCheckers,
     one_meaning: OneMeaning,
     repetition: Repetition,
@@ -56,6 +61,10 @@ impl Checkers {
         world: &World,
         model: &Model,
     ) -> Result<()> {
+        self.violations.extend(self.cover.finish());
+        if let Some(last) = blocks.last() {
+            self.violations.extend(accountability::check_netting(last, world, model)?);
+        }
         self.violations.extend(self.custody.after_attempt(action, result, world, model)?);
         for block in blocks {
             self.violations.extend(self.signatures.check_block(block)?);
@@ -71,21 +80,35 @@ impl Checkers {
     pub fn after_commit(&mut self, commit: &Commit, revised: &[usize], model: &Model) {
         self.violations.extend(validity::check_commit(commit, model));
         self.violations.extend(versions::check_awaited_type(commit, model));
-        self.violations.extend(consent::check_issuer_change(commit, model));
+        self.violations.extend(book_authority::check_book_change(commit, model));
+        self.violations.extend(book_authority::check_closing(commit, model));
         self.violations.extend(self.accountability.after_commit(commit, model));
         self.violations.extend(self.custody.after_commit(commit, revised, model));
         self.violations.extend(conservation::check_inputs(revised, model));
-        self.violations.extend(conservation::check_self_transfers(revised, model));
+        self.check_movements(revised, model);
         for record in revised.iter().map(|position| &model.records[*position]) {
             self.violations.extend(versions::check_upgrade(record));
-            let violations =
-                conservation::check_revision(record, model).into_iter().chain(consent::check(record, model));
+            let violations = conservation::check_revision(record, model)
+                .into_iter()
+                .chain(consent::check(record, model))
+                .chain(book_authority::check_revision(record));
             if model.has_dishonest_keeper(record) {
                 self.accountability.note(record, violations, model);
             } else {
                 self.violations.extend(violations);
             }
         }
+    }
+
+    /// Those of a dishonest keeper are a matter of promise 4.
+    fn check_movements(&mut self, revised: &[usize], model: &Model) {
+        let records = revised.iter().map(|position| &model.records[*position]);
+        let records = Vec::from_iter(records.filter(|record| !model.has_dishonest_keeper(record)));
+        let Some(first) = records.first() else { return };
+        let changes = Vec::from_iter(records.iter().map(|record| record.last_change()));
+        let movements = Movement::all(&changes, model.rules);
+        self.violations.extend(book_authority::check_freezes(&movements, model));
+        self.violations.extend(self.cover.add(first, movements, model));
     }
 
     /// Runs for a transaction that has failed in its block, when the model has read those before it.
@@ -127,6 +150,7 @@ impl Checkers {
         self.violations.extend(self.authority.check(world)?);
         self.violations.extend(self.reproducibility.check(action, world, model)?);
         self.violations.extend(conservation::check_books(world, model)?);
+        self.violations.extend(self.closings.check(world, model)?);
 
         self.violations.extend(self.accountability.check(action, world, model)?);
         Ok(())

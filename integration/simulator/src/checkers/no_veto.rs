@@ -1,5 +1,5 @@
 //! Promise 3: a step that the signed terms allow stays possible. It is tried in a copy of the world, in which nobody
-//! else signs, and then also with the others' nodes switched off.
+//! else signs, and then also with the others' nodes switched off. The same goes for a cancellation by a book's authority.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,7 @@ use minidlt_sandbox::{Error, Result};
 
 use crate::{
     history::{Row, RowChange, Transaction, listed},
-    model::{Fields, Model, Org, Origin, Record, RecordName, Revision, Role},
+    model::{Fields, Model, Movement, Org, Origin, Record, RecordName, Revision, Role},
     violation::{KnownFault, Promise::NoVeto, Violation},
     world::World,
 };
@@ -18,12 +18,33 @@ const REFUSALS_BY_TERMS: [&str; 5] =
     ["bad-step", "bad-reference", "policy-not-met", "record-does-not-fit", "type-not-private"];
 
 pub fn check(name: &RecordName, state: Option<&str>, world: &World, model: &Model) -> Result<Option<Violation>> {
-    let not_promised =
-        || Error::refusal("not-promised", "the signed terms do not allow it, or an exception of promise 3 applies");
-    let record = model.record(name).filter(|record| is_agreed(record, model)).ok_or_else(not_promised)?;
+    let record = model.record(name).filter(|record| record.is_open() && !model.has_dishonest_keeper(record));
+    let record = record.ok_or_else(not_promised)?;
     let stepped = after_step(record, state, world, model);
-    let signers =
-        signers(&stepped, model).filter(|_| has_enough_people(&stepped, world, model)).ok_or_else(not_promised)?;
+    let is_agreed = !record.current().consent.is_empty() && has_enough_people(&stepped, world, model);
+    let groups = [signers(&stepped, model).filter(|_| is_agreed), overruling_authority(&stepped, model)];
+    let mut verdict = Err(not_promised());
+    for signers in groups.into_iter().flatten().filter(|signers| is_promised(&stepped, signers, model)) {
+        verdict = try_step(record, state, signers, world, model);
+        if !matches!(verdict, Ok(None)) {
+            break;
+        }
+    }
+    verdict
+}
+
+fn not_promised() -> Error {
+    Error::refusal("not-promised", "the signed terms do not allow it, or an exception of promise 3 applies")
+}
+
+fn try_step(
+    record: &Record,
+    state: Option<&str>,
+    signers: BTreeSet<Org>,
+    world: &World,
+    model: &Model,
+) -> Result<Option<Violation>> {
+    let name = &record.name;
     let author = signers.first().ok_or_else(not_promised)?.member(Role::Admin);
     let change = state.map_or(RowChange::Cancel, |state| RowChange::Set(Fields::default().with("status", state)));
     let mut transaction = Transaction::new(author, Row { record: name.clone(), change }.into());
@@ -76,17 +97,26 @@ fn has_enough_people(record: &Record, world: &World, model: &Model) -> bool {
     record.last_transition().policy(model).is_met(&active, &record.current().content)
 }
 
-fn is_agreed(record: &Record, model: &Model) -> bool {
-    record.is_open() && !record.current().consent.is_empty() && !model.has_dishonest_keeper(record)
+/// The organisation whose admin alone can make the last revision, as the authority of a book.
+fn overruling_authority(record: &Record, model: &Model) -> Option<BTreeSet<Org>> {
+    let transition = record.last_transition();
+    let is_enough = |founder: &Org| {
+        let admin = [founder.member(Role::Admin)];
+        transition.is_authority_cancellation(&admin, &model.definitions)
+            && transition.controlled_books().iter().all(|book| model.definitions.is_authorised(book, &admin))
+    };
+    Org::FOUNDERS.into_iter().find(is_enough).map(|founder| [founder].into())
 }
 
 /// The record as it would be if everybody signed the step today, under the terms of its last revision.
 fn after_step(record: &Record, state: Option<&str>, world: &World, model: &Model) -> Record {
     let current = record.current();
+    let today = &rfc3339(world.network.now)[..10];
     let origin = Origin {
         sequence: usize::MAX,
         signers: Org::ALL.iter().flat_map(|organisation| Role::ALL.map(|role| organisation.member(role))).collect(),
-        day: rfc3339(world.network.now)[..10].into(),
+        day: today.into(),
+        signed_day: today.into(),
         definitions: model.binding(&current.origin).clone().into(),
         ..Origin::clone(&current.origin)
     };
@@ -103,11 +133,11 @@ fn after_step(record: &Record, state: Option<&str>, world: &World, model: &Model
     stepped
 }
 
-/// Whom the terms name for the last revision. `None` if they do not allow it, or an exception of the promise applies.
+/// Whom the terms name for the last revision. `None` if it needs a new agreement.
 fn signers(record: &Record, model: &Model) -> Option<BTreeSet<Org>> {
     let transition = record.last_transition();
     let Revision { content, consent, is_cancelled, .. } = transition.after;
-    transition.check_terms(model).ok()?;
+
     let mut signers =
         BTreeSet::from_iter(transition.policy(model).members(content).iter().map(|member| member.organisation));
     if transition.step().is_some_and(|step| step.is_match) || !(*is_cancelled || transition.is_pure_step()) {
@@ -118,24 +148,34 @@ fn signers(record: &Record, model: &Model) -> Option<BTreeSet<Org>> {
         signers.extend(consent.iter().filter(|party| model.is_member(**party)));
     }
     let mut issued = transition.amended_issues(model);
-    let flows = record.last_change();
-    for (route, change) in &flows {
+    for (route, change) in record.last_change() {
         let grows = change.posted > 0 || change.reserved > 0;
         let shrinks = change.posted < 0;
-        signers.extend(route.from.as_deref().and_then(Org::of).filter(|payer| grows && !consent.contains(payer)));
-        signers.extend(route.to.as_deref().and_then(Org::of).filter(|_| shrinks));
-        if (grows && route.from.is_none()) || (shrinks && route.to.is_none()) {
+        signers.extend(route.consenting_payer().filter(|payer| grows && !consent.contains(payer)));
+        signers.extend(route.receiver().filter(|_| shrinks));
+        if (grows && (route.is_issue() || route.is_limit())) || (shrinks && route.to.is_none()) {
             issued.insert(route.book.clone());
         }
     }
     let issuers = issued.iter().filter_map(|book| model.definitions.issuer(book));
     signers.extend(issuers.flat_map(|issue| issue.members(content)).map(|issuer| issuer.organisation));
 
+    for book in transition.controlled_books() {
+        signers.extend(model.definitions.authority(&book)?.members(content).iter().map(|person| person.organisation));
+    }
+    Some(signers)
+}
+
+/// Whether the terms allow the last revision, and no exception of the promise applies.
+fn is_promised(record: &Record, signers: &BTreeSet<Org>, model: &Model) -> bool {
+    let transition = record.last_transition();
+    let is_allowed = transition.check_terms(model).and(transition.check_dates(&model.definitions)).is_ok();
+    let Some(&author) = signers.first().filter(|_| is_allowed) else { return false };
+    let flows = record.last_change();
     let mut balances = model.balances.clone();
     balances.apply(&flows);
-    if model.rules >= 5 && balances.uncovered_self_transfer([&flows]).is_some() {
-        return None;
-    }
+    let is_covered = balances.cover(&Movement::all([&flows], model.rules), &model.definitions);
+
     let mut involved = record.parties(transition.after);
     involved.extend(record.holders());
     involved.retain(|party| model.is_member(*party) || !transition.is_stranded(model));
@@ -146,12 +186,12 @@ fn signers(record: &Record, model: &Model) -> Option<BTreeSet<Org>> {
     let is_usable = |target: &Record| target.is_open() || transition.is_freed_of_link(model);
     let target = match transition.targets("link", model)[..] {
         [(target, _)] if transition.has_purged_link(model) => Some(target),
-        _ if model.rules >= 5 && record.tag.is_some() => transition.kept_target("link", *signers.first()?, model),
+        _ if model.rules >= 5 && record.tag.is_some() => transition.kept_target("link", author, model),
         [(target, _)] => Some(target).filter(|target| can_read(target)),
         _ => None,
     };
     let has_link = !transition.reads_link() || target.is_some_and(is_usable);
-    (are_members && can_read(record) && has_link && balances.overdraft(&flows).is_none()).then_some(signers)
+    are_members && can_read(record) && has_link && is_covered
 }
 
 fn changed_terms(record: &Record, refusal: &Objection, model: &Model) -> Option<KnownFault> {

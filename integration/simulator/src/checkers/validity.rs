@@ -53,7 +53,9 @@ fn overlooked_flaw(variant: &Value, patches: &[Patch], draft: &Draft, network: &
     if let Some(code) = expected_code(patches)
         && let Err(Error::Refusal(refusal)) = network.verify(&submission)
     {
-        let is_other = refusal.kind == "bad-move" && refusal.errors.iter().all(|error| error.code != code);
+        // Another amount can also be the first to touch a closed or a future day.
+        let is_cause = |found: &str| [code, "date-closed", "date-in-future"].contains(&found);
+        let is_other = refusal.kind == "bad-move" && !refusal.errors.iter().any(|error| is_cause(&error.code));
         return is_other.then_some("its refusal names another cause");
     }
     if let Some(flaw) = model.flaw(operation, author.organisation) {

@@ -124,6 +124,11 @@ impl Occasion<'_> {
             | Feature::Recovery
             | Feature::Removals
             | Feature::TypeChanges => false,
+            Feature::Authority => {
+                edit.terms.keyed.moves.iter().any(|rule| model.definitions.authority(&rule.book).is_some())
+            }
+            Feature::MoveOptions => edit.terms.keyed.moves.iter().any(|rule| rule.signed || rule.when.is_some()),
+            Feature::ValueDates => edit.terms.keyed.moves.iter().any(|rule| rule.date.is_some()),
             Feature::Batches => self.revised.len() > 1,
             Feature::Cancellations => edit.after.is_cancelled,
             Feature::Collusion => {

@@ -2,6 +2,7 @@
 //!
 //! New actions, operations and options are counted without further code. A new [`Feature`] needs a line in `meetings`.
 
+mod cases;
 mod meetings;
 mod options;
 
@@ -23,11 +24,15 @@ use self::options::CATALOGUE;
 use crate::{
     feature::Feature,
     history::{Action, listed},
+    model::Model,
 };
 
 /// The options that no history uses, each with the reason. One that is used after all is reported, too.
-const EXCEPTIONS: &[(&str, &str)] =
-    &[("Privacy.accepted", "only the ledger sets it"), ("Privacy.converted", "only the ledger sets it")];
+const EXCEPTIONS: &[(&str, &str)] = &[
+    ("Book.closed_through", "only the ledger sets it"),
+    ("Privacy.accepted", "only the ledger sets it"),
+    ("Privacy.converted", "only the ledger sets it"),
+];
 
 #[derive(Debug, Clone, Default)]
 pub struct Coverage {
@@ -35,6 +40,8 @@ pub struct Coverage {
     /// Of the transactions that were submitted to a node, or committed.
     operations: BTreeMap<String, Results>,
     options: BTreeMap<&'static str, u64>,
+    /// By where they happened.
+    cases: BTreeMap<&'static str, BTreeMap<&'static str, u64>>,
     /// The lesser one first.
     pairs: BTreeMap<[Feature; 2], u64>,
 }
@@ -86,6 +93,21 @@ impl Coverage {
             Err(Error::Refusal(objection)) => add(&mut results.refusals, [(objection.kind.clone(), 1)]),
             _ => results.accepted += 1,
         }
+        let Err(Error::Refusal(objection)) = result else { return };
+        for code in cases::REFUSALS {
+            if objection.kind == code {
+                add(self.cases.entry(code).or_default(), [("in a block", 1)]);
+            } else if objection.errors.iter().any(|error| error.code == code) {
+                add(self.cases.entry(code).or_default(), [("before a block", 1)]);
+            }
+        }
+    }
+
+    /// For a transaction that has revised the records at these positions.
+    pub fn count_cases(&mut self, revised: &[usize], model: &Model) {
+        for (case, place) in cases::find(revised, model) {
+            add(self.cases.entry(case).or_default(), [(place, 1)]);
+        }
     }
 
     /// Counts an operation that took effect, with the features that [met](Marks::meet) in it.
@@ -124,17 +146,22 @@ impl Coverage {
                 add(&mut sum.refusals, results.refusals);
             }
         }
+        for (case, places) in other.cases {
+            add(self.cases.entry(case).or_default(), places);
+        }
         add(&mut self.options, other.options);
         add(&mut self.pairs, other.pairs);
     }
 
-    /// A sentence for each operation or option that was never accepted, and for each exception that is wrong.
+    /// A sentence for each operation, option or case that was never accepted, and for each exception that is wrong.
     pub fn gaps(&self) -> Vec<String> {
         let excepted = BTreeSet::from_iter(EXCEPTIONS.iter().map(|(option, _)| *option));
         let all = CATALOGUE.options.iter().map(String::as_str);
         let unused = BTreeSet::from_iter(all.filter(|option| !self.options.contains_key(option)));
         let missing = unused.difference(&excepted).map(|option| format!("{option} was never accepted: generate it"));
+        let unreached = cases::CASES.iter().filter(|(case, _)| !self.cases.contains_key(case));
         missing
+            .chain(unreached.map(|(case, _)| format!("it never happened that {case}: generate that")))
             .chain(excepted.difference(&unused).map(|option| format!("{option} needs no exception: remove it")))
             .collect()
     }
@@ -184,6 +211,10 @@ impl fmt::Display for Coverage {
             CATALOGUE.options.len()
         )?;
         EXCEPTIONS.iter().try_for_each(|(option, reason)| writeln!(f, "  Never {option}: {reason}"))?;
+        writeln!(f, "Cases in books")?;
+        for (case, places) in &self.cases {
+            writeln!(f, "  {case:<26}{}", listed(places.iter().map(|(place, count)| format!("{place} {count}"))))?;
+        }
         self.write_pairs(f)
     }
 }

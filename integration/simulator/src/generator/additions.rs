@@ -15,7 +15,7 @@ impl Generator {
             self.postponed.books.extend(definitions.books.remove_entry("goods"));
             self.postponed
                 .types
-                .extend(["lot", "trade"].into_iter().filter_map(|name| definitions.types.remove_entry(name)));
+                .extend(["lot", "recall", "trade"].into_iter().filter_map(|name| definitions.types.remove_entry(name)));
         }
         definitions
     }

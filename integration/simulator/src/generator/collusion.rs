@@ -106,7 +106,8 @@ fn risk_bearers(record: &Record) -> Vec<Org> {
     let is_unpaid = matches!(current.content.state(), "open" | "held");
     let bearers = record.moves(current).into_iter().filter_map(|(route, _)| match &route.from {
         Some(account) => Org::of(account).filter(|payer| is_unpaid && current.consent.contains(payer)),
-        None => record.revisions[0].origin.definitions.books[&route.book].issue.is_none().then_some(record.owner),
+        None => (route.is_issue() && record.revisions[0].origin.definitions.issuer(&route.book).is_none())
+            .then_some(record.owner),
     });
     bearers.filter(|_| record.is_open()).collect()
 }

@@ -1,9 +1,10 @@
 //! Random books and types. One type issues each book, `payment` and `trade` move amounts, and `order` moves nothing.
+//! An authority has `measure` for cash, and `recall` for goods.
 
 use super::Generator;
 use crate::{
     feature::Feature,
-    model::{Book, Check, Definitions, Move, Org, Policy, Privacy, RecordType, Role, States, Step},
+    model::{Book, Check, Condition, Definitions, Move, Org, Policy, Privacy, RecordType, Role, States, Step},
 };
 
 pub(super) const STATES: [&str; 4] = ["open", "held", "done", "void"];
@@ -14,7 +15,7 @@ pub(super) fn strings<const N: usize>(texts: [&str; N]) -> Vec<String> {
 
 pub(super) fn payment(book: &str, asset: &str) -> Move {
     let [asset, from, to] = [asset, "/from", "/to"].map(|value| Some(value.to_owned()));
-    Move { book: book.into(), asset, from, to, amount: "/amount".into(), each: None }
+    Move { book: book.into(), asset, from, to, amount: "/amount".into(), ..Move::default() }
 }
 
 impl Generator {
@@ -30,6 +31,9 @@ impl Generator {
             ("deposit", vec![Move { from: None, ..cash.clone() }]),
             ("payment", self.moves(cash.clone(), Some(&cash))),
         ];
+        if definitions.authority("cash").is_some() {
+            types.push(("measure", self.measures(&cash, &definitions.books["cash"])));
+        }
         if self.has(Feature::RecordAssets) {
             let own_keeper = if self.chance(65) { keeper } else { keeper.map(|_| self.one_of(Org::FOUNDERS)) };
             let mut book = Book { assets: Some("lot".into()), ..self.book(own_keeper) };
@@ -44,6 +48,9 @@ impl Generator {
                 ..goods.clone()
             }));
             types.push(("lot", of_lots));
+            if definitions.authority("goods").is_some() {
+                types.push(("recall", self.measures(&goods, &definitions.books["goods"])));
+            }
             types.push(("trade", self.moves(goods, (own_keeper == keeper).then_some(&cash))));
         }
         for (name, moves) in types {
@@ -53,9 +60,11 @@ impl Generator {
         definitions
     }
 
-    fn book(&mut self, keeper: Option<Org>) -> Book {
-        let issue = Some(self.issuer().as_issuer(self.rules));
-        Book { decimals: self.one_of([0, 2]), issue, spend: self.role(), assets: None, keeper }
+    pub(super) fn book(&mut self, keeper: Option<Org>) -> Book {
+        let authority = (self.rules >= 5 && self.sometimes(Feature::Authority, 85)).then(|| self.authority(keeper));
+        let dated = self.rules >= 5 && self.sometimes(Feature::ValueDates, 90);
+        let issue = (authority.is_none() || self.chance(50)).then(|| self.issuer().as_issuer(self.rules));
+        Book { decimals: self.one_of([0, 2]), issue, spend: self.role(), assets: None, keeper, authority, dated }
     }
 
     pub(super) fn issuer(&mut self) -> Policy {
@@ -63,13 +72,16 @@ impl Generator {
         Policy::Member(self.one_of(Org::FOUNDERS).member(role))
     }
 
-    fn role(&mut self) -> Role {
+    pub(super) fn role(&mut self) -> Role {
         self.one_of([Role::Submitter, Role::Submitter, Role::Admin])
     }
 
     /// A move, perhaps for each line, and perhaps with a fee that goes back or is consumed.
     pub(super) fn moves(&mut self, mut main: Move, cash: Option<&Move>) -> Vec<Move> {
-        main.each = self.sometimes(Feature::Lines, 70).then(|| "/lines".into());
+        // A condition is written either for lines or for records.
+        if main.when.is_none() {
+            main.each = self.sometimes(Feature::Lines, 70).then(|| "/lines".into());
+        }
         let fee = cash.filter(|_| self.chance(50)).map(|cash| Move {
             from: Some(self.one_of(["/from", "/to", "/to"]).into()),
             to: self.chance(70).then(|| "/from".into()),
@@ -79,7 +91,28 @@ impl Generator {
         [main].into_iter().chain(fee).collect()
     }
 
-    fn record_type(&mut self, moves: Vec<Move>, readers: &[Org], definitions: &Definitions) -> RecordType {
+    /// Adds some of the options that the rules and the books allow.
+    pub(super) fn with_move_options(&mut self, mut moves: Vec<Move>, definitions: &Definitions) -> Vec<Move> {
+        if self.rules < 5 {
+            return moves;
+        }
+        for (position, rule) in moves.iter_mut().enumerate().filter(|(_, rule)| rule.control.is_none()) {
+            let book = &definitions.books[&rule.book];
+            let is_main = position == 0;
+            if book.dated && self.chance(85) {
+                rule.date = Some(if is_main || self.chance(90) { "/day" } else { "2030-01-01" }.into());
+            }
+            rule.forced |= !is_main && book.authority.is_some() && rule.from.is_some() && self.chance(20);
+            let may_be_signed = !rule.forced && (book.assets.is_none() || (rule.from.is_some() && rule.to.is_some()));
+            rule.signed = may_be_signed && self.sometimes(Feature::MoveOptions, 60);
+            if rule.when.is_none() && rule.from.is_some() && self.sometimes(Feature::MoveOptions, 50) {
+                rule.when = Some(if rule.each.is_some() { Condition::HasAmount } else { Condition::HasNote });
+            }
+        }
+        moves
+    }
+
+    pub(super) fn record_type(&mut self, moves: Vec<Move>, readers: &[Org], definitions: &Definitions) -> RecordType {
         let book = moves.first().map(|first| &definitions.books[&first.book]);
         let issues = moves.iter().any(|rule| rule.from.is_none());
         let mut new = RecordType { tally: self.chance(30), ..RecordType::default() };
@@ -103,10 +136,10 @@ impl Generator {
         if !issues && self.has(Feature::References) && definitions.types.get(target).is_some_and(can_link) {
             new.keyed.references.insert("link".into(), target.into());
         }
-        if issues && book.is_some_and(|book| book.issue.is_none()) {
+        if issues && book.is_some_and(|book| book.issue.is_none() && book.assets.is_some()) {
             new.keyed.fixed = strings(["amount"]);
         }
-        new.keyed.moves = moves;
+        new.keyed.moves = self.with_move_options(moves, definitions);
         new.policy = self.chance(20).then(|| self.policy(&new));
         new.keyed.amend = self.chance(50).then(|| self.policy(&new));
         new.keyed.cancel = self.chance(40).then(|| self.policy(&new));
@@ -182,6 +215,14 @@ impl Generator {
                 states.steps[0].policy.take_if(|_| self.chance(80));
             }
         }
+        // A ring cannot reserve, and only the keeper holds all its records.
+        let keeper =
+            record_type.keyed.private.iter().flat_map(|privacy| &privacy.holders).find_map(|holder| Org::of(holder));
+        if let Some(keeper) = keeper.filter(|_| !states.posted.is_empty() && self.sometimes(Feature::Races, 60)) {
+            states.steps.retain(|step| step.from != "open" || step.to != "done");
+            let policy = Some(Policy::Member(keeper.member(Role::Submitter)));
+            states.steps.push(Step { from: "open".into(), to: "done".into(), policy, ..Step::default() });
+        }
         states
     }
 
@@ -190,6 +231,8 @@ impl Generator {
         step.policy = self.chance(85).then(|| self.policy(record_type));
         step.documents = self.sometimes(Feature::Documents, 40);
         step.fields = self.some_of(strings(["note", "fee", "agent", "to"]), 12);
+        let has_dates = record_type.keyed.moves.iter().any(|rule| rule.date.is_some());
+        step.fields.extend((has_dates && self.chance(20)).then(|| "day".into()));
         if record_type.keyed.references.contains_key("link") && self.chance(if to == "done" { 80 } else { 5 }) {
             step.checks.push(Check::LinkIsDone);
             step.fields.extend(self.chance(30).then(|| "link".into()));

@@ -6,7 +6,7 @@ use super::{Generator, definitions::STATES};
 use crate::{
     feature::Feature,
     history::{Action, Request, Row, RowChange},
-    model::{Check, Fields, Model, Org, Record, RecordType, Step},
+    model::{Check, Fields, LIMIT, Model, Move, Org, Record, RecordType, Step},
     world::World,
 };
 
@@ -51,7 +51,7 @@ impl Generator {
 
     /// Deposits come first, so that payments are covered.
     pub(super) fn type_to_create<'a>(&mut self, model: &'a Model) -> Option<&'a str> {
-        let funded = model.balances.0.keys().filter(|account| account.book == "cash").count();
+        let funded = model.balances.0.keys().filter(|account| account.book == "cash" && !account.is_control()).count();
         if funded < 4 && self.chance(50) {
             return Some("deposit");
         }
@@ -75,6 +75,9 @@ impl Generator {
         if self.chance(92) {
             fields = self.plausible(fields, record_type, model)?;
         }
+        for rule in &record_type.keyed.moves {
+            self.use_move_options(rule, &mut fields);
+        }
         fields.0.retain(|_, value| !value.is_null());
         let party = fields.party(self.one_of(["/from", "/from", "/to"]))?;
         let author = if self.chance(92) { party } else { self.organisation(model) };
@@ -87,9 +90,23 @@ impl Generator {
         Some((author, Row { record, change: RowChange::Create(fields) }))
     }
 
+    /// Adds a service line, or a line with its own date, or states a move as a negative amount.
+    fn use_move_options(&mut self, rule: &Move, Fields(fields): &mut Fields) {
+        if let Some(Value::Array(lines)) = fields.get_mut("lines").filter(|_| rule.each.is_some()) {
+            lines.extend((rule.when.is_some() && self.chance(40)).then(|| json!({"note": "service"})));
+            lines.extend((rule.signed && self.chance(30)).then(|| json!({"amount": -2})));
+            lines.extend((rule.date.is_some() && self.chance(20)).then(|| json!({"amount": 1, "day": self.day(-1)})));
+        } else if let Some(field) = rule.amount.strip_prefix('/').filter(|_| rule.signed && self.chance(20)) {
+            fields.insert(field.into(), self.random.i32(-9..0).into());
+        }
+    }
+
     /// Gives a payment a payer with funds, and makes holders of those who must sign or be paid.
     fn plausible(&mut self, mut fields: Fields, record_type: &RecordType, model: &Model) -> Option<Fields> {
         let Some(main) = record_type.keyed.moves.first() else { return Some(fields) };
+        if main.control.is_some() {
+            return self.plausible_measure(fields, &main.book, model);
+        }
         let is_private = record_type.keyed.private.is_some();
         if main.from.is_none() {
             let issuer = model.definitions.books[&main.book].issue.as_ref().filter(|_| is_private);
@@ -117,7 +134,7 @@ impl Generator {
             fields = fields.with("to", account.name.as_str()).with("amount", self.random.u32(40..=90));
         }
         if let Some(field) = main.asset.as_ref().and_then(|asset| asset.strip_prefix('/')) {
-            fields = fields.with(field, account.asset.as_str());
+            fields = fields.with(field, account.asset.trim_start_matches(LIMIT));
         }
         if let Some(target) = record_type.keyed.references.get("link") {
             let payer = Org::of(&account.name)?;
@@ -180,7 +197,9 @@ impl Generator {
         match field {
             "link" => json!(reference("order")),
             "lot" => json!(reference("lot")),
-            "from" | "to" if self.chance(8) => json!(format!("{}/savings", self.organisation(model))),
+            "from" | "to" if self.chance(if self.has(Feature::Authority) { 14 } else { 8 }) => {
+                json!(format!("{}/savings", self.organisation(model)))
+            }
             "from" | "to" => json!(self.organisation(model)),
             "agent" => json!(self.chance(50).then(|| self.organisation(model))),
             "amount" | "fee" if self.chance(10) => {
@@ -189,6 +208,8 @@ impl Generator {
             "amount" => json!(self.random.u32(1..=15)),
             "fee" => json!(self.random.u32(..3)),
             "asset" => json!(self.one_of(["EUR", "EUR", "EUR", "USD"])),
+            "kind" => json!(self.one_of(["limit", "limit", "freeze", "levy", "levy"])),
+            "day" => json!(self.value_date(model)),
             "status" => json!(self.one_of(STATES)),
             "until" if self.chance(50) => json!("2100-01-01"),
             "until" => json!(self.one_of(["2020-01-01", "2030-01-01", "2030-01-02", "2030-01-04"])),
@@ -234,10 +255,10 @@ pub(super) fn awaited<'a>(record: &Record, model: &'a Model) -> Option<&'a Recor
 /// The fields that its records have, besides the key and the state.
 pub(super) fn fields_of(record_type: &RecordType) -> Vec<&str> {
     let rules = &record_type.keyed;
-    let of_moves = rules.moves.iter().flat_map(|rule| rule.asset.iter().chain(&rule.each).chain([&rule.amount]));
-    let pointers = of_moves.chain(rules.private.iter().flat_map(|privacy| &privacy.holders));
+    let pointers = rules.private.iter().flat_map(|privacy| &privacy.holders);
     let mut fields = vec!["from", "to", "amount", "note", "until"];
     fields.extend(pointers.filter_map(|pointer| pointer.strip_prefix('/')));
+    fields.extend(rules.moves.iter().flat_map(Move::fields));
     fields.extend(rules.references.keys().map(String::as_str));
     fields.sort_unstable();
     fields.dedup();

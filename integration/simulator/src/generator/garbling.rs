@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::Generator;
 use crate::{
     history::{Action, Forgery, Garbling, Patch, Request, Row, RowChange},
-    model::{Model, Org, Role, compact},
+    model::{Condition, Model, Org, Role, compact},
     world::World,
 };
 
@@ -149,22 +149,28 @@ impl Generator {
     }
 
     fn in_book(&mut self, model: &Model) -> (&'static str, Value) {
-        match self.random.u32(..5) {
+        match self.random.u32(..7) {
             0 => ("decimals", json!(self.one_of([1, 19]))),
             1 => ("spend", json!(self.one_of(["admin", "submitter"]))),
             2 => ("keeper", json!(self.one_of(["Bank", "Nobody"]))),
             3 => ("assets", json!(self.pick(model.definitions.types.keys()))),
+            4 => ("authority", json!(self.issuer())),
+            5 => ("dated", json!(true)),
             _ => ("issue", Value::Null),
         }
     }
 
     fn in_type(&mut self, model: &Model) -> (&'static str, Value) {
         let moves = model.definitions.types.values().flat_map(|record_type| &record_type.keyed.moves);
-        match self.random.u32(..8) {
+        match self.random.u32(..11) {
             0 | 1 => ("keyed/moves", compact(&self.some_of::<_, Vec<_>>(moves, 35))),
             2 => (self.one_of(["keyed/moves/0/from", "keyed/moves/0/to", "keyed/moves/0/asset"]), json!("/status")),
             3 => ("keyed/states/posted", json!(["void"])),
             4 => ("keyed/private", json!({"holders": self.one_of([json!(["/to"]), json!(Org::FOUNDERS)])})),
+            5 => (self.one_of(["keyed/moves/0/signed", "keyed/moves/0/forced"]), json!(true)),
+            6 => ("keyed/moves/0/control", json!(self.one_of(["limit", "freeze"]))),
+            7 => self
+                .one_of([("keyed/moves/0/date", json!("/day")), ("keyed/moves/0/when", json!(Condition::HasAmount))]),
             _ => {
                 let options =
                     ["keyed/common", "keyed/fixed", "keyed/states/posted", "keyed/moves/0/to", "keyed/references"];

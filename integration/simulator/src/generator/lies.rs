@@ -57,7 +57,7 @@ impl Generator {
         let victim = self.pick(holders.iter().copied().filter(|holder| *holder != liar)).filter(|_| self.chance(85));
         let victim = victim.unwrap_or(liar);
         let other = self.pick(holders.into_iter().filter(|holder| *holder != victim)).unwrap_or(liar);
-        let mut lies = match self.random.u32(..16) {
+        let mut lies = match self.random.u32(..18) {
             0 | 1 => vec![Lie::Amount(victim, self.one_of([-1, 5]))],
             2 => vec![Lie::Amount(victim, -1), Lie::Amount(other, 1)],
             3 => vec![Lie::NoMovements(victim)],
@@ -67,6 +67,8 @@ impl Generator {
             9 => vec![Lie::Root(victim)],
             10..14 => vec![Lie::Mark(victim)],
             14 => vec![Lie::NoMovements(victim), Lie::Mark(victim)],
+            15 => vec![Lie::Backdate(victim)],
+            16 => vec![Lie::Forced(victim)],
             _ => vec![Lie::RefuseAll],
         };
         lies.extend(self.chance(15).then_some(Lie::Withhold));

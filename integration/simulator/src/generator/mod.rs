@@ -1,9 +1,11 @@
 //! Makes a history from a seed. It looks at the model, so that most actions make sense, but follows no scenario.
 
 mod additions;
+mod authority;
 mod collusion;
 mod commands;
 mod custody;
+mod dates;
 mod definitions;
 mod edits;
 mod forgeries;
@@ -17,10 +19,11 @@ mod proofs;
 mod proposals;
 mod recovery;
 mod restatements;
+mod rings;
 mod sheets;
 mod versions;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 
 use minidlt_protocol::types::RulesVersion;
 
@@ -45,6 +48,16 @@ const SOURCES: &[(Source, u32, &[Feature])] = &[
     (Generator::garble_edit, 8, &[]),
     (Generator::garble_definition, 4, &[]),
     (Generator::forgery, 30, &[Feature::Dishonesty]),
+    //
+    (Generator::take_measure, 30, &[Feature::Authority]),
+    (Generator::overrule, 14, &[Feature::Authority]),
+    (Generator::freeze_payer, 6, &[Feature::Authority]),
+    (Generator::set_authority, 3, &[Feature::Authority, Feature::BookChanges]),
+    (Generator::introduce_credit, 40, &[Feature::Authority]),
+    (Generator::close, 10, &[Feature::ValueDates]),
+    (Generator::close_before_payment, 14, &[Feature::Authority, Feature::ValueDates]),
+    (Generator::pass_day, 6, &[Feature::ValueDates]),
+    (Generator::ring, 18, &[Feature::Races]),
     //
     (Generator::excess, 5, &[Feature::Privacy]),
     (Generator::inside_forgery, 20, &[Feature::Dishonesty, Feature::Privacy]),
@@ -130,6 +143,11 @@ pub struct Generator {
     /// The loads and runs so far.
     commands: Vec<Action>,
     collusion: Option<collusion::Collusion>,
+    /// The ring that is not settled yet.
+    debts: Vec<rings::Debt>,
+    /// These come before any other action.
+    planned: VecDeque<Action>,
+    now_millis: u64,
 }
 
 impl Generator {
@@ -137,8 +155,13 @@ impl Generator {
     pub fn new(seed: u64, rules: Option<u32>) -> Self {
         let mut random = fastrand::Rng::with_seed(seed);
         // These meet most other features.
-        let percent = |feature| {
-            if matches!(feature, Feature::Privacy | Feature::TypeChanges | Feature::BookChanges) { 67 } else { 50 }
+        let percent = |feature| match feature {
+            Feature::Privacy
+            | Feature::TypeChanges
+            | Feature::BookChanges
+            | Feature::Authority
+            | Feature::ValueDates => 67,
+            _ => 50,
         };
         let mut features = BTreeSet::from_iter(Feature::ALL.iter().copied());
         features.retain(|feature| random.u32(..100) < percent(*feature));
@@ -152,6 +175,9 @@ impl Generator {
             commands: vec![],
             postponed: Definitions::default(),
             collusion: None,
+            debts: vec![],
+            planned: VecDeque::new(),
+            now_millis: 0,
         }
     }
 
@@ -166,6 +192,10 @@ impl Generator {
 
     pub fn action(&mut self, world: &World, model: &Model) -> Action {
         self.rules = model.rules;
+        self.now_millis = world.network.now.millis();
+        if let Some(action) = self.planned.pop_front() {
+            return action;
+        }
         if self.chance(85)
             && let Some(action) = self.collude(model)
         {
@@ -185,6 +215,12 @@ impl Generator {
                 return action;
             }
         }
+    }
+
+    /// Returns the first of these, and keeps the others for the next calls.
+    fn plan(&mut self, actions: impl IntoIterator<Item = Action>) -> Option<Action> {
+        self.planned.extend(actions);
+        self.planned.pop_front()
     }
 
     /// Has it signed by all who are needed, or not, and sent now or later.

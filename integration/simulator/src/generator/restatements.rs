@@ -20,7 +20,7 @@ impl Generator {
         }
         let must_reserve = self.chance(80);
         let record = self.record(model, |record| {
-            record.tag.is_some() && record.last_change().values().any(|change| change.reserved > 0 || !must_reserve)
+            record.tag.is_some() && (!must_reserve || record.is_binding()) && !record.last_change().is_empty()
         })?;
         let keeper = model.definitions.keeper_of(&record.name.record_type)?;
         let content = &model.decisions.entry(&record.current().private.as_ref()?.id)?.content;
@@ -220,19 +220,23 @@ impl Generator {
         Some(self.submit(host.member(Role::Admin), Request::Host(host)))
     }
 
-    /// Purges a lost record that reserves an amount, or releases that: sometimes too early, or a second time.
+    /// Purges a lost record with a reservation or a control, or releases that: sometimes too early, or a second time.
     pub(super) fn release(&mut self, world: &World, model: &Model) -> Option<Action> {
         let is_careless = self.chance(15);
         let extracts = &model.decisions.extracts;
-        let reserving = extracts.iter().filter(|extract| extract.truth.all().any(|(_, change)| change.reserved > 0));
+        let reserving = extracts.iter().filter(|extract| {
+            extract
+                .truth
+                .all()
+                .any(|(account, change)| change.reserved > 0 || (account.is_control() && !account.name.is_empty()))
+        });
         let entries = reserving.flat_map(|extract| extract.entries.iter().map(move |entry| (extract, entry)));
         let is_any = is_careless && self.chance(30);
         let lost = entries.filter(|(extract, entry)| is_any || !world.holds(extract.keeper, &entry.content));
         let (extract, entry) = self.pick(lost).filter(|_| model.rules >= RESTATING_RULES)?;
         let record = &model.records[entry.record];
         let is_released = model.decisions.releases(&extract.book, extract.organisation, entry.record) > 0;
-        let reserves = record.flows(record.current()).values().any(|flow| flow.reserved > 0);
-        if !reserves || (is_released && !is_careless) {
+        if !record.is_binding() || (is_released && !is_careless) {
             None
         } else if record.is_purged || is_careless {
             self.restate(extract, Subject::Release(record.name.clone()), 30)
@@ -258,6 +262,7 @@ impl Generator {
             0..7 if extract.truth.all().any(|(_, change)| change.reserved != 0) => {
                 Mistake::Reserved(self.one_of([-1, -1, 2]))
             }
+            5..9 if extract.truth.changes.values().flatten().any(|(slot, _)| slot.date.is_some()) => Mistake::Backdate,
             0..9 => Mistake::Amount(self.one_of([-30, -1, 1, 200])),
             9 => Mistake::Receiver(anybody),
             10 => Mistake::Reader(reader),

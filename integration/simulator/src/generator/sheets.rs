@@ -46,7 +46,7 @@ impl Generator {
         Load { approved: false, ..self.sheet(load.author.organisation, &load.record_type, rows) }
     }
 
-    fn kill(&mut self) -> Option<usize> {
+    pub(super) fn kill(&mut self) -> Option<usize> {
         self.chance(20).then(|| self.one_of([1, 1, 2, 3]))
     }
 

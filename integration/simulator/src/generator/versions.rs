@@ -31,7 +31,10 @@ impl Generator {
             2 if rules.states.is_some() => TypeChange::Posted(strings(["done", self.one_of(["open", "void"])])),
             3 => TypeChange::Moves(vec![main.clone(), main]),
             4 => TypeChange::Moves(vec![Move { to: Some(self.founder(model)?.to_string()), ..main }]),
-            _ => TypeChange::Moves(self.moves(main, Some(&payment("cash", "EUR")))),
+            _ => {
+                let moves = self.moves(main, Some(&payment("cash", "EUR")));
+                TypeChange::Moves(self.with_move_options(moves, &model.definitions))
+            }
         };
         self.govern(Request::ChangeType { name, changes: vec![change] }, model)
     }

@@ -17,6 +17,10 @@ pub enum Lie {
     RefuseAll,
     /// Adds this amount to the organisation's first movement. Its root of balances agrees with that.
     Amount(Org, i64),
+    /// Gives that movement an early value date.
+    Backdate(Org),
+    /// Marks that movement as forced, or hides that it is.
+    Forced(Org),
     NoMovements(Org),
     /// Gives this organisation the movements of all others, too.
     ForeignMovements(Org),
@@ -83,6 +87,7 @@ pub enum Mistake {
     Uncompleted,
     Amount(i64),
     Reserved(i64),
+    Backdate,
     /// Names this receiver.
     Receiver(Org),
     /// Adds this reader, or removes it.
@@ -113,6 +118,8 @@ impl Display for Lie {
             Self::AcceptAll => f.write_str("accepts everything unchecked"),
             Self::RefuseAll => f.write_str("refuses everything"),
             Self::Amount(owner, amount) => write!(f, "adds {amount} to a movement of {owner}"),
+            Self::Backdate(owner) => write!(f, "backdates a movement of {owner}"),
+            Self::Forced(owner) => write!(f, "misstates whether a movement of {owner} is forced"),
             Self::NoMovements(owner) => write!(f, "leaves out the movements of {owner}"),
             Self::ForeignMovements(owner) => write!(f, "puts all movements into the extract of {owner}"),
             Self::UnknownRecord(owner) => write!(f, "attributes the movements of {owner} to an unknown record"),
@@ -170,6 +177,7 @@ impl Display for Mistake {
             Self::Uncompleted => f.write_str("does not complete the worksheet"),
             Self::Amount(amount) => write!(f, "adds {amount} to an amount"),
             Self::Reserved(amount) => write!(f, "adds {amount} to a reservation"),
+            Self::Backdate => f.write_str("backdates a move"),
             Self::Receiver(receiver) => write!(f, "names {receiver} as a receiver"),
             Self::Reader(reader) => write!(f, "adds or removes the reader {reader}"),
             Self::Target(owner) => write!(f, "replaces the extract of {owner}, or a replacement"),

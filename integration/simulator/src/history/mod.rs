@@ -147,6 +147,14 @@ pub enum Request {
         book: String,
         issue: Policy,
     },
+    SetAuthority {
+        book: String,
+        authority: Option<Policy>,
+    },
+    CloseBook {
+        book: String,
+        through: String,
+    },
 
     Restate(Restatement),
 

@@ -121,6 +121,10 @@ impl Display for Request {
             }
             Self::AcceptType { name } => write!(f, "accepts the new holders and readers of {name}"),
             Self::SetIssuer { book, issue } => write!(f, "gives the book {book} the issuer {}", plain(issue)),
+            Self::SetAuthority { book, authority } => {
+                write!(f, "gives the book {book} the authority {}", plain(authority))
+            }
+            Self::CloseBook { book, through } => write!(f, "closes the book {book} through {through}"),
 
             Self::Restate(restatement) => restatement.fmt(f),
 

@@ -3,11 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
-    definitions::{Definitions, Move},
+    definitions::{Control, Definitions, Move},
     fields::{Amount, Fields},
     members::Org,
     record::{Record, Revision},
 };
+
+/// The memo assets, whose balances are freezes and limits. That of a limit continues with the limited asset.
+pub(super) const FREEZE: &str = " freeze";
+pub const LIMIT: &str = " limit ";
 
 /// The way of an amount. Without `from` it is issued, and without `to` consumed.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -16,6 +20,9 @@ pub struct Route {
     pub asset: String,
     pub from: Option<String>,
     pub to: Option<String>,
+    /// As it is written, even if that day is closed.
+    pub date: Option<String>,
+    pub is_forced: bool,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -44,14 +51,46 @@ impl Route {
         sides.into_iter().flatten().map(|account| account.as_deref().and_then(Org::of).unwrap_or(keeper)).collect()
     }
 
-    fn overdraws(&self, change: Balance, account: &Account, after: Balance) -> bool {
-        let is_payer = self.from.as_ref() == Some(&account.name);
-        let is_receiver = self.to.as_ref() == Some(&account.name);
-        let takes = (is_payer && (change.posted > 0 || change.reserved > 0)) || (is_receiver && change.posted < 0);
-        let releases = is_payer && change.reserved < 0;
-        self.book == account.book
-            && self.asset == account.asset
-            && ((takes && after.available() < 0) || (releases && after.reserved < 0))
+    /// What a change on it does to the payer, and then to the receiver.
+    pub fn sides(&self, Balance { posted, reserved }: Balance) -> impl Iterator<Item = (Account, Balance)> {
+        let sides = [(&self.from, Balance { posted: -posted, reserved }), (&self.to, Balance { posted, reserved: 0 })];
+        sides.into_iter().filter(|(_, change)| *change != Balance::default()).map(|(name, change)| {
+            let posted = if name.is_some() { change.posted } else { -change.posted };
+            let name = name.clone().unwrap_or_default();
+            (Account { book: self.book.clone(), name, asset: self.asset.clone() }, Balance { posted, ..change })
+        })
+    }
+
+    pub fn is_limit(&self) -> bool {
+        self.asset.starts_with(LIMIT)
+    }
+
+    pub fn is_control(&self) -> bool {
+        self.is_limit() || self.asset == FREEZE
+    }
+
+    pub fn is_issue(&self) -> bool {
+        self.from.is_none() && !self.is_control()
+    }
+
+    pub fn needs_authority(&self) -> bool {
+        self.is_forced || self.is_control()
+    }
+
+    /// Who must agree if it grows.
+    pub fn consenting_payer(&self) -> Option<Org> {
+        Org::of(self.from.as_ref()?).filter(|_| !self.is_forced)
+    }
+
+    /// Who must agree if it is taken back.
+    pub fn receiver(&self) -> Option<Org> {
+        Org::of(self.to.as_ref()?).filter(|_| !self.is_control())
+    }
+}
+
+impl Account {
+    pub fn is_control(&self) -> bool {
+        self.asset.starts_with(LIMIT) || self.asset == FREEZE
     }
 }
 
@@ -67,51 +106,15 @@ impl Balance {
 }
 
 impl Balances {
+    pub fn of(&self, account: &Account) -> Balance {
+        self.0.get(account).copied().unwrap_or_default()
+    }
+
     pub fn apply(&mut self, flows: &Flows) {
-        for (route, &Balance { posted, reserved }) in flows {
-            let mut add = |name: &Option<String>, gain: Amount, reserved: Amount| {
-                let posted = if name.is_some() { gain } else { -gain };
-                let name = name.clone().unwrap_or_default();
-                let account = Account { book: route.book.clone(), name, asset: route.asset.clone() };
-                self.0.entry(account).or_default().add(Balance { posted, reserved });
-            };
-            add(&route.from, -posted, reserved);
-            add(&route.to, posted, 0);
+        for (account, change) in flows.iter().flat_map(|(route, flow)| route.sides(*flow)) {
+            self.0.entry(account).or_default().add(change);
         }
         self.0.retain(|_, balance| *balance != Balance::default());
-    }
-
-    /// An account from which these flows have taken more than was available, or released more than was reserved.
-    pub fn overdraft(&self, flows: &Flows) -> Option<(&Account, &Balance)> {
-        self.0
-            .iter()
-            .find(|(account, after)| flows.iter().any(|(route, change)| route.overdraws(*change, account, **after)))
-    }
-
-    /// An account that has paid itself more than it had, in a transaction with these changes. Its other credits count,
-    /// and its other debits come later. Rules 4 allow this.
-    pub fn uncovered_self_transfer<'a>(&self, changes: impl IntoIterator<Item = &'a Flows>) -> Option<Account> {
-        let changes = Vec::from_iter(changes.into_iter().flatten());
-        let needs_cover =
-            |route: &Route, change: &Balance| route.from == route.to && change.posted > 0.max(-change.reserved);
-        changes.iter().enumerate().filter(|(_, (route, change))| needs_cover(route, change)).find_map(
-            |(position, (own, paid))| {
-                let account = Account { book: own.book.clone(), name: own.from.clone()?, asset: own.asset.clone() };
-                let mut available = self.0.get(&account).copied().unwrap_or_default().available();
-                // Undoes all that came after it.
-                for (other, (route, change)) in changes.iter().enumerate() {
-                    available += match (route.from == own.from, route.to == own.from) {
-                        _ if route.book != own.book || route.asset != own.asset => 0,
-                        (true, true) if !needs_cover(route, change) => change.reserved.max(0),
-                        (true, true) if other > position => change.reserved,
-                        (true, false) => (change.posted + change.reserved).max(0),
-                        (false, true) => (-change.posted).max(0),
-                        _ => 0,
-                    };
-                }
-                (available < paid.posted).then_some(account)
-            },
-        )
     }
 }
 
@@ -138,12 +141,10 @@ impl Record {
         let content = &revision.content;
         let mut moves = Vec::new();
         for rule in &self.type_of(revision).keyed.moves {
-            let Some(list) = &rule.each else {
-                moves.extend(self.stated(rule, content));
-                continue;
-            };
-            let lines = content.0.get(&list[1..]).and_then(|lines| lines.as_array()).into_iter().flatten();
-            moves.extend(lines.filter_map(|line| self.stated(rule, &content.merged(line.as_object()?))));
+            for subject in rule.subjects(content).filter(|subject| rule.applies_to(subject)) {
+                let line = rule.each.as_ref().map(|_| content.merged(subject));
+                moves.extend(self.stated(rule, line.as_ref().unwrap_or(content)));
+            }
         }
         moves
     }
@@ -176,9 +177,23 @@ impl Record {
             Some(source) => Some(Some(content.text(source)?.to_owned())),
             None => Some(None),
         };
-        let asset = read(&rule.asset)?.unwrap_or_else(|| self.name.reference());
-        let route = Route { book: rule.book.clone(), asset, from: read(&rule.from)?, to: read(&rule.to)? };
-        Some((route, content.amount(&rule.amount)?))
+        let asset = match rule.control {
+            None => read(&rule.asset)?.unwrap_or_else(|| self.name.reference()),
+            Some(Control::Limit) => format!("{LIMIT}{}", read(&rule.asset)??),
+            Some(Control::Freeze) => FREEZE.into(),
+        };
+        let route = Route {
+            book: rule.book.clone(),
+            asset,
+            from: read(&rule.from)?,
+            to: read(&rule.to)?,
+            date: read(&rule.date)?,
+            is_forced: rule.forced,
+        };
+        Some(match content.amount(&rule.amount)? {
+            amount @ ..0 if rule.signed => (Route { from: route.to, to: route.from, ..route }, -amount),
+            amount => (route, amount),
+        })
     }
 
     /// What a revision posts and reserves while it is current.
@@ -198,10 +213,21 @@ impl Record {
         flows
     }
 
+    /// Whether it has something that only its own edit, or a release, can end: a reservation or a control.
+    pub fn is_binding(&self) -> bool {
+        self.flows(self.current())
+            .iter()
+            .any(|(route, flow)| flow.reserved > 0 || (route.is_control() && flow.posted > 0))
+    }
+
     /// What its current revision has changed.
     pub fn last_change(&self) -> Flows {
-        let mut flows = self.flows(self.current());
-        for (route, old) in self.previous().map(|previous| self.flows(previous)).unwrap_or_default() {
+        self.change(self.previous(), self.current())
+    }
+
+    pub(super) fn change(&self, before: Option<&Revision>, after: &Revision) -> Flows {
+        let mut flows = self.flows(after);
+        for (route, old) in before.map(|before| self.flows(before)).unwrap_or_default() {
             flows.entry(route).or_default().add(Balance { posted: -old.posted, reserved: -old.reserved });
         }
         flows.retain(|_, change| *change != Balance::default());

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::{
     balances::{Account, Balance, Balances},
-    extract::{ContentName, Effect, Entry, Extract, Receipts, Root, Statement},
+    extract::{ContentName, Effect, Entry, Extract, Receipts, Root, Slot, Statement},
     members::Org,
     record::{Origin, Record, Revision},
 };
@@ -43,6 +43,11 @@ pub struct ListedExtract {
 impl Decisions {
     pub fn of<'a>(&'a self, book: &'a str) -> impl Iterator<Item = &'a Extract> {
         self.extracts.iter().map(Arc::as_ref).filter(move |extract| extract.book == book)
+    }
+
+    /// Whether a false restatement is in force.
+    pub fn is_misstated(&self, book: &str) -> bool {
+        self.of(book).any(|extract| extract.misstatement().is_some())
     }
 
     pub fn entry(&self, id: &str) -> Option<&Arc<Entry>> {
@@ -118,7 +123,7 @@ impl Decisions {
         }
     }
 
-    /// A release frees what is posted as reserved for its record, so a replacement can change it.
+    /// A release ends the reservations and controls that are posted for its record, so a replacement can change it.
     fn recount_releases(&mut self) {
         for position in 0..self.extracts.len() {
             let release = &self.extracts[position];
@@ -127,8 +132,10 @@ impl Decisions {
             for extract in self.extracts.iter().filter(|extract| !extract.is_release) {
                 let entries = extract.entries.iter().filter(|entry| entry.record == released.record);
                 let changes = entries.flat_map(|entry| extract.posted().of(entry));
-                for (account, change) in changes.filter(|(account, _)| release.has(account)) {
-                    truth.add(&released.content.id, account.clone(), Balance { posted: 0, reserved: -change.reserved });
+                for (Slot { account, .. }, change) in changes.filter(|(slot, _)| release.has(&slot.account)) {
+                    for (account, change) in release.undo(account, *change) {
+                        truth.add(&released.content.id, account.into(), change);
+                    }
                 }
             }
             Arc::make_mut(&mut self.extracts[position]).truth = truth;
@@ -156,16 +163,18 @@ impl Decisions {
         let books = record.books();
         books.first()?;
         let entry = Arc::new(Entry::of(position, record)?);
-        let mut changes = Balances::default();
-        changes.apply(&entry.flows);
+
         for extract in &mut self.extracts[self.latest..] {
             if !holders.contains(&extract.organisation) || !books.contains(&extract.book) {
                 continue;
             }
             let extract = Arc::make_mut(extract);
-            for (account, change) in &changes.0 {
-                if extract.has(account) {
-                    extract.truth.add(&entry.content.id, account.clone(), *change);
+            for (route, flow) in &entry.flows {
+                for (account, change) in route.sides(*flow) {
+                    if extract.has(&account) {
+                        let slot = Slot { account, date: entry.origin.value_date(route), is_forced: route.is_forced };
+                        extract.truth.add(&entry.content.id, slot, change);
+                    }
                 }
             }
             extract.truth.assets.extend(extract.asset_of(&entry).cloned());
@@ -176,6 +185,16 @@ impl Decisions {
 }
 
 impl Extract {
+    /// What a release does about a movement of its record. Only the keeper's extract has the total of a control.
+    fn undo(&self, account: &Account, change: Balance) -> Vec<(Account, Balance)> {
+        if !account.is_control() {
+            return vec![(account.clone(), Balance { posted: 0, reserved: -change.reserved })];
+        }
+        let sides = [account.clone(), Account { name: String::new(), ..account.clone() }];
+        let own = sides.into_iter().filter(|side| self.has(side) && !account.name.is_empty());
+        own.map(|side| (side, Balance { posted: -change.posted, reserved: 0 })).collect()
+    }
+
     /// The new asset that it must list for an entry.
     pub fn asset_of<'a>(&self, entry: &'a Entry) -> Option<&'a String> {
         let (book, name) = entry.asset.as_ref()?;
@@ -205,6 +224,7 @@ impl Entry {
                 .copied()
                 .collect(),
             flows: record.last_change(),
+            origin: revision.origin.clone(),
             asset: book.map(|(book, _)| (book.clone(), record.name.reference())),
             is_invalid: has_invalid_move(record, revision),
             is_undefined: earlier.iter().any(|revision| has_invalid_move(record, revision))

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
 use super::{
+    fields::Fields,
     members::{Org, Role},
     policy::Policy,
 };
@@ -17,6 +18,9 @@ pub struct Definitions {
     /// The version of the rules that gives them their meaning.
     #[serde(skip)]
     pub rules: u32,
+    /// The last closed day of each book that has one.
+    #[serde(skip)]
+    pub closed: BTreeMap<String, String>,
     /// The replaced versions of each type, the oldest first.
     #[serde(skip)]
     pub(super) earlier: BTreeMap<String, Vec<RecordType>>,
@@ -29,6 +33,9 @@ pub struct Book {
     pub spend: Role,
     pub assets: Option<String>,
     pub keeper: Option<Org>,
+    pub authority: Option<Policy>,
+    #[serde(default)]
+    pub dated: bool,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -102,7 +109,7 @@ pub struct Privacy {
     pub readers: Vec<Org>,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Move {
     pub book: String,
     pub asset: Option<String>,
@@ -110,6 +117,34 @@ pub struct Move {
     pub to: Option<String>,
     pub amount: String,
     pub each: Option<String>,
+    pub when: Option<Condition>,
+    #[serde(default)]
+    pub signed: bool,
+    pub date: Option<String>,
+    #[serde(default)]
+    pub forced: bool,
+    pub control: Option<Control>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Control {
+    Limit,
+    Freeze,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Condition {
+    #[serde(rename = "has(self.amount)")]
+    HasAmount,
+    #[serde(rename = "has(self.note)")]
+    HasNote,
+    #[serde(rename = "self.kind == 'limit'")]
+    IsLimit,
+    #[serde(rename = "self.kind == 'freeze'")]
+    IsFreeze,
+    #[serde(rename = "self.kind == 'levy'")]
+    IsLevy,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -156,9 +191,58 @@ impl Check {
     }
 }
 
+impl Condition {
+    /// The one that it reads.
+    pub fn field(self) -> &'static str {
+        match self {
+            Self::HasAmount => "amount",
+            Self::HasNote => "note",
+            Self::IsLimit | Self::IsFreeze | Self::IsLevy => "kind",
+        }
+    }
+
+    fn accepts(self, value: &Value) -> bool {
+        match self {
+            Self::HasAmount | Self::HasNote => true,
+            Self::IsLimit => value == "limit",
+            Self::IsFreeze => value == "freeze",
+            Self::IsLevy => value == "levy",
+        }
+    }
+}
+
+impl Move {
+    pub fn needs_authority(&self) -> bool {
+        self.forced || self.control.is_some()
+    }
+
+    /// Its constants and pointers.
+    pub fn sources(&self) -> impl Iterator<Item = &String> {
+        [&self.asset, &self.from, &self.to, &self.date].into_iter().flatten().chain([&self.amount])
+    }
+
+    /// The fields of a record that it may read.
+    pub fn fields(&self) -> impl Iterator<Item = &str> {
+        let pointed = self.sources().chain(&self.each).filter_map(|source| source.strip_prefix('/'));
+        pointed.chain(self.when.filter(|_| self.each.is_none()).map(Condition::field))
+    }
+
+    /// The record, or with `each` its lines.
+    pub fn subjects<'a>(&self, content: &'a Fields) -> impl Iterator<Item = &'a Map<String, Value>> + use<'a> {
+        let lines = self.each.as_ref().and_then(|list| content.0.get(&list[1..])?.as_array());
+        lines.into_iter().flatten().filter_map(Value::as_object).chain(self.each.is_none().then_some(&content.0))
+    }
+
+    pub fn applies_to(&self, subject: &Map<String, Value>) -> bool {
+        self.when.is_none_or(|when| subject.get(when.field()).is_some_and(|value| when.accepts(value)))
+    }
+}
+
 impl Definitions {
     pub fn issuer(&self, book: &str) -> Option<Policy> {
-        Some(self.books.get(book)?.issue.as_ref()?.as_issuer(self.rules))
+        let book = self.books.get(book)?;
+        let substitute = book.authority.as_ref().filter(|_| book.assets.is_none());
+        Some(book.issue.as_ref().or(substitute)?.as_issuer(self.rules))
     }
 
     pub fn keeper_of(&self, record_type: &str) -> Option<Org> {
@@ -169,6 +253,10 @@ impl Definitions {
 impl RecordType {
     pub fn is_suspended(&self) -> bool {
         self.standing.as_deref() == Some("suspended")
+    }
+
+    pub fn needs_authority(&self) -> bool {
+        self.keyed.moves.iter().any(Move::needs_authority)
     }
 
     pub fn steps(&self) -> &[Step] {
@@ -193,7 +281,7 @@ impl RecordType {
         whole["schema"]["properties"] = json!({
             "id": text, "status": text, "from": text, "to": text, "agent": text, "note": text,
             "asset": text, "lot": text, "link": text, "amount": number, "fee": number,
-            "until": {"type": "string", "format": "date"},
+            "until": {"type": "string", "format": "date"}, "day": {"type": "string", "format": "date"}, "kind": text,
             "lines": {"type": "array", "items": {"properties": {"to": text, "amount": number}}},
         });
         // A title stands for all texts that only people read.

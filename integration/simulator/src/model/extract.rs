@@ -11,6 +11,7 @@ use super::{
     balances::{Account, Balance, Flows},
     fields::Amount,
     members::Org,
+    record::Origin,
 };
 
 #[derive(Debug, Clone)]
@@ -45,6 +46,7 @@ pub struct Entry {
     /// Those who held the previous revision, too.
     pub earlier_holders: Vec<Org>,
     pub flows: Flows,
+    pub origin: Arc<Origin>,
     /// The book in which it becomes an asset, and its name there.
     pub asset: Option<(String, String)>,
     /// It moves a negative amount, or names an account of somebody who does not hold it.
@@ -87,8 +89,33 @@ pub struct Receipts(BTreeMap<(Org, String), Amount>);
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Effect {
     /// By the private id of a revision. Nothing in it is zero or empty.
-    pub changes: BTreeMap<String, BTreeMap<Account, Balance>>,
+    pub changes: BTreeMap<String, BTreeMap<Slot, Balance>>,
     pub assets: BTreeSet<String>,
+}
+
+/// Movements offset each other only within one.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Slot {
+    pub account: Account,
+    pub date: Option<String>,
+    pub is_forced: bool,
+}
+
+impl From<Account> for Slot {
+    fn from(account: Account) -> Self {
+        Self { account, date: None, is_forced: false }
+    }
+}
+
+impl Entry {
+    /// Whether its movements show a breach even without the record: they lack the authority, or have a future date.
+    pub fn has_evident_breach(&self) -> bool {
+        let Origin { definitions, signers, .. } = &*self.origin;
+        self.flows.iter().any(|(route, change)| {
+            (route.needs_authority() && !definitions.is_authorised(&route.book, signers))
+                || (change.posted != 0 && self.origin.is_too_early_for(route))
+        })
+    }
 }
 
 impl Extract {
@@ -153,24 +180,31 @@ impl Effect {
             let movement = &line["movement"];
             let account = Account { book: book.into(), name: text(&line["account"]), asset: text(&line["asset"]) };
             let change = Balance { posted: amount(&movement["amount"]), reserved: amount(&movement["reserved"]) };
-            effect.add(&text(&movement["key"]), account, change);
+            let slot = Slot {
+                account,
+                date: movement["date"].as_str().map(String::from),
+                is_forced: movement["forced"] == true,
+            };
+            effect.add(&text(&movement["key"]), slot, change);
         }
         effect
     }
 
-    pub(super) fn add(&mut self, revision: &str, account: Account, change: Balance) {
+    pub(super) fn add(&mut self, revision: &str, slot: Slot, change: Balance) {
         let changes = self.changes.entry(revision.into()).or_default();
-        changes.entry(account).or_default().add(change);
+        changes.entry(slot.clone()).or_default().posted += change.posted;
+        // A reservation has no date.
+        changes.entry(Slot { date: None, ..slot }).or_default().reserved += change.reserved;
         changes.retain(|_, sum| *sum != Balance::default());
         self.changes.retain(|_, changes| !changes.is_empty());
     }
 
-    pub fn of(&self, entry: &Entry) -> impl Iterator<Item = (&Account, &Balance)> + use<'_> {
+    pub fn of(&self, entry: &Entry) -> impl Iterator<Item = (&Slot, &Balance)> + use<'_> {
         self.changes.get(&entry.content.id).into_iter().flatten()
     }
 
     pub fn all(&self) -> impl Iterator<Item = (&Account, &Balance)> {
-        self.changes.values().flatten()
+        self.changes.values().flatten().map(|(slot, change)| (&slot.account, change))
     }
 }
 

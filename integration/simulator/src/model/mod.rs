@@ -2,7 +2,10 @@
 //! predicts nothing, and shares no code with the ledger: it reads JSON, and knows the rules from the manual.
 
 mod agreements;
+mod authority;
 mod balances;
+mod cover;
+mod dates;
 mod decisions;
 mod definitions;
 mod endorsers;
@@ -24,10 +27,15 @@ use std::{
 };
 
 pub use self::{
-    balances::{Account, Balance, Balances, Flows, Route, is_circular},
+    balances::{Account, Balance, Balances, Flows, LIMIT, Route, is_circular},
+    cover::Movement,
+    dates::Turnover,
     decisions::{Decisions, ListedExtract},
-    definitions::{Book, Check, Definitions, KeyRules, Move, Privacy, RecordType, Schema, States, Step, compact},
-    extract::{ContentName, Effect, Entry, Extract, Root, Statement},
+    definitions::{
+        Book, Check, Condition, Control, Definitions, KeyRules, Move, Privacy, RecordType, Schema, States, Step,
+        compact,
+    },
+    extract::{ContentName, Effect, Entry, Extract, Root, Slot, Statement},
     fields::{Amount, Fields},
     inventory::{Inventory, Item, ItemKind, organisations},
     members::{Member, Org, Role},
@@ -53,6 +61,8 @@ pub struct Model {
     pub dishonest: BTreeSet<Org>,
     pub records: Vec<Record>,
     pub balances: Balances,
+    /// What the records say, whatever was restated.
+    pub turnover: Turnover,
     pub decisions: Decisions,
     pub inventory: Inventory,
     /// The number of transactions that took effect.
@@ -85,6 +95,11 @@ impl Model {
     pub fn definitions_since(&self, origin: &Origin) -> impl Iterator<Item = &Definitions> {
         let since = self.replaced.iter().filter(|(_, time)| *time >= origin.signed_millis);
         since.map(|(definitions, _)| &**definitions)
+    }
+
+    /// Those before the last change.
+    pub fn former_definitions(&self) -> &Definitions {
+        self.replaced.last().map_or(&self.definitions, |(definitions, _)| definitions)
     }
 
     /// The oldest rules under which a revision may have been checked.

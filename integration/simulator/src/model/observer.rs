@@ -93,6 +93,9 @@ impl Model {
                 self.issuers.entry(name.clone()).or_default().push(book.issue.clone());
                 self.redefine(time).books.insert(name, book);
             }
+            "close_book" => {
+                self.redefine(time).closed.insert(read(&change["name"])?, read(&change["through"])?);
+            }
             "join" => {
                 let member = read(&change["request"]["organisation"])?;
                 self.hosts.insert(member, read(&change["request"]["host"]).unwrap_or(member));
@@ -160,7 +163,9 @@ impl Model {
             Some(known) => known.revisions.extend(new.revisions),
             None => self.records.push(new),
         }
-        self.balances.apply(&self.records[position].last_change());
+        let flows = self.records[position].last_change();
+        self.balances.apply(&flows);
+        self.turnover.apply(&flows, &self.records[position].current().origin);
         self.decisions.accept(position, &self.records[position]);
         position
     }

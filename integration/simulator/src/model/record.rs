@@ -69,7 +69,9 @@ pub struct Origin {
     pub sequence: usize,
     /// The author first.
     pub signers: Vec<Member>,
+    /// That of its block.
     pub day: String,
+    pub signed_day: String,
     pub signed_millis: u64,
     pub committed_millis: u64,
     /// Those before its block.

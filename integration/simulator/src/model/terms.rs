@@ -4,7 +4,8 @@ use std::{collections::BTreeSet, fmt};
 
 use super::{
     Model,
-    definitions::{Check, Definitions, RecordType, States, Step},
+    balances::Flows,
+    definitions::{Check, Definitions, Move, RecordType, States, Step},
     members::{Org, Role},
     policy::Policy,
     record::{Record, Revision},
@@ -20,6 +21,8 @@ pub enum Breach {
     FixedField,
     Schema,
     Signature,
+    FutureDate,
+    ClosedDate,
     Check(Check),
 }
 
@@ -33,6 +36,8 @@ impl fmt::Display for Breach {
             Self::FixedField => f.write_str("a fixed field changes"),
             Self::Schema => f.write_str("it does not fit the schema"),
             Self::Signature => f.write_str("a signature is missing"),
+            Self::FutureDate => f.write_str("its value date is after tomorrow"),
+            Self::ClosedDate => f.write_str("its value date is closed"),
             Self::Check(check) => write!(f, "it fails the check {}", serde_json::json!(check)["rule"]),
         }
     }
@@ -84,6 +89,10 @@ impl<'a> Transition<'a> {
         self.before.map(|before| before.content.differences(&self.after.content)).unwrap_or_default()
     }
 
+    pub(super) fn change(&self) -> Flows {
+        self.record.change(self.before, self.after)
+    }
+
     pub fn step(&self) -> Option<&'a Step> {
         self.terms.step(self.before?.content.state(), self.after.content.state())
     }
@@ -94,21 +103,23 @@ impl<'a> Transition<'a> {
         !self.is_upgrade() && self.step().is_some_and(|step| self.changes().iter().all(|field| is_of(step, field)))
     }
 
+    /// Whether it is a pure step, and changes no field that a move reads.
+    pub fn is_agreed_step(&self) -> bool {
+        let changes = self.changes();
+        let mut read = self.terms.keyed.moves.iter().flat_map(Move::fields);
+        self.is_pure_step() && !read.any(|field| changes.contains(field))
+    }
+
     /// Whether consent lasts through it.
     pub fn keeps_terms(&self) -> bool {
-        let is_same = |before: &Revision| {
-            before.version == self.after.version && self.record.moves(before) == self.record.moves(self.after)
-        };
-        self.is_pure_step() && self.before.is_some_and(is_same)
+        self.is_agreed_step() && self.before.is_some_and(|before| before.version == self.after.version)
     }
 
     /// The books in which the replaced revision has issued an amount, if their issuers must agree to this one.
     pub fn amended_issues(&self, model: &Model) -> BTreeSet<String> {
-        let is_step =
-            |before: &Revision| self.is_pure_step() && self.record.moves(before) == self.record.moves(self.after);
-        let amended = self.before.filter(|before| self.definitions.keeps_versions() && !is_step(before));
+        let amended = self.before.filter(|_| self.definitions.keeps_versions() && !self.is_agreed_step());
         let flows = amended.into_iter().flat_map(|before| self.record.flows(before));
-        let books = flows.filter(|(route, flow)| route.from.is_none() && flow.posted > 0).map(|(route, _)| route.book);
+        let books = flows.filter(|(route, flow)| route.is_issue() && flow.posted > 0).map(|(route, _)| route.book);
         let can_sign = |issuer: Policy| issuer.is_met(&model.everybody(), &self.after.content);
         books.filter(|book| model.definitions.issuer(book).is_some_and(can_sign)).collect()
     }
@@ -239,11 +250,11 @@ impl<'a> Transition<'a> {
 
     /// Such a line would pay the amount of the whole record.
     fn adds_empty_line(&self) -> bool {
-        let mut lines = self.after.content.0.get("lines").and_then(|lines| lines.as_array()).into_iter().flatten();
-        self.definitions.keeps_versions()
-            && self.terms.keyed.moves.iter().any(|rule| rule.each.is_some() && rule.amount == "/amount")
-            && lines.any(|line| line["amount"].is_null())
-            && self.counts_as_new()
+        let has_empty_line = |rule: &Move| {
+            rule.subjects(&self.after.content).any(|line| rule.applies_to(line) && !line.contains_key("amount"))
+        };
+        let mut of_lines = self.terms.keyed.moves.iter().filter(|rule| rule.each.is_some() && rule.amount == "/amount");
+        self.definitions.keeps_versions() && of_lines.any(has_empty_line) && self.counts_as_new()
     }
 
     /// Whether the type is open for it today.
@@ -266,6 +277,7 @@ impl<'a> Transition<'a> {
 
     pub fn check(&self, model: &Model) -> Result<(), Breach> {
         self.check_admission()?;
+        self.check_dates(self.definitions)?;
         self.check_terms(model)
     }
 
@@ -295,7 +307,8 @@ impl<'a> Transition<'a> {
             both.all(|revision| policy.is_met(&self.after.origin.signers, &revision.content))
         };
         // An organisation can have signed before it was removed.
-        if !(is_met(self.policy(model)) || (self.is_stranded(model) && is_met(self.stated_policy()))) {
+        let is_signed = is_met(self.policy(model)) || (self.is_stranded(model) && is_met(self.stated_policy()));
+        if !is_signed && !self.is_cancelled_by_authority() {
             return Err(Breach::Signature);
         }
         // An upgrade ends the old terms, so they must allow a cancellation.

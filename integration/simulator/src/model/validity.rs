@@ -5,9 +5,9 @@ use serde_json::Value;
 
 use super::{
     Model,
-    definitions::{Book, Move, RecordType},
+    definitions::{Book, Control, Definitions, Move, RecordType},
     fields::Fields,
-    members::Org,
+    members::{Org, Role},
     record::{Record, RecordName},
 };
 
@@ -139,7 +139,9 @@ impl Model {
             && self.edited(edit, author).is_some_and(|name| {
                 let version = edit["consent"]["after"]["terms"].as_u64().unwrap_or_default();
                 let rules = &self.definitions.version(&name.record_type, version).keyed;
-                rules.moves.iter().any(|rule| rule.asset.as_deref() == Some("/lot"))
+                let fields = Fields::deserialize(content).unwrap_or_default();
+                let applies = |rule: &Move| rule.subjects(&fields).any(|subject| rule.applies_to(subject));
+                rules.moves.iter().any(|rule| rule.asset.as_deref() == Some("/lot") && applies(rule))
                     && rules.references.get("lot") == Some(&name.record_type)
                     && content["lot"] == spell(&name)
             })
@@ -159,7 +161,9 @@ impl Model {
         let comes_later =
             |field: &str| record_type.steps().iter().any(|step| step.fields.iter().any(|own| own == field));
         let is_missing = |field: &str| content.is_object() && (content[field].is_null() || content[field] == "");
-        let sources = moves.iter().filter(|rule| rule.each.is_none()).flat_map(sources);
+        let applies =
+            |rule: &&Move| rule.each.is_none() && content.as_object().is_some_and(|fields| rule.applies_to(fields));
+        let sources = moves.iter().filter(applies).flat_map(Move::sources);
         let mut read = sources.filter_map(|source| source.strip_prefix('/'));
         first([
             (is_new && current.keyed.private.is_some(), "a private type gets a public record"),
@@ -219,17 +223,20 @@ impl Model {
         let before = self.definitions.books.get(name).unwrap_or(&book);
         let is_new_issuer = self.definitions.books.get(name).is_none_or(|before| before.issue != book.issue);
         let asset_type = book.assets.as_ref().and_then(|assets| self.definitions.types.get(assets));
+        let handed_over = Book { issue: book.issue.clone(), authority: book.authority.clone(), ..before.clone() };
+        let needs_issuer = (book.assets.is_none() && book.authority.is_none()) || before.issue.is_some();
         first([
             (book.decimals > 18, "it has too many decimals"),
             (self.definitions.keeps_versions() && before.issue.is_none() && book.issue.is_some(), "it gains an issuer"),
             (is_new_issuer && book.issue.iter().any(|issue| issue.as_issuer(self.rules) != *issue), "a node issues"),
-            (Book { issue: book.issue.clone(), ..before.clone() } != book, "more than its issuer changes"),
-            (book.issue.is_none() && (book.assets.is_none() || before.issue.is_some()), "anybody could issue"),
+            (handed_over != book, "more than its issuer and its authority change"),
+            (book.issue.is_none() && needs_issuer, "anybody could issue"),
             (
                 asset_type.is_some_and(|assets| assets.keyed.moves.iter().all(|rule| rule.book != name)),
                 "nothing issues it",
             ),
         ])
+        .or(self.definitions.flaw_of_book_options(name, &book))
     }
 
     fn flaw_of_type(&self, change: &Value) -> Flaw {
@@ -262,19 +269,48 @@ impl Model {
         let holders = rules.private.as_ref().map_or(&[][..], |privacy| &privacy.holders);
         let has_default_policies = record_type.policy.is_none() && rules.amend.is_none();
         let is_open = has_default_policies && !rules.fixed.contains(&"amount".into());
+        let is_payment = rule.control.is_none();
+        let issues_record = is_payment && rule.from.is_none() && book.assets.is_some();
         first([
             (rule.from.is_none() && rule.to.is_none(), "a move has no account"),
-            (rules.states.is_some() && sources(rule).any(|source| source == "/status"), "a move reads the state"),
+            (rules.states.is_some() && rule.sources().any(|source| source == "/status"), "a move reads the state"),
             (book.keeper.is_some() != rules.private.is_some(), "only one of type and book is private"),
             (book.keeper.is_some_and(|keeper| !holders.contains(&keeper.to_string())), "its keeper is no holder"),
             (self.definitions.books.get(&rules.moves[0].book)?.keeper != book.keeper, "it has two keepers"),
-            (rule.asset.is_none() && book.assets.as_deref() != Some(name), "a move has no asset"),
-            (rule.asset.is_some() && book.assets.is_some() && rule.from.is_none(), "it issues another record"),
-            (rule.from.is_none() && book.issue.is_none() && is_open, "an owner could issue more"),
+            (is_payment && rule.asset.is_none() && book.assets.as_deref() != Some(name), "a move has no asset"),
+            (rule.asset.is_some() && issues_record, "it issues another record"),
+            (issues_record && book.issue.is_none() && (is_open || rule.when.is_some()), "an owner could issue more"),
+        ])
+        .or(flaw_of_move_options(rule, book, self.rules))
+    }
+}
+
+impl Definitions {
+    /// For a book that is set under these definitions.
+    pub fn flaw_of_book_options(&self, name: &str, book: &Book) -> Flaw {
+        let before = self.books.get(name).unwrap_or(book);
+        let people = Vec::from_iter(book.authority.iter().flat_map(|policy| policy.members(&Fields::default())));
+        let is_outside = |keeper: Org| people.iter().any(|person| person.organisation != keeper);
+        first([
+            (self.rules < 5 && (book.authority.is_some() || book.dated), "its rules have no authority or dates"),
+            (before.authority.is_some() != book.authority.is_some(), "it gains or loses an authority"),
+            (before.dated != book.dated, "it gains or loses dates"),
+            (people.iter().any(|person| person.role == Role::Peer), "a node is its authority"),
+            (book.keeper.is_some_and(is_outside), "its authority is not its keeper"),
         ])
     }
 }
 
-fn sources(rule: &Move) -> impl Iterator<Item = &String> {
-    [&rule.asset, &rule.from, &rule.to].into_iter().flatten().chain([&rule.amount])
+fn flaw_of_move_options(rule: &Move, book: &Book, rules: u32) -> Flaw {
+    let has_payment_option = rule.signed || rule.forced || rule.date.is_some();
+    let is_one_sided = rule.from.is_none() || rule.to.is_none();
+    first([
+        (rules < 5 && (has_payment_option || rule.when.is_some()), "its rules lack an option of a move"),
+        (rule.needs_authority() && book.authority.is_none(), "its book has no authority"),
+        (rule.date.is_some() && !book.dated, "its book has no dates"),
+        (rule.forced && (rule.from.is_none() || rule.signed), "a forced move has no certain payer"),
+        (rule.control.is_some() && (rule.from.is_some() || has_payment_option), "a control is a payment"),
+        (book.assets.is_some() && rule.control == Some(Control::Limit), "it gives credit in records"),
+        (book.assets.is_some() && rule.signed && is_one_sided, "a negative amount issues a record"),
+    ])
 }

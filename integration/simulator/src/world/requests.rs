@@ -53,13 +53,13 @@ impl World {
                 let pending = AcceptRecordType::pending(name.clone(), author.organisation.name(), privacy);
                 change("accept_record_type", json!(pending.ok_or_else(|| absent("addition"))?))?
             }
-            Request::SetIssuer { book: name, issue } => {
-                let book = model.definitions.books.get(name).ok_or_else(|| absent("book"))?;
-                let mut set = compact(&Book { issue: Some(issue.clone()), ..book.clone() });
-                set["name"] = json!(name);
-                set["revision"] = json!(registry.books[&convert::<Name>(name)?].revision);
-                change("set_book", set)?
+            Request::SetIssuer { book, issue } => {
+                self.change_book(book, model, |book| book.issue = Some(issue.clone()))?
             }
+            Request::SetAuthority { book, authority } => {
+                self.change_book(book, model, |book| book.authority.clone_from(authority))?
+            }
+            Request::CloseBook { book, through } => change("close_book", json!({"name": book, "through": through}))?,
 
             Request::Restate(restatement) => return self.restate(author, restatement, model),
 
@@ -81,6 +81,15 @@ impl World {
             }
         };
         Ok(operation.into())
+    }
+
+    fn change_book(&self, name: &str, model: &Model, alter: impl FnOnce(&mut Book)) -> Result<Operation> {
+        let mut book = model.definitions.books.get(name).ok_or_else(|| absent("book"))?.clone();
+        alter(&mut book);
+        let mut set = compact(&book);
+        set["name"] = json!(name);
+        set["revision"] = json!(self.network.chain.registry.books[&convert::<Name>(name)?].revision);
+        change("set_book", set)
     }
 
     fn join(&mut self, host: Org, model: &Model) -> Result<Join> {

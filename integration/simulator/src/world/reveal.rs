@@ -28,6 +28,7 @@ impl World {
             sequence,
             signers: transaction.signed_by().filter_map(Member::of).collect(),
             day: rfc3339(time)[..10].into(),
+            signed_day: rfc3339(transaction.created)[..10].into(),
             signed_millis: transaction.created.millis(),
             committed_millis: time.millis(),
             definitions: definitions.clone(),

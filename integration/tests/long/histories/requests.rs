@@ -39,7 +39,12 @@ pub fn command(network: &RealNetwork, transaction: &Transaction, model: &Model, 
             format!("private purge {}", ids.real(&custody.id).unwrap())
         }
         Request::Custody(request) => custody(network, request, model, ids),
-        Request::Attach(_) | Request::Upgrade(_) | Request::CreateUnder { .. } | Request::Restate(_) => {
+        Request::Attach(_)
+        | Request::Upgrade(_)
+        | Request::CreateUnder { .. }
+        | Request::Restate(_)
+        | Request::SetAuthority { .. }
+        | Request::CloseBook { .. } => {
             unreachable!("the selection leaves it out")
         }
     };

@@ -21,6 +21,10 @@ use crate::rehearsal::{Rehearsal, is_for_this_network, signers_of};
 /// Of so many edits, one is taken. The rest would cost the time that rarer actions need.
 const EDITS_FOR_ONE: u64 = 2;
 
+/// They need another clock, a dishonest program, or actions that follow each other within a block.
+const LEFT_OUT: [Feature; 5] =
+    [Feature::Authority, Feature::Deadlines, Feature::Dishonesty, Feature::Races, Feature::ValueDates];
+
 pub struct Selection {
     generator: Generator,
     edits: u64,
@@ -29,9 +33,7 @@ pub struct Selection {
 impl Selection {
     pub fn new(seed: u64) -> Self {
         let mut generator = Generator::new(seed, None);
-        generator
-            .features
-            .retain(|feature| ![Feature::Deadlines, Feature::Dishonesty, Feature::Races].contains(feature));
+        generator.features.retain(|feature| !LEFT_OUT.contains(feature));
         // Real disks are what this test adds.
         generator.features.extend([Feature::Losses, Feature::Privacy]);
         Self { generator, edits: 0 }
@@ -149,7 +151,10 @@ fn has_command(Transaction { author, request, timing, .. }: &Transaction, world:
         // For the commands, a name that is taken makes it a change.
         Request::AddBook { name, .. } => !model.definitions.books.contains_key(name),
         Request::AddType { name, .. } => !model.definitions.types.contains_key(name),
-        Request::Upgrade(_) | Request::CreateUnder { .. } => false,
+        Request::Upgrade(_)
+        | Request::CreateUnder { .. }
+        | Request::SetAuthority { .. }
+        | Request::CloseBook { .. } => false,
         // The sandbox does not replicate files.
         Request::Attach(_) => false,
         Request::Custody(CustodyRequest::Memo { holders, .. }) => is_now && holders.contains(&author.organisation),

@@ -14,6 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use minidlt_protocol::{bookkeeping::Difference, rows::Objection, state::ExecutionResult, transaction};
 use minidlt_sandbox::Result;
 
+pub use self::service::check_netting;
 use self::{
     auditor::Auditor,
     findings::Findings,
@@ -178,13 +179,18 @@ impl Accountability {
         Some(finding)
     }
 
-    /// Without a lie, only a restatement can be at fault: it is false, or it shows that a wrong balance was spent.
+    /// Without a lie or an evident breach, only a restatement can be at fault: it is false, or it shows that a
+    /// wrong balance was spent.
     fn check_accusation(&self, auditor: &Auditor<'_>, difference: &Difference) -> Option<Violation> {
         let Auditor { book, model, .. } = *auditor;
+        let mut of_dishonest = model.decisions.of(book).filter(|extract| model.dishonest.contains(&extract.keeper));
+        if of_dishonest.any(|extract| extract.entries.iter().any(|entry| entry.has_evident_breach())) {
+            return None;
+        }
         if !model.decisions.restatements.contains_key(&difference.decision.to_string()) {
             return Some(auditor.violation("an honest keeper is accused", difference));
         }
-        let has_cause = model.decisions.of(book).any(|extract| extract.misstatement().is_some())
+        let has_cause = model.decisions.is_misstated(book)
             || Replay::of(book, model).has_deficit
             || (self.tampered.contains(book) && auditor.first_hidden().is_some_and(|extract| extract.is_release));
         (!has_cause).then(|| auditor.violation("a true or corrected restatement is reported", difference))

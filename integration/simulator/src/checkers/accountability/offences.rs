@@ -1,11 +1,14 @@
 //! The violations in a private book, and which of them an auditor must find.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    mem,
+};
 
 use minidlt_protocol::bookkeeping::SkippedRoots;
 
 use super::auditor::Auditor;
-use crate::model::{Account, Amount, Balance, Effect, Extract, Model, Org, Root};
+use crate::model::{Amount, Balance, Balances, Effect, Extract, Model, Movement, Org, Root, Slot};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Offence {
@@ -14,6 +17,7 @@ pub(super) enum Offence {
     FalseMark,
     FalseRoot,
     Overdraft,
+    FrozenPayer,
     RepeatedAsset,
     FalseReplacement,
     FalseRelease,
@@ -29,6 +33,7 @@ impl Offence {
             Self::FalseMark => "an audit misses a false mark",
             Self::FalseRoot => "an audit misses a false root",
             Self::Overdraft => "an audit misses an overdraft",
+            Self::FrozenPayer => "an audit misses a payment from a frozen account",
             Self::RepeatedAsset => "an audit misses a repeated asset",
             Self::FalseReplacement => "an audit misses a false replacement",
             Self::FalseRelease => "an audit misses a false release",
@@ -48,32 +53,25 @@ impl Offence {
 pub(super) struct Replay {
     /// By the number of the decision, and the owner of the accounts.
     breaches: BTreeMap<(u64, Org), Offence>,
-    /// Whether an available or a reserved amount is ever negative.
+    /// Whether an account ever pays what it must not, or is left beyond its limit.
     pub has_deficit: bool,
+    balances: Balances,
 }
 
 impl Replay {
     pub fn of(book: &str, model: &Model) -> Self {
         let mut replay = Self::default();
-        let mut balances = BTreeMap::<&Account, Balance>::new();
+
         let mut assets = BTreeSet::new();
         for extract in model.decisions.of(book) {
             let place = (extract.number, extract.organisation);
-            for entries in extract.entries.chunk_by(|entry, next| entry.transaction == next.transaction) {
-                let changes = || entries.iter().flat_map(|entry| extract.posted().of(entry));
-                changes().for_each(|(account, change)| balances.entry(account).or_default().add(*change));
-                for (account, change) in changes().filter(|(account, _)| !account.name.is_empty()) {
-                    let after = balances[account];
-                    replay.has_deficit |= after.available() < 0 || after.reserved < 0;
-                    if after.available() < 0 && change.available() < 0 {
-                        replay.breaches.insert(place, Offence::Overdraft);
-                    }
+            for group in netting_groups(extract) {
+                if let Some(offence) = replay.post(&group, model) {
+                    replay.breaches.insert(place, offence);
                 }
             }
             let mut changes = extract.posted().all();
-            if changes.any(|(account, change)| {
-                change.reserved < 0 && balances.get(account).is_some_and(|after| after.reserved < 0)
-            }) {
+            if changes.any(|(account, change)| change.reserved < 0 && replay.balances.of(account).reserved < 0) {
                 replay.breaches.insert(place, Offence::Overdraft);
             }
             if !extract.posted().assets.iter().all(|asset| assets.insert(asset)) {
@@ -82,6 +80,49 @@ impl Replay {
         }
         replay
     }
+
+    fn post(&mut self, group: &[Movement], model: &Model) -> Option<Offence> {
+        let balances = &mut self.balances;
+        for edit in group.chunk_by(|movement, next| movement.edit == next.edit) {
+            for Movement { account, change, .. } in edit {
+                balances.0.entry(account.clone()).or_default().add(*change);
+            }
+            for Movement { account, .. } in edit.iter().filter(|movement| !movement.account.name.is_empty()) {
+                let after = balances.of(account);
+                self.has_deficit |= after.reserved < 0 || after.available() < -balances.limit(account);
+            }
+        }
+        let overdraft = balances.overdraft(group, &model.definitions).map(|_| Offence::Overdraft);
+        let offence = overdraft.or(balances.frozen_payer(group).map(|_| Offence::FrozenPayer));
+        self.has_deficit |= offence.is_some();
+        offence
+    }
+}
+
+/// The movements of an extract, divided where its keeper cannot have netted them.
+fn netting_groups(extract: &Extract) -> Vec<Vec<Movement>> {
+    let mut movements = Vec::new();
+    for (edit, entry) in extract.entries.iter().enumerate() {
+        let mut sums = BTreeMap::<_, Balance>::new();
+        for (slot, change) in extract.posted().of(entry) {
+            sums.entry((&slot.account, slot.is_forced)).or_default().add(*change);
+        }
+        for ((account, is_forced), change) in sums {
+            movements.push(Movement { account: account.clone(), change, edit, is_forced, is_to_itself: false });
+        }
+    }
+    let transaction_of = |movement: &Movement| &extract.entries[movement.edit].transaction;
+    let mut groups = Vec::new();
+    let mut netted = Vec::new();
+    for transaction in movements.chunk_by(|movement, next| transaction_of(movement) == transaction_of(next)) {
+        if extract.rules < 5 || transaction.iter().any(Movement::prevents_netting) {
+            groups.extend([mem::take(&mut netted), transaction.to_vec()]);
+        } else {
+            netted.extend_from_slice(transaction);
+        }
+    }
+    groups.push(netted);
+    groups
 }
 
 impl<'a> Auditor<'a> {
@@ -151,9 +192,12 @@ impl<'a> Auditor<'a> {
             return false;
         }
         let Some(effects) = Option::<Vec<_>>::from_iter(sides.iter().map(|side| self.sees(side))) else { return false };
-        let mut sums = BTreeMap::<&str, Amount>::new();
-        for (account, change) in effects.into_iter().flat_map(Effect::all) {
-            *sums.entry(&account.asset).or_default() +=
+        let mut sums = BTreeMap::<_, Amount>::new();
+        let changes = effects.into_iter().flat_map(|effect| effect.changes.values().flatten());
+        // A control that a release lifts has no other side.
+        let is_lifted = |slot: &Slot| sides[0].is_release && slot.account.is_control();
+        for (Slot { account, date, is_forced }, change) in changes.filter(|(slot, _)| !is_lifted(slot)) {
+            *sums.entry((&account.asset, date, is_forced)).or_default() +=
                 if account.name.is_empty() { -change.posted } else { change.posted };
         }
         sums.values().any(|sum| *sum != 0)

@@ -28,6 +28,8 @@ pub(super) fn check_commit(commit: &Commit, model: &Model) -> Option<Violation> 
         "a restatement is not by an admin of the keeper"
     } else if required.iter().any(|signer| model.is_member(signer.organisation) && !signer.is_among(signers)) {
         "a restatement lacks a signature"
+    } else if book.authority.is_some() && !commit.origin.definitions.is_authorised(name, signers) {
+        "a restatement lacks the authority"
     } else if !commit.extracts.iter().all(|listed| is_replacement(listed, model) || is_release(listed, model)) {
         "a restatement replaces or releases what it must not"
     } else {

@@ -1,10 +1,10 @@
 //! An honest keeper refuses or delays a transaction only for a cause.
 
-use minidlt_protocol::transaction::Transaction;
-use minidlt_sandbox::Result;
+use minidlt_protocol::{netting::GroupLabel, transaction::Transaction};
+use minidlt_sandbox::{CommittedBlock, Result};
 
 use crate::{
-    model::{Entry, ItemKind, Model, Org, Record, is_circular},
+    model::{Entry, ItemKind, Model, Movement, Org, Record, is_circular},
     violation::{Promise::Accountability, Violation},
     world::World,
 };
@@ -32,15 +32,21 @@ impl Forecast {
         Some(Accountability.violation(summary, &self.model.records[self.entries.first()?.record].name))
     }
 
+    fn movements(&self) -> Vec<Movement> {
+        Movement::all(self.entries.iter().map(|entry| &entry.flows), self.model.rules)
+    }
+
     fn breaks_rules(&self) -> bool {
-        let changes = || self.entries.iter().map(|entry| &entry.flows);
-        is_circular(changes(), &self.model.definitions)
-            || (self.model.rules >= 5 && self.model.balances.uncovered_self_transfer(changes()).is_some())
-            || self.entries.iter().any(|entry| {
-                let is_repeated =
-                    entry.asset.is_some() && self.model.record(&self.model.records[entry.record].name).is_none();
-                is_repeated || self.model.balances.overdraft(&entry.flows).is_some()
-            })
+        let model = &self.model;
+        let repeats_asset =
+            |entry: &Entry| entry.asset.is_some() && model.record(&model.records[entry.record].name).is_none();
+        is_circular(self.entries.iter().map(|entry| &entry.flows), &model.definitions)
+            || !model.balances.cover(&self.movements(), &model.definitions)
+            || self.entries.iter().any(repeats_asset)
+    }
+
+    fn shares_record_with(&self, other: &Self) -> bool {
+        self.entries.iter().any(|entry| other.entries.iter().any(|theirs| theirs.record == entry.record))
     }
 
     fn records(&self) -> impl Iterator<Item = &Record> {
@@ -140,9 +146,10 @@ pub(super) fn check_refused(transaction: &Transaction, world: &World, model: &Mo
     for waiting in world.waiting_for(forecast.keeper) {
         if let Some(earlier) = Forecast::of(&waiting, world, model)?
             && !earlier.lacks_contents(world)
+            && !earlier.movements().iter().any(|movement| movement.account.is_control())
             && earlier.needs_blocked_accounts(world)?
             && let Some(later) = Forecast::of(transaction, world, &earlier.model)?
-            && later.entries.iter().all(|entry| earlier.entries.iter().all(|other| other.record != entry.record))
+            && !later.shares_record_with(&earlier)
             && !later.breaks_rules()
             && forecast.model.balances.0.values().all(|balance| balance.reserved >= 0)
         {
@@ -150,6 +157,35 @@ pub(super) fn check_refused(transaction: &Transaction, world: &World, model: &Mo
         }
     }
     Ok(None)
+}
+
+/// For the last block. If its keeper has refused everything in it, that must not be covered as a whole.
+pub fn check_netting(block: &CommittedBlock, world: &World, model: &Model) -> Result<Option<Violation>> {
+    let mut results = block.results.iter().skip(1);
+    let are_refused = results.all(|result| result.details().iter().any(|error| error.code == "refused-by-keeper"));
+    if model.rules < 5 || block.transactions.len() < 3 || !are_refused {
+        return Ok(None);
+    }
+    let mut ring: Option<Forecast> = None;
+    for transaction in &block.transactions[1..] {
+        let alone = Forecast::of(transaction, world, model)?;
+        let in_turn = Forecast::of(transaction, world, ring.as_ref().map_or(model, |ring| &ring.model))?;
+        let Some((alone, mut in_turn)) = alone.zip(in_turn) else { return Ok(None) };
+        let movements = alone.movements();
+        if alone.fails_recheck()
+            || in_turn.fails_recheck()
+            || movements.iter().any(Movement::prevents_netting)
+            || alone.model.balances.excessive_release(&movements).is_some()
+            || ring.as_ref().is_some_and(|ring| ring.shares_record_with(&in_turn))
+        {
+            return Ok(None);
+        }
+        in_turn.entries.extend(ring.into_iter().flat_map(|ring| ring.entries));
+        ring = Some(in_turn);
+    }
+    Ok(ring
+        .filter(|ring| !ring.breaks_rules())
+        .and_then(|ring| ring.violation("an honest keeper refuses a covered ring")))
 }
 
 /// For the last submission, which its keeper has not endorsed for lack of an extract.
@@ -163,18 +199,28 @@ pub(super) fn check_turned_away(world: &World, model: &Model) -> Result<Option<V
     }
 }
 
-/// For a running keeper. A transaction without cover may wait for an earlier one.
+/// For a running keeper. A transaction without cover may wait for an earlier one, and a group for any of its members.
 pub(super) fn check_waiting(keeper: Org, world: &World, model: &Model) -> Result<Option<Violation>> {
     let waiting = world.waiting_for(keeper);
     if waiting.is_empty() || world.network.draft_decision(&keeper.name())?.is_some() {
         return Ok(None);
     }
+    let is_labelled = |transaction: &Transaction| {
+        let content = transaction.private_records().first().and_then(|first| world.network.transcript.get(&first.root));
+        content.is_some_and(|content| GroupLabel::of(content).is_some())
+    };
+    let mut stalled_member = None;
+    let mut has_cause = false;
     for (position, transaction) in waiting.iter().enumerate() {
         let Some(forecast) = Forecast::of(transaction, world, model)? else { continue };
-        let awaits_cover = position > 0 && forecast.breaks_rules();
-        if !awaits_cover && !forecast.lacks_contents(world) && !forecast.needs_blocked_accounts(world)? {
-            return Ok(forecast.violation("an honest keeper stalls"));
+        let stall = forecast.violation("an honest keeper stalls");
+        if forecast.lacks_contents(world) || forecast.needs_blocked_accounts(world)? {
+            has_cause = true;
+        } else if is_labelled(transaction) {
+            stalled_member = stall;
+        } else if position == 0 || !forecast.breaks_rules() {
+            return Ok(stall);
         }
     }
-    Ok(None)
+    Ok(stalled_member.filter(|_| !has_cause))
 }

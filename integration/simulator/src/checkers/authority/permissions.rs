@@ -44,6 +44,10 @@ impl Signatures<'_> {
         if ["set_policy", "set_record_type", "set_book"].contains(&kind) {
             return self.author_has(&["policyinvoker"]).and(self.approve("policies"));
         }
+        // It needs only the authority of its book, which another checker knows.
+        if kind == "close_book" {
+            return Ok(());
+        }
         self.author_has(&["admin"])?;
         let organisation = text(&change["organisation"]);
         match kind {

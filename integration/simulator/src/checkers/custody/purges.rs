@@ -19,7 +19,8 @@ pub struct PurgeConsent {
 
 impl PurgeConsent {
     pub fn note_faults(&mut self, world: &World) {
-        let damaged = world.network.nodes.iter().filter(|(_, node)| node.disk_faults > 0);
+        let damaged =
+            world.network.nodes.iter().filter(|(_, node)| node.disk_faults > 0 || !node.vault.lacking().is_empty());
         self.damaged.extend(damaged.filter_map(|(name, _)| Org::of(name.as_str())));
     }
 
@@ -48,8 +49,8 @@ impl PurgeConsent {
             Some("the author of a purge is no holder")
         } else if meets_policy == Some(false) {
             Some("a purge does not meet its policy")
-        } else if is_first && record.is_some_and(|record| self.is_known_to_reserve(record, model)) {
-            Some("a purge locks a reservation")
+        } else if is_first && record.is_some_and(|record| self.is_known_to_bind(record, model)) {
+            Some("a purge locks a reservation or a control")
         } else {
             None
         };
@@ -72,10 +73,10 @@ impl PurgeConsent {
         violations
     }
 
-    /// Whether an honest holder has seen that it reserves an amount.
-    fn is_known_to_reserve(&self, record: &Record, model: &Model) -> bool {
+    /// Whether an honest holder has seen that it reserves an amount, or sets a control.
+    fn is_known_to_bind(&self, record: &Record, model: &Model) -> bool {
         let is_witness =
             |holder: &Org| *holder != Org::Shop && model.has_honest_node(*holder) && !self.damaged.contains(holder);
-        record.flows(record.current()).values().any(|flow| flow.reserved > 0) && record.holders().iter().any(is_witness)
+        record.is_binding() && record.holders().iter().any(is_witness)
     }
 }

@@ -3,12 +3,12 @@
 //! A history with private books and honest keepers gets a public twin. That must accept all that the history commits,
 //! and refuse all that it refuses, unless private books cannot express the edit. The twin ends when it cannot follow:
 //! at a restatement, at two records with one name, at the upgrade of a legacy record,
-//! at a link that no keeper vouches for, or at a known fault.
+//! at a link that no keeper vouches for, at netted transactions that cannot become one, or at a known fault.
 
 mod private_edit;
 mod twin;
 
-use std::sync::Arc;
+use std::{iter, sync::Arc};
 
 use minidlt_protocol::{
     rows::Objection,
@@ -78,7 +78,12 @@ impl OneMeaning {
 fn follow(twin: &mut Twin, blocks: &[Arc<CommittedBlock>], world: &World, model: &Model) -> Result<Option<Ending>> {
     let chain = &world.network.chain;
     for (position, block) in blocks.iter().enumerate() {
-        for (transaction, _) in block.transactions.iter().zip(&block.results).filter(|(_, result)| result.is_ok()) {
+        let accepted = block.transactions.iter().zip(&block.results).filter(|(_, result)| result.is_ok());
+        let accepted = Vec::from_iter(accepted.map(|(transaction, _)| &***transaction));
+        let mut rest = accepted.iter().copied().peekable();
+        let may_be_netted =
+            block.header.rules.get() >= 5 && accepted.iter().filter(|other| other.needs_decision()).count() > 1;
+        while let Some(transaction) = rest.next() {
             let revised = revised_by(&transaction.id.to_string(), model);
             if transaction.restatement().is_some()
                 || revised.iter().any(|(record, _)| model.record(&record.name).is_none())
@@ -92,8 +97,17 @@ fn follow(twin: &mut Twin, blocks: &[Arc<CommittedBlock>], world: &World, model:
                     world,
                 );
             }
-            match twin.repeat(transaction, &revised, block.header.created) {
+            match twin.repeat(&[transaction], &revised, block.header.created) {
                 Err(Error::Refusal(_)) if !transaction.needs_decision() => return Ok(Some(Ending::CannotFollow)),
+                Err(Error::Refusal(refusal))
+                    if may_be_netted && ["shortfall", "limit-exceeded"].contains(&&*refusal.kind) =>
+                {
+                    let ring =
+                        iter::once(transaction).chain(iter::from_fn(|| rest.next_if(|next| next.needs_decision())));
+                    if !follow_netted(twin, &Vec::from_iter(ring), block, model)? {
+                        return Ok(Some(Ending::CannotFollow));
+                    }
+                }
                 Err(Error::Refusal(refusal))
                     if refusal.detail.ends_with("it changes nothing") && revised.iter().any(upgrades_legacy) =>
                 {
@@ -120,6 +134,18 @@ fn follow(twin: &mut Twin, blocks: &[Arc<CommittedBlock>], world: &World, model:
         }
     }
     Ok(None)
+}
+
+/// A public book nets only within a transaction, whose author owns all new records. Returns whether that is enough.
+fn follow_netted(twin: &mut Twin, ring: &[&Transaction], block: &CommittedBlock, model: &Model) -> Result<bool> {
+    let revised = Vec::from_iter(ring.iter().flat_map(|transaction| revised_by(&transaction.id.to_string(), model)));
+    if revised.iter().any(|(_, revision)| revision.replaces == 0) {
+        return Ok(false);
+    }
+    match twin.repeat(ring, &revised, block.header.created) {
+        Err(Error::Refusal(_)) => Ok(false),
+        other => other.map(|()| true),
+    }
 }
 
 /// A public record has no veto to give up.

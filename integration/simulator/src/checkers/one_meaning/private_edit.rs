@@ -6,7 +6,7 @@ use minidlt_protocol::rows::Objection;
 
 use crate::{
     history::{Request, Row, RowChange, Transaction},
-    model::{Fields, Model, Org, Origin, Record, Revision},
+    model::{Fields, Model, Org, Origin, Record, Revision, Route},
     violation::KnownFault,
 };
 
@@ -79,7 +79,11 @@ impl PrivateEdit {
     fn has_bought_lot(&self, model: &Model) -> bool {
         let content = &self.record.current().content;
         let mut accounts = model.balances.0.keys();
+        let is_sale = |route: &Route| {
+            route.from.as_deref() == content.text("/from") && content.text("/lot") == Some(&route.asset)
+        };
         content.party("/from") == Some(self.author)
+            && self.record.moves(self.record.current()).iter().any(|(route, _)| is_sale(route))
             && accounts.any(|account| {
                 content.text("/from") == Some(&account.name) && content.text("/lot") == Some(&account.asset)
             })

@@ -52,13 +52,19 @@ impl Twin {
         self.source = source.clone();
     }
 
-    /// Commits the revisions of a transaction, at the same time and with the signatures of the same people.
-    pub fn repeat(&mut self, original: &Transaction, revised: &[(&Record, &Revision)], time: Timestamp) -> Result<()> {
+    /// Commits the revisions of some transactions as one, at the same time and with the signatures of the same people.
+    pub fn repeat(
+        &mut self,
+        originals: &[&Transaction],
+        revised: &[(&Record, &Revision)],
+        time: Timestamp,
+    ) -> Result<()> {
         let edits = revised.iter().map(|(record, revision)| self.edit(record, revision)).collect::<Result<_>>()?;
         let network = &mut self.world.network;
         network.now = time;
-        let mut submission = network.sign(&original.author, Operation::revising(edits, vec![]).into())?;
-        network.endorse(&mut submission, &Vec::from_iter(original.signed_by().cloned()))?;
+        let mut submission = network.sign(&originals[0].author, Operation::revising(edits, vec![]).into())?;
+        let signers = originals.iter().flat_map(|original| original.signed_by().cloned());
+        network.endorse(&mut submission, &Vec::from_iter(signers))?;
         let transaction = network.verify(&submission)?;
         network.chain.append(vec![transaction], network.chain.registry.rules, time)?;
         network.result_of(&submission.id)

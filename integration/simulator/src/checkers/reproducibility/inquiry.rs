@@ -3,6 +3,7 @@
 use std::{collections::BTreeSet, fmt::Debug};
 
 use minidlt_protocol::{
+    day::Day,
     keyed::{Moment, RecordId},
     record_proof::RecordProof,
     state::RecordReader as _,
@@ -58,7 +59,11 @@ impl<'a> Inquiry<'a> {
         let flows = self.record.revisions.iter().flat_map(|revision| self.record.flows(revision));
         for (route, _) in flows.filter(|(_, flow)| flow.posted > 0).take(1) {
             for name in [route.from, route.to].map(Option::unwrap_or_default) {
-                self.balance(&Account { book: route.book.clone(), name, asset: route.asset.clone() })?;
+                let account = Account { book: route.book.clone(), name, asset: route.asset.clone() };
+                if !(account.is_control() && account.name.is_empty()) {
+                    self.balance(&account)?;
+                }
+                self.dated_balances(&account, route.date.as_ref().unwrap_or(&self.record.current().origin.day))?;
             }
         }
         Ok(())
@@ -204,27 +209,57 @@ impl<'a> Inquiry<'a> {
     }
 
     fn balance(&mut self, account: &Account) -> Result {
+        let Some(summary) = self.summary(account, Some(Timestamp::from_millis(0)), None)? else { return Ok(()) };
+        let [posted, reserved] = ["balance", "reserved"].map(|part| hundredths(&summary["closing"][part]));
+        same("control", summary["control"].is_string(), account.is_control())?;
+        same(&format!("{account:?}"), Balance { posted, reserved }, self.model.balances.of(account))
+    }
+
+    /// The statements of this day, and of the last closed one.
+    fn dated_balances(&mut self, account: &Account, day: &String) -> Result {
+        let Model { definitions, decisions, turnover, .. } = self.model;
+        if !definitions.is_dated(&account.book) || account.is_control() || decisions.is_misstated(&account.book) {
+            return Ok(());
+        }
+        for day in definitions.closed.get(&account.book).into_iter().chain([day]) {
+            let value_date: Day = day.parse().map_err(unproven)?;
+            let Some(summary) = self.summary(account, Some(value_date.start()), Some(value_date))? else { continue };
+            let days = || turnover.through(account, day);
+            let opening: Amount = days().filter(|(earlier, _)| *earlier < day).map(|(_, amount)| amount).sum();
+            let closing = days().map(|(_, amount)| amount).sum();
+            let shown = ["opening", "closing"].map(|end| hundredths(&summary[end]["balance"]));
+            same(&format!("{account:?} on {day}"), shown, [opening, closing])?;
+            same("value date", &summary["value_date"], &json!(day))?;
+            same("final", &summary["final"], &json!(definitions.is_closed(&account.book, day)))?;
+        }
+        Ok(())
+    }
+
+    /// What the verified proof of a balance says. `None` if no node owes one.
+    fn summary(
+        &mut self,
+        account: &Account,
+        since: Option<Timestamp>,
+        value_date: Option<Day>,
+    ) -> Result<Option<Value>> {
         let book = convert(&account.book).map_err(unproven)?;
-        let since = Some(Timestamp::from_millis(0));
         let span = BalanceSpan { book, account: account.name.clone(), asset: account.asset.clone(), since, at: None };
         let expected = self.model.balances.0.get(account).copied();
         let statement = match self.model.definitions.books[&account.book].keeper {
-            None => StatementSource::public(self.prover()).write(|source| Writer::balance(source, span)),
+            None => StatementSource::public(self.prover()).write(|source| Writer::balance_on(source, span, value_date)),
             Some(keeper) => {
                 let node = self.node_of(Org::of(&account.name).unwrap_or(keeper));
-                let Some(node) = node.filter(|_| !self.model.dishonest.contains(&keeper)) else { return Ok(()) };
-                self.prover().private_balance(node, &keeper.name(), span)
+                let Some(node) = node.filter(|_| !self.model.dishonest.contains(&keeper)) else { return Ok(None) };
+                self.prover().private_balance_on(node, &keeper.name(), span, value_date)
             }
         };
         let statement = match statement {
-            Err(Error::Refusal(objection)) if objection.kind == "blocked" => return Ok(()),
+            Err(Error::Refusal(objection)) if objection.kind == "blocked" => return Ok(None),
             // A payment to oneself is no movement.
-            Err(Error::Refusal(objection)) if objection.kind == "not-found" && expected.is_none() => return Ok(()),
+            Err(Error::Refusal(objection)) if objection.kind == "not-found" && expected.is_none() => return Ok(None),
             other => other.map_err(unproven)?,
         };
-        let shown = self.verify(Proof::Statement(statement))?;
-        let [posted, reserved] = ["balance", "reserved"].map(|part| hundredths(&shown["summary"]["closing"][part]));
-        same(&format!("{account:?}"), Balance { posted, reserved }, expected.unwrap_or_default())
+        Ok(Some(self.verify(Proof::Statement(statement))?["summary"].take()))
     }
 }
 

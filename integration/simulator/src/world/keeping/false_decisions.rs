@@ -3,7 +3,7 @@
 use minidlt_protocol::{
     block::SharedTransaction,
     bookkeeping::{Bookkeeping, DecisionDraft, Extract},
-    books::{Balance, BalanceEntry, BalanceId, BalanceTree, BookTable, Journal, latest},
+    books::{Balance, BalanceEntry, BalanceId, BalanceTree, BookTable, Control, Journal, latest},
     codec,
     decimal::Decimal,
     decision::{Decision, ExtractRoots, balances_key},
@@ -17,7 +17,7 @@ use minidlt_protocol::{
 };
 use minidlt_sandbox::{Error, Result};
 
-use super::inapplicable;
+use super::{EARLY_DAY, inapplicable};
 use crate::{history::Lie, model::Org, world::convert};
 
 pub(super) struct FalseKeeper<'a> {
@@ -89,6 +89,8 @@ impl FalseKeeper<'_> {
                 let movement = &mut pages[find(owner)?].extract.lines[0].movement;
                 movement.amount = movement.amount.checked_add(amount.into()).ok()?;
             }
+            Lie::Backdate(owner) => pages[find(owner)?].extract.lines[0].movement.date = EARLY_DAY.parse().ok(),
+            Lie::Forced(owner) => pages[find(owner)?].extract.lines[0].movement.forced ^= true,
             Lie::NoMovements(owner) => pages[find(owner)?].extract.lines.clear(),
             Lie::UnknownRecord(owner) => pages[find(owner)?].extract.lines[0].movement.key = Hash::ZERO.to_string(),
             Lie::ForeignMovements(owner) => {
@@ -134,15 +136,21 @@ impl FalseKeeper<'_> {
     }
 }
 
-/// Books in which every account is rich, and no record has become an asset yet.
+/// Books in which every account is rich, none is frozen, and no record has become an asset yet.
 struct LenientBooks<'a>(&'a dyn StateReader);
 
 impl StateReader for LenientBooks<'_> {
     fn get(&self, table: Table, key: &[u8]) -> std::result::Result<Option<Vec<u8>>, StateError> {
-        if BalanceId::of_key(key).is_none() {
+        let Some(id) = BalanceId::of_key(key) else {
             return Ok(self.0.get(table, key)?.filter(|_| !key.starts_with(b"asset/")));
-        }
-        let balance = Some(Balance { balance: Decimal::from(1_000_000_u64), reserved: Decimal::from(500_000_u64) });
+        };
+        let balance = Some(match id.control() {
+            // The negative reservation covers the lifting of a freeze.
+            Some(Control::Freeze) => {
+                Balance { balance: Decimal::from(-1_000_i64), reserved: Decimal::from(-2_000_i64) }
+            }
+            _ => Balance { balance: Decimal::from(1_000_000_u64), reserved: Decimal::from(500_000_u64) },
+        });
         let Moment { height, created } = Moment::LATEST;
         let entry = BalanceEntry {
             last: Posting { height, created, digest: Hash::ZERO, balance },

@@ -10,6 +10,9 @@ use minidlt_sandbox::Error;
 
 use crate::model::Org;
 
+/// The value date of what is backdated. Most closings include it.
+const EARLY_DAY: &str = "2029-12-29";
+
 fn inapplicable() -> Error {
     Error::refusal("not-applicable", "there is nothing to falsify in that way")
 }

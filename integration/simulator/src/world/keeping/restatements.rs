@@ -9,10 +9,10 @@ use minidlt_protocol::{
 use minidlt_sandbox::{Chain, Draft, Error, Node, Result};
 use serde_json::json;
 
-use super::{add_or_remove, inapplicable};
+use super::{EARLY_DAY, add_or_remove, inapplicable};
 use crate::{
     history::{Mistake, Restatement, Subject},
-    model::{Amount, Balance, Extract, Flows, Member, Model, Org, Record, RecordName},
+    model::{Amount, Balance, Extract, Flows, Member, Model, Org, Origin, Record, RecordName, Route},
     world::{World, absent, convert},
 };
 
@@ -109,9 +109,9 @@ impl Accountant<'_> {
         for record in stated.into_iter().flat_map(|stated| &mut stated.records) {
             let entry = self.model.decisions.entry(&record.id.to_string()).ok_or_else(|| absent("revision"))?;
             if extract.is_release {
-                record.moves = self.transfers(&release_of(&self.model.records[entry.record]))?;
+                record.moves = self.release_of(&self.model.records[entry.record])?;
             } else if record.lost {
-                record.moves = self.transfers(&entry.flows)?;
+                record.moves = self.transfers(&entry.flows, &entry.origin)?;
                 record.asset = extract.asset_of(entry).cloned();
             }
         }
@@ -128,7 +128,7 @@ impl Accountant<'_> {
         if self.node.bookkeeping(self.chain, |books| books.add_release(sheet, transaction, &id))?.is_err() {
             let stated = json!({
                 "id": id, "type": name.record_type, "revision": record.revisions.len(), "transaction": transaction.id,
-                "lost": false, "moves": self.transfers(&release_of(record))?,
+                "lost": false, "moves": self.release_of(record)?,
             });
             let extract = self
                 .extracts()
@@ -139,15 +139,26 @@ impl Accountant<'_> {
         Ok(())
     }
 
+    fn release_of(&self, record: &Record) -> Result<Vec<Transfer>> {
+        let mut flows = Flows::new();
+        for (route, flow) in record.flows(record.current()) {
+            let is_lifted =
+                route.is_control() && route.to.as_deref().and_then(Org::of) == Some(self.restatement.organisation);
+            let change = Balance { posted: if is_lifted { -flow.posted } else { 0 }, reserved: -flow.reserved };
+            flows.entry(Route { date: None, is_forced: false, ..route }).or_default().add(change);
+        }
+        self.transfers(&flows, &record.current().origin)
+    }
+
     /// Those that change the restated accounts.
-    fn transfers(&self, flows: &Flows) -> Result<Vec<Transfer>> {
+    fn transfers(&self, flows: &Flows, origin: &Origin) -> Result<Vec<Transfer>> {
         let decimal = |amount: Amount| Decimal::from_units(amount.into(), 2).map_err(Error::fault);
         let mut transfers = Vec::new();
         for (route, change) in flows.iter().filter(|(route, _)| route.book == self.restatement.book) {
             if route.owners(*change, self.keeper).contains(&self.restatement.organisation) {
                 transfers.push(Transfer {
-                    date: None,
-                    forced: false,
+                    date: convert(origin.value_date(route).filter(|_| change.posted != 0))?,
+                    forced: route.is_forced,
                     book: convert(&route.book)?,
                     asset: route.asset.clone(),
                     from: route.from.clone(),
@@ -167,6 +178,7 @@ impl Accountant<'_> {
         match mistake {
             Mistake::Amount(amount) => raise(&mut first?.amount, amount)?,
             Mistake::Reserved(amount) => raise(&mut first.filter(|first| first.from.is_some())?.reserved, amount)?,
+            Mistake::Backdate => first.filter(|first| first.from != first.to)?.date = EARLY_DAY.parse().ok(),
             Mistake::Receiver(receiver) => first?.to = Some(receiver.to_string()),
             Mistake::Reader(reader) => add_or_remove(&mut stated.readers, reader),
             Mistake::Target(owner) => {
@@ -182,9 +194,4 @@ impl Accountant<'_> {
         }
         Some(())
     }
-}
-
-fn release_of(record: &Record) -> Flows {
-    let flows = record.flows(record.current()).into_iter();
-    flows.map(|(route, flow)| (route, Balance { posted: 0, reserved: -flow.reserved })).collect()
 }

@@ -74,7 +74,7 @@ impl Transition<'_> {
         }
         for (route, change) in self.change() {
             let Some(date) = route.date.as_ref().filter(|_| change.posted != 0) else { continue };
-            if change.posted > 0 && self.after.origin.is_too_early_for(route) {
+            if change.posted > 0 && self.after.origin.is_too_early_for(&route) {
                 return Err(Breach::FutureDate);
             }
             if definitions.is_closed(&route.book, date) && !self.is_agreed_step() {

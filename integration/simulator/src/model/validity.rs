@@ -124,7 +124,10 @@ impl Model {
                 edit["before"].is_null() && self.consumes_itself(edit, author, |name| name.key.clone()),
                 "it is its own input",
             ),
-            (is_new_trade && has_counterparty && is_unclear, "a counterparty could mean another asset"),
+            (
+                is_new_trade && has_counterparty && is_unclear && self.moves_lot(edit, &name),
+                "a counterparty could mean another asset",
+            ),
         ])
     }
 
@@ -133,16 +136,26 @@ impl Model {
         self.name_of(edit["type"].as_str()?, &Fields::deserialize(&edit["content"]).ok()?, owner)
     }
 
+    fn version_in(&self, edit: &Value, name: &RecordName) -> &RecordType {
+        self.definitions.version(&name.record_type, edit["consent"]["after"]["terms"].as_u64().unwrap_or_default())
+    }
+
+    fn moves_lot(&self, edit: &Value, name: &RecordName) -> bool {
+        let content = Fields::deserialize(&edit["content"]).unwrap_or_default();
+        let mut moves = self.version_in(edit, name).keyed.moves.iter();
+        moves.any(|rule| {
+            rule.asset.as_deref() == Some("/lot")
+                && !rule.forced
+                && rule.subjects(&content).any(|subject| rule.applies_to(subject))
+        })
+    }
+
     fn consumes_itself(&self, edit: &Value, author: Org, spell: fn(&RecordName) -> String) -> bool {
         let content = &edit["content"];
         content["lines"][0].is_object()
             && self.edited(edit, author).is_some_and(|name| {
-                let version = edit["consent"]["after"]["terms"].as_u64().unwrap_or_default();
-                let rules = &self.definitions.version(&name.record_type, version).keyed;
-                let fields = Fields::deserialize(content).unwrap_or_default();
-                let applies = |rule: &Move| rule.subjects(&fields).any(|subject| rule.applies_to(subject));
-                rules.moves.iter().any(|rule| rule.asset.as_deref() == Some("/lot") && applies(rule))
-                    && rules.references.get("lot") == Some(&name.record_type)
+                self.moves_lot(edit, &name)
+                    && self.version_in(edit, &name).keyed.references.get("lot") == Some(&name.record_type)
                     && content["lot"] == spell(&name)
             })
     }

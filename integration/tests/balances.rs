@@ -2,8 +2,8 @@
 //! The scenarios run with public books, and again with private ones.
 
 mod absence;
-mod pilots;
 mod absent_owner;
+mod pilots;
 mod rings;
 
 use std::{fs, thread};

@@ -116,6 +116,11 @@ impl PrivateContent {
         Self { author, seed: Hash::from_bytes(seed), record, attachments: Vec::new() }
     }
 
+    /// Whoever knows it can test guesses of all fields.
+    pub fn seed(&self) -> &Hash {
+        &self.seed
+    }
+
     pub fn with_attachments(self, attachments: Vec<Attachment>) -> Self {
         Self { attachments, ..self }
     }

@@ -7,10 +7,7 @@
 //! random(20) MAGIC(4) group(6) position(1) size(1)
 //! ```
 
-use minidlt_core::{
-    private::PrivateContent,
-    types::{Hash, RulesVersion},
-};
+use minidlt_core::{private::PrivateContent, types::RulesVersion};
 
 /// From these rules on, a keeper nets transactions.
 pub const SINCE: RulesVersion = RulesVersion::FIFTH;
@@ -41,10 +38,7 @@ impl GroupLabel {
     }
 
     pub fn of(content: &PrivateContent) -> Option<Self> {
-        // A content shows its seed only in its encoding.
-        let mut encoded = serde_json::to_value(content).ok()?;
-        let seed: Hash = serde_json::from_value(encoded["seed"].take()).ok()?;
-        let (group, place) = seed.as_bytes()[RANDOM_BYTES..].strip_prefix(MAGIC)?.split_first_chunk()?;
+        let (group, place) = content.seed().as_bytes()[RANDOM_BYTES..].strip_prefix(MAGIC)?.split_first_chunk()?;
         Self::new(*group, place[0].into(), place[1].into())
     }
 

@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 
 use super::progress::{Candidate, Progress, Verdict};
 use crate::{
-    books::{BalanceId, BookTable, ExtractSizes, Journal, Movement, made_of_itself, movements_under},
+    books::{BalanceId, BookTable, ExtractSizes, Journal, Movement, movements_under},
     decimal::Decimal,
     keyed::Moment,
     netting::SINCE,
@@ -44,7 +44,10 @@ impl<'a> NettingSet<'a> {
     pub fn add(&mut self, candidate: Candidate<'a>) {
         let mut sizes = self.sizes.clone();
         let fits = candidate.moved.iter().all(|record| sizes.add(&record.transfers));
-        if fits && !movements(&candidate).any(|(id, movement)| id.prevents_netting(&movement)) {
+        if fits
+            && candidate.inputs.is_empty()
+            && !movements(&candidate).any(|(id, movement)| id.prevents_netting(&movement))
+        {
             self.sizes = sizes;
             self.candidates.push(candidate);
         }
@@ -55,7 +58,7 @@ impl<'a> NettingSet<'a> {
         for _ in 0..NETTING_ATTEMPTS {
             let Some(journal) = self.keep_covered(progress)? else { break };
             let mut accepted = progress.accepted.clone();
-            let mut failed = BTreeSet::from_iter(self.circular_issue(progress));
+            let mut failed = BTreeSet::new();
             for candidate in &self.candidates {
                 // An earlier candidate may have revised the same record.
                 let checked = match progress.rows(candidate.transaction, &accepted)? {
@@ -104,14 +107,6 @@ impl<'a> NettingSet<'a> {
             self.remove(&uncovered.iter().map(|uncovered| sources[uncovered.position]).collect());
         }
         Ok(None)
-    }
-
-    /// A transaction whose new asset pays for its own inputs, through the others.
-    fn circular_issue(&self, progress: &Progress<'_, 'a>) -> Option<Hash> {
-        let records = Vec::from_iter(self.candidates.iter().flat_map(|candidate| &candidate.moved).cloned());
-        let circular = made_of_itself(&records, progress.books.registry)?;
-        let issuer = self.candidates.iter().find(|candidate| candidate.moved.contains(circular))?;
-        Some(issuer.transaction.id)
     }
 
     fn remove(&mut self, transactions: &BTreeSet<Hash>) {

@@ -45,6 +45,7 @@ pub(super) struct Accepted<'a> {
     scrutiny: Option<Scrutiny<'a>>,
     records: Writes,
     assets: BTreeSet<(Name, String)>,
+    inputs: BTreeSet<(Name, String)>,
     sizes: ExtractSizes,
     pub extracts: ExtractReaders<'a>,
 }
@@ -63,6 +64,8 @@ type Blocked<'a> = BTreeMap<&'a Name, BTreeSet<Name>>;
 pub(super) struct Candidate<'a> {
     pub transaction: &'a Transaction,
     pub moved: Vec<RecordTransfers>,
+    /// The [inputs](RecordTransfers::inputs) of its records.
+    pub inputs: Vec<(Name, String)>,
     entries: Vec<Entry<'a>>,
     rows: Vec<StateRow>,
 }
@@ -103,6 +106,7 @@ impl<'a> Accepted<'a> {
         }
         self.records.extend(candidate.rows.iter().cloned());
         self.assets.extend(additions.assets);
+        self.inputs.extend(candidate.inputs.iter().cloned());
         self.sizes = additions.sizes;
         candidate.transaction.add_extracts(&mut self.extracts, registry);
     }
@@ -152,7 +156,9 @@ impl<'b, 'a> Progress<'b, 'a> {
         let must_wait =
             !absent.is_empty() || entries.iter().any(|entry| self.books.needs_blocked(entry, &self.blocked));
         let moved = entries.iter().map(|entry| entry.moved.clone()).collect();
-        let candidate = Candidate { transaction, moved, entries, rows };
+        let inputs = entries.iter().flat_map(|entry| entry.moved.inputs(self.books.registry));
+        let inputs = inputs.map(|(book, asset)| (book.clone(), asset.clone())).collect();
+        let candidate = Candidate { transaction, moved, inputs, entries, rows };
 
         let checked = if must_wait { Err(Verdict::Wait) } else { self.check(&candidate, &self.accepted)? };
         if matches!(checked, Err(Verdict::Wait)) {
@@ -201,6 +207,11 @@ impl<'b, 'a> Progress<'b, 'a> {
         }
 
         let Some(assets) = self.books.new_assets(entries, &earlier.assets)? else { return Ok(Err(Verdict::Refuse)) };
+        // So no decision has records that are made of each other, which an auditor could not tell from netted ones.
+        let mut issued = candidate.moved.iter().flat_map(|record| record.issued_records(self.books.registry));
+        if issued.any(|(book, asset)| earlier.inputs.contains(&(book.clone(), asset.clone()))) {
+            return Ok(Err(Verdict::Postpone));
+        }
         if self.releases_too_much(slice::from_ref(candidate))? {
             return Ok(Err(Verdict::Refuse));
         }

@@ -9,9 +9,10 @@ use super::{
     view::Bookkeeping,
 };
 use crate::{
-    books::{Balance, BalanceId, Movement, OUTSTANDING},
+    books::{Balance, BalanceId, Movement, OUTSTANDING, made_of_itself},
     day::Day,
     decimal::Decimal,
+    netting,
     state::StateError,
     transaction::{ExtractReaders, Transaction},
     types::{Name, RulesVersion},
@@ -35,12 +36,23 @@ impl<'a> Bookkeeping<'a> {
         is_whole: impl Fn(&Name) -> bool,
     ) -> Result<Recount<'a>, StateError> {
         let mut recount = Recount::default();
+        let mut products = Vec::new();
         for transaction in accepted {
             match self.committed_entries(transaction, days, &is_whole, &mut recount.absent) {
-                Ok(entries) => self.add(&mut recount.drafts, (transaction.id, keeper), rules, entries),
+                Ok(entries) => {
+                    let made = entries.iter().filter(|entry| entry.moved.inputs(self.registry).next().is_some());
+                    products.extend(made.map(|entry| (entry.moved.clone(), *transaction)));
+                    self.add(&mut recount.drafts, (transaction.id, keeper), rules, entries);
+                }
                 Err(Obstacle::State(error)) => return Err(error),
                 Err(Obstacle::Invalid) => transaction.add_extracts(&mut recount.invalid, self.registry),
             }
+        }
+        // Netting would cover any amount of records that are made of each other.
+        let records = Vec::from_iter(products.iter().map(|(record, _)| record.clone()));
+        let circular = made_of_itself(&records, self.registry).filter(|_| rules >= netting::SINCE);
+        if let Some((_, transaction)) = products.iter().find(|(record, _)| Some(record) == circular) {
+            transaction.add_extracts(&mut recount.invalid, self.registry);
         }
         Ok(recount)
     }

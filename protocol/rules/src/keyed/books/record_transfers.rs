@@ -16,7 +16,7 @@ use crate::{
 };
 use minidlt_core::{
     decimal::Decimal,
-    types::{Hash, RulesVersion},
+    types::{Hash, Name, RulesVersion},
 };
 
 /// What one edit moved.
@@ -31,6 +31,24 @@ pub struct RecordTransfers {
 }
 
 impl RecordTransfers {
+    /// The assets that are records, and of which it issues more. Each comes with its book.
+    pub fn issued_records(&self, registry: &Registry) -> impl Iterator<Item = (&Name, &String)> {
+        self.of_records(registry).filter(|transfer| transfer.is_issue()).map(|issue| (&issue.book, &issue.asset))
+    }
+
+    /// If it issues such an asset: the others that it pays or consumes.
+    pub fn inputs(&self, registry: &Registry) -> impl Iterator<Item = (&Name, &String)> {
+        let issued = BTreeSet::from_iter(self.issued_records(registry));
+        let payments = self.of_records(registry).filter(|transfer| transfer.from.is_some());
+        let assets = payments.map(|payment| (&payment.book, &payment.asset));
+        assets.filter(move |asset| !issued.is_empty() && !issued.contains(asset))
+    }
+
+    fn of_records(&self, registry: &Registry) -> impl Iterator<Item = &Transfer> {
+        let has_records = |book: &Name| registry.books.get(book).is_some_and(|book| book.assets.is_some());
+        self.transfers.iter().filter(move |transfer| transfer.amount > Decimal::ZERO && has_records(&transfer.book))
+    }
+
     /// The links are those of the record before and after the edit. A private one has none.
     pub fn of(
         (index, edit): (usize, &Edit),
@@ -116,19 +134,14 @@ pub fn movements_under(
 /// A record whose issue is spent on its own inputs, through other records of the transaction. Credits come first, so
 /// such a circle could state any amount.
 pub fn made_of_itself<'a>(records: &'a [RecordTransfers], registry: &Registry) -> Option<&'a RecordTransfers> {
-    let moved = |of: &'a RecordTransfers, is_issue: bool| {
-        let all = of
-            .transfers
-            .iter()
-            .filter(move |it| it.control().is_none() && it.from.is_none() == is_issue && it.amount > Decimal::ZERO);
-        let of_records = all.filter(|it| registry.books.get(&it.book).is_some_and(|book| book.assets.is_some()));
-        of_records.map(|it| (&it.book, &it.asset))
-    };
-    let issuers: BTreeMap<_, usize> =
-        records.iter().enumerate().flat_map(|(at, of)| moved(of, true).map(move |asset| (asset, at))).collect();
+    let issuers: BTreeMap<_, usize> = records
+        .iter()
+        .enumerate()
+        .flat_map(|(at, of)| of.issued_records(registry).map(move |asset| (asset, at)))
+        .collect();
     let (mut inputs, mut users) = (BTreeMap::new(), BTreeMap::<usize, Vec<usize>>::new());
     for &at in issuers.values() {
-        let sources = moved(&records[at], false).filter_map(|asset| issuers.get(&asset).copied());
+        let sources = records[at].inputs(registry).filter_map(|asset| issuers.get(&asset).copied());
         let sources = BTreeSet::from_iter(sources.filter(|source| *source != at));
         sources.iter().for_each(|source| users.entry(*source).or_default().push(at));
         inputs.insert(at, sources);

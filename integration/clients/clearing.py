@@ -23,8 +23,8 @@ class Clearing(unittest.TestCase):
         self.ledgers = [Ledger.open(USERS / name) for name in ("trader", "admin", "admin-Org02", "admin-Org03")]
         for ledger in self.ledgers:
             self.addCleanup(ledger.close)
-        self.centre, self.admin, self.firm, third = self.ledgers
-        self.firms = [self.firm.user, third.user]
+        self.centre, self.admin, self.firm, self.third = self.ledgers
+        self.firms = [self.firm.user, self.third.user]
         book = {"decimals": 2, "keeper": "Org01", "authority": AUTHORITY, "dated": True}
         self.admin.book(BOOK).define(book, endorsers=self.firms)
 
@@ -47,9 +47,11 @@ class Clearing(unittest.TestCase):
         for ledger in self.ledgers:
             next(ledger.blocks(height))
 
-    def charge(self, key: str, payer: str, receiver: str, amount: str, day: date = NOVEMBER) -> None:
+    def charge(self, author: Ledger, key: str, payer: str, receiver: str, amount: str, day: date = NOVEMBER) -> None:
         row = {"id": key, "from": payer, "to": receiver, "amount": amount, "day": day, "status": "agreed"}
-        self.centre.revise([edits.create("charge", row)], endorsers=self.firms)
+        self.catch_up()
+        author.records("charge").load([row])
+        self.catch_up()
 
     def prove(self, **question: object) -> dict:
         self.catch_up()
@@ -64,9 +66,9 @@ class Clearing(unittest.TestCase):
 
         # No charge is covered alone.
         measures.load([{"id": "M-1", "kind": "limit", "firm": "Org02", "amount": 50}])
-        self.charge("C-1", "Org02", "Org03", "120.5")
-        self.charge("C-2", "Org03", "Org01", "100")
-        self.charge("C-3", "Org02", "Org01", "-100")
+        self.charge(self.firm, "C-1", "Org02", "Org03", "120.5")
+        self.charge(self.third, "C-2", "Org03", "Org01", "100")
+        self.charge(self.centre, "C-3", "Org02", "Org01", "-100")
         run = charges.step("settled")
         self.assertEqual((run["stepped"], run["errors"]), (3, []))
         debtor = book.balance("Org02", "EUR")
@@ -84,7 +86,7 @@ class Clearing(unittest.TestCase):
         proven = self.prove(asset="EUR", since="2023-11-01", value_date=NOVEMBER)
         self.assertEqual((proven["final"], proven["closing"]["balance"]), (True, "-20.5"))
 
-        self.charge("C-4", "Org02", "Org03", "1", date(2023, 12, 1))
+        self.charge(self.firm, "C-4", "Org02", "Org03", "1", date(2023, 12, 1))
         self.centre.revise([edits.create("measure", {"id": "M-2", "kind": "freeze", "firm": "Org02"})]).receipt()
         self.assertIs(book.balance("Org02", "EUR")["frozen"], True)
         self.assertIn("Org02 was frozen", self.prove(control="freeze")["says"])

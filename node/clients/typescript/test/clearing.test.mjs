@@ -24,8 +24,15 @@ function define(type, parties, moves, more) {
   return admin.records(type).define({ schema: {}, keyed }, { endorsers });
 }
 
-function charge(id, from, to, amount, day = NOVEMBER) {
-  return centre.revise([edits.create(CHARGE, { id, from, to, amount, day, status: "agreed" })], { endorsers });
+async function catchUp() {
+  const heights = await Promise.all(ledgers.map(async (ledger) => (await ledger.status()).height));
+  await Promise.all(ledgers.map((ledger) => ledger.blocks({ start: Math.max(...heights) }).next()));
+}
+
+async function charge(author, id, from, to, amount, day = NOVEMBER) {
+  await catchUp();
+  await author.records(CHARGE).load([{ id, from, to, amount, day, status: "agreed" }]);
+  await catchUp();
 }
 
 async function prove(question) {
@@ -54,9 +61,9 @@ test("a ring is settled, a month is closed, and a debtor is frozen", async () =>
 
   // No charge is covered alone.
   await measures.load([{ id: "M-1", kind: "limit", firm: "Org02", amount: 50 }]);
-  await charge("C-1", "Org02", "Org03", "120.5");
-  await charge("C-2", "Org03", "Org01", "100");
-  await charge("C-3", "Org02", "Org01", "-100");
+  await charge(firm, "C-1", "Org02", "Org03", "120.5");
+  await charge(third, "C-2", "Org03", "Org01", "100");
+  await charge(centre, "C-3", "Org02", "Org01", "-100");
   const { stepped, errors } = await charges.step("settled");
   assert.deepEqual([stepped, errors], [3, []]);
   const { balance, limit, available } = await book.balance("Org02", "EUR");
@@ -73,7 +80,7 @@ test("a ring is settled, a month is closed, and a debtor is frozen", async () =>
   const proven = await prove(month);
   assert.deepEqual([proven.final, proven.closed_by.through, proven.closing.balance], [true, NOVEMBER, "-20.5"]);
 
-  await charge("C-4", "Org02", "Org03", "1", "2023-12-01");
+  await charge(firm, "C-4", "Org02", "Org03", "1", "2023-12-01");
   await (await centre.revise([edits.create(MEASURE, { id: "M-2", kind: "freeze", firm: "Org02" })])).receipt();
   assert.equal((await book.balance("Org02", "EUR")).frozen, true);
   assert.match((await prove({ control: "freeze" })).says, /Org02 was frozen/);

@@ -30,7 +30,7 @@ export {
   Untrusted,
 } from "./errors.js";
 export type { GapOptions } from "./queries/gaps.js";
-export type { BalancesOptions, Book, MovementsOptions } from "./keyed/book.js";
+export type { BalancesOptions, Book } from "./keyed/book.js";
 export * as edits from "./keyed/edits.js";
 export type { CompareOptions, LoadOptions, LoadReport, Payment, Preview } from "./keyed/load.js";
 export type { Edit, Fields, KeyedRecord } from "./keyed/record.js";

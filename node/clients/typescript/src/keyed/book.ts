@@ -30,15 +30,6 @@ export interface BalancesOptions {
   readonly valueDate?: string | undefined;
 }
 
-export interface MovementsOptions {
-  readonly since?: When;
-  readonly until?: When;
-  /** In a dated book: the last value date. Then `since` is one, too, and the result tells whether it is `final`. */
-  readonly valueDate?: string | undefined;
-  /** The history of the account's credit limit, or of the number of its freezes. For a freeze, the asset is empty. */
-  readonly control?: Control | undefined;
-}
-
 /** One book. Amounts are exact decimal text. */
 export class Book {
   readonly #session: Pick<Session, "user" | "connection" | "send">;
@@ -110,7 +101,14 @@ export class Book {
   async movements(
     account: string | null,
     asset: string,
-    options: MovementsOptions = {},
+    options: {
+      readonly since?: When;
+      readonly until?: When;
+      /** In a dated book: the last value date. Then `since` is one, too, and the result tells whether it is `final`. */
+      readonly valueDate?: string | undefined;
+      /** The history of the account's credit limit, or of the number of its freezes. For a freeze, the asset is empty. */
+      readonly control?: Control | undefined;
+    } = {},
   ): Promise<Omit<api.Movements, "movements" | "next"> & { movements: AsyncGenerator<api.AccountMovement, void> }> {
     const { since, until, valueDate, control } = known(options, {
       since: true,

@@ -177,8 +177,10 @@ impl Generator {
             let definition = self.record_type(moves, readers, definitions).into();
             return self.govern(Request::AddType { name: "measure".into(), definition }, model);
         }
-        let has_limits = model.balances.0.keys().any(|account| account.book == LATE_BOOK);
-        if !has_limits || !self.has(Feature::TypeChanges) || payments.moves.iter().any(|rule| rule.book == LATE_BOOK) {
+        // Some records should still be of the old version.
+        let has_payments = model.records.iter().any(|record| record.name.record_type == "payment");
+        if !has_payments || !self.has(Feature::TypeChanges) || payments.moves.iter().any(|rule| rule.book == LATE_BOOK)
+        {
             return None;
         }
         let moves = self.moves(on_credit, Some(&payment("cash", "EUR")));

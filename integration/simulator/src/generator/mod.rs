@@ -15,6 +15,7 @@ mod late_funds;
 mod lies;
 mod nodes;
 mod parties;
+mod payments;
 mod proofs;
 mod proposals;
 mod recovery;
@@ -53,11 +54,14 @@ const SOURCES: &[(Source, u32, &[Feature])] = &[
     (Generator::overrule, 14, &[Feature::Authority]),
     (Generator::freeze_payer, 6, &[Feature::Authority]),
     (Generator::set_authority, 3, &[Feature::Authority, Feature::BookChanges]),
-    (Generator::introduce_credit, 40, &[Feature::Authority]),
+    (Generator::introduce_credit, 120, &[Feature::Authority]),
     (Generator::close, 10, &[Feature::ValueDates]),
     (Generator::close_before_payment, 14, &[Feature::Authority, Feature::ValueDates]),
     (Generator::pass_day, 6, &[Feature::ValueDates]),
-    (Generator::ring, 18, &[Feature::Races]),
+    (Generator::spend_credit, 20, &[Feature::Authority]),
+    (Generator::pay_on_closed_day, 12, &[Feature::ValueDates]),
+    (Generator::create_ring, 18, &[Feature::Races]),
+    (Generator::settle_ring, 600, &[Feature::Races]),
     //
     (Generator::excess, 5, &[Feature::Privacy]),
     (Generator::inside_forgery, 20, &[Feature::Dishonesty, Feature::Privacy]),

@@ -1,11 +1,9 @@
 //! Rings of debts that no member could pay alone.
 
-use serde_json::json;
-
-use super::Generator;
+use super::{Generator, payments::amount_fields};
 use crate::{
     history::{Action, Request, Row, RowChange, Run, Timing, Transaction},
-    model::{Check, Fields, Model, Org, RecordType, Role},
+    model::{Check, Fields, Model, Org, Role},
     world::World,
 };
 
@@ -17,26 +15,14 @@ pub(super) struct Debt {
 }
 
 impl Generator {
-    /// Creates the records of a ring, or settles the last one. Anything can happen to them in between.
-    pub(super) fn ring(&mut self, _: &World, model: &Model) -> Option<Action> {
-        if self.debts.is_empty() {
-            self.create_ring(model)
-        } else if self.rules >= 5 || self.chance(15) {
-            self.settle_ring(model)
-        } else {
-            None
-        }
-    }
-
-    fn create_ring(&mut self, model: &Model) -> Option<Action> {
+    pub(super) fn create_ring(&mut self, _: &World, model: &Model) -> Option<Action> {
         let name = self.one_of(["payment", "payment", "trade"]);
-        let record_type = model.definitions.types.get(name)?;
+        let record_type = model.definitions.types.get(name).filter(|_| self.debts.is_empty())?;
         let has_states = record_type.keyed.states.is_some();
         if has_states && record_type.step("open", "done").is_none() {
             return None;
         }
-        let (_, Row { change: RowChange::Create(mut common), .. }) = self.creation(name, model)? else { return None };
-        common = common.with("note", format!("ring {}", self.number())).with("fee", 0);
+        let common = self.timely_content(name, model)?.with("note", format!("ring {}", self.number())).with("fee", 0);
         let mut members = Vec::from_iter(model.hosts.keys().copied());
         self.random.shuffle(&mut members);
         members.truncate(self.one_of([2, 3, 3]));
@@ -58,7 +44,10 @@ impl Generator {
     }
 
     /// With a run, with one public transaction, or with one private transaction of each payer.
-    fn settle_ring(&mut self, model: &Model) -> Option<Action> {
+    pub(super) fn settle_ring(&mut self, _: &World, model: &Model) -> Option<Action> {
+        if self.debts.is_empty() || (self.rules < 5 && self.chance(98)) {
+            return None;
+        }
         let debts = std::mem::take(&mut self.debts);
         let records = Option::<Vec<_>>::from_iter(debts.iter().map(|debt| model.record(&debt.settlement.record)))?;
         let record_type = records[0].name.record_type.clone();
@@ -90,13 +79,5 @@ impl Generator {
             let timing = if Some(position) == last { Timing::Now } else { Timing::NextBlock };
             Action::Submit(Transaction { timing, ..Transaction::new(payer.member(Role::Admin), settlement.into()) })
         }))
-    }
-}
-
-fn amount_fields(amount: u32, record_type: &RecordType) -> Fields {
-    if record_type.keyed.moves.iter().any(|rule| rule.each.is_some()) {
-        Fields::default().with("lines", json!([{"amount": amount}]))
-    } else {
-        Fields::default().with("amount", amount)
     }
 }

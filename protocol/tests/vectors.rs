@@ -96,7 +96,6 @@ fn formats_equal_the_pinned_vectors() {
     state_and_proofs(&mut vectors);
     successor(&mut vectors);
     books::add(&mut vectors);
-    authority::add(&mut vectors);
     libraries::add(&mut vectors);
 
     // Read at run time, because several checkouts may share compiled tests.

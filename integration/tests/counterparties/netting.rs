@@ -37,7 +37,7 @@ lot:
 ";
 const RING: [&str; 3] = ["A Baltic Fjord 70", "B Fjord Harbour 70", "C Harbour Baltic 70"];
 
-fn clearing(rules: u32, debts: &[&str]) -> Example {
+pub(super) fn clearing(rules: u32, debts: &[&str]) -> Example {
     let mut example = Example::changed("securities", |genesis| {
         genesis["rules"] = json!(rules);
         genesis["record_types"] = yaml(TYPES);
@@ -143,7 +143,7 @@ fn lots_are_not_made_of_each_other_across_transactions() {
     let mut example = clearing(5, &[]);
     example.accepts("Baltic", "lot {id: K, to: Baltic, uses: [], status: open}");
     example.accepts("Baltic", "lot {id: L, to: Baltic, input: K, uses: [{used: 1}], status: open}");
-    let steps = ["L", "K"].map(|id| step("lot", id));
+    let steps = ["K", "L"].map(|id| step("lot", id));
     assert_eq!(example.clone().decide_together(steps.clone()), [true; 2]);
 
     example.accepts("Baltic", "lot {id: K, input: L, uses: [{used: 1}]}");
@@ -171,4 +171,13 @@ fn keeper_awaits_the_rest_of_a_group_for_a_while_and_nothing_else() {
     let report = example.run_steps(None).expect("a report");
     assert_eq!(json!([report["stepped"], report["errors"]]), json!([0, []]));
     example.assert_sound_and_empty();
+}
+
+#[test]
+fn many_uncovered_payments_of_one_account_do_not_stop_a_ring() {
+    let edits: [_; 23] = std::array::from_fn(|number| {
+        let uncovered = format!("X{number} Larkspur Meridian 1");
+        debt(RING.get(number).copied().unwrap_or(&uncovered), "settled")
+    });
+    assert_eq!(clearing(5, &[]).decide_together(edits), std::array::from_fn(|number| number < RING.len()));
 }

@@ -105,9 +105,9 @@ impl WaitingGroups {
         self.held.contains(transaction)
     }
 
-    /// Whether a transaction is known to have no label. If all are, no update is needed.
+    /// Whether a transaction is known to have no label, and no content is unread. If all are, no update is needed.
     pub fn is_unlabelled(&self, transaction: &Hash) -> bool {
-        self.arrivals.get(transaction).is_some_and(|arrival| arrival.label.is_none())
+        self.unread.is_empty() && self.arrivals.get(transaction).is_some_and(|arrival| arrival.label.is_none())
     }
 
     pub(super) fn is_unread(&self, content: &ContentId) -> bool {

@@ -95,7 +95,7 @@ impl<'a> NettingSet<'a> {
         }
         let table = BookTable::at(progress.books.books, Moment::LATEST);
         let mut journal = progress.journal.clone();
-        for _ in 0..NETTING_PASSES {
+        for pass in 0..NETTING_PASSES {
             let mut all = Vec::from_iter(self.candidates.iter().flat_map(movements));
             // With credits first, the journal names the first payment that exceeds all that its account gets.
             all.sort_by_key(|(_, movement)| movement.change().available() < Decimal::ZERO);
@@ -105,6 +105,13 @@ impl<'a> NettingSet<'a> {
                 return Ok((!self.candidates.is_empty()).then_some(journal));
             }
             self.remove(&uncovered.iter().map(|uncovered| sources[uncovered.position]).collect());
+            // Otherwise one account with many uncovered payments would use up the passes of all others.
+            if pass >= NETTING_PASSES / 2 {
+                let short = BTreeSet::from_iter(uncovered.iter().map(|uncovered| &uncovered.id));
+                let draws =
+                    |(id, movement): (BalanceId, Movement)| short.contains(&id) && movement.amount < movement.reserved;
+                self.candidates.retain(|candidate| !movements(candidate).any(draws));
+            }
         }
         Ok(None)
     }

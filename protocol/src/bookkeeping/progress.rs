@@ -17,6 +17,7 @@ use crate::{
     decimal::Decimal,
     decision::MAX_EXTRACTS,
     keyed::{Moment, Origin, RecordId},
+    netting,
     private::PrivateRecord,
     registry::Registry,
     restatement::Restatement,
@@ -209,7 +210,9 @@ impl<'b, 'a> Progress<'b, 'a> {
         let Some(assets) = self.books.new_assets(entries, &earlier.assets)? else { return Ok(Err(Verdict::Refuse)) };
         // So no decision has records that are made of each other, which an auditor could not tell from netted ones.
         let mut issued = candidate.moved.iter().flat_map(|record| record.issued_records(self.books.registry));
-        if issued.any(|(book, asset)| earlier.inputs.contains(&(book.clone(), asset.clone()))) {
+        if self.books.registry.rules >= netting::SINCE
+            && issued.any(|(book, asset)| earlier.inputs.contains(&(book.clone(), asset.clone())))
+        {
             return Ok(Err(Verdict::Postpone));
         }
         if self.releases_too_much(slice::from_ref(candidate))? {

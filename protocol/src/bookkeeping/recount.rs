@@ -9,7 +9,7 @@ use super::{
     view::Bookkeeping,
 };
 use crate::{
-    books::{Balance, BalanceId, Movement, OUTSTANDING, made_of_itself},
+    books::{Balance, BalanceId, Movement, OUTSTANDING},
     day::Day,
     decimal::Decimal,
     netting,
@@ -36,23 +36,22 @@ impl<'a> Bookkeeping<'a> {
         is_whole: impl Fn(&Name) -> bool,
     ) -> Result<Recount<'a>, StateError> {
         let mut recount = Recount::default();
-        let mut products = Vec::new();
+        let mut inputs = BTreeSet::new();
         for transaction in accepted {
             match self.committed_entries(transaction, days, &is_whole, &mut recount.absent) {
                 Ok(entries) => {
-                    let made = entries.iter().filter(|entry| entry.moved.inputs(self.registry).next().is_some());
-                    products.extend(made.map(|entry| (entry.moved.clone(), *transaction)));
+                    // Netting would cover any amount of records that are made of each other.
+                    let owned = |(book, asset): (&Name, &String)| (book.clone(), asset.clone());
+                    let issued = entries.iter().flat_map(|entry| entry.moved.issued_records(self.registry));
+                    if issued.map(owned).any(|asset| inputs.contains(&asset)) && rules >= netting::SINCE {
+                        transaction.add_extracts(&mut recount.invalid, self.registry);
+                    }
+                    inputs.extend(entries.iter().flat_map(|entry| entry.moved.inputs(self.registry)).map(owned));
                     self.add(&mut recount.drafts, (transaction.id, keeper), rules, entries);
                 }
                 Err(Obstacle::State(error)) => return Err(error),
                 Err(Obstacle::Invalid) => transaction.add_extracts(&mut recount.invalid, self.registry),
             }
-        }
-        // Netting would cover any amount of records that are made of each other.
-        let records = Vec::from_iter(products.iter().map(|(record, _)| record.clone()));
-        let circular = made_of_itself(&records, self.registry).filter(|_| rules >= netting::SINCE);
-        if let Some((_, transaction)) = products.iter().find(|(record, _)| Some(record) == circular) {
-            transaction.add_extracts(&mut recount.invalid, self.registry);
         }
         Ok(recount)
     }

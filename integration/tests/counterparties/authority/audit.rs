@@ -173,3 +173,19 @@ fn honest_keeper_is_judged_by_the_closings_of_its_time() {
         }
     }
 }
+
+#[test]
+fn keeper_that_nets_lots_made_of_each_other_is_reported() {
+    let mut market = super::super::netting::clearing(5, &[]);
+    market.accepts("Baltic", "lot {id: K, to: Baltic, uses: [], status: open}");
+    market.accepts("Baltic", "lot {id: L, to: Baltic, input: K, uses: [{used: 1}], status: open}");
+    market.accepts("Baltic", "lot {id: K, input: L, uses: [{used: 1}]}");
+    for lot in ["K", "L"] {
+        market.endorsed(KEEPER, &format!("lot {{id: {lot}, status: settled}}"));
+    }
+    let mut forgetful = Registry::clone(&market.network.chain.registry);
+    forgetful.books.get_mut(&name("goods")).expect("a book").assets = None;
+    market.decide_leniently(&forgetful);
+    let audit = market.books_at("Regulator", |books| books.audit(&name("goods"))).expect("books");
+    assert_eq!(audit.difference.map(|difference| difference.kind), Some(DifferenceKind::Rules));
+}

@@ -160,6 +160,12 @@ impl BalanceSummary {
                 "The book is private: its keeper {keeper} vouches for this balance. Movements name their records by \
                  private ids."
             ));
+            if self.dated().is_some_and(|dated| dated.is_final) {
+                caveats.push(
+                    "If its keeper has restated lost movements, this file cannot show that their sum is the same."
+                        .into(),
+                );
+            }
         }
         if self.control() == Some(Control::Freeze) {
             caveats.push(

@@ -6,7 +6,11 @@
 //!
 //! `integration/test.sh long limits` tries each limit from outside.
 
+mod long_reads;
+
 use std::time::Duration;
+
+pub use self::long_reads::*;
 
 use minidlt_protocol::{
     contract::{FUEL_PER_KEPT_BYTE, MAX_FUEL_PER_BLOCK},
@@ -116,10 +120,6 @@ pub const PAGE_BLOCKS: u64 = 100;
 pub const DEFAULT_PAGE_BLOCKS: u64 = 20;
 /// A page of blocks, transactions or keys ends when it reaches this size.
 pub const PAGE_BYTES: usize = 8 << 20;
-/// Most private contents that an archive asks for at once. Beyond it: 400.
-pub const ARCHIVED_CONTENTS: usize = 500;
-/// The part of an attachment that a node encrypts for an archive at once.
-pub const ARCHIVED_PART_BYTES: u64 = 4 << 20;
 /// Most changes in a page of an entry's history. A larger `limit` gets 400.
 pub const PAGE_CHANGES: usize = 20;
 /// Transactions and private records that are shown at the same time, each by itself. Shared. Others wait for their
@@ -146,13 +146,9 @@ pub const PAGE_REVISIONS: usize = 100;
 pub const PAGE_BALANCES: usize = 1_000;
 /// Most balances that are read for one page. Then it ends early, with `next`.
 pub const SCANNED_BALANCES: usize = 5_000;
-/// Most movements that are read for one page by value date. Then it ends early, with `next`.
-pub const SCANNED_MOVEMENTS: usize = 100_000;
 /// Most keyed records in a page; by default [`DEFAULT_PAGE_RECORDS`]. A larger `limit` gets 400.
 pub const PAGE_RECORDS: usize = 1_000;
 pub const DEFAULT_PAGE_RECORDS: usize = 100;
-/// Most entries in a page of the private contents that a node has or lacks.
-pub const PAGE_CONTENTS: usize = 2_000;
 /// Most proposals in a page. A larger `limit` gets 400.
 pub const LISTED_PROPOSALS: usize = 1_024;
 /// Most links in a page; by default [`DEFAULT_PAGE_LINKS`]. A larger `limit` gets 400.

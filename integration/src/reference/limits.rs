@@ -12,15 +12,16 @@ use super::{
 const MARK: &str = "Limit: ";
 
 /// The title of each part, the file whose comment opens it, and its folders.
-const PARTS: [(&str, &str, &[&str]); 3] = [
+const PARTS: [(&str, &str, &[&str]); 4] = [
     ("Protocol", "protocol/core/src/limits.rs", &["protocol/"]),
+    ("Long reads", "actors/wire/src/limits/long_reads.rs", &["actors/wire/src/limits/"]),
     ("API", "actors/wire/src/limits.rs", &["actors/wire/", "actors/api/", "actors/services/src/logins/"]),
     ("Node", "actors/services/src/quota.rs", &["actors/src/", "actors/services/", "actors/storage/"]),
 ];
 
 pub fn page(code: &Code) -> String {
     let mut page =
-        "# Limits\n\nThe limits of [the protocol](#protocol), of [the API](#api) and of [a node](#node). An operator \
+        "# Limits\n\nThe limits of [the protocol](#protocol), of [long reads](#long-reads), of [the API](#api) and of [a node](#node). An operator \
                     can change only those that are [settings](settings.md). What is refused or dropped is \
                     [counted](metrics.md).\n"
             .to_owned();

@@ -90,9 +90,7 @@ const LIMITS: &[(&str, Trial)] = &[
     ("PAGE_RECORDS", Quick(|site| site.refuses("/v1/records/lot?limit=10000"))),
     ("PAGE_LINKS", Quick(|site| site.refuses("/v1/records/lot/L-1/links?limit=100000"))),
     ("LISTED_PROPOSALS", Quick(|site| site.refuses("/v1/proposals?limit=10240"))),
-    ("WALKED_RECORDS SCANNED_BALANCES SCANNED_MOVEMENTS", Inner),
-    ("ARCHIVED_CONTENTS", Quick(many_archived_contents)),
-    ("ARCHIVED_PART_BYTES PAGE_CONTENTS PAGE_TIME RECOVERY_WAIT", Inner),
+    ("WALKED_RECORDS SCANNED_BALANCES", Inner),
     ("COMPARED_ROWS", Quick(many_rows)),
     ("MAX_CURSOR_BYTES", Quick(|site| site.refuses(&format!("/v1/records/lot?after={}", "a".repeat(10 * KIB))))),
     ("SHOWN", Slow(|site| site.at_once(80, &site.large, "", &[200, 429]))),
@@ -219,13 +217,6 @@ impl Site {
         let _crowd: Vec<Wire> = (0..80).map(|_| self.sending(request)).collect();
         until("those beyond the caller's share are refused", || refused(&self.cluster) - before >= 70);
     }
-}
-
-/// Twice the limit, because ten times as many ids exceed that of a request's head.
-fn many_archived_contents(site: &mut Site) {
-    let path = format!("/v1/archive/contents?certificate=&ids={}", vec!["0".repeat(64); 1_000].join(","));
-    let (status, body) = site.cluster.request(0, "admin", &path, &[]);
-    assert!(status == 400 && body.contains("ids: at most 500"), "{status}: {body:.300}");
 }
 
 /// The node may refuse before it has taken everything.

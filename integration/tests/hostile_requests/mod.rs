@@ -1,6 +1,7 @@
 //! Whatever a caller sends to a node's three ports, the node goes on, within its memory, and blocks go on.
 
 mod limits;
+mod long_reads;
 mod malformed;
 mod wire;
 

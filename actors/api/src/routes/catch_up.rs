@@ -14,17 +14,13 @@ use minidlt_services::{
     messages::sync::Progress,
     recovery::{CONTACT_TIME, RecoveryStage},
 };
-use minidlt_wire::Endpoint;
+use minidlt_wire::{Endpoint, limits::RECOVERY_WAIT};
 use tokio::time::timeout;
 
 use crate::{State, blocking, server::problem::Problem};
 
 /// How long after its start a node may take to learn from others whether it is behind.
 const COMPARED_WITHIN: Duration = Duration::from_secs(2);
-
-/// Limit: how long a request waits for a node that is getting its data back, beyond the time in which other nodes connect.
-/// Then: 503.
-const RECOVERY_WAIT: Duration = Duration::from_secs(1);
 
 /// What the answers of a route are made from.
 #[derive(Clone, Copy, PartialEq, Eq)]

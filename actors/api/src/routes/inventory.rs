@@ -1,6 +1,6 @@
 //! Lists the private contents that this node lacks, and those that it has. Neither list shows a key or a field.
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use actix_web::{HttpResponse, web};
 use minidlt_protocol::{
@@ -11,7 +11,10 @@ use minidlt_protocol::{
 };
 use minidlt_services::{messages::sync::Progress, private_records::Sources, recovery::RecoveryStage};
 use minidlt_storage::vault::Loss;
-use minidlt_wire::{InventoryItem, InventoryPage, InventoryQuery, limits::PAGE_CONTENTS};
+use minidlt_wire::{
+    InventoryItem, InventoryPage, InventoryQuery,
+    limits::{PAGE_CONTENTS, PAGE_TIME},
+};
 use tokio::time::timeout;
 
 use crate::{
@@ -24,9 +27,6 @@ use crate::{
         turns::in_turn,
     },
 };
-
-/// Limit: a page of a node's private contents ends after this time, because large attachments take long to check.
-const PAGE_TIME: Duration = Duration::from_secs(2);
 
 pub async fn missing(
     state: web::Data<State>,

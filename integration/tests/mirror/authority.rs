@@ -14,6 +14,9 @@ use crate::{
 
 const BALANCES: &str = "select account, asset, balance, reserved, credit_limit, available, cast(frozen as integer)
                         from ledger_balances order by 1, 2";
+/// A logical replica stops when its table gets this column.
+const EXTENDED_TABLES: &str = "select table_name from information_schema.columns
+                               where table_name like '%_postings' and column_name = 'control'";
 
 fn start(keeper: Option<&str>) -> Site {
     let site = Site::start(json!({}));
@@ -59,6 +62,8 @@ fn copies_follow_the_authority(keeper: Option<&str>) -> Site {
     let flags = if keeper.is_some() { " --private" } else { "" };
     let charge =
         |id: &str, sum: f64, status: &str| json!({"id": id, "sum": sum, "day": "2024-11-20", "status": status});
+    update(&site, flags);
+    assert_eq!(site.query(POSTGRES, EXTENDED_TABLES), "");
     submit(cluster, "limit", &[json!({"id": "EUR", "sum": 100}), json!({"id": "USD", "sum": 7})]);
     submit(cluster, "charge", &[charge("A", 70.1, "done"), charge("B", 20.0, "held")]);
     close(&site, "2024-11-30");
@@ -90,6 +95,7 @@ fn copies_follow_the_authority(keeper: Option<&str>) -> Site {
     update(&site, flags);
     site.both_give("select count(*) from ledger_balances where frozen", "0");
     let table = if keeper.is_some() { "ledger_private_postings" } else { "ledger_public_postings" };
+    assert_eq!(site.query(POSTGRES, EXTENDED_TABLES), table);
     for to in [POSTGRES, SQLITE] {
         site.mirror(to, &format!("--verify{flags}"), 0, "are what the ledger says");
         site.query(to, &format!("update {table} set date = '2024-11-20' where date = '2024-12-01'"));
@@ -115,6 +121,8 @@ fn check_views(site: &Site) {
         "select authority ->> 'organisation', closed_through from ledger_books where dated",
         "Org01|2024-12-31",
     );
+    let mark = "<!-- run by integration/tests/mirror/authority.rs: freezes -->";
+    site.both_give(&blocks("node/docs/use/sql.md", mark, "sql\n"), "clearing|Org01");
     let mark = "<!-- run by integration/tests/mirror/authority.rs -->";
     let november = blocks("node/docs/use/sql.md", mark, "sql\n").replace("2026", "2024");
     assert_eq!(site.query(POSTGRES, &november), "Org01/a|EUR|-70.1|t\nOrg01/b|EUR|70.1|t");

@@ -8,6 +8,8 @@ use crate::{
     gaps,
     holding::PrivateStorage,
     layout::{self, GAPS, POSTINGS, PRIVATE_POSTINGS},
+    posting_columns,
+    row::SqlRow,
     table::Table,
 };
 
@@ -47,14 +49,14 @@ pub async fn migrate(database: &Database) -> Result<(), MirrorError> {
     }
     let dialect = database.dialect();
     let has_private = database.has(PRIVATE_POSTINGS.name).await?;
-    let mut script = prepare_views(dialect) + &add_columns(POSTINGS);
+    let mut script = prepare_views(dialect) + &prepare_columns(dialect, POSTINGS);
     if has_private {
-        script += &add_columns(PRIVATE_POSTINGS);
+        script += &prepare_columns(dialect, PRIVATE_POSTINGS);
         if !database.has(GAPS).await? {
             script += GAPS_TABLE;
         }
     }
-    script += &views(dialect, has_private);
+    script += &views(database, has_private).await?;
     if dialect == Dialect::Postgres {
         script += layout::REPLICA_IDENTITY;
     }
@@ -65,17 +67,35 @@ pub async fn migrate(database: &Database) -> Result<(), MirrorError> {
 /// Adds the tables of private books, and extends the views.
 pub async fn add_private(database: &Database, storage: PrivateStorage) -> Result<(), MirrorError> {
     let dialect = database.dialect();
-    let mut script = [PRIVATE_TABLES, GAPS_TABLE, &add_columns(PRIVATE_POSTINGS)].concat();
+    let mut script = [PRIVATE_TABLES, GAPS_TABLE, &prepare_columns(dialect, PRIVATE_POSTINGS)].concat();
     // Temporary views only hide the stored ones.
     if storage == PrivateStorage::Database {
         script += &prepare_views(dialect);
     }
-    script += &views(dialect, true);
+    script += &views(database, true).await?;
     database.execute_atomically(&storage.of(&dialect.of(&script))).await
 }
 
-fn add_columns(postings: Table) -> String {
-    include_str!("layout/3-postings.sql").replace("{postings}", postings.name)
+/// Inserts rows within the caller's transaction. A table of postings first gets the columns that they need.
+pub async fn insert(database: &Database, table: Table, rows: &mut [SqlRow]) -> Result<(), MirrorError> {
+    if rows.is_empty() {
+        return Ok(());
+    }
+    if let Some(stored) = posting_columns::fit(database, table, rows).await? {
+        return database.insert(stored, rows).await;
+    }
+    database.execute(&posting_columns::add_to(table)).await?;
+    let has_private = database.has(PRIVATE_POSTINGS.name).await?;
+    database.execute(&views(database, has_private).await?).await?;
+    database.insert(table, rows).await
+}
+
+/// Only SQLite gets all columns from the start.
+fn prepare_columns(dialect: Dialect, postings: Table) -> String {
+    match dialect {
+        Dialect::Postgres => String::new(),
+        Dialect::Sqlite => posting_columns::add_to(postings),
+    }
 }
 
 /// SQLite cannot replace a view, and PostgreSQL cannot drop one on which users have built.
@@ -86,25 +106,29 @@ fn prepare_views(dialect: Dialect) -> String {
     }
 }
 
-fn views(dialect: Dialect, has_private: bool) -> String {
+async fn views(database: &Database, has_private: bool) -> Result<String, MirrorError> {
+    let public = posting_columns::source(database, POSTINGS).await?;
+    let private = posting_columns::source(database, PRIVATE_POSTINGS).await?;
     let record = if has_private { ANY_RECORD } else { PUBLIC_RECORD };
-    let mut frozen = is_frozen(POSTINGS);
+    let mut frozen = is_frozen(&public);
     if has_private {
-        frozen += &format!(" or {}", is_frozen(PRIVATE_POSTINGS));
+        frozen += &format!(" or {}", is_frozen(&private));
     }
-    include_str!("layout/journal.sql")
+    Ok(include_str!("layout/journal.sql")
         .replace("{rights}", if has_private { " with (security_invoker)" } else { "" })
         .replace("{private_journal}", if has_private { include_str!("layout/private-journal.sql") } else { "" })
-        .replace("{failure}", &gaps::failure(dialect))
+        .replace("{failure}", &gaps::failure(database.dialect()))
+        .replace("{public_postings}", &public)
+        .replace("{private_postings}", &private)
         .replace("{record_columns}", record.columns)
         .replace("{record_join}", record.join)
-        .replace("{is_frozen}", &frozen)
+        .replace("{is_frozen}", &frozen))
 }
 
 /// Whether a table freezes the account of `p`, or its organisation.
-fn is_frozen(Table { name, .. }: Table) -> String {
+fn is_frozen(postings: &str) -> String {
     format!(
-        "(select coalesce(sum(cast(f.control_change as decimal)), 0) from {name} f
+        "(select coalesce(sum(cast(f.control_change as decimal)), 0) from {postings} f
           where f.book = p.book and f.account in (p.account, split_part(p.account, '/', 1)) and f.asset = '') > 0"
     )
 }

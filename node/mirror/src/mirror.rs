@@ -187,8 +187,8 @@ impl Writer {
         loop {
             let batch = &mut delivery.batch;
             for table in CHAIN {
-                let rows = batch.take(table, database).await?;
-                database.insert(table, &rows).await?;
+                let mut rows = batch.take(table, database).await?;
+                book_layout::insert(database, table, &mut rows).await?;
                 if let Some(contents) = self.contents.as_mut().filter(|_| !rows.is_empty()) {
                     contents.heed(database, table, &rows).await?;
                 }

@@ -17,6 +17,7 @@ use crate::{
     error::{Fault, MirrorError},
     layout::POSTINGS,
     links::Referrer,
+    posting_columns,
     row::{Cells, Place, SqlRow, cells_at},
     table::Table,
 };
@@ -105,13 +106,14 @@ impl Balances {
     /// A copy that is being verified also has later rows.
     pub async fn before(
         database: &Database,
-        Table { name, .. }: Table,
+        table: Table,
         (height, position): Place,
         ids: BTreeSet<&BalanceId>,
     ) -> Result<Self, MirrorError> {
+        let source = posting_columns::source(database, table).await?;
         let latest = ["balance_after", "reserved_after", "control_after"].map(|column| {
             format!(
-                "coalesce((select p.{column} from {name} p where (p.height, p.position) < ({height}, {position})
+                "coalesce((select p.{column} from {source} p where (p.height, p.position) < ({height}, {position})
                  and p.book = w.value ->> 0 and p.account = w.value ->> 1 and p.asset = w.value ->> 2
                  order by p.height desc, p.position desc, p.ordinal desc limit 1), '0')"
             )

@@ -331,8 +331,8 @@ impl Contents {
                 None if may_have_marks => extracts::is_marked(database, holding.place, &accounts).await?.then(Vec::new),
                 None => None,
             };
-            if let Some(rows) = rows {
-                database.insert(PRIVATE_POSTINGS, &rows).await?;
+            if let Some(mut rows) = rows {
+                book_layout::insert(database, PRIVATE_POSTINGS, &mut rows).await?;
                 database.insert(PRIVATE_EXTRACTS, &[Cells::default().plain(holding.id).row()]).await?;
                 copied.push(holding.id);
             } else {

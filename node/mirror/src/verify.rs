@@ -15,6 +15,7 @@ use crate::{
     extracts::{self, Extracts},
     feed::{Delivery, Feed, FeedEvent},
     layout::{self, BLOCKS, CHAIN, IS_COPIED, PRIVATE, PRIVATE_POSTINGS},
+    posting_columns,
     private::{holdings, rows},
     purges::is_held,
     purges::{KEPT, kept},
@@ -175,10 +176,14 @@ impl Check<'_> {
 
     /// Compares these rows with all that meet a condition.
     async fn compare(&mut self, table: Table, mut rows: Vec<SqlRow>, condition: &str) -> Result<(), MirrorError> {
-        let Table { name, columns, key } = table;
+        let Some(stored) = posting_columns::fit(self.database, table, &mut rows).await? else {
+            self.note(table, &rows[0], "the table lacks the columns for dates and controls");
+            return Ok(());
+        };
+        let Table { name, columns, key } = stored;
         let (order, most) = (table.column_names().take(key).collect::<Vec<_>>().join(", "), rows.len() + MOST_NAMED);
         let select = format!("select {columns} from {name} where {condition} order by {order} limit {most}");
-        self.database.normalise(table, &mut rows).await?;
+        self.database.normalise(stored, &mut rows).await?;
         self.verdict.rows += rows.len() as u64;
         let mut expected: BTreeMap<&[Option<String>], &SqlRow> = rows.iter().map(|row| (&row[..key], row)).collect();
         for found in self.database.query(&select).await? {

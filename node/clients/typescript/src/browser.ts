@@ -32,7 +32,8 @@ export {
 export type { GapOptions } from "./queries/gaps.js";
 export type { BalancesOptions, Book } from "./keyed/book.js";
 export * as edits from "./keyed/edits.js";
-export type { CompareOptions, LoadOptions, LoadReport, Payment, Preview } from "./keyed/load.js";
+export type { AuthorityAct, Effects, Payment } from "./keyed/effects.js";
+export type { CompareOptions, LoadOptions, LoadReport, Preview } from "./keyed/load.js";
 export type { Edit, Fields, KeyedRecord } from "./keyed/record.js";
 export type {
   AsOf,

@@ -14,8 +14,8 @@ import { type Signer, sign, signAny } from "./encoding/transaction.js";
 import { isBytes } from "./encoding/values.js";
 import { BadDraft, LedgerError, type Refused, Untrusted } from "./errors.js";
 import { Book } from "./keyed/book.js";
+import { type Effects, type Payment, type WithCoreEffects, splitEffects } from "./keyed/effects.js";
 import { restoreMoves } from "./keyed/listed-types.js";
-import type { Payment } from "./keyed/load.js";
 import { Privacy } from "./keyed/privacy.js";
 import type { Edit, Fields } from "./keyed/record.js";
 import { KeyedRecords } from "./keyed/records.js";
@@ -270,14 +270,19 @@ export class Ledger {
     return this.#proposals.propose(await Draft.ofKept(signed.kept, this.user.genesis), others);
   }
 
-  /** Returns what the user's organisation pays and receives by a draft, now or upon a later step. Show this to signers. */
-  payments(draft: Draft): Promise<Payment[]>;
+  /** Returns what the user's organisation pays and receives by a draft, now or upon a later step. See also `effects`. */
+  async payments(draft: Draft): Promise<Payment[]> {
+    return [...(await this.effects(draft)).payments];
+  }
+
+  /** Returns the `payments` of a draft, and its limits, freezes and forced moves. Show this to signers. */
+  effects(draft: Draft): Promise<Effects>;
   // `signed` is internal, so the published signature must not name it.
-  async payments({ network, signed, operation }: Draft): Promise<Payment[]> {
+  async effects({ network, signed, operation }: Draft): Promise<Effects> {
     const asked = { network, transaction: toBase64(signed.item) };
     // A private revision does not repeat the one that it replaces, so a node must be asked.
     const type = privateRecordsIn(operation).find(({ consent }) => consent)?.type;
-    if (type) return (await this.#table(type, {}).run<{ payments: Payment[] }>({ payments: asked }, [])).payments;
+    if (type) return splitEffects(await this.#table(type, {}).run<WithCoreEffects<Effects>>({ payments: asked }, []));
     const { record_types } = await this.#privacy.types();
     const types = Object.fromEntries(
       record_types.flatMap(({ name, keyed }) => (keyed ? [[name, keyed] as const] : [])),
@@ -287,7 +292,7 @@ export class Ledger {
       record_types.flatMap(({ name, versions }) => (versions ? [[name, versions] as const] : [])),
     );
     const payments = { ...asked, organisation, types, versions };
-    return ((await ask({ payments }, BadDraft)) as { payments: Payment[] }).payments;
+    return splitEffects((await ask({ payments }, BadDraft)) as WithCoreEffects<Effects>);
   }
 
   /** Returns how long a proposal waits by default: 14 days, or one before version 3 of the rules. */

@@ -59,8 +59,12 @@ test("a ring is settled, a month is closed, and a debtor is frozen", async () =>
   const charges = centre.records(CHARGE);
   const measures = centre.records(MEASURE);
 
+  const credit = [{ id: "M-1", kind: "limit", firm: "Org02", amount: 50 }];
+  const { payments, authorityActs } = await measures.preview(credit);
+  assert.deepEqual([payments, authorityActs.map(({ kind }) => kind)], [[], ["raise-limit"]]);
+
   // No charge is covered alone.
-  await measures.load([{ id: "M-1", kind: "limit", firm: "Org02", amount: 50 }]);
+  await measures.load(credit);
   await charge(firm, "C-1", "Org02", "Org03", "120.5");
   await charge(third, "C-2", "Org03", "Org01", "100");
   await charge(centre, "C-3", "Org02", "Org01", "-100");

@@ -3,7 +3,16 @@
  * from the edits that are signed.
  */
 
-import { type Draft, type Payment, type api, editsIn, privateRecordsIn, visible } from "minidlt/browser";
+import {
+  type AuthorityAct,
+  type Draft,
+  type Effects,
+  type Payment,
+  type api,
+  editsIn,
+  privateRecordsIn,
+  visible,
+} from "minidlt/browser";
 
 import { add, amountOf, writeDecimal } from "../formats/decimal.js";
 import { listsOf } from "../formats/lists.js";
@@ -20,9 +29,12 @@ import { Table } from "../ui/table.js";
 
 /** Limit: how many are drawn at once. */
 const PAGE = 20;
-const OWN_EFFECTS = { pay: "pays", receive: "receives", reserve: "reserves", release: "releases", issue: "is issued" };
-const VERBS: Readonly<Record<Payment["kind"], string>> = {
-  ...OWN_EFFECTS,
+const VERBS: Readonly<Record<(Payment | AuthorityAct)["kind"], string>> = {
+  pay: "pays",
+  receive: "receives",
+  reserve: "reserves",
+  release: "releases",
+  issue: "is issued",
   "raise-limit": "gets more credit",
   "lower-limit": "gets less credit",
   freeze: "is frozen",
@@ -34,22 +46,21 @@ const VERBS: Readonly<Record<Payment["kind"], string>> = {
 };
 
 /** Signing waits for the books, so that nobody misses an authority. */
-export function Payments({ of: payments }: { readonly of: readonly Payment[] }) {
+export function Payments({ of: { payments, authorityActs = [] } }: { readonly of: Effects }) {
   const { ledger, me } = useSession();
   const { changed } = useBlockFeed();
   const [loaded, again] = useResource(() => entriesAt(ledger, "books", changed), [changed]);
-  if (payments.length === 0) return null;
-  const own = payments.filter(({ kind }) => kind in OWN_EFFECTS);
-  const imposed = payments.filter(({ kind }) => !(kind in OWN_EFFECTS));
+  const all = [...payments, ...authorityActs];
+  if (all.length === 0) return null;
   const needsNotice = ({ name, authority }: api.Book) =>
-    payments.some(({ book }) => book === name) &&
+    all.some(({ book }) => book === name) &&
     leavesOf(authority).some(({ organisation }) => organisation !== me.identity.organisation);
   return (
     <ResourceView of={loaded} again={again}>
       {(books) => (
         <>
-          <PaymentTable title="What you pay and receive" payments={own} books={books} />
-          <PaymentTable title="Limits, freezes and forced moves" payments={imposed} books={books} />
+          <PaymentTable title="What you pay and receive" payments={payments} books={books} />
+          <PaymentTable title="Limits, freezes and forced moves" payments={authorityActs} books={books} />
           {books.filter(needsNotice).map((book) => (
             <Notice key={book.name}>{authorityNotice(book)}</Notice>
           ))}
@@ -61,7 +72,7 @@ export function Payments({ of: payments }: { readonly of: readonly Payment[] }) 
 
 interface PaymentTableProps {
   readonly title: string;
-  readonly payments: readonly Payment[];
+  readonly payments: readonly (Payment | AuthorityAct)[];
   readonly books: readonly api.Book[];
 }
 
@@ -92,9 +103,12 @@ export function DraftPayments({ of }: { readonly of: readonly Draft[] }) {
     [...editsIn(operation), ...(record ? privateRecordsIn(operation) : [])].some(({ consent }) => consent),
   );
   const [loaded, again] = useResource(async () => {
-    const all: (readonly Payment[])[] = [];
-    await inParallel(drafts, async (draft) => void all.push(await ledger.payments(draft)));
-    return all.flat();
+    const all: Effects[] = [];
+    await inParallel(drafts, async (draft) => void all.push(await ledger.effects(draft)));
+    return {
+      payments: all.flatMap(({ payments }) => payments),
+      authorityActs: all.flatMap(({ authorityActs = [] }) => authorityActs),
+    };
   }, [drafts.map(({ id }) => id).join()]);
   return drafts[0] ? <ResourceView of={loaded} again={again} children={(all) => <Payments of={all} />} /> : null;
 }

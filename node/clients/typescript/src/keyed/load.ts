@@ -10,6 +10,7 @@ import type { Attachable } from "../platform.js";
 import { type CoreParties, type Parties, type Per, toParties } from "../proposals/parties.js";
 import { type ProposeOptions, checkReason } from "../proposals/proposals.js";
 import { type Files, readAttachments } from "../submissions/upload.js";
+import { type Effects, type WithCoreEffects, splitEffects } from "./effects.js";
 import { parseRecords } from "./record.js";
 import type { Table } from "./table.js";
 import type { Prepared, Rows } from "./task.js";
@@ -75,35 +76,8 @@ export interface LoadReport {
   proposals: string[];
 }
 
-/** What edits do to an account. */
-export interface Payment {
-  readonly kind:
-    | "pay"
-    | "receive"
-    | "reserve"
-    | "release"
-    | "issue"
-    | "raise-limit"
-    | "lower-limit"
-    | "freeze"
-    | "unfreeze"
-    | "forced-pay"
-    | "forced-refund"
-    | "forced-reserve"
-    | "forced-release";
-  readonly book: string;
-  readonly account: string;
-  /** Empty for a freeze, whose `amount` is the number of freezes. */
-  readonly asset: string;
-  readonly amount: string;
-  /** The state in which it happens. `null`: at once. */
-  readonly upon: string | null;
-  /** All this in words. */
-  readonly text: string;
-}
-
 /** What a load with `amend` and `propose` would do. */
-export interface Preview {
+export interface Preview extends Effects {
   /** New and changed rows have the edit that would be signed. */
   readonly rows: readonly (api.ComparedRow & { readonly edit?: api.Edit })[];
   readonly errors: readonly RowFault[];
@@ -115,7 +89,6 @@ export interface Preview {
   readonly outsiders: readonly string[];
   /** Waiting proposals that equal these rows, and would be signed. */
   readonly signs: readonly { readonly proposal: string; readonly rows: readonly number[] }[];
-  readonly payments: readonly Payment[];
 }
 
 function sheetOf({ fields, columns, insist, force, acceptKeys, amend, batch, typeVersion }: LoadOptions): object {
@@ -139,9 +112,9 @@ export function compare(table: Table, rows: Rows<unknown>, options: CompareOptio
 }
 
 export async function preview(table: Table, rows: Rows<unknown>, options: CompareOptions, signal?: AbortSignal) {
-  type Answer = Omit<Preview, "parties"> & { parties: CoreParties[] };
+  type Answer = Omit<WithCoreEffects<Preview>, "parties"> & { parties: CoreParties[] };
   const answer = await table.run<Answer>({ preview: {} }, rows, sheetOf({ ...options, amend: true }), { signal });
-  return { ...answer, parties: answer.parties.map(toParties) };
+  return { ...splitEffects(answer), parties: answer.parties.map(toParties) };
 }
 
 /** How a task commits and proposes its transactions, and signs those of others. */

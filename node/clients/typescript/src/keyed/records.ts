@@ -16,11 +16,11 @@ import type { Committed } from "../submissions/submission.js";
 import { type Names, known } from "../support/option-names.js";
 import { type Query, type Request, route } from "../transport/connection.js";
 import { textOf } from "../transport/problems.js";
+import { type Effects, type WithCoreEffects, splitEffects } from "./effects.js";
 import {
   type CompareOptions,
   type LoadOptions,
   type LoadReport,
-  type Payment,
   type Preview,
   compare,
   deliveryOf,
@@ -84,12 +84,11 @@ export interface StepOptions extends Pick<ListOptions, "where">, Pick<LoadOption
   readonly onProgress?: (progress: { readonly stepped: number }) => void;
 }
 
-export interface StepReport {
+export interface StepReport extends Effects {
   readonly stepped: number;
   readonly transactions: readonly string[];
   /** The records that were skipped, such as for a `shortfall`. */
   readonly errors: readonly RowFault[];
-  readonly payments: readonly Payment[];
 }
 
 export interface UpgradeOptions extends Pick<StepOptions, "where" | "check" | "consent"> {
@@ -236,19 +235,21 @@ export class KeyedRecords<Content extends object = Fields> {
     checkJson(fields, "fields");
     const step = { state, where: conditionsOf(where), set: fields, check, endorsers: endorsers.length > 0 };
     const send = (transaction: Prepared) => this.#table.commit(transaction, { endorsers });
-    return this.#table.run({ step }, [], { consent }, { send, onProgress });
+    const answer: WithCoreEffects<StepReport> = await this.#table.run({ step }, [], { consent }, { send, onProgress });
+    return splitEffects(answer);
   }
 
   /**
    * Takes open records to the current version of their type. It proposes what others must sign, and signs their equal
-   * proposals. It is safe to repeat. Review the `payments` with `check` first, and check its `errors`.
+   * proposals. It is safe to repeat. Review its effects with `check` first, and check its `errors`.
    */
   async upgrade(options: UpgradeOptions = {}): Promise<UpgradeReport> {
     known(options, { where: true, fields: true, remove: true, check: true, consent: true });
     const { where = [], fields = {}, ...rest } = options;
     checkJson(fields, "fields");
     const upgrade = { ...rest, where: conditionsOf(where), set: fields };
-    return this.#table.run({ upgrade }, [], {}, deliveryOf(this.#table, {}));
+    const delivery = deliveryOf(this.#table, {});
+    return splitEffects(await this.#table.run<WithCoreEffects<UpgradeReport>>({ upgrade }, [], {}, delivery));
   }
 
   /** Returns the open breaks. To find unmatched records, `list` those in the state before the match. */

@@ -152,7 +152,7 @@ function Editor({ of: draft, before, close }: EditorProps) {
     const preview = (
       <Preview contents={contents}>
         {signed ? <Audiences of={signed} /> : <Holders of={terms} />}
-        {moved && <Payments of={moved.payments} />}
+        {moved && <Payments of={moved} />}
       </Preview>
     );
     if (!(await consent({ title: "Replace the proposal", action: "Sign", preview }))) return;

@@ -125,7 +125,7 @@ function Editor({ type, first, read, page }: EditorProps) {
     // Any revision by a party is its consent to the record's moves.
     const draft = (unsigned: Ledger) => unsigned.draftEdits(revise, { attachments });
     const payments = type.keyed?.moves && (
-      <Payments of={await ledger.payments((await prepare(session, { draft })).draft)} />
+      <Payments of={await ledger.effects((await prepare(session, { draft })).draft)} />
     );
     if (!(await consent({ title, action: "Sign and submit", preview: [<p>{text}</p>, payments] }))) return;
     try {
@@ -141,10 +141,10 @@ function Editor({ type, first, read, page }: EditorProps) {
     // To write an earlier value again is meant here. The revision is named, so nothing unseen is undone.
     const sheet = { type, terms, options: { force: true } };
     const row = { place: "", value, _revision: revision, _owner: owner };
-    const { verdicts, parties, outsiders, payments } = await compare(ledger, sheet, [row]);
+    const { verdicts, parties, outsiders, effects } = await compare(ledger, sheet, [row]);
     if (verdicts[0]?.refusal) throw new BadFields(new Map(verdicts[0].errors));
     if (verdicts[0]?.status !== "changed") throw new Error("This changes nothing.");
-    const load = await send({ sheet, agreed: verdicts, plan: planOf(parties), outsiders, payments });
+    const load = await send({ sheet, agreed: verdicts, plan: planOf(parties), outsiders, effects });
     if (!load) return;
     await load.done;
     if (load.error) throw load.error;

@@ -50,7 +50,7 @@ function ComparedRows({ batch, type, terms, begin }: KeyedRowsProps) {
   const isAny = (kind: string) => refused.some(({ refusal }) => refusal?.kind === kind);
   const isAllThere = isCurrent && all.length > 0 && agreed.length + bad === 0;
   const submit = async () => {
-    const load = await send({ ...answer, sheet, agreed, plan }, all.length - agreed.length);
+    const load = await send({ ...answer!, sheet, agreed, plan }, all.length - agreed.length);
     if (load) begin(load);
   };
   const problem = [

@@ -1,6 +1,6 @@
 /** Asks the person about keyed records, and sends them on their way. */
 
-import type { Payment } from "minidlt/browser";
+import type { Effects } from "minidlt/browser";
 
 import { listsOf } from "../../formats/lists.js";
 import { counted, enumerate } from "../../formats/words.js";
@@ -41,13 +41,13 @@ interface PreviewProps {
   /** Rows that are new or changed. */
   readonly agreed: readonly Verdict[];
   readonly plan: Plan;
-  readonly payments?: readonly Payment[];
+  readonly effects: Effects;
   /** Organisations that an amendment names, and that do not hold its record. */
   readonly outsiders?: readonly string[] | undefined;
 }
 
 /** What is signed, and what will happen then. */
-function Preview({ sheet: { type, terms, options }, agreed, plan, payments = [], outsiders = [] }: PreviewProps) {
+function Preview({ sheet: { type, terms, options }, agreed, plan, effects, outsiders = [] }: PreviewProps) {
   const groups = listsOf(agreed.map((row) => [statusOf(row) as string, row] as const));
   const created = groups.get("new") ?? [];
   const columns = fieldsOf(options.columns ?? []);
@@ -65,7 +65,7 @@ function Preview({ sheet: { type, terms, options }, agreed, plan, payments = [],
         {created.some((row) => isPrivate(row) && !row.private?.keyed) && SECRET}
         {attachedInWords(terms, agreed.every(isPrivate))}
       </p>
-      <Payments of={payments} />
+      <Payments of={effects} />
       <PlanView of={plan} />
       {Object.entries(VERBS).map(([status, verb]) => {
         const edits = groups.get(status)?.map(({ edit }) => edit!);

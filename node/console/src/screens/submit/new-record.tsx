@@ -59,7 +59,7 @@ export function NewRecord({ type, terms, begin, load }: NewRecordProps) {
   const submitKeyed = async (type: RecordType, value: unknown) => {
     if (terms.keepForMs !== undefined) throw new Error(NO_SET_TIME);
     const sheet = { type, terms, options: { acceptKeys: isConfirmed === true } };
-    const { verdicts, parties, payments } = await compare(ledger, sheet, [{ place: "", value }]);
+    const { verdicts, parties, effects } = await compare(ledger, sheet, [{ place: "", value }]);
     const { status, changes = [], name, refusal, errors, matching, signs } = verdicts[0]!;
     if (refusal?.kind === "suspicious-key") confirm(false);
     const isReply = signs || matching === "match" || matching === "break";
@@ -70,7 +70,7 @@ export function NewRecord({ type, terms, begin, load }: NewRecordProps) {
       );
     }
     if (refusal) throw new BadFields(new Map(errors));
-    const loading = await sendKeyed({ sheet, agreed: verdicts, plan: planOf(parties), payments });
+    const loading = await sendKeyed({ sheet, agreed: verdicts, plan: planOf(parties), effects });
     loading?.follow(() => loading.isDone && !loading.error && begun.delete(type));
     if (loading) load(loading);
   };

@@ -39,6 +39,8 @@ export async function compare(ledger: Ledger, sheet: Sheet, rows: readonly Sheet
     rows: compared,
     errors,
     signs,
+    payments,
+    authorityActs = [],
     ...rest
   } = await recordsOf(ledger, sheet).preview(asked, sheet.options, signal);
   const signing = new Set(signs.flatMap((one) => one.rows));
@@ -49,7 +51,7 @@ export async function compare(ledger: Ledger, sheet: Sheet, rows: readonly Sheet
     const errors = details ?? [sheetErrorOf(error, sheet.type, rows)];
     verdicts[error.row] = { ...verdict, status: "refused", refusal: error, errors };
   }
-  return { ...rest, verdicts };
+  return { ...rest, verdicts, effects: { payments, authorityActs } };
 }
 
 /** Tells apart the changes that are no ordinary amendments. */

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, path::Path};
 
 use minidlt_parse::{
     exact,
-    schema::{Fields, with_order},
+    schema::{Fields, Type, with_order},
 };
 use minidlt_protocol::{
     genesis::TypeDefinition,
@@ -86,6 +86,23 @@ struct RawType {
     #[cfg(feature = "unstable-types")]
     #[serde(default)]
     freezes: Vec<crate::controls::Freeze>,
+}
+
+/// A sheet gives a plain text field the empty text, so `has()` would make the move for every row.
+fn check_presence_tests(stated: &Move, fields: &Fields) -> Result<(), String> {
+    let Some(when) = stated.when() else { return Ok(()) };
+    let items = stated.each.as_ref().map(|list| fields.items(list.trim_start_matches('/')));
+    for name in when.fields() {
+        let shape = items.as_ref().unwrap_or(fields).get(name).shape;
+        let test = format!("has(self.{name})");
+        let reads_value = when.as_str().replace(&test, "").contains(name);
+        if shape.types.contains(&Type::Text) && shape.takes_empty_text && !reads_value {
+            return Err(format!(
+                "{test} would also be true for an empty cell; give {name:?} `minLength: 1` in the schema"
+            ));
+        }
+    }
+    Ok(())
 }
 
 /// Reads a book file. Whether the rules take it is for them to say.
@@ -274,6 +291,7 @@ impl TypeFile {
             for value in one.values().into_iter().flatten().chain(one.each.as_deref()).chain(one.date()) {
                 one.fields(value).iter().map(|field| fields.check_path(field)).reduce(Result::or).transpose()?;
             }
+            check_presence_tests(one, fields)?;
             // A column of amounts may be named after its asset, as in `asset: EUR, amount: /EUR`.
             let is_field = |name: &&String| fields.names().contains(name) && one.amount != format!("/{name}");
             if let Some(name) = one.asset.as_ref().filter(is_field) {
@@ -394,5 +412,20 @@ mod tests {
             let said = load(&format!("{{schema: s.json, {more}}}")).unwrap_err();
             assert!(said.contains(expected) && said.contains("type.yaml"), "{said}");
         }
+    }
+
+    #[cfg(feature = "unstable-types")]
+    #[test]
+    fn condition_must_not_take_an_empty_cell_for_a_value() {
+        let is_accepted = |article: Value, when: &str| {
+            let lines = json!({"type": "array", "items": {"type": "object", "properties": {"article": article}}});
+            let stated = json!({"book": "b", "each": "/lines", "amount": 1, "when": when});
+            let fields = Fields::of(&json!({"properties": {"lines": lines}}));
+            check_presence_tests(&serde_json::from_value(stated).unwrap(), &fields).is_ok()
+        };
+        assert!(!is_accepted(json!({"type": "string"}), "has(self.article)"));
+        assert!(is_accepted(json!({"type": "string"}), "has(self.article) && self.article != ''"));
+        assert!(is_accepted(json!({"type": "string", "minLength": 1}), "has(self.article)"));
+        assert!(is_accepted(json!({"type": "integer"}), "has(self.article)"));
     }
 }

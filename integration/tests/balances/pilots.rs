@@ -29,7 +29,7 @@ fn clearing_example_shows_a_debt_nets_a_ring_and_keeps_a_closed_month() {
         sed s/N-4/N-5/ levy.csv | sed s/12-05/11-05/ > closed.csv
         refuse submit closed.csv --type notice
         refuse balance list clearing --account Alder --as ../users/birch
-        echo "settled: $(minidlt record list charge --where status=settled --format csv | grep -c settled)"
+        echo "settled: $(minidlt record list charge --where status:eq:settled --format csv | grep -c settled)"
         for day in 11-30 12-01 12-31; do
             echo $day $(minidlt balance list clearing --value-date 2025-$day --format csv 2>/dev/null | tail -n+2 | cut -d, -f1,3)
         done
@@ -38,13 +38,13 @@ fn clearing_example_shows_a_debt_nets_a_ring_and_keeps_a_closed_month() {
     "#;
     let printed = type_at(directory.path(), &[IN_STEP, &page, afterwards].concat());
     let expected = [
-        "4,250.50",
+        "-749.50      0.00    4250.50  5000.00",
         "is closed through 2025-11-30",
         "settled: 7",
         "11-30 Alder,-749.50 Birch,749.50\n",
         "12-01 Alder,-829.50 Birch,829.50\n",
         "12-31 Alder,-829.50 Birch,529.50 Cedar,260.00 Centre,40.00\n",
-        "ok: Alder had -749.5",
+        "ok: Alder had -749.5 of EUR in book clearing by value date 2025-11-30 (final",
     ];
     for part in expected {
         assert!(printed.contains(part), "expected {part:?} in {printed}");
@@ -83,7 +83,8 @@ fn start_registry(is_private: bool) -> Cluster {
     let holders = if is_private { "private: {holders: [Registry, /holder]}" } else { "" };
     let admin = "{organisation: Registry, role: admin}";
     write("energy", format!("decimals: 0\nassets: batch\nissue: {admin}\nauthority: {admin}\n{keeper}"));
-    let fields = "{id: {type: string}, holder: {type: string}, batch: {type: string}, mwh: {type: integer}}";
+    let fields =
+        "{id: {type: string}, holder: {type: string}, batch: {type: string, minLength: 1}, mwh: {type: integer}}";
     for (name, rest) in TYPES {
         write(name, format!("schema: {{properties: {fields}}}\nkey: [id]\ncommon: true\n{holders}\n{rest}"));
     }
@@ -107,7 +108,7 @@ fn registry_withdraws_an_over_issue_freezes_an_account_and_expires_certificates(
         };
         load("admin", "batch", "W-1,Farm,,1000", 0, "1 new");
         load("farmer", "transfer", "T-1,Farm/sold,W-1,30", 0, "1 new");
-        load("farmer", "ruling", "R-1,Farm/sold,W-1,30", 2, "admin of Registry");
+        load("farmer", "ruling", "R-1,Farm/sold,W-1,30", 1, "admin of Registry");
         load("admin", "ruling", "R-1,Farm,W-1,900", 0, "1 new");
         run("admin", "balance list energy --outstanding --format csv", 0, "W-1,100");
 

@@ -97,7 +97,7 @@ fn charges_need_both_companies_and_notices_only_the_centre() {
     pool.accepts("Centre", limit);
     let charge = "charge {number: B, creditor: Birch, debtor: Alder, amount: '50', day: 2020-01-01, status: billed}";
     let settlement = "charge@Birch {number: B, status: settled}";
-    pool.refuses("Cedar", charge, "submitter of Birch");
+    pool.refuses("Alder", charge, "submitter of Birch");
     pool.accepts("Birch", charge);
     pool.refuses("Birch", "charge {number: B, status: approved}", "submitter of Alder");
     pool.accepts("Alder", "charge@Birch {number: B, status: approved}");

@@ -32,8 +32,8 @@ fn start(keeper: Option<&str>) -> Site {
     let limit =
         json!({"moves": [{"control": "limit", "book": "clearing", "asset": "/id", "to": "Org01/a", "amount": "/sum"}]});
     let seizure = json!({"moves": [
-        {"control": "freeze", "book": "clearing", "to": "/id", "amount": 1},
-        {"book": "clearing", "asset": "EUR", "from": "Org01/b", "amount": "/sum", "forced": true},
+        {"control": "freeze", "book": "clearing", "to": "/id", "amount": 1, "when": "!has(self.sum)"},
+        {"book": "clearing", "asset": "EUR", "from": "Org01/b", "amount": "/sum", "forced": true, "when": "has(self.sum)"},
     ]});
     for (name, mut keyed) in [("charge", charge), ("limit", limit), ("seizure", seizure)] {
         keyed["key"] = json!(["id"]);
@@ -85,7 +85,7 @@ fn copies_follow_the_authority(keeper: Option<&str>) -> Site {
     done(cluster, "trader", &["record", "set", "charge", "B", "status=done"]);
     close(&site, "2024-12-31");
     done(cluster, "trader", &["record", "set", "limit", "EUR", "sum=50"]);
-    submit(cluster, "seizure", &[json!({"id": "Org01", "sum": 5})]);
+    submit(cluster, "seizure", &[json!({"id": "Org01"}), json!({"id": "fee", "sum": 5})]);
     update(&site, flags);
     check_views(&site);
     let _sender = deliver(cluster, "trader", &[]);

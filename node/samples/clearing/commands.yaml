@@ -4,9 +4,9 @@ run:
   - [alder, bills Cedar, submit alder.csv --type charge]
   - [birch, bills Alder, submit birch.csv --type charge]
   - [cedar, bills Birch, submit cedar.csv --type charge]
-  - [alder, approves, record step charge approved --where debtor=Alder --consent]
-  - [birch, approves, record step charge approved --where debtor=Birch --consent]
-  - [cedar, approves, record step charge approved --where debtor=Cedar --consent]
+  - [alder, approves, record step charge approved --where debtor:eq:Alder --consent]
+  - [birch, approves, record step charge approved --where debtor:eq:Birch --consent]
+  - [cedar, approves, record step charge approved --where debtor:eq:Cedar --consent]
   - [centre, settles, record step charge settled]
 suggest:
   - [centre, who owes what, balance list clearing]

@@ -302,9 +302,17 @@ impl<'a> Transition<'a> {
         if !fits && !self.after.is_cancelled {
             return Err(Breach::Schema);
         }
+        // Without moves, a sub-account names no organisation.
+        let names = |revision: &Revision| {
+            let mut content = revision.content.clone();
+            if self.terms.keyed.moves.is_empty() {
+                content.0.retain(|_, value| value.as_str().is_none_or(|text| !text.contains('/')));
+            }
+            content
+        };
         let is_met = |policy: Policy| {
             let mut both = self.before.into_iter().chain([self.after]);
-            both.all(|revision| policy.is_met(&self.after.origin.signers, &revision.content))
+            both.all(|revision| policy.is_met(&self.after.origin.signers, &names(revision)))
         };
         // An organisation can have signed before it was removed.
         let is_signed = is_met(self.policy(model)) || (self.is_stranded(model) && is_met(self.stated_policy()));

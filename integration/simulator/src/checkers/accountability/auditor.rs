@@ -23,8 +23,12 @@ impl<'a> Auditor<'a> {
     }
 
     pub fn is_reader(&self) -> bool {
-        self.model.definitions.types.values().any(|record_type| {
-            record_type.keyed.moves.iter().any(|rule| rule.book == self.book)
+        self.model.definitions.types.iter().any(|(name, record_type)| {
+            self.model
+                .definitions
+                .versions(name)
+                .flat_map(|version| &version.keyed.moves)
+                .any(|rule| rule.book == self.book)
                 && record_type.keyed.private.iter().any(|privacy| privacy.readers.contains(&self.node))
         })
     }

@@ -119,17 +119,15 @@ pub(crate) fn pointer(start: &str, step: &str) -> String {
 /// message. Results of blocks hold messages up to rules 3, and codes and values from rules 4 on, so none may change.
 macro_rules! coded {
     ($error:ty: $(
-        $(#[$condition:meta])?
         $variant:ident $(($only:ident))? $({ $($field:ident),* })? $(if $guard:expr)?
             => $code:literal, $text:literal $(, $name:ident = $value:expr)*;
     )*) => {
         impl $error {
-            pub(crate) const TEMPLATES: &[(&str, &str)] = &[$($(#[$condition])? ($code, $text)),*];
+            pub(crate) const TEMPLATES: &[(&str, &str)] = &[$(($code, $text)),*];
 
             /// This error as data.
             pub fn detail(&self) -> $crate::detail::ErrorDetail {
                 match self {$(
-                    $(#[$condition])?
                     Self::$variant $(($only))? $({ $($field,)* .. })? $(if $guard)? => {
                         $(let $name = &$value;)*
                         $crate::detail::ErrorDetail::new($code, &format_args!($text))

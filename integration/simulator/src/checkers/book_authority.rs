@@ -12,9 +12,13 @@ pub fn check_freezes(movements: &[Movement], model: &Model) -> Option<Violation>
     Some(Consent.violation("a frozen account loses by a move that is not forced", format!("{account:?}")))
 }
 
-pub fn check_revision(record: &Record) -> Option<Violation> {
+pub fn check_revision(record: &Record, model: &Model) -> Option<Violation> {
     let origin = &record.current().origin;
-    let books = record.last_transition().controlled_books();
+    let transition = record.last_transition();
+    let only_releases = record.current().is_cancelled && transition.change().values().all(|change| change.posted == 0);
+    let mut books = transition.controlled_books();
+    // A removed authority need not sign that.
+    books.retain(|book| !only_releases || origin.definitions.is_authorised(book, &model.everybody()));
     let book = books.iter().find(|book| !origin.definitions.is_authorised(book, &origin.signers))?;
     Some(Consent.violation("a control or a forced move lacks the authority", format!("{} in {book}", record.name)))
 }

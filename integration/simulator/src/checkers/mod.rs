@@ -91,7 +91,7 @@ impl Checkers {
             let violations = conservation::check_revision(record, model)
                 .into_iter()
                 .chain(consent::check(record, model))
-                .chain(book_authority::check_revision(record));
+                .chain(book_authority::check_revision(record, model));
             if model.has_dishonest_keeper(record) {
                 self.accountability.note(record, violations, model);
             } else {

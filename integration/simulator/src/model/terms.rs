@@ -89,7 +89,7 @@ impl<'a> Transition<'a> {
         self.before.map(|before| before.content.differences(&self.after.content)).unwrap_or_default()
     }
 
-    pub(super) fn change(&self) -> Flows {
+    pub fn change(&self) -> Flows {
         self.record.change(self.before, self.after)
     }
 

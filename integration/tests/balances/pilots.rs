@@ -114,7 +114,7 @@ fn registry_withdraws_an_over_issue_freezes_an_account_and_expires_certificates(
 
         load("admin", "ruling", "R-2,Farm,,", 0, "1 new");
         load("farmer", "transfer", "T-2,Farm/sold,W-1,1", 2, "the account Farm is frozen");
-        run("farmer", "record set transfer T-1 mwh=100", 2, "the account Farm is frozen");
+        run("farmer", "record set transfer T-1 mwh=100", 1, "the account Farm is frozen");
 
         load("admin", "ruling", "R-3,Farm,W-1,70\nR-4,Farm/sold,W-1,31", 2, "Farm/sold has 30 of W-1");
         load("admin", "ruling", "R-3,Farm,W-1,70\nR-4,Farm/sold,W-1,30", 0, "2 new");

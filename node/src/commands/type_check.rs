@@ -322,8 +322,7 @@ checks:
     #[test]
     fn options_of_moves_are_checked() {
         let directory = tempfile::tempdir().unwrap();
-        let freeze =
-            "{schema: {type: object}, key: [id], freezes: [{book: cash, account: /firm, when: has(self.firm)}]}";
+        let freeze = "{schema: {type: object}, key: [id], freezes: [{book: cash, account: /firm, when: self.is_late}]}";
         let error_of = |definition: &str| command(directory.path(), definition).run().unwrap_err().to_string();
         assert!(error_of(&freeze.replace("self", "oldSelf")).contains("can read only self.FIELD"));
         fs::write(directory.path().join("cash.yaml"), "{decimals: 0, issue: {majority: admin}}").unwrap();

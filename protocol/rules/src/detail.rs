@@ -117,11 +117,12 @@ pub(crate) fn pointer(start: &str, step: &str) -> String {
 
 /// Gives each variant of an error its code, its message and its values: the named fields, and those computed after the
 /// message. Results of blocks hold messages up to rules 3, and codes and values from rules 4 on, so none may change.
+/// The last variant may be a conditional one that only wraps another such error.
 macro_rules! coded {
     ($error:ty: $(
         $variant:ident $(($only:ident))? $({ $($field:ident),* })? $(if $guard:expr)?
             => $code:literal, $text:literal $(, $name:ident = $value:expr)*;
-    )*) => {
+    )* $(#[$condition:meta] $wrapper:ident(..);)?) => {
         impl $error {
             pub(crate) const TEMPLATES: &[(&str, &str)] = &[$(($code, $text)),*];
 
@@ -135,7 +136,10 @@ macro_rules! coded {
                             $($(.with(stringify!($field), $field))*)?
                             $(.with(stringify!($name), $name))*
                     }
-                )*}
+                )* $(
+                    #[$condition]
+                    Self::$wrapper(cause) => cause.detail(),
+                )?}
             }
         }
 

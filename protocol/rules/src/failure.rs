@@ -16,6 +16,7 @@ use crate::{
     private::PrivateRefused,
     registry::{DefinitionError, PolicyError, check_message},
     result::ExecutionResult,
+    unstable::if_unstable,
 };
 use minidlt_core::types::{Height, RulesVersion};
 
@@ -70,11 +71,9 @@ const PHRASES: Templates = &[
     ("no-majority", "{found} of {count} organisations have a {role}, which is no majority"),
     ("too-few-parts", "{least} of {count} are needed, and {cause}"),
 ];
-const CAUSES: &[Templates] = &[
+const CAUSES: [Templates; 6] = [
     PolicyError::TEMPLATES,
     DefinitionError::TEMPLATES,
-    #[cfg(feature = "unstable-types")]
-    crate::registry::OptionError::TEMPLATES,
     CaRefused::TEMPLATES,
     JoinRefusal::TEMPLATES,
     ApprovalRefusal::TEMPLATES,
@@ -155,13 +154,17 @@ fn encode_causes(name: &str, values: &mut Values) {
     }
 }
 
+fn all_causes() -> Vec<(&'static str, &'static str)> {
+    let of_options: Templates = if_unstable!(crate::registry::OptionError::TEMPLATES);
+    [of_options, &CAUSES.concat()].concat()
+}
+
 /// The cause that a text starts with. The rest of the text is in `cause`.
 fn first_cause(text: &str) -> Option<(&'static str, Values)> {
     let fits = |own: &Values| {
         own.iter().all(|(name, value)| matches!(name.as_str(), "cause" | "entry" | "list") || !value.contains(' '))
     };
-    // A variant that only wraps a cause would fit any text.
-    CAUSES.concat().into_iter().filter(|(_, phrase)| *phrase != "{cause}").find_map(|(code, phrase)| {
+    all_causes().into_iter().find_map(|(code, phrase)| {
         let ends = ["", ", {cause}", "; {cause}", " and {cause}"];
         Some((code, ends.iter().filter_map(|end| scan(&format!("{phrase}{end}"), text)).find(fits)?))
     })
@@ -178,7 +181,7 @@ fn decode_causes(name: &str, values: &Values) -> Option<String> {
             ("missing", _) => ", ",
             _ => "; ",
         };
-        let phrase = lookup(&CAUSES.concat(), code)?.replace("{cause}", "");
+        let phrase = lookup(&all_causes(), code)?.replace("{cause}", "");
         text += &fill(&phrase.replace('{', &format!("{{{name}.{at}.")), values);
     }
     (!text.is_empty()).then_some(text)

@@ -19,6 +19,7 @@ use super::{
 };
 use crate::{
     books::{Balance, BalanceId, BookTable},
+    decimal::Decimal,
     keyed::{
         self, Comparison, Derivation, Edit, EditRefusal, Preview, RecordId, Revision, RowOutcome, RowToCompare, Sheet,
         TypeVersion, Verdict, terms_of,
@@ -233,7 +234,13 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
             self.balances.insert(id.clone(), balance);
             Ok(balance)
         };
-        Preview::of(derivation, comparison, self.request.caller, &self.readable.public(), &mut balance_of)
+        let mut preview =
+            Preview::of(derivation, comparison, self.request.caller, &self.readable.public(), &mut balance_of)?;
+        // Libraries of 0.4.0 would not let an account beyond its limit receive.
+        for funds in preview.funds.iter_mut().filter(|_| !self.request.knows_versions) {
+            funds.available = funds.available.max(Decimal::ZERO);
+        }
+        Ok(preview)
     }
 
     /// Gives the sheet the version that was asked for, or else that of the row's record.

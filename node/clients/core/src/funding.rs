@@ -60,6 +60,8 @@ struct RingRow {
 
 /// What is left of an account while rows are netted.
 struct Budget {
+    /// What the account has moved before these rows.
+    earlier: Decimal,
     moved: Decimal,
     /// The least opening amount of its debits so far. Cover is judged at the end, so that binds the later ones, too.
     opening: Option<Decimal>,
@@ -67,7 +69,9 @@ struct Budget {
 
 impl Budget {
     fn opening_with(&self, leg: &Leg) -> Decimal {
-        self.opening.map_or(leg.opening, |opening| opening.min(leg.opening))
+        // An account beyond its limit may pass on what it gets from the same rows.
+        let own = if leg.has_limit { leg.opening.max(-self.earlier) } else { leg.opening };
+        self.opening.map_or(own, |opening| opening.min(own))
     }
 
     fn covers(&self, leg: &Leg) -> bool {
@@ -308,7 +312,7 @@ impl Funding {
         for &row in rows {
             for leg in &self.legs[&row] {
                 let moved = self.accounts[leg.account].moved;
-                let budget = budgets.entry(leg.account).or_insert(Budget { moved, opening: None });
+                let budget = budgets.entry(leg.account).or_insert(Budget { earlier: moved, moved, opening: None });
                 if !self.self_transfers.contains(&(row, leg.account)) {
                     add(&mut budget.moved, leg.change.max(Decimal::ZERO));
                 }

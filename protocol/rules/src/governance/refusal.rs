@@ -134,6 +134,10 @@ coded! { ChangeRefused:
     BadIssuer { name, reason } => "bad-issuer", "'issue' of book '{name}': {reason}";
 }
 
+fn needs_newer_rules(reason: &DefinitionError) -> bool {
+    reason.detail().code == "options-too-new"
+}
+
 fn list(roles: &[Role]) -> String {
     roles.iter().map(|role| format!("'{role}'")).collect::<Vec<_>>().join(", ")
 }
@@ -162,12 +166,7 @@ impl ChangeRefused {
             Self::NoOrderer => "no-orderer-left",
             Self::TooMany { .. } => "too-many",
             Self::BadPolicy { .. } | Self::BadIssuer { .. } | Self::BadTypePolicy { .. } => "bad-policy",
-            #[cfg(feature = "unstable-types")]
-            Self::BadBook { reason, .. } | Self::BadType { reason, .. }
-                if matches!(reason, DefinitionError::Option(crate::registry::OptionError::Rules(_))) =>
-            {
-                "rules-too-old"
-            }
+            Self::BadBook { reason, .. } | Self::BadType { reason, .. } if needs_newer_rules(reason) => "rules-too-old",
             Self::BadBook { .. } => "bad-book",
             Self::BadType { .. } | Self::BadCheck(_) => "bad-record-type",
             Self::FutureRevocation => "far-future-transaction",

@@ -42,7 +42,7 @@ pub struct Preview {
 impl Preview {
     /// Why the row would fail if no other row funded it.
     pub fn shortfall(&self) -> Option<EditRefusal> {
-        let short = self.funds.iter().find(|funds| funds.available < -funds.change)?;
+        let short = self.funds.iter().find(|funds| funds.change < Decimal::ZERO && funds.available < -funds.change)?;
         Some(short.shortfall(short.available))
     }
 
@@ -167,8 +167,7 @@ fn funds(
                 let before = balance_of(memo)?.unwrap_or_default();
                 Ok::<_, StateError>(otherwise.get(memo).and_then(|change| before.plus(*change)).unwrap_or(before))
             })?;
-            // An account beyond its limit may still receive.
-            available = if is_forced { available } else { controls.available(balance).max(Decimal::ZERO) };
+            available = if is_forced { available } else { controls.available(balance) };
         }
         if controls.is_frozen && otherwise.get(&id).is_some_and(Balance::is_loss) {
             return Err(id.frozen().into());

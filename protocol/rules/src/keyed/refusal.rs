@@ -263,7 +263,7 @@ coded! { BookRefusal:
          and needs {needed}; lower the amount, fund the account, or ask the book's authority for a higher limit";
     ForcedShortfall { book, account, asset, available, needed } => "forced-shortfall",
         "a forced move takes neither credit nor reserved amounts, and without them {account} has {available} of {asset} \
-         in book '{book}', and needs {needed}; lower the amount, or cancel the records that reserve it";
+         in book '{book}', and needs {needed}; take no more than it has, or first cancel any records that reserve it";
     ControlWithPayment => "control-with-payment",
         "a record with a limit or a freeze cannot also move an amount; make two records, with 'when' or another type";
     Date(pointer) => "bad-value-date", "{pointer} must be a date from 1970 on, without a time, such as 2026-11-30";

@@ -203,7 +203,7 @@ coded! { DefinitionError:
          only a new book with 'assets' or 'authority' can lack it";
     AssetType(name) => "asset-type", "the type '{name}' has no move in it; set the book first, and then a new type";
     #[cfg(feature = "unstable-types")]
-    Option(cause) => "bad-option", "{cause}";
+    Option(..);
 }
 
 impl KeyRules {

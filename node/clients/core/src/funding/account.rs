@@ -16,6 +16,7 @@ pub(super) struct Leg {
     /// What is available to this row before any other.
     pub opening: Decimal,
     pub is_forced: bool,
+    pub has_limit: bool,
     view: usize,
 }
 
@@ -64,7 +65,14 @@ impl Account {
             self.views.push(funds.clone());
         }
         add(&mut self.debits, funds.change.min(Decimal::ZERO));
-        Leg { account, change: funds.change, opening: self.views[view].available, is_forced: funds.is_forced(), view }
+        Leg {
+            account,
+            change: funds.change,
+            opening: self.views[view].available,
+            is_forced: funds.is_forced(),
+            has_limit: funds.limit().is_some(),
+            view,
+        }
     }
 
     /// Whether the order of its rows matters.

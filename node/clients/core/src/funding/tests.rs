@@ -45,6 +45,13 @@ fn only_ordinary_rows_use_credit_and_only_after_forced_ones() {
 }
 
 #[test]
+fn account_beyond_its_limit_receives_and_pays_only_once_it_is_within() {
+    let beyond = |change| Funds { available: -Decimal::from(40_u64), ..ordinary(change) };
+    assert_eq!(plan(&[beyond(30), beyond(-30)]), ["0", "limit-exceeded"]);
+    assert_eq!(plan(&[beyond(70), beyond(-30)]), ["0", "1"]);
+}
+
+#[test]
 fn forced_rows_share_no_transaction_with_rows_that_may_use_credit() {
     let edit = Edit::create("levy".parse().unwrap(), Content::from_json(&json!({})));
     let change =

@@ -137,6 +137,7 @@ impl<'a> RefusedEdit<'a> {
         let accounts = BTreeSet::from_iter(accounts.map(|account| json!(account).to_string()));
         model.rules < 5
             || accounts.iter().any(|account| account.contains(party.as_str()))
+            || moves.iter().flat_map(|rule| rule.from.iter().chain(&rule.to)).any(|account| account == party.as_str())
             || (*party == keeper && moves.iter().any(|rule| rule.from.is_none() || rule.to.is_none()))
     }
 }

@@ -4,8 +4,8 @@
 //! without a key cannot fail, and anybody could use up another's id by endorsing it and withdrawing that. Without the
 //! withdrawn endorsement, the transaction is judged like any other.
 //!
-//! From version 5 on, a submitter can also replace a colleague's *offer*: a transaction that only amends one record with
-//! their organisation's consent. A withdrawal names just an id, so its mark counts only if the transaction is an offer.
+//! From version 5 on, a submitter can also replace a colleague's *offer*: a transaction that only revises one record, and
+//! carries a consent. A withdrawal names just an id, so its mark counts only if the transaction is an offer.
 //! Otherwise a clerk could veto all that an admin signs.
 //!
 //! Signatures of nodes are never withdrawn. They are no offer, and a peer that endorsed first and then withdrew could

@@ -86,7 +86,7 @@ impl Signatures {
         (!voided.contains(&user)).then_some("somebody withdraws the signature of another")
     }
 
-    /// An offer amends one record, with the consent of its author's organisation.
+    /// An offer revises one record, and carries a consent.
     fn is_replaced(&self, transaction: &Transaction) -> Result<bool> {
         if !Member::of(&transaction.author).is_some_and(|author| self.replaced.contains(&(transaction.id, author))) {
             return Ok(false);
@@ -97,9 +97,7 @@ impl Signatures {
             _ if operation["private"]["keyed"]["create"].is_null() => &operation["private"]["consent"],
             _ => return Ok(false),
         };
-        Ok(consent["parties"]
-            .as_array()
-            .is_some_and(|parties| parties.contains(&json!(transaction.author.organisation))))
+        Ok(consent.is_object())
     }
 
     fn is_withdrawn(&self, id: &Hash, signer: Member) -> bool {

@@ -21,18 +21,18 @@ impl Transaction {
         find_mark(&self.id, signer, || self.is_offer_of(signer), reader, registry)
     }
 
-    /// Whether this user is its author, and it only amends one record, with the consent of that user's organisation. No
-    /// type is read, so a change of types revives no offer.
+    /// Whether this user is its author, and it only revises one record, with a consent. That need not list the user's
+    /// organisation: a wrong row can name other parties. No type is read, so a change of types revives no offer.
     fn is_offer_of(&self, user: &Identity) -> bool {
         let edits = self.edits().unwrap_or_default();
-        let parties = match (&edits[..], self.private_records()) {
-            ([edit], []) if edit.replaces.is_some() => edit.consent.as_ref().map(|consent| &consent.after.parties),
-            ([], [private]) if private.keyed.is_some_and(|keyed| keyed.replaces().is_some()) => {
-                private.consent.as_ref().map(|consent| &consent.parties)
+        let is_offer = match (&edits[..], self.private_records()) {
+            ([edit], []) => edit.replaces.is_some() && edit.consent.is_some(),
+            ([], [private]) => {
+                private.keyed.is_some_and(|keyed| keyed.replaces().is_some()) && private.consent.is_some()
             }
-            _ => None,
+            _ => false,
         };
-        self.author == *user && parties.is_some_and(|parties| parties.contains(&user.organisation))
+        self.author == *user && is_offer
     }
 
     /// The refusal for the first of its signatures that the latest state has as withdrawn. A rule of blocks.

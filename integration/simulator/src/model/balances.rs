@@ -138,12 +138,21 @@ pub fn is_circular<'a>(changes: impl IntoIterator<Item = &'a Flows>, definitions
 impl Record {
     /// The amounts that a revision states, whatever its state.
     pub fn moves(&self, revision: &Revision) -> Vec<(Route, Amount)> {
+        self.applicable_moves(revision).into_iter().flatten().collect()
+    }
+
+    pub fn has_incomplete_move(&self, revision: &Revision) -> bool {
+        self.applicable_moves(revision).contains(&None)
+    }
+
+    /// `None` for one that lacks a field.
+    fn applicable_moves(&self, revision: &Revision) -> Vec<Option<(Route, Amount)>> {
         let content = &revision.content;
         let mut moves = Vec::new();
         for rule in &self.type_of(revision).keyed.moves {
             for subject in rule.subjects(content).filter(|subject| rule.applies_to(subject)) {
                 let line = rule.each.as_ref().map(|_| content.merged(subject));
-                moves.extend(self.stated(rule, line.as_ref().unwrap_or(content)));
+                moves.push(self.stated(rule, line.as_ref().unwrap_or(content)));
             }
         }
         moves

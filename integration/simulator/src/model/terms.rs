@@ -82,7 +82,14 @@ impl<'a> Transition<'a> {
             let old = self.record.totals(before);
             self.record.totals(self.after).iter().any(|(route, amount)| amount > old.get(route).unwrap_or(&0))
         };
-        self.is_upgrade() || (self.definitions.keeps_versions() && !self.is_pure_step() && moves_more())
+        let may_move_more = || moves_more() || (self.changes_moves() && self.record.has_incomplete_move(self.after));
+        self.is_upgrade() || (self.definitions.keeps_versions() && !self.is_pure_step() && may_move_more())
+    }
+
+    /// Whether it changes a field that a move reads.
+    fn changes_moves(&self) -> bool {
+        let changes = self.changes();
+        self.terms.keyed.moves.iter().flat_map(Move::fields).any(|field| changes.contains(field))
     }
 
     fn changes(&self) -> BTreeSet<&'a str> {
@@ -105,9 +112,7 @@ impl<'a> Transition<'a> {
 
     /// Whether it is a pure step, and changes no field that a move reads.
     pub fn is_agreed_step(&self) -> bool {
-        let changes = self.changes();
-        let mut read = self.terms.keyed.moves.iter().flat_map(Move::fields);
-        self.is_pure_step() && !read.any(|field| changes.contains(field))
+        self.is_pure_step() && !self.changes_moves()
     }
 
     /// Whether consent lasts through it.

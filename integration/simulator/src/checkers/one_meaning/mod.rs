@@ -2,7 +2,7 @@
 //!
 //! A history with private books and honest keepers gets a public twin. That must accept all that the history commits,
 //! and refuse all that it refuses, unless private books cannot express the edit. The twin ends when it cannot follow:
-//! at a restatement, at two records with one name, at the upgrade of a legacy record,
+//! at a restatement, at two records with one name, at a private revision that repeats its content,
 //! at a link that no keeper vouches for, at netted transactions that cannot become one, or at a known fault.
 
 mod private_edit;
@@ -109,7 +109,7 @@ fn follow(twin: &mut Twin, blocks: &[Arc<CommittedBlock>], world: &World, model:
                     }
                 }
                 Err(Error::Refusal(refusal))
-                    if refusal.detail.ends_with("it changes nothing") && revised.iter().any(upgrades_legacy) =>
+                    if refusal.detail.ends_with("it changes nothing") && revised.iter().any(is_renewal) =>
                 {
                     return Ok(Some(Ending::CannotFollow));
                 }
@@ -148,9 +148,10 @@ fn follow_netted(twin: &mut Twin, ring: &[&Transaction], block: &CommittedBlock,
     }
 }
 
-/// A public record has no veto to give up.
-fn upgrades_legacy((record, revision): &(&Record, &Revision)) -> bool {
-    record.is_legacy(revision.replaces) && !record.is_legacy(revision.replaces + 1)
+/// Only a private record can be signed again unchanged: that is how it gives up the veto of rules 4.
+fn is_renewal((record, revision): &(&Record, &Revision)) -> bool {
+    let before = revision.replaces.checked_sub(1).map(|index| &record.revisions[index]);
+    revision.origin.definitions.rules >= 5 && before.is_some_and(|before| before.content == revision.content)
 }
 
 fn revised_by<'a>(id: &str, model: &'a Model) -> Vec<(&'a Record, &'a Revision)> {

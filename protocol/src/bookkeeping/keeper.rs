@@ -10,8 +10,8 @@ use std::{collections::BTreeSet, mem, ops::ControlFlow};
 use super::{
     extract::Drafts,
     groups::WaitingGroups,
-    netting::{Netted, NettingSet},
-    progress::{Accepted, Progress, Scrutiny, Verdict},
+    netting::{NettingOutcome, NettingSet},
+    progress::{Predecessors, Progress, Scrutiny, Verdict},
     recheck::Recheck,
     view::Bookkeeping,
 };
@@ -122,13 +122,13 @@ impl<'b, 'a> Selection<'b, 'a> {
     fn add_group(&mut self, mut members: Vec<&'a Transaction>) -> Result<ControlFlow<()>, StateError> {
         if members.len() > 1 {
             match self.net_group(&members)? {
-                Some(Netted::Accepted(ids)) => {
+                Some(NettingOutcome::Accepted(ids)) => {
                     let accepted = Vec::from_iter(members.extract_if(.., |member| ids.contains(&member.id)));
                     self.usage = self.usage_with(&accepted);
                     self.transactions.extend(ids);
                 }
-                Some(Netted::Postponed) if self.transactions.is_empty() => {}
-                Some(Netted::Postponed) => return Ok(ControlFlow::Break(())),
+                Some(NettingOutcome::Postponed) if self.transactions.is_empty() => {}
+                Some(NettingOutcome::Postponed) => return Ok(ControlFlow::Break(())),
                 None => self.lacking.extend(members.drain(..).map(|member| member.id)),
             }
         }
@@ -141,9 +141,9 @@ impl<'b, 'a> Selection<'b, 'a> {
     }
 
     /// `None` if the group waits for a content.
-    fn net_group(&mut self, members: &[&'a Transaction]) -> Result<Option<Netted>, StateError> {
+    fn net_group(&mut self, members: &[&'a Transaction]) -> Result<Option<NettingOutcome>, StateError> {
         if !self.has_room(members.len(), self.usage_with(members)) {
-            return Ok(Some(Netted::Postponed));
+            return Ok(Some(NettingOutcome::Postponed));
         }
         let mut set = NettingSet::default();
         let mut may_get_funds = false;
@@ -154,19 +154,19 @@ impl<'b, 'a> Selection<'b, 'a> {
                     set.add(candidate);
                 }
                 Err(Verdict::Wait) => return Ok(None),
-                Err(Verdict::Postpone) => return Ok(Some(Netted::Postponed)),
+                Err(Verdict::Postpone) => return Ok(Some(NettingOutcome::Postponed)),
                 Err(_) => {}
             }
         }
         Ok(match set.settle(&mut self.progress)? {
-            Netted::Accepted(ids) if ids.is_empty() && may_get_funds => None,
+            NettingOutcome::Accepted(ids) if ids.is_empty() && may_get_funds => None,
             netted => Some(netted),
         })
     }
 
     /// Those that are accepted after all move to the end of the decision.
     fn net_uncovered(&mut self) -> Result<(), StateError> {
-        if let Netted::Accepted(ids) = mem::take(&mut self.uncovered).settle(&mut self.progress)? {
+        if let NettingOutcome::Accepted(ids) = mem::take(&mut self.uncovered).settle(&mut self.progress)? {
             let accepted = BTreeSet::from_iter(&ids);
             self.refused.retain(|id| !accepted.contains(id));
             self.transactions.retain(|id| !accepted.contains(id));
@@ -238,7 +238,7 @@ impl<'a> Bookkeeping<'a> {
 
     fn seal(
         &self,
-        Progress { drafts: Drafts(drafts), accepted: Accepted { extracts, .. }, blocked, .. }: Progress<'_, '_>,
+        Progress { drafts: Drafts(drafts), accepted: Predecessors { extracts, .. }, blocked, .. }: Progress<'_, '_>,
         author: &Identity,
         number: u64,
     ) -> Result<(Vec<ExtractRoots>, Vec<PrivateContent>), StateError> {

@@ -32,7 +32,7 @@ pub(super) struct NettingSet<'a> {
     sizes: ExtractSizes,
 }
 
-pub(super) enum Netted {
+pub(super) enum NettingOutcome {
     /// In their order. There may be none.
     Accepted(Vec<Hash>),
     /// They fit only a later decision.
@@ -54,7 +54,7 @@ impl<'a> NettingSet<'a> {
     }
 
     /// Adds those that are covered together to the decision.
-    pub fn settle(mut self, progress: &mut Progress<'_, 'a>) -> Result<Netted, StateError> {
+    pub fn settle(mut self, progress: &mut Progress<'_, 'a>) -> Result<NettingOutcome, StateError> {
         for _ in 0..NETTING_ATTEMPTS {
             let Some(journal) = self.keep_covered(progress)? else { break };
             let mut accepted = progress.accepted.clone();
@@ -67,7 +67,7 @@ impl<'a> NettingSet<'a> {
                 };
                 match checked {
                     Ok(additions) => accepted.add(candidate, additions, progress.books.registry),
-                    Err(Verdict::Postpone) => return Ok(Netted::Postponed),
+                    Err(Verdict::Postpone) => return Ok(NettingOutcome::Postponed),
                     Err(_) => failed.extend([candidate.transaction.id]),
                 }
             }
@@ -83,9 +83,9 @@ impl<'a> NettingSet<'a> {
             progress.journal = journal;
             progress.accepted = accepted;
             self.candidates.into_iter().for_each(|candidate| progress.add_to_extracts(candidate));
-            return Ok(Netted::Accepted(ids));
+            return Ok(NettingOutcome::Accepted(ids));
         }
-        Ok(Netted::Accepted(vec![]))
+        Ok(NettingOutcome::Accepted(vec![]))
     }
 
     /// Returns the balances after the remaining candidates. `None` if it finds no covered subset.

@@ -32,7 +32,7 @@ const MAX_NEW_ASSETS: usize = 2_000;
 pub(super) struct Progress<'b, 'a> {
     pub books: &'b Bookkeeping<'a>,
     block: Moment,
-    pub accepted: Accepted<'a>,
+    pub accepted: Predecessors<'a>,
     pub journal: Journal,
     pub drafts: Drafts,
     pub blocked: Blocked<'a>,
@@ -42,7 +42,7 @@ pub(super) struct Progress<'b, 'a> {
 
 /// What the checks of a transaction read of the earlier ones, apart from balances.
 #[derive(Clone, Default)]
-pub(super) struct Accepted<'a> {
+pub(super) struct Predecessors<'a> {
     scrutiny: Option<Scrutiny<'a>>,
     records: Writes,
     assets: BTreeSet<(Name, String)>,
@@ -100,7 +100,7 @@ impl Candidate<'_> {
     }
 }
 
-impl<'a> Accepted<'a> {
+impl<'a> Predecessors<'a> {
     pub fn add(&mut self, candidate: &Candidate<'a>, additions: Additions<'a>, registry: &'a Registry) {
         if let Some(scrutiny) = &mut self.scrutiny {
             scrutiny.recheck.add(&candidate.rows, additions.created, &candidate.transaction.author.organisation);
@@ -118,7 +118,7 @@ impl<'b, 'a> Progress<'b, 'a> {
         Ok(Self {
             books,
             block,
-            accepted: Accepted { scrutiny, ..Accepted::default() },
+            accepted: Predecessors { scrutiny, ..Predecessors::default() },
             journal: Journal::default(),
             drafts: Drafts::default(),
             blocked: books.all_blocked()?,
@@ -169,7 +169,11 @@ impl<'b, 'a> Progress<'b, 'a> {
     }
 
     /// What it writes to the ledger. `None` if it has a conflict.
-    pub fn rows(&self, transaction: &Transaction, earlier: &Accepted<'_>) -> Result<Option<Vec<StateRow>>, StateError> {
+    pub fn rows(
+        &self,
+        transaction: &Transaction,
+        earlier: &Predecessors<'_>,
+    ) -> Result<Option<Vec<StateRow>>, StateError> {
         let origin = Origin {
             author: &transaction.author,
             transaction: transaction.id,
@@ -185,7 +189,7 @@ impl<'b, 'a> Progress<'b, 'a> {
     pub fn check(
         &self,
         candidate: &Candidate<'a>,
-        earlier: &Accepted<'a>,
+        earlier: &Predecessors<'a>,
     ) -> Result<Result<Additions<'a>, Verdict<'a>>, StateError> {
         let &Candidate { transaction, ref entries, .. } = candidate;
         let created = Vec::from_iter(entries.iter().filter_map(|entry| Some((entry.private, entry.new_id.clone()?))));

@@ -57,7 +57,7 @@ impl AuthorityNotices {
 
 /// `None` if the authority is the user's own organisation.
 pub fn notice(book: &Name, authority: &Policy, own: &Name) -> Option<String> {
-    (!names_only(authority, own)).then(|| powers(book, authority))
+    (!authority.names_only(own)).then(|| powers(book, authority))
 }
 
 pub fn powers(book: &Name, authority: &Policy) -> String {
@@ -65,13 +65,6 @@ pub fn powers(book: &Name, authority: &Policy) -> String {
         "book {book} has an authority ({}), which can freeze accounts and take from them without their owners' consent",
         people(authority)
     )
-}
-
-fn names_only(policy: &Policy, own: &Name) -> bool {
-    match policy {
-        Policy::Leaf { organisation, .. } | Policy::Several { organisation, .. } => organisation == own,
-        _ => policy.role().is_none() && policy.parts().iter().all(|part| names_only(part, own)),
-    }
 }
 
 /// All who may take part, whether alone or together.

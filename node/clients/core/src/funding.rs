@@ -109,7 +109,7 @@ impl Funding {
     pub fn allow_in_rings(&mut self, row: usize, transfers: &[Transfer], holders: &[Name]) {
         let mut moves = BTreeMap::<_, usize>::new();
         for transfer in transfers {
-            if transfer.is_forced() || transfer.control().is_some() || transfer.from == transfer.to {
+            if transfer.needs_authority() || transfer.from == transfer.to {
                 return;
             }
             *moves.entry(&transfer.book).or_default() += 1;

@@ -140,9 +140,10 @@ impl<'a> Derivation<'a> {
         if moves.all(|stated| stated.date().is_none()) {
             return Ok(());
         }
+        let is_deferred = self.is_agreed_step();
         for transfer in self.transfers()? {
             transfer.check_due(created)?;
-            if !self.is_agreed_step() {
+            if !is_deferred {
                 transfer.check_open(self.registry)?;
             }
         }

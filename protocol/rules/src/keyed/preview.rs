@@ -15,7 +15,7 @@ use super::{
     sheet::{Comparison, RowToCompare, Sheet, Verdict},
     table::{RecordTable, split_name},
 };
-use crate::registry::{Book, Registry};
+use crate::registry::Registry;
 use minidlt_core::{
     decimal::Decimal,
     types::{Identity, Name},
@@ -152,8 +152,7 @@ fn funds(
     registry: &Registry,
     balance_of: &mut BalanceReader<'_>,
 ) -> Result<Vec<Funds>, Failure<EditRefusal>> {
-    let has_authority = |book: &Name| registry.books.get(book).and_then(Book::authority).is_some();
-    let controlled = transfers.iter().filter(|transfer| has_authority(&transfer.book));
+    let controlled = transfers.iter().filter(|transfer| registry.has_authority(&transfer.book));
     let by_force = net_changes(controlled.clone().filter(|transfer| transfer.is_forced()));
     let otherwise = net_changes(controlled.filter(|transfer| !transfer.is_forced()));
     let mut funds = Vec::new();
@@ -162,7 +161,7 @@ fn funds(
         let is_forced = by_force.get(&id).is_some_and(|change| change.available() < Decimal::ZERO);
         let mut available = balance.available();
         let mut controls = Controls::default();
-        if has_authority(&id.book) {
+        if registry.has_authority(&id.book) {
             controls = Controls::read(&id, |memo| {
                 let before = balance_of(memo)?.unwrap_or_default();
                 Ok::<_, StateError>(otherwise.get(memo).and_then(|change| before.plus(*change)).unwrap_or(before))

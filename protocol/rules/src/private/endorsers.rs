@@ -5,7 +5,7 @@
 use super::PrivateRecord;
 use crate::{
     keyed::requires,
-    registry::{Book, Move, NodeRole, Policy, Privacy, Registry},
+    registry::{Move, NodeRole, Policy, Privacy, Registry},
 };
 use minidlt_core::types::{Name, RulesVersion};
 
@@ -80,9 +80,5 @@ impl Registry {
             version.moves().iter().any(Move::needs_authority)
                 && self.books_moved_by(name, version.terms).into_iter().all(|book| self.has_authority(book))
         })
-    }
-
-    fn has_authority(&self, book: &Name) -> bool {
-        self.books.get(book).and_then(Book::authority).is_some()
     }
 }

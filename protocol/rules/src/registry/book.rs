@@ -152,6 +152,10 @@ impl Book {
 }
 
 impl Registry {
+    pub(crate) fn has_authority(&self, book: &Name) -> bool {
+        self.books.get(book).and_then(Book::authority).is_some()
+    }
+
     /// The keeper of the books that a type moves. They all have the same.
     pub fn keeper_of(&self, record_type: &Name) -> Option<&Name> {
         self.books.get(&self.record_types.get(record_type)?.moves().first()?.book)?.keeper.as_ref()

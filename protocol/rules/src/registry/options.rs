@@ -24,9 +24,7 @@ impl Book {
             return Err(OptionError::AuthorityOfNodes);
         }
         match &self.keeper {
-            Some(keeper) if authority.has_leaf(&|leaf| leaf.organisation() != Some(keeper)) => {
-                Err(OptionError::AuthorityNotKeeper(keeper.clone()))
-            }
+            Some(keeper) if !authority.names_only(keeper) => Err(OptionError::AuthorityNotKeeper(keeper.clone())),
             _ => Ok(()),
         }
     }

@@ -256,6 +256,11 @@ impl Policy {
         }
     }
 
+    /// Whether nobody of another organisation can take part.
+    pub fn names_only(&self, organisation: &Name) -> bool {
+        !self.has_leaf(&|leaf| leaf.organisation() != Some(organisation))
+    }
+
     pub(crate) fn has_leaf(&self, is_wanted: &impl Fn(&Self) -> bool) -> bool {
         match self.role() {
             Some(_) => is_wanted(self),

@@ -46,10 +46,18 @@ struct OpenBalance {
     unjudged: Vec<usize>,
 }
 
+/// A balance with movements that are not judged yet.
+struct PendingBalance {
+    id: BalanceId,
+    place: usize,
+    /// How many movements it had before them.
+    earlier: usize,
+}
+
 /// A movement that must not be made.
 #[derive(Debug)]
 #[non_exhaustive]
-pub struct Uncovered {
+pub struct CoverFailure {
     /// Among those that were judged together.
     pub position: usize,
     pub id: BalanceId,
@@ -101,7 +109,7 @@ impl Journal {
             (id, movement)
         });
         let first = self.try_add_all(movements, table, registry)?.into_iter().next();
-        Ok(first.map_or(Ok(()), |Uncovered { position, reason, .. }| {
+        Ok(first.map_or(Ok(()), |CoverFailure { position, reason, .. }| {
             Err(reason.of(sources[position].index, &sources[position].record))
         }))
     }
@@ -112,11 +120,11 @@ impl Journal {
         movements: impl IntoIterator<Item = (BalanceId, Movement)>,
         table: &BookTable<'_, R>,
         registry: &Registry,
-    ) -> Result<Vec<Uncovered>, StateError> {
+    ) -> Result<Vec<CoverFailure>, StateError> {
         let touched = self.append(movements, table)?;
         let uncovered = self.judge(&touched, registry.rules, table, registry)?;
-        for (id, earlier) in touched.iter().filter(|_| !uncovered.is_empty()) {
-            self.open(id, table)?.movements.truncate(*earlier);
+        for pending in touched.iter().filter(|_| !uncovered.is_empty()) {
+            self.balances[pending.place].movements.truncate(pending.earlier);
         }
         Ok(uncovered)
     }
@@ -128,7 +136,7 @@ impl Journal {
         rules: RulesVersion,
         table: &BookTable<'_, R>,
         registry: &Registry,
-    ) -> Result<Vec<Uncovered>, StateError> {
+    ) -> Result<Vec<CoverFailure>, StateError> {
         let touched = self.append(movements, table)?;
         self.judge(&touched, rules, table, registry)
     }
@@ -145,32 +153,28 @@ impl Journal {
         Ok(uncovered.map_or(Ok(()), |uncovered| Err(uncovered.reason)))
     }
 
-    fn open<R: StateReader + ?Sized>(
-        &mut self,
-        id: &BalanceId,
-        table: &BookTable<'_, R>,
-    ) -> Result<&mut OpenBalance, StateError> {
-        let place = match self.places.get(id) {
-            Some(place) => *place,
-            None => {
-                self.balances.push(OpenBalance { entry: table.entry(id)?, ..OpenBalance::default() });
-                *self.places.entry(id.clone()).or_insert(self.balances.len() - 1)
-            }
-        };
-        Ok(&mut self.balances[place])
+    /// Returns its place in `balances`.
+    fn open<R: StateReader + ?Sized>(&mut self, id: &BalanceId, table: &BookTable<'_, R>) -> Result<usize, StateError> {
+        if let Some(place) = self.places.get(id) {
+            return Ok(*place);
+        }
+        let place = self.balances.len();
+        self.balances.push(OpenBalance { entry: table.entry(id)?, ..OpenBalance::default() });
+        self.places.insert(id.clone(), place);
+        Ok(place)
     }
 
-    /// Returns the balances that they touch, each with the number of its earlier movements.
     fn append<R: StateReader + ?Sized>(
         &mut self,
         movements: impl IntoIterator<Item = (BalanceId, Movement)>,
         table: &BookTable<'_, R>,
-    ) -> Result<Vec<(BalanceId, usize)>, StateError> {
+    ) -> Result<Vec<PendingBalance>, StateError> {
         let mut touched = Vec::new();
         for (position, (id, movement)) in movements.into_iter().enumerate() {
-            let open = self.open(&id, table)?;
+            let place = self.open(&id, table)?;
+            let open = &mut self.balances[place];
             if open.unjudged.is_empty() {
-                touched.push((id, open.movements.len()));
+                touched.push(PendingBalance { id, place, earlier: open.movements.len() });
             }
             let before = open.balance();
             let after = before.plus(movement.change()).unwrap_or(before);
@@ -182,25 +186,26 @@ impl Journal {
 
     fn judge<R: StateReader + ?Sized>(
         &mut self,
-        touched: &[(BalanceId, usize)],
+        touched: &[PendingBalance],
         rules: RulesVersion,
         table: &BookTable<'_, R>,
         registry: &Registry,
-    ) -> Result<Vec<Uncovered>, StateError> {
+    ) -> Result<Vec<CoverFailure>, StateError> {
         let mut uncovered = Vec::new();
-        for (id, earlier) in touched {
+        for PendingBalance { id, place, earlier } in touched {
             let book = registry.books.get(&id.book);
             let pays =
                 |open: &OpenBalance| open.movements[*earlier..].iter().any(|(movement, _)| movement.change().is_loss());
             let mut controls = Controls::default();
-            if book.and_then(Book::authority).is_some() && pays(self.open(id, table)?) {
-                controls = Controls::read(id, |memo| self.open(memo, table).map(|memo| memo.balance()))?;
+            if book.and_then(Book::authority).is_some() && pays(&self.balances[*place]) {
+                controls =
+                    Controls::read(id, |memo| self.open(memo, table).map(|place| self.balances[place].balance()))?;
             }
-            let open = self.open(id, table)?;
+            let open = &mut self.balances[*place];
             let opening = open.balance_after(*earlier);
             let cover = Cover { id, book, controls, opening, movements: &open.movements[*earlier..] };
             if let Err((nth, reason)) = cover.check(rules) {
-                uncovered.push(Uncovered { position: open.unjudged[nth], id: id.clone(), reason });
+                uncovered.push(CoverFailure { position: open.unjudged[nth], id: id.clone(), reason });
             }
             open.unjudged.clear();
         }

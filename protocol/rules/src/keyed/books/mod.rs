@@ -31,7 +31,7 @@ pub(super) use self::validity::{check_lines, check_members, check_moves};
 pub use self::{
     cover::Controls,
     dates::{Closing, first_commit_after},
-    journal::{Journal, MAX_POSTING_MOVEMENTS, Uncovered},
+    journal::{CoverFailure, Journal, MAX_POSTING_MOVEMENTS},
     moves::{ExtractSizes, MAX_EXTRACT_BYTES, Moves},
     order::{Side, Turn},
     record_transfers::{RecordTransfers, made_of_itself, movements, movements_under},

@@ -139,7 +139,8 @@ pub fn made_of_itself<'a>(records: &'a [RecordTransfers], registry: &Registry) -
         .enumerate()
         .flat_map(|(at, of)| of.issued_records(registry).map(move |asset| (asset, at)))
         .collect();
-    let (mut inputs, mut users) = (BTreeMap::new(), BTreeMap::<usize, Vec<usize>>::new());
+    let mut inputs = BTreeMap::new();
+    let mut users = BTreeMap::<usize, Vec<usize>>::new();
     for &at in issuers.values() {
         let sources = records[at].inputs(registry).filter_map(|asset| issuers.get(&asset).copied());
         let sources = BTreeSet::from_iter(sources.filter(|source| *source != at));

@@ -84,7 +84,8 @@ impl Transfer {
 
     /// The balances that it changes, each with the change and the other account.
     pub fn sides(&self) -> impl Iterator<Item = (BalanceId, Balance, Option<&String>)> {
-        let (from, to) = (self.from.as_ref(), self.to.as_ref());
+        let from = self.from.as_ref();
+        let to = self.to.as_ref();
         let sides = [(from, -self.amount, self.reserved, to), (to, self.amount, Decimal::ZERO, from)];
         sides.into_iter().filter_map(move |(account, amount, reserved, other)| {
             let (account, balance) = account.map_or((OUTSTANDING, -amount), |account| (account.as_str(), amount));

@@ -136,7 +136,8 @@ fn changed(operation: &Operation) -> Option<EntryKey> {
             Change::SetRecordType(set) => Some(EntryKey::RecordType(set.name.clone())),
             Change::SetBook(set) => Some(EntryKey::Book(set.name.clone())),
             Change::CloseBook(close) => Some(EntryKey::Book(close.name.clone())),
-            Change::Join(_)
+            Change::SetDefinitions(_)
+            | Change::Join(_)
             | Change::SetVote(_)
             | Change::RevokeCertificates(_)
             | Change::ReplaceAdmin(_)

@@ -113,7 +113,7 @@ pub struct Transaction {
     /// of times its size.
     schema_taken_by: Option<RulesVersion>,
     /// What is ambiguous in the checks that it sets, once they are known to compile.
-    ambiguities: Option<Ambiguities>,
+    ambiguities: Vec<Ambiguities>,
     /// What is known about the module that it contains, and the first rules that allow it. `None` before
     /// [`Self::verify`], and if it contains none.
     module: Option<(contract::Module, RulesVersion)>,
@@ -167,7 +167,7 @@ impl Transaction {
             fits: None,
             fits_by: RulesVersion::FIRST,
             schema_taken_by: None,
-            ambiguities: None,
+            ambiguities: Vec::new(),
             module: None,
             consent: None,
             plan: None,
@@ -208,7 +208,7 @@ impl Transaction {
             return Err(Refusal::DocumentsTooEarly(registry.rules));
         }
         let has_deadline = || self.private_records().iter().any(|private| private.deadline.is_some());
-        if registry.rules < Check::SINCE && (self.with_type_checks().is_some() || has_deadline()) {
+        if registry.rules < Check::SINCE && (self.sets_checks() || has_deadline()) {
             return Err(EditRefused::Checks(registry.rules).into());
         }
         #[cfg(feature = "unstable-types")]
@@ -587,7 +587,7 @@ impl Transaction {
             Effect::Change(change) => {
                 self.check_schema(registry)?;
                 self.check_bounds(registry)?;
-                let change = self.without_new_schema(registry).unwrap_or_else(|| Change::clone(change));
+                let change = schema::without_new_schemas(change, registry);
                 Ok(governance::apply(&change, &mut registry.clone(), now).map(|_| ())?)
             }
             Effect::Contract(change) => {

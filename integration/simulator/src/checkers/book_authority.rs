@@ -24,8 +24,7 @@ pub fn check_revision(record: &Record, model: &Model) -> Option<Violation> {
 }
 
 /// Only an issuer or an authority hands over its own power, and no book gains one.
-pub fn check_book_change(commit: &Commit, model: &Model) -> Option<Violation> {
-    let name = commit.operation["change"]["set_book"]["name"].as_str()?;
+pub fn check_book_change(name: &str, commit: &Commit, model: &Model) -> Option<Violation> {
     let former = model.former_definitions();
     let after = &model.definitions.books[name];
     if let Some(flaw) = former.flaw_of_book_options(name, after) {

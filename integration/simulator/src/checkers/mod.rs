@@ -79,8 +79,13 @@ impl Checkers {
     /// Runs when the model has read a transaction, which has revised the records at these positions.
     pub fn after_commit(&mut self, commit: &Commit, revised: &[usize], model: &Model) {
         self.violations.extend(validity::check_commit(commit, model));
-        self.violations.extend(versions::check_awaited_type(commit, model));
-        self.violations.extend(book_authority::check_book_change(commit, model));
+        self.violations.extend(validity::check_definitions(commit, model));
+        for name in commit.changed("set_record_type") {
+            self.violations.extend(versions::check_awaited_type(name, commit, model));
+        }
+        for name in commit.changed("set_book") {
+            self.violations.extend(book_authority::check_book_change(name, commit, model));
+        }
         self.violations.extend(book_authority::check_closing(commit, model));
         self.violations.extend(self.accountability.after_commit(commit, model));
         self.violations.extend(self.custody.after_commit(commit, revised, model));

@@ -23,6 +23,12 @@ pub fn check_commit(commit: &Commit, model: &Model) -> Option<Violation> {
     Some(Promise::Consent.violation(SUMMARY, flaw))
 }
 
+/// The model has read them already.
+pub fn check_definitions(commit: &Commit, model: &Model) -> Option<Violation> {
+    let change = Some(&commit.operation["change"]).filter(|change| change["set_definitions"].is_object())?;
+    Some(Promise::Consent.violation(SUMMARY, model.flaw_of_definitions(change)?))
+}
+
 pub fn check_garbling(garbling: &Garbling, world: &World, model: &Model) -> Result<Option<Violation>> {
     let mut world = world.clone();
     // Or preparing it could commit something of which the model knows nothing.

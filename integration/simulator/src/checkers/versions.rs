@@ -20,8 +20,7 @@ pub fn check_numbers(world: &World, model: &Model) -> Option<Violation> {
 }
 
 /// A step that may still link a record of a type relies on being able to create one that it can read.
-pub fn check_awaited_type(commit: &Commit, model: &Model) -> Option<Violation> {
-    let name = commit.operation["change"]["set_record_type"]["name"].as_str()?;
+pub fn check_awaited_type(name: &str, commit: &Commit, model: &Model) -> Option<Violation> {
     let definitions = Some(&commit.origin.definitions).filter(|definitions| definitions.keeps_versions())?;
     let before = definitions.types.get(name)?;
     let after = model.definitions.types.get(name)?;

@@ -10,7 +10,7 @@ use serde_json::Value;
 use crate::{
     feature::Feature,
     history::{Action, Request, Transaction},
-    model::{Commit, Model, Org, Record},
+    model::{Commit, Model, Org, Record, changes},
     world::World,
 };
 
@@ -42,8 +42,7 @@ impl Marks {
             }
             met.extend(marks.iter());
         }
-        if let Some((kind, change)) = occasion.commit.operation["change"].as_object().and_then(|all| all.iter().next())
-        {
+        for (kind, change) in changes::parts(&occasion.commit.operation["change"]) {
             self.mark(occasion.model, |record| mark_of_change(kind, change, record, occasion.model));
         }
         met

@@ -20,16 +20,18 @@ impl Generator {
         definitions
     }
 
-    pub(super) fn define(&mut self, _: &World, model: &Model) -> Option<Action> {
-        let Definitions { books, types, .. } = &self.postponed;
-        let request = match books.iter().find(|(name, _)| !model.definitions.books.contains_key(*name)) {
-            Some((name, book)) => Request::AddBook { name: name.clone(), book: book.clone() },
-            None => {
-                let (name, definition) = types.iter().find(|(name, _)| !model.definitions.types.contains_key(*name))?;
-                Request::AddType { name: name.clone(), definition: definition.clone().into() }
-            }
-        };
-        self.govern(request, model)
+    pub(super) fn define(&mut self, world: &World, model: &Model) -> Option<Action> {
+        let next = self.missing_definitions(model).into_iter().next()?;
+        if self.chance(50) { self.apply_application(world, model) } else { self.govern(next, model) }
+    }
+
+    /// In an order in which they can be set one by one.
+    pub(super) fn missing_definitions(&self, model: &Model) -> Vec<Request> {
+        let Definitions { books, types, .. } = self.postponed.clone();
+        let books = books.into_iter().filter(|(name, _)| !model.definitions.books.contains_key(name));
+        let types = types.into_iter().filter(|(name, _)| !model.definitions.types.contains_key(name));
+        let books = books.map(|(name, book)| Request::AddBook { name, book });
+        books.chain(types.map(|(name, definition)| Request::AddType { name, definition: definition.into() })).collect()
     }
 
     pub(super) fn attach(&mut self, _: &World, model: &Model) -> Option<Action> {

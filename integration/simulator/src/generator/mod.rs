@@ -1,6 +1,7 @@
 //! Makes a history from a seed. It looks at the model, so that most actions make sense, but follows no scenario.
 
 mod additions;
+mod applications;
 mod authority;
 mod collusion;
 mod commands;
@@ -93,6 +94,7 @@ const SOURCES: &[(Source, u32, &[Feature])] = &[
     (Generator::repeat, 10, &[Feature::Sheets]),
     //
     (Generator::change_type, 16, &[Feature::TypeChanges]),
+    (Generator::apply_application, 12, &[Feature::TypeChanges]),
     (Generator::change_moves, 5, &[Feature::TypeChanges]),
     (Generator::upgrade, 25, &[Feature::TypeChanges]),
     (Generator::create_under_old_version, 8, &[Feature::TypeChanges]),

@@ -155,6 +155,8 @@ pub enum Request {
         book: String,
         through: String,
     },
+    /// Changes of books, types and policies, in one transaction.
+    Together(Vec<Request>),
 
     Restate(Restatement),
 

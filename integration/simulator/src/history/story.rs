@@ -124,6 +124,7 @@ impl Display for Request {
             Self::SetAuthority { book, authority } => {
                 write!(f, "gives the book {book} the authority {}", plain(authority))
             }
+            Self::Together(parts) => write!(f, "at once {}", listed(parts)),
             Self::CloseBook { book, through } => write!(f, "closes the book {book} through {through}"),
 
             Self::Restate(restatement) => restatement.fmt(f),

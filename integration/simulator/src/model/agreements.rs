@@ -67,11 +67,16 @@ impl Agreements {
     }
 
     /// `definitions` are those before the change.
-    pub(super) fn observe(&mut self, change: &Value, signers: &[Member], definitions: &Definitions) -> Option<()> {
-        let (kind, change) = change.as_object()?.iter().next()?;
+    pub(super) fn observe(
+        &mut self,
+        kind: &str,
+        change: &Value,
+        signers: &[Member],
+        definitions: &Definitions,
+    ) -> Option<()> {
         let name = change["name"].as_str().unwrap_or_default();
         let is_signed_by = |organisation: &Org| signers.contains(&organisation.member(Role::Admin));
-        match kind.as_str() {
+        match kind {
             "set_record_type" => {
                 let after = Privacy::deserialize(&change["keyed"]["private"]).ok()?;
                 let before = definitions.types.get(name)?;

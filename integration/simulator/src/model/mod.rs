@@ -4,6 +4,7 @@
 mod agreements;
 mod authority;
 mod balances;
+pub mod changes;
 mod cover;
 mod dates;
 mod decisions;

@@ -6,7 +6,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::{
-    Model,
+    Model, changes,
     decisions::ListedExtract,
     definitions::{Book, Definitions},
     fields::Fields,
@@ -22,6 +22,14 @@ pub struct Commit {
     /// Its private records, each with its `id` and `content`.
     pub private: Vec<Value>,
     pub extracts: Vec<ListedExtract>,
+}
+
+impl Commit {
+    /// The names in its parts of this kind.
+    pub fn changed(&self, wanted: &str) -> impl Iterator<Item = &str> {
+        let parts = changes::parts(&self.operation["change"]).into_iter();
+        parts.filter(move |(kind, _)| *kind == wanted).filter_map(|(_, part)| part["name"].as_str())
+    }
 }
 
 fn read<T: DeserializeOwned>(value: &Value) -> Option<T> {
@@ -47,11 +55,7 @@ impl Model {
         self.commits += 1;
         let Commit { origin, operation, private, extracts } = commit;
         self.decisions.observe(&operation["decide"], extracts, origin, self.rules, &mut self.balances);
-        self.inventory.agreements.observe(&operation["change"], &origin.signers, &self.definitions);
-        self.observe_change(&operation["change"], origin.committed_millis);
-        if let Some(book) = read(&operation["change"]["set_book"]["name"]) {
-            self.issuer_changes.entry(book).or_default().push(origin.committed_millis);
-        }
+        self.observe_change(&operation["change"], origin);
         if let Some(id) = operation["custody"]["purge"]["record"].as_str() {
             let is_named = |revision: &Arc<Revision>| revision.private.as_ref().is_some_and(|custody| custody.id == id);
             self.records.iter_mut().for_each(|record| record.is_purged |= record.revisions.iter().any(is_named));
@@ -80,16 +84,27 @@ impl Model {
         self.inventory.observe_purge(&operation["custody"]["purge"], self.rules, &self.records);
     }
 
-    fn observe_change(&mut self, change: &Value, time: u64) -> Option<()> {
-        let (kind, change) = change.as_object()?.iter().next()?;
-        match kind.as_str() {
+    /// All its parts take effect at once.
+    fn observe_change(&mut self, change: &Value, origin: &Origin) {
+        let before = self.definitions.clone();
+        let replaced = self.replaced.len();
+        for (kind, part) in changes::parts(change) {
+            self.inventory.agreements.observe(kind, part, &origin.signers, &before);
+            self.observe_part(kind, part, origin.committed_millis, &before);
+        }
+        self.replaced.truncate(replaced + 1);
+    }
+
+    fn observe_part(&mut self, kind: &str, change: &Value, time: u64, before: &Definitions) -> Option<()> {
+        match kind {
             "set_record_type" => {
                 change.get("keyed")?;
-                self.redefine(time).set_type(change["name"].as_str()?, read(change)?);
+                self.redefine(time).set_type(change["name"].as_str()?, read(change)?, before);
             }
             "set_book" => {
                 let name: String = read(&change["name"])?;
                 let book: Book = read(change)?;
+                self.issuer_changes.entry(name.clone()).or_default().push(time);
                 self.issuers.entry(name.clone()).or_default().push(book.issue.clone());
                 self.redefine(time).books.insert(name, book);
             }

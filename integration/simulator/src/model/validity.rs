@@ -4,7 +4,7 @@ use serde::Deserialize as _;
 use serde_json::Value;
 
 use super::{
-    Model,
+    Model, changes,
     definitions::{Book, Control, Definitions, Move, RecordType},
     fields::Fields,
     members::{Org, Role},
@@ -101,6 +101,33 @@ impl Model {
             .or_else(|| items(&operation["decide"]["extracts"]).iter().find_map(flaw_of_extract))
             .or_else(|| self.flaw_of_book(&operation["change"]["set_book"]))
             .or_else(|| self.flaw_of_type(&operation["change"]["set_record_type"]))
+    }
+
+    /// For several that were just set together. Each must be a valid successor, beside the new state of the others.
+    pub fn flaw_of_definitions(&self, change: &Value) -> Flaw {
+        if self.rules < 5 {
+            return Some("its rules take one definition at a time");
+        }
+        let former = self.former_definitions();
+        changes::parts(change).into_iter().find_map(|(kind, part)| {
+            let name = part["name"].as_str()?;
+            let mut others = Definitions::clone(&self.definitions);
+            let beside =
+                |others: Definitions| Self { rules: self.rules, definitions: others.into(), ..Self::default() };
+            match kind {
+                "set_book" => {
+                    others.books.remove(name);
+                    others.books.extend(former.books.get(name).map(|book| (name.into(), book.clone())));
+                    beside(others).flaw_of_book(part)
+                }
+                "set_record_type" => {
+                    others.types.remove(name);
+                    others.types.extend(former.types.get(name).map(|old| (name.into(), old.clone())));
+                    beside(others).flaw_of_type(part)
+                }
+                _ => None,
+            }
+        })
     }
 
     /// One that shows only against the current records.

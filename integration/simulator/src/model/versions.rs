@@ -44,11 +44,12 @@ impl Definitions {
         })
     }
 
-    pub(super) fn set_type(&mut self, name: &str, mut new: RecordType) {
-        if let Some(old) = self.types.get(name) {
+    /// `before` are the definitions before the whole transaction, which gives no type more than one version.
+    pub(super) fn set_type(&mut self, name: &str, mut new: RecordType, before: &Self) {
+        if let Some(old) = before.types.get(name) {
             let voids_consent = !self.keeps_versions() && new.voids_consent_to(old);
-            if self.is_versioned(name) && new.terms() != old.terms() {
-                self.begin_version(name);
+            if before.is_versioned(name) && new.terms() != old.terms() {
+                self.begin_version(name, before);
             }
             new.version = self.types[name].version + u64::from(voids_consent);
         }
@@ -57,18 +58,18 @@ impl Definitions {
     }
 
     /// Also for all versioned types whose checks read it, directly or not.
-    fn begin_version(&mut self, name: &str) {
-        let before = self.clone();
+    fn begin_version(&mut self, name: &str, before: &Self) {
         let mut due = vec![name];
-        let mut done = BTreeSet::new();
         while let Some(name) = due.pop() {
-            if !before.is_versioned(name) || !done.insert(name) {
+            if !before.is_versioned(name) || self.types[name].version > before.types[name].version {
                 continue;
             }
             let old = &before.types[name];
-            let kept = RecordType { pinned: before.pinned_by(old), ..old.clone() };
+            let current = self.types[name].clone();
+            let mut kept = RecordType { pinned: before.pinned_by(old), ..old.clone() };
+            kept.take_settings(&current);
             self.earlier.entry(name.into()).or_default().push(kept);
-            self.types.insert(name.into(), RecordType { version: old.version + 1, ..old.clone() });
+            self.types.insert(name.into(), RecordType { version: old.version + 1, ..current });
             let readers = before.types.iter().filter(|(_, reader)| reader.read_type() == Some(name));
             due.extend(readers.map(|(reader, _)| reader.as_str()));
         }

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use super::{World, absent, forgery::forge, names::convert, placeholders::document};
 use crate::{
     history::{Request, Row, RowChange},
-    model::{Book, Fields, Member, Model, Org, compact},
+    model::{Book, Fields, Member, Model, Org, changes::DEFINITION_LISTS, compact},
 };
 
 impl World {
@@ -60,6 +60,7 @@ impl World {
                 self.change_book(book, model, |book| book.authority.clone_from(authority))?
             }
             Request::CloseBook { book, through } => change("close_book", json!({"name": book, "through": through}))?,
+            Request::Together(parts) => self.together(author, parts, model)?,
 
             Request::Restate(restatement) => return self.restate(author, restatement, model),
 
@@ -81,6 +82,14 @@ impl World {
             }
         };
         Ok(operation.into())
+    }
+
+    fn together(&mut self, author: Member, parts: &[Request], model: &Model) -> Result<Operation> {
+        let singles = parts.iter().map(|part| Ok(json!(self.draft(author, part, model)?.operation)));
+        let singles = singles.collect::<Result<Vec<_>>>()?;
+        let of_kind =
+            |kind: &str| Value::from_iter(singles.iter().filter_map(|single| single["change"].get(kind).cloned()));
+        change("set_definitions", DEFINITION_LISTS.into_iter().map(|(list, kind)| (list, of_kind(kind))).collect())
     }
 
     fn change_book(&self, name: &str, model: &Model, alter: impl FnOnce(&mut Book)) -> Result<Operation> {

@@ -44,6 +44,7 @@ pub fn command(network: &RealNetwork, transaction: &Transaction, model: &Model, 
         | Request::CreateUnder { .. }
         | Request::Restate(_)
         | Request::SetAuthority { .. }
+        | Request::Together(_)
         | Request::CloseBook { .. } => {
             unreachable!("the selection leaves it out")
         }

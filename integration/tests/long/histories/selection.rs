@@ -154,6 +154,7 @@ fn has_command(Transaction { author, request, timing, .. }: &Transaction, world:
         Request::Upgrade(_)
         | Request::CreateUnder { .. }
         | Request::SetAuthority { .. }
+        | Request::Together(_)
         | Request::CloseBook { .. } => false,
         // The sandbox does not replicate files.
         Request::Attach(_) => false,

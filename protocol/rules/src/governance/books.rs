@@ -13,6 +13,7 @@ impl Change {
         let too_new = OptionError::Rules(rules);
         match self {
             _ if rules >= Book::OPTIONS_SINCE => Ok(()),
+            Self::SetDefinitions(_) => Err(ChangeRefused::TooNew(OptionError::SeveralDefinitions(rules))),
             Self::CloseBook(close) => Err(refusal(&close.name, too_new)),
             Self::SetBook(set) if set.authority.is_some() || set.dated => Err(refusal(&set.name, too_new)),
             Self::SetRecordType(set)
@@ -26,10 +27,12 @@ impl Change {
 
     /// Refuses a new authority with a role that nobody has, even among alternatives.
     pub(crate) fn check_authority_roles(&self, registry: &Registry) -> Result<(), ChangeRefused> {
-        let Self::SetBook(set) = self else { return Ok(()) };
-        let before = registry.books.get(&set.name).and_then(Book::authority);
-        let Some(new) = set.authority().filter(|new| Some(*new) != before) else { return Ok(()) };
-        new.check_roles(registry).map_err(|error| refusal(&set.name, OptionError::AuthorityPolicy(error.to_string())))
+        self.books_set().iter().try_for_each(|set| {
+            let before = registry.books.get(&set.name).and_then(Book::authority);
+            let Some(new) = set.authority().filter(|new| Some(*new) != before) else { return Ok(()) };
+            new.check_roles(registry)
+                .map_err(|error| refusal(&set.name, OptionError::AuthorityPolicy(error.to_string())))
+        })
     }
 }
 

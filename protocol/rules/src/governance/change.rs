@@ -1,6 +1,6 @@
 //! The content of a change. In JSON: `{"change": {"enrol_user": {…}}}`.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, slice};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
@@ -42,6 +42,8 @@ pub enum Change {
     ReplaceAdmin(Box<ReplaceAdmin>),
     #[cfg(feature = "unstable-types")]
     CloseBook(CloseBook),
+    #[cfg(feature = "unstable-types")]
+    SetDefinitions(SetDefinitions),
 }
 
 impl Change {
@@ -79,6 +81,43 @@ impl Change {
         if_unstable!(if let Self::CloseBook(close) = self { Some(close) } else { None })
     }
 
+    pub fn definitions(&self) -> Option<&SetDefinitions> {
+        if_unstable!(if let Self::SetDefinitions(set) = self { Some(set) } else { None })
+    }
+
+    /// The books that it sets, alone or with other definitions.
+    pub fn books_set(&self) -> &[SetBook] {
+        match self {
+            Self::SetBook(set) => slice::from_ref(set),
+            other => other.definitions().map_or(&[], |set| &set.books),
+        }
+    }
+
+    /// The same for record types.
+    pub fn types_set(&self) -> &[SetRecordType] {
+        match self {
+            Self::SetRecordType(set) => slice::from_ref(set),
+            other => other.definitions().map_or(&[], |set| &set.record_types),
+        }
+    }
+
+    pub(crate) fn types_set_mut(&mut self) -> &mut [SetRecordType] {
+        match self {
+            Self::SetRecordType(set) => slice::from_mut(set),
+            #[cfg(feature = "unstable-types")]
+            Self::SetDefinitions(set) => &mut set.record_types,
+            _ => &mut [],
+        }
+    }
+
+    /// The same for policies.
+    pub fn policies_set(&self) -> &[SetPolicy] {
+        match self {
+            Self::SetPolicy(set) => slice::from_ref(set),
+            other => other.definitions().map_or(&[], |set| &set.policies),
+        }
+    }
+
     /// The public key that a member gets.
     pub fn new_key(&self) -> Option<&PublicKey> {
         match self {
@@ -98,7 +137,7 @@ impl Change {
             | Self::SetBook(_)
             | Self::AcceptRecordType(_) => None,
             #[cfg(feature = "unstable-types")]
-            Self::CloseBook(_) => None,
+            Self::CloseBook(_) | Self::SetDefinitions(_) => None,
         }
     }
 }
@@ -294,6 +333,10 @@ impl SetRecordType {
         Ok(RecordType { policy, keyed, indexes, checks, ..RecordType::new(Schema::compile(&schema)?) })
     }
 
+    pub(crate) fn policies(&self) -> impl Iterator<Item = &Policy> {
+        self.policy.iter().chain(self.keyed.iter().flat_map(KeyRules::policies))
+    }
+
     pub(crate) fn type_checks(&self) -> TypeChecks<'_> {
         TypeChecks(&self.checks, self.keyed.as_ref())
     }
@@ -404,6 +447,20 @@ impl CloseBook {
     pub fn new(name: Name, through: Day) -> Self {
         Self { name, through }
     }
+}
+
+/// Sets several books, record types and policies, all or none. Each needs the signatures that it would need alone,
+/// and they may refer to each other. From version 5 of the rules on.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct SetDefinitions {
+    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::optional::filled_if_signed")]
+    pub books: Vec<SetBook>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::optional::filled_if_signed")]
+    pub record_types: Vec<SetRecordType>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::optional::filled_if_signed")]
+    pub policies: Vec<SetPolicy>,
 }
 
 fn not_false<'de, D: Deserializer<'de>>(deserializer: D) -> Result<bool, D::Error> {

@@ -3,12 +3,26 @@
 use std::collections::BTreeSet;
 
 use super::{ChangeRefused, JoinRefusal, ca};
-use crate::registry::{CheckError, EntryKey, RecordType, Registry, Role};
+use crate::registry::{CheckError, EntryKey, MemberStatus, RecordType, Registry, Role};
 use minidlt_core::{
     crypto::PublicKey,
     limits::MAX_GATEWAYS,
     types::{Identity, Name, RulesVersion},
 };
+
+pub fn check_changeable(
+    key: impl Fn() -> EntryKey,
+    standing: MemberStatus,
+    (named, found): (u64, u64),
+) -> Result<(), ChangeRefused> {
+    if standing == MemberStatus::Revoked {
+        return Err(ChangeRefused::Revoked(key()));
+    }
+    if named != found {
+        return Err(ChangeRefused::Stale { key: key(), named, found });
+    }
+    Ok(())
+}
 
 pub fn check_not_hosted(organisation: &Name, registry: &Registry) -> Result<(), JoinRefusal> {
     if registry.host_of(organisation) == organisation { Ok(()) } else { Err(JoinRefusal::Hosted(organisation.clone())) }

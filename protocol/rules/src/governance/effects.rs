@@ -3,23 +3,21 @@
 
 use super::{
     AcceptRecordType, AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeRefused, ChangeUser, EnrolNode,
-    EnrolUser, RemoveOrganisation, ReplaceAdmin, RevokeCertificates, SetBook, SetPolicy, SetRecordType, SetVote,
+    EnrolUser, RemoveOrganisation, ReplaceAdmin, RevokeCertificates, SetVote,
     checks::{
-        check_address, check_ca, check_gateways, check_key_is_free, check_new_member, check_not_hosted,
-        check_stays_open, check_user,
+        check_address, check_ca, check_changeable, check_gateways, check_key_is_free, check_new_member,
+        check_not_hosted, check_user,
     },
+    definitions::{set_book, set_policy, set_record_type},
     invariants, joining,
 };
-use crate::{
-    record_type::{RecordType, Schema},
-    registry::{
-        Book, DefinitionError, Entry, EntryKey, FormerKey, KeyRules, MemberStatus, Node, Organisation, PolicyEntry,
-        Privacy, Registry, Revocations, Role, User, VERSIONS_SINCE,
-    },
+use crate::registry::{
+    DefinitionError, Entry, EntryKey, FormerKey, MemberStatus, Node, Organisation, Privacy, Registry, Revocations,
+    Role, User,
 };
 use minidlt_core::{
     limits::CLOCK_WINDOW_MILLIS,
-    types::{Identity, Name, RulesVersion, Timestamp},
+    types::{Identity, RulesVersion, Timestamp},
 };
 
 /// Limit: certificates of one member that are revoked by serial number. Revoke further ones by their time of issue.
@@ -61,6 +59,10 @@ pub fn entries(change: &Change, registry: &Registry, created: Timestamp) -> Resu
         Change::SetBook(set) => vec![set_book(set, registry)?],
         #[cfg(feature = "unstable-types")]
         Change::CloseBook(close) => vec![super::books::close(close, registry, created)?],
+        #[cfg(feature = "unstable-types")]
+        Change::SetDefinitions(set) => {
+            set.entries(registry, created).map_err(|mut refusals| refusals.remove(0).reason)?
+        }
         Change::Join(join) => joining::entries(join, registry, created)?,
         Change::SetVote(set) => vec![Entry::Organisation(set_vote(set, registry)?)],
         Change::RevokeCertificates(revoke) => vec![revoke_certificates(revoke, registry, created)?],
@@ -274,63 +276,6 @@ fn remove_organisation(remove: &RemoveOrganisation, registry: &Registry) -> Resu
     Ok([Entry::Organisation(organisation)].into_iter().chain(members).collect())
 }
 
-fn set_policy(set: &SetPolicy, registry: &Registry) -> Result<Entry, ChangeRefused> {
-    let key = || EntryKey::Policy(set.name.clone());
-    let before = registry.policies.get(&set.name);
-    let revision = next_revision(key, set.revision, before.map(|it| (MemberStatus::Active, it.revision)))?;
-    if before.is_some_and(|before| before.policy == set.policy) {
-        return Err(ChangeRefused::Nothing(key()));
-    }
-    Ok(Entry::Policy(set.name.clone(), PolicyEntry { policy: set.policy.clone(), revision }))
-}
-
-fn set_record_type(set: &SetRecordType, registry: &Registry, created: Timestamp) -> Result<Vec<Entry>, ChangeRefused> {
-    let key = || EntryKey::RecordType(set.name.clone());
-    let before = registry.record_types.get(&set.name);
-    let revision = next_revision(key, set.revision, before.map(|it| (it.standing, it.revision)))?;
-    // Compiling is slow, so an unchanged schema is not compiled again. Clones share the compiled one.
-    let schema = match before.filter(|before| *before.schema.content() == set.schema) {
-        Some(before) => before.schema.clone(),
-        // A rule of blocks has checked it.
-        None if registry.rules >= RulesVersion::FOURTH => Schema::compile(&set.schema)?,
-        None => Schema::compile_by(&set.schema, registry.rules)?,
-    };
-    let (policy, standing) = (set.policy.clone(), set.standing.unwrap_or_default());
-    // The records of this block are not counted, and those of the next one may have the same time.
-    let begins = before.map_or(Timestamp::from_millis(0), |_| created.plus_millis(1));
-    let has_tally = set.tally || set.keyed.as_ref().is_some_and(KeyRules::has_readers);
-    let tally_since = before.and_then(|before| before.tally_since).or(has_tally.then_some(begins));
-    let (mut keyed, indexes, checks) = (set.keyed.clone(), set.indexes.clone(), set.checks.clone());
-    if let Some(privacy) = keyed.as_mut().and_then(|rules| rules.private.as_mut()) {
-        *privacy = before.map_or_else(|| privacy.as_written(), |before| privacy.replacing(before.privacy()));
-    }
-    let mut after =
-        RecordType { policy, keyed, indexes, tally_since, standing, revision, checks, ..RecordType::new(schema) };
-    let is_new_version = before.is_some_and(|before| registry.is_versioned(&set.name) && !after.has_terms_of(before));
-    after.terms = match before {
-        None => 0,
-        Some(before) if registry.rules < VERSIONS_SINCE => after.terms_after(before),
-        Some(before) => before.terms + u64::from(is_new_version),
-    };
-    if before.is_some_and(|before| after == RecordType { revision, ..before.clone() }) {
-        return Err(ChangeRefused::Nothing(key()));
-    }
-    let checked = after.check_definition(&set.name, registry);
-    checked.map_err(|reason| ChangeRefused::BadType { name: set.name.clone(), reason })?;
-    check_stays_open(&set.name, &after, registry)?;
-    let dependents = if is_new_version { next_versions_of_dependents(&set.name, registry) } else { vec![] };
-    Ok([Entry::RecordType(set.name.clone(), after)].into_iter().chain(dependents).collect())
-}
-
-/// Their revisions stay, so that changes of several types can be signed at the same time.
-fn next_versions_of_dependents(name: &Name, registry: &Registry) -> Vec<Entry> {
-    let next = |dependent: &Name| {
-        let current = registry.record_types.get(dependent).filter(|_| registry.is_versioned(dependent))?;
-        Some(Entry::RecordType(dependent.clone(), RecordType { terms: current.terms + 1, ..current.clone() }))
-    };
-    registry.dependent_types(name).into_iter().filter_map(next).collect()
-}
-
 /// It names entries instead of a revision, so that all organisations can accept at the same time.
 fn accept_record_type(accept: &AcceptRecordType, registry: &Registry) -> Result<Entry, ChangeRefused> {
     let (name, key) = (&accept.name, || EntryKey::RecordType(accept.name.clone()));
@@ -353,53 +298,4 @@ fn accept_record_type(accept: &AcceptRecordType, registry: &Registry) -> Result<
     }
     after.revision += 1;
     Ok(Entry::RecordType(name.clone(), after))
-}
-
-fn set_book(set: &SetBook, registry: &Registry) -> Result<Entry, ChangeRefused> {
-    let name = &set.name;
-    let key = || EntryKey::Book(name.clone());
-    let before = registry.books.get(name);
-    let revision = next_revision(key, set.revision, before.map(|book| (MemberStatus::Active, book.revision)))?;
-    set.keeper.iter().try_for_each(|keeper| check_not_hosted(keeper, registry))?;
-    let after = Book {
-        revision,
-        #[cfg(feature = "unstable-types")]
-        closed_through: before.and_then(Book::closed_through),
-        ..set.to_book()
-    };
-    after.check_definition(name, registry).map_err(|reason| ChangeRefused::BadBook { name: name.clone(), reason })?;
-    if before.is_none_or(|before| before.issue != after.issue) {
-        after.check_policy(registry).map_err(|reason| ChangeRefused::BadIssuer { name: name.clone(), reason })?;
-    } else if before.and_then(Book::authority) == after.authority() {
-        return Err(ChangeRefused::Nothing(key()));
-    }
-    Ok(Entry::Book(name.clone(), after))
-}
-
-/// The revision that an entry gets when it is set. `found` has the status and revision of the existing one.
-fn next_revision(
-    key: impl Fn() -> EntryKey,
-    named: Option<u64>,
-    found: Option<(MemberStatus, u64)>,
-) -> Result<u64, ChangeRefused> {
-    match (named, found) {
-        (None, None) => Ok(0),
-        (None, Some(_)) => Err(ChangeRefused::Exists(key())),
-        (Some(_), None) => Err(ChangeRefused::Missing(key())),
-        (Some(named), Some((status, found))) => check_changeable(key, status, (named, found)).map(|()| found + 1),
-    }
-}
-
-fn check_changeable(
-    key: impl Fn() -> EntryKey,
-    standing: MemberStatus,
-    (named, found): (u64, u64),
-) -> Result<(), ChangeRefused> {
-    if standing == MemberStatus::Revoked {
-        return Err(ChangeRefused::Revoked(key()));
-    }
-    if named != found {
-        return Err(ChangeRefused::Stale { key: key(), named, found });
-    }
-    Ok(())
 }

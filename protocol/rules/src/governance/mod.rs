@@ -14,6 +14,8 @@ mod ca_key;
 mod certificate;
 mod change;
 mod checks;
+mod definition_set;
+mod definitions;
 mod effects;
 mod invariants;
 mod joining;
@@ -25,9 +27,10 @@ mod rules;
 pub use self::{
     change::{
         AcceptRecordType, AddOrganisation, Change, ChangeNode, ChangeOrganisation, ChangeUser, CloseBook, EnrolNode,
-        EnrolUser, FirstAdmin, FormerKeyFor, RemoveOrganisation, RevokeCertificates, SetBook, SetPolicy, SetRecordType,
-        SetVote,
+        EnrolUser, FirstAdmin, FormerKeyFor, RemoveOrganisation, RevokeCertificates, SetBook, SetDefinitions,
+        SetPolicy, SetRecordType, SetVote,
     },
+    definition_set::{DefinitionRefusal, MAX_DEFINITIONS},
     effects::{apply, entries},
     joining::check_new_name,
     new_admin::{AdminRequest, ApprovalRefusal, ReplaceAdmin},

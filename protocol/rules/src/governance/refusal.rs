@@ -90,6 +90,8 @@ pub enum ChangeRefused {
         name: Name,
         reason: PolicyError,
     },
+    #[cfg(feature = "unstable-types")]
+    TooNew(crate::registry::OptionError),
 }
 
 coded! { ChangeRefused:
@@ -132,6 +134,8 @@ coded! { ChangeRefused:
     Approval(reason) => "bad-approval", "{reason}";
     BadBook { name, reason } => "bad-book", "book '{name}': {reason}";
     BadIssuer { name, reason } => "bad-issuer", "'issue' of book '{name}': {reason}";
+    #[cfg(feature = "unstable-types")]
+    TooNew(..);
 }
 
 fn needs_newer_rules(reason: &DefinitionError) -> bool {
@@ -176,6 +180,8 @@ impl ChangeRefused {
             Self::Schema(_) => "bad-schema",
             Self::Join(JoinRefusal::Rules(_)) => "rules-too-old",
             Self::Join(_) => "bad-join",
+            #[allow(unreachable_patterns)] // Only some builds have `TooNew`.
+            _ => "rules-too-old",
         }
     }
 }

@@ -52,6 +52,7 @@ const HOLDERS: &str = "a peer of each holder, except in an [agreed step](../use/
                        type's policy, and a submitter of each joining holder";
 const BATCH: &str = "as for `private` and `revise`, for each of its records";
 const BOOKS: &str = "policy `policies`; for an existing book, also its `issue`, unless only `authority` changes; and the old `authority` if that changes";
+const EACH_PART: &str = "as for each of its books, types and policies alone, by the policies before it";
 const JOINS: &str = "policy `organisations`, or `hosted-members` if it is set and the member is hosted without a vote; nobody for a \
                      move; also `orderers` for a validator. If it names a host, its author is of the host. A lost recovery key: \
                      policy `organisations`, and its author is of the member";
@@ -110,6 +111,7 @@ pub const RULES: &[Rule] = &[
     Rule { operation: "set_record_type", roles: POLICIES, same_organisation: false, endorsed_by: "policy `policies`" },
     Rule { operation: "accept_record_type", roles: ADMIN, same_organisation: true, endorsed_by: "nobody" },
     Rule { operation: "set_book", roles: POLICIES, same_organisation: false, endorsed_by: BOOKS },
+    Rule { operation: "set_definitions", roles: POLICIES, same_organisation: false, endorsed_by: EACH_PART },
     Rule { operation: "close_book", roles: &[], same_organisation: false, endorsed_by: "the book's `authority`" },
     Rule { operation: "contract.deploy", roles: CONTRACTS, same_organisation: false, endorsed_by: OR_PROPOSED },
     Rule { operation: "contract.update", roles: CONTRACTS, same_organisation: false, endorsed_by: OR_PROPOSED },
@@ -151,6 +153,8 @@ impl Change {
             Self::SetBook(_) => "set_book",
             #[cfg(feature = "unstable-types")]
             Self::CloseBook(_) => "close_book",
+            #[cfg(feature = "unstable-types")]
+            Self::SetDefinitions(_) => "set_definitions",
             Self::Join(_) => "join",
             Self::SetVote(_) => "set_vote",
             Self::RevokeCertificates(_) => "revoke_certificates",
@@ -199,7 +203,7 @@ impl Change {
             | Self::SetBook(_)
             | Self::SetRecordType(_) => None,
             #[cfg(feature = "unstable-types")]
-            Self::CloseBook(_) => None,
+            Self::CloseBook(_) | Self::SetDefinitions(_) => None,
         }
     }
 
@@ -267,6 +271,8 @@ impl Change {
             Self::SetPolicy(_) | Self::SetBook(_) | Self::SetRecordType(_) => vec![policies::POLICIES],
             #[cfg(feature = "unstable-types")]
             Self::CloseBook(_) => vec![],
+            #[cfg(feature = "unstable-types")]
+            Self::SetDefinitions(_) => vec![policies::POLICIES],
         }
     }
 }
@@ -325,21 +331,22 @@ pub fn explain(change: &Change, signers: &[Identity], registry: &Registry) -> Ve
     let case = PolicyContext { registry, signers, contents: &[] };
     let needed = change.policies(registry).into_iter();
     let named = needed.filter_map(|name| Some((name, registry.policy(name)?)));
-    named.chain(policies_of_book(change, registry)).map(|(name, policy)| (name, policy.explain(&case))).collect()
+    named.chain(policies_of_books(change, registry)).map(|(name, policy)| (name, policy.explain(&case))).collect()
 }
 
-/// Those of an existing book that a change must meet, by their names.
-fn policies_of_book(change: &Change, registry: &Registry) -> Vec<(&'static str, Policy)> {
+/// Those of existing books that a change must meet, by their names.
+fn policies_of_books(change: &Change, registry: &Registry) -> Vec<(&'static str, Policy)> {
     let authority = |name: &Name| Some(("authority", registry.books.get(name)?.authority()?.clone()));
-    let Change::SetBook(set) = change else {
-        return Vec::from_iter(change.closing().and_then(|close| authority(&close.name)));
-    };
-    // A change that names no revision is refused if the book exists, so nobody is asked.
-    let Some(book) = set.revision.and(registry.books.get(&set.name)) else { return vec![] };
-    let handover = authority(&set.name).filter(|_| set.authority() != book.authority());
-    let issuer = book.issuer(registry.rules).filter(|_| handover.is_none() || set.issue != book.issue);
-    let issuer = issuer.map(|policy| ("issue", policy));
-    handover.into_iter().chain(issuer).collect()
+    let mut policies = Vec::from_iter(change.closing().and_then(|close| authority(&close.name)));
+    for set in change.books_set() {
+        // A change that names no revision is refused if the book exists, so nobody is asked.
+        let Some(book) = set.revision.and(registry.books.get(&set.name)) else { continue };
+        let handover = authority(&set.name).filter(|_| set.authority() != book.authority());
+        let issuer = book.issuer(registry.rules).filter(|_| handover.is_none() || set.issue != book.issue);
+        policies.extend(handover);
+        policies.extend(issuer.map(|policy| ("issue", policy)));
+    }
+    policies
 }
 
 #[cfg(test)]

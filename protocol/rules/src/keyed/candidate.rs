@@ -67,6 +67,13 @@ enum Scope {
     OnlyAlways,
 }
 
+impl<'a> Derivation<'a> {
+    /// The checks that run on this edit.
+    pub fn due_checks(&self) -> Vec<&'a CompiledCheck> {
+        Candidate::of_edit(self).iter().flat_map(Candidate::due).collect()
+    }
+}
+
 impl<'a> Candidate<'a> {
     /// The content of a new record.
     pub fn new(of: &'a RecordType, content: &'a Content) -> Self {

@@ -65,7 +65,7 @@ pub(crate) use self::{
     check::{VALUES_HIDDEN, check_message, without_values},
     moves::{pointer_steps, points_into},
     policy::party_at,
-    type_checks::{Ambiguities, TypeChecks},
+    type_checks::{Ambiguities, NewChecks, TypeChecks},
 };
 use minidlt_core::{
     crypto::PublicKey,

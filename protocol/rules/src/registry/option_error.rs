@@ -10,6 +10,7 @@ use minidlt_core::types::{Name, RulesVersion};
 #[non_exhaustive]
 pub enum OptionError {
     Rules(RulesVersion),
+    SeveralDefinitions(RulesVersion),
     Permanent,
     AuthorityOfNodes,
     AuthorityNotKeeper(Name),
@@ -26,6 +27,9 @@ pub enum OptionError {
 }
 
 coded! { OptionError:
+    SeveralDefinitions(in_force) => "several-definitions",
+        "a transaction sets several definitions from version 5 of the rules on, and version {in_force} is in force; run \
+         `minidlt rules adopt 5`, or set them one by one";
     Rules(version) => "options-too-new",
         "'authority', 'dated', 'limits', 'freezes', and 'when', 'signed', 'date' and 'forced' in a move need version 5 of \
          the rules, and version {version} is in force; run `minidlt rules adopt 5`";

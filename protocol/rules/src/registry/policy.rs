@@ -103,7 +103,7 @@ impl Policy {
     }
 
     /// The organisation that a leaf names.
-    pub(crate) fn organisation(&self) -> Option<&Name> {
+    pub fn organisation(&self) -> Option<&Name> {
         match self {
             Self::Leaf { organisation, .. } | Self::Several { organisation, .. } => Some(organisation),
             _ => None,
@@ -269,7 +269,7 @@ impl Policy {
     }
 
     /// Whether it is met if these leaves are.
-    pub(crate) fn is_met_by_leaves(&self, is_met: &impl Fn(&Self) -> bool) -> bool {
+    pub fn is_met_by_leaves(&self, is_met: &impl Fn(&Self) -> bool) -> bool {
         match self.role() {
             Some(_) => is_met(self),
             None => self.parts().iter().filter(|part| part.is_met_by_leaves(is_met)).count() >= self.least(),

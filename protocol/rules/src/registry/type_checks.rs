@@ -32,8 +32,15 @@ const FUEL_PER_CHECK: u64 = 4;
 /// Checks usually take one part in so many of their fuel.
 const FUEL_PER_LOOK: u64 = 8;
 
-/// A type's name, and the types that it may refer to.
-type Context<'a> = (&'a Name, &'a BTreeMap<Name, RecordType>);
+/// What compiling new checks needs beyond those on a ledger.
+pub(crate) struct NewChecks<'a, 's> {
+    /// That of their type.
+    pub name: &'a Name,
+    /// The other types that they may refer to, if known.
+    pub shapes: &'a dyn Fn(&Name) -> Option<&'s Shape>,
+    /// What is left for compiling.
+    pub looks: &'a mut u64,
+}
 
 /// The checks of a type and of its steps.
 #[derive(Clone, Copy)]
@@ -61,17 +68,22 @@ impl<'a> TypeChecks<'a> {
     }
 
     /// New checks need a `context`. It only refuses some, so the result does not depend on it.
-    pub fn compile(self, shape: &Shape, context: Option<Context<'_>>) -> Result<Vec<CompiledCheck>, CheckError> {
+    pub fn compile(self, shape: &Shape, context: Option<NewChecks<'_, '_>>) -> Result<Vec<CompiledCheck>, CheckError> {
         let shape_of = |target: &Name| {
-            let (own, types) = context?;
-            if target == own { Some(shape) } else { types.get(target).map(|found| found.schema.shape()) }
+            let context = context.as_ref()?;
+            if target == context.name { Some(shape) } else { (context.shapes)(target) }
         };
         // A type with more is refused later.
         let references = self.1.into_iter().flat_map(|rules| &rules.references).take(MAX_INDEXED_FIELDS);
         let refs: Vec<_> = references.map(|(field, target)| Reference { field, shape: shape_of(target) }).collect();
         let bytes: u64 = self.all().map(|check| check.rule.len() as u64).sum();
-        let left = MAX_CHECKS_COMPILE_COST.checked_sub(shape.compile_cost() + COMPILE_LOOKS_PER_BYTE * bytes);
-        with_patterns(context.and(left), |patterns| {
+        let budget = context.as_ref().map_or(MAX_CHECKS_COMPILE_COST, |context| *context.looks);
+        let left = budget.checked_sub(shape.compile_cost() + COMPILE_LOOKS_PER_BYTE * bytes);
+        let mut looks = context.map(|context| context.looks);
+        if let Some(looks) = looks.as_deref_mut() {
+            *looks = left.unwrap_or(0);
+        }
+        with_patterns(looks, |patterns| {
             let mut compiled = Vec::new();
             for (step, number, check) in self.numbered() {
                 let step = step.map(Step::name);
@@ -146,7 +158,7 @@ impl RecordType {
 
     /// Checks that its rules compile when the type `name` is set. `types` has those that it refers to, if known.
     pub fn validate_checks(&self, name: &Name, types: &BTreeMap<Name, Self>) -> Result<(), CheckError> {
-        self.compile_checks(Some((name, types))).map(drop)
+        self.compile_new_checks(name, types).map(drop)
     }
 
     /// The same for a new type under these rules.
@@ -157,7 +169,7 @@ impl RecordType {
         rules: RulesVersion,
     ) -> Result<(), CheckError> {
         self.type_checks().check_rules(rules)?;
-        Ambiguities::of(&self.compile_checks(Some((name, types)))?).refuse_new(None, rules)
+        Ambiguities::of(&self.compile_new_checks(name, types)?).refuse_new(None, rules)
     }
 
     /// What is ambiguous in its checks, apart from what they read of referenced records.
@@ -170,7 +182,13 @@ impl RecordType {
         self.compiled.0.get_or_init(|| self.compile_checks(None)).as_deref().map_err(Clone::clone)
     }
 
-    fn compile_checks(&self, context: Option<Context<'_>>) -> Result<Vec<CompiledCheck>, CheckError> {
+    fn compile_new_checks(&self, name: &Name, types: &BTreeMap<Name, Self>) -> Result<Vec<CompiledCheck>, CheckError> {
+        let shapes = |target: &Name| types.get(target).map(|found| found.schema.shape());
+        let mut looks = MAX_CHECKS_COMPILE_COST;
+        self.compile_checks(Some(NewChecks { name, shapes: &shapes, looks: &mut looks }))
+    }
+
+    fn compile_checks(&self, context: Option<NewChecks<'_, '_>>) -> Result<Vec<CompiledCheck>, CheckError> {
         if self.has_checks() { self.type_checks().compile(self.schema.shape(), context) } else { Ok(vec![]) }
     }
 

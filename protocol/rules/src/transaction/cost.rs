@@ -58,8 +58,7 @@ impl Weight {
 impl Transaction {
     pub fn weight(&self, registry: &Registry) -> Weight {
         let has_ca = matches!(&self.effect, Effect::Change(change) if matches!(**change, Change::AddOrganisation(_) | Change::Join(_) | Change::ReplaceAdmin(_) | Change::ChangeOrganisation(_)));
-        if has_ca || self.module_bytes() > 0 || self.new_schema(registry).is_some() || self.with_type_checks().is_some()
-        {
+        if has_ca || self.module_bytes() > 0 || !self.new_schemas(registry).is_empty() || self.sets_checks() {
             return Weight::Heavy;
         }
         let edits = self.edit_count() as u64;
@@ -90,7 +89,9 @@ impl Transaction {
     /// Refuses what the rules in force allow, but would take too much time or memory to verify, or could not work.
     /// This is a check on arrival only, and never refuses a light transaction.
     pub fn check_cost(&self, registry: &Registry) -> Result<(), Refusal> {
-        if let Some(set) = self.new_schema(registry).filter(|_| registry.rules < RulesVersion::FOURTH) {
+        if let [set] = self.new_schemas(registry)
+            && registry.rules < RulesVersion::FOURTH
+        {
             Schema::compile_by(&set.schema, RulesVersion::FOURTH).map_err(ChangeRefused::from)?;
         }
         self.check_refs(registry)?;
@@ -206,8 +207,10 @@ impl Transaction {
                 registry.record_types.get(name).map_or(0, |record_type| record_type.validation_cost(records))
             }
             Effect::Revise { .. } => self.sum_by_type(registry, RecordType::revision_cost),
-            Effect::Change(_) if self.with_type_checks().is_some() => SCHEMA_CHECK_COST + MAX_CHECKS_COMPILE_COST,
-            Effect::Change(change) if matches!(**change, Change::SetRecordType(_)) => SCHEMA_CHECK_COST,
+            Effect::Change(_) if self.sets_checks() => SCHEMA_CHECK_COST + MAX_CHECKS_COMPILE_COST,
+            Effect::Change(change) if change.definitions().is_some() || !change.types_set().is_empty() => {
+                SCHEMA_CHECK_COST
+            }
             // The first version of the rules does not count them.
             Effect::Change(_) if registry.rules.is_first() => 0,
             Effect::Change(_) => CHANGE_COST,

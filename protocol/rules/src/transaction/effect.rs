@@ -82,7 +82,10 @@ impl Effect {
                 if theirs != *network {
                     return Err(Refusal::WrongNetwork { theirs, ours: *network });
                 }
-                if let Change::SetRecordType(set) = &*change {
+                if let Some(set) = change.definitions() {
+                    set.check_form().map_err(Refusal::Malformed)?;
+                }
+                for set in change.types_set() {
                     let malformed = |error| Refusal::Malformed(format!("its schema: {error}"));
                     record_type::check_form(&set.schema).map_err(malformed)?;
                 }

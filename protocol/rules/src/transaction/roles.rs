@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use super::{Content, Effect, Refusal, Transaction};
 use crate::{
     contract::{ContractChange, ContractRefused},
-    governance::{Change, ChangeRefused},
+    governance::{Change, ChangeRefused, SetRecordType},
     keyed::Demand,
-    registry::{KeyRules, OWN_ROLES_SINCE, Policy, Registry, Role},
+    registry::{OWN_ROLES_SINCE, Policy, Registry, Role},
 };
 
 impl Effect {
@@ -25,14 +25,11 @@ impl Effect {
     /// All policies that stand in it.
     fn policies(&self) -> Vec<&Policy> {
         match self {
-            Self::Change(change) => match &**change {
-                Change::SetPolicy(set) => vec![&set.policy],
-                Change::SetBook(set) => set.issue.iter().collect(),
-                Change::SetRecordType(set) => {
-                    set.policy.iter().chain(set.keyed.iter().flat_map(KeyRules::policies)).collect()
-                }
-                _ => vec![],
-            },
+            Self::Change(change) => {
+                let named = change.policies_set().iter().map(|set| &set.policy);
+                let issuers = change.books_set().iter().flat_map(|set| &set.issue);
+                named.chain(issuers).chain(change.types_set().iter().flat_map(SetRecordType::policies)).collect()
+            }
             Self::Contract(change) => match &**change {
                 ContractChange::Deploy(deploy) => [&deploy.policy].into_iter().chain(&deploy.invokers).collect(),
                 ContractChange::Update(update) => update.policy.iter().chain(&update.invokers).collect(),
@@ -57,27 +54,18 @@ impl Transaction {
 
     /// Refuses to set a policy with a role that nobody has. This is a check on arrival only.
     pub(super) fn check_roles_are_held(&self, registry: &Registry) -> Result<(), Refusal> {
-        #[cfg(feature = "unstable-types")]
-        if let Effect::Change(change) = &self.effect {
-            change.check_authority_roles(registry)?;
-        }
-        let Err(reason) = self.effect.policies().iter().try_for_each(|policy| policy.check_roles(registry)) else {
-            return Ok(());
-        };
-        Err(match &self.effect {
-            Effect::Change(change) => match &**change {
-                Change::SetPolicy(set) => ChangeRefused::BadPolicy { name: set.name.clone(), reason }.into(),
-                Change::SetBook(set) => ChangeRefused::BadIssuer { name: set.name.clone(), reason }.into(),
-                Change::SetRecordType(set) if set.standing.unwrap_or_default().is_active() => {
-                    ChangeRefused::BadTypePolicy { name: set.name.clone(), reason }.into()
-                }
-                _ => return Ok(()),
-            },
+        match &self.effect {
+            Effect::Change(change) => Ok(check_roles_of(change, registry)?),
             Effect::Contract(change) => {
-                ContractRefused::BadPolicy { name: change.name().clone(), what: "policy", reason }.into()
+                let held = self.effect.policies().iter().try_for_each(|policy| policy.check_roles(registry));
+                Ok(held.map_err(|reason| ContractRefused::BadPolicy {
+                    name: change.name().clone(),
+                    what: "policy",
+                    reason,
+                })?)
             }
-            _ => return Ok(()),
-        })
+            _ => Ok(()),
+        }
     }
 
     /// Refuses records without a key that name an organisation with too few users of a role, so that nobody waits for
@@ -94,4 +82,22 @@ impl Transaction {
         }
         Ok(())
     }
+}
+
+fn check_roles_of(change: &Change, registry: &Registry) -> Result<(), ChangeRefused> {
+    #[cfg(feature = "unstable-types")]
+    change.check_authority_roles(registry)?;
+    for set in change.policies_set() {
+        let held = set.policy.check_roles(registry);
+        held.map_err(|reason| ChangeRefused::BadPolicy { name: set.name.clone(), reason })?;
+    }
+    for set in change.books_set() {
+        let held = set.issue.iter().try_for_each(|policy| policy.check_roles(registry));
+        held.map_err(|reason| ChangeRefused::BadIssuer { name: set.name.clone(), reason })?;
+    }
+    for set in change.types_set().iter().filter(|set| set.standing.unwrap_or_default().is_active()) {
+        let held = set.policies().try_for_each(|policy| policy.check_roles(registry));
+        held.map_err(|reason| ChangeRefused::BadTypePolicy { name: set.name.clone(), reason })?;
+    }
+    Ok(())
 }

@@ -3,6 +3,7 @@
 mod authority;
 mod balances;
 mod consent;
+mod definition_sets;
 mod definitions;
 mod matching;
 mod model;

@@ -25,6 +25,7 @@ use self::{
 };
 use crate::{
     history::listed,
+    model::changes,
     violation::{Promise::Consent, Violation},
     world::{World, convert},
 };
@@ -116,13 +117,13 @@ impl Authority {
             ("contract", Some((kind, change))) => {
                 has_author.and(self.contracts.change(kind, change, transaction.id.to_string(), &signatures))
             }
-            ("change", Some((kind, change))) => {
+            ("change", _) => changes::parts(content).into_iter().try_for_each(|(kind, change)| {
                 has_author?;
                 signatures.permit_change(kind, change)?;
                 case.check_request(kind, change, directory)?;
                 Arc::make_mut(&mut self.directory).apply(kind, change, rules);
                 self.note_revision(kind, change)
-            }
+            }),
             _ => Ok(()),
         }
     }

@@ -69,6 +69,13 @@ impl<'a> Derivation<'a> {
         Ok(demands)
     }
 
+    /// The same for an edit that does not state its new consent yet, with the one that this author would state.
+    pub fn proposed_signatures(&self, author: &Identity) -> Result<(Vec<Demand>, Option<RecordConsent>), EditRefusal> {
+        let mut demands = self.by_policies()?;
+        let consent = self.has_moves().then(|| self.propose_consent(author, &mut demands)).transpose()?;
+        Ok((demands, consent))
+    }
+
     pub(super) fn by_policies(&self) -> Result<Vec<Demand>, EditRefusal> {
         let Self { edit, author, versions, registry, .. } = *self;
         if registry.rules < VERSIONS_SINCE {

@@ -42,12 +42,20 @@ impl minidlt_cel::Pattern for Pattern {
     }
 }
 
-/// Compiles the patterns in the checks of one type. New ones may take so many `looks`; those on a ledger have no limit.
-pub fn with_patterns<T>(looks: Option<u64>, compile: impl FnOnce(&mut minidlt_cel::PatternCompiler<'_>) -> T) -> T {
+/// Compiles the patterns in the checks of one type. New ones spend from `looks`; those on a ledger have no limit.
+pub fn with_patterns<T>(
+    looks: Option<&mut u64>,
+    compile: impl FnOnce(&mut minidlt_cel::PatternCompiler<'_>) -> T,
+) -> T {
     let mut compiler = PatternCompiler::new(if looks.is_some() { Mode::Metered } else { Mode::Accepted });
-    compiler.budget.spent = looks.map_or(0, |looks| MAX_COMPILE_COST.saturating_sub(looks));
+    compiler.budget.spent = looks.as_deref().map_or(0, |looks| MAX_COMPILE_COST.saturating_sub(*looks));
     let mut patterns = Patterns::new(&mut compiler);
-    compile(&mut |source: &str| patterns.compile(source).map(|it| Box::new(it) as Box<dyn minidlt_cel::Pattern>))
+    let compiled =
+        compile(&mut |source: &str| patterns.compile(source).map(|it| Box::new(it) as Box<dyn minidlt_cel::Pattern>));
+    if let Some(looks) = looks {
+        *looks = MAX_COMPILE_COST.saturating_sub(compiler.budget.spent);
+    }
+    compiled
 }
 
 /// The patterns of one schema. Equal ones are compiled once.

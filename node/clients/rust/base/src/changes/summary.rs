@@ -89,6 +89,10 @@ pub fn advice(operation: &Operation) -> Option<String> {
                  later date",
                 close.name, close.through
             )),
+            #[cfg(feature = "unstable-types")]
+            Change::SetDefinitions(set) => {
+                joined(&Vec::from_iter(set.parts().filter_map(|part| advice(&Operation::Change(part.into())))))
+            }
             Change::SetRecordType(set) => joined(&move_options::describe(&set.keyed.as_ref()?.moves)),
             Change::AcceptRecordType(accept) => {
                 let added = accept.holders.iter().cloned().chain(accept.readers.iter().map(ToString::to_string));
@@ -242,6 +246,10 @@ impl From<&Change> for Summary {
             Change::SetBook(set) => (format!("book {}", set.name), "set"),
             #[cfg(feature = "unstable-types")]
             Change::CloseBook(close) => (format!("book {} through {}", close.name, close.through), "closed"),
+            #[cfg(feature = "unstable-types")]
+            Change::SetDefinitions(set) => {
+                (Vec::from_iter(set.parts().map(|part| Self::from(&part).whom)).join(", "), "set")
+            }
             Change::SetRecordType(SetRecordType { name, standing, .. }) => {
                 let what = match standing {
                     Some(MemberStatus::Suspended) => "suspended",

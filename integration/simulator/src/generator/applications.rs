@@ -1,0 +1,50 @@
+//! Several definitions in one transaction.
+
+use super::{Generator, Source};
+use crate::{
+    feature::Feature,
+    history::{Action, CustodyRequest, Request},
+    model::Model,
+    world::World,
+};
+
+impl Generator {
+    /// The book that was kept back with all its types, and some changes of the others. Rules 4 must refuse it.
+    pub(super) fn apply_application(&mut self, world: &World, model: &Model) -> Option<Action> {
+        if model.rules < 5 && self.chance(95) {
+            return None;
+        }
+        let mut parts = self.missing_definitions(model);
+        if !parts.is_empty() && self.chance(15) {
+            parts.remove(self.random.usize(..parts.len()));
+        }
+        let sources: [(Source, Feature, u32); 5] = [
+            (Self::change_type, Feature::TypeChanges, 80),
+            (Self::change_type, Feature::TypeChanges, 80),
+            (Self::change_moves, Feature::TypeChanges, 30),
+            (Self::set_issuer, Feature::BookChanges, 30),
+            (Self::purge_policy, Feature::PurgePolicy, 80),
+        ];
+        for (source, feature, percent) in sources {
+            if self.sometimes(feature, percent)
+                && let Some(Action::Submit(single)) = source(self, world, model)
+                && subject(&single.request).is_some()
+                && (self.chance(5) || parts.iter().all(|part| subject(part) != subject(&single.request)))
+            {
+                parts.push(single.request);
+            }
+        }
+        self.random.shuffle(&mut parts);
+        let parts = Some(parts).filter(|parts| parts.len() > 1)?;
+        self.govern(Request::Together(parts), model)
+    }
+}
+
+/// `None` if it changes no definition.
+fn subject(request: &Request) -> Option<&str> {
+    match request {
+        Request::ChangeType { name, .. } | Request::SetIssuer { book: name, .. } => Some(name),
+        Request::Custody(CustodyRequest::SetPurgePolicy(_)) => Some("private.purge"),
+        _ => None,
+    }
+}

@@ -82,6 +82,11 @@ pub(crate) fn read_text(path: &Path, limit: usize) -> Result<String, ConfigError
     String::from_utf8(as_utf_8(&bytes).into_owned()).map_err(|_| ConfigError::file(path, Problem::NotText))
 }
 
+/// Reads a file of settings or definitions, as text.
+pub fn read_file(path: &Path) -> Result<String, ConfigError> {
+    read_text(path, MAX_FILE_BYTES)
+}
+
 /// Parses YAML. `yaml_serde` refuses repeated keys, and its errors name the key or the line.
 pub(crate) fn parse_yaml<T: DeserializeOwned>(path: &Path, text: &str) -> Result<T, ConfigError> {
     yaml_serde::from_str(text).map_err(|error| match dotted_key(text) {

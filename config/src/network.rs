@@ -10,7 +10,7 @@ use std::{
 use minidlt_protocol::{
     crypto::KeyKind,
     limits::{MAX_GATEWAYS, MAX_MEMBERS, MAX_VALIDATORS},
-    registry::{Book, NodeRole, Role},
+    registry::{Book, NodeRole, Policy, Role},
     sync::Synchronise,
     types::{Name, RulesVersion},
     vote::ConsensusMode,
@@ -20,7 +20,7 @@ use serde::Deserialize;
 use crate::{
     administrators::Administrators,
     error::{ConfigError, Origin, Problem},
-    files::{MAX_FILE_BYTES, parse_yaml, read_text},
+    files::{parse_yaml, read_file},
     type_file::{TypeFile, load_book},
 };
 
@@ -38,7 +38,7 @@ const ADMIN_ROLES: [Role; 6] =
 /// The network that `minidlt init --network FILE` creates.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct NetworkFile {
+pub struct NetworkFile {
     /// The network's name.
     network: Option<Name>,
     /// `bft` or `full-consent`. The flag of `init` overrides it.
@@ -57,10 +57,14 @@ struct NetworkFile {
     users: Vec<RawUser>,
     /// The record types with which the network begins: each name with the path of its type file, relative to this file.
     #[serde(default)]
-    record_types: BTreeMap<Name, PathBuf>,
+    pub record_types: BTreeMap<Name, PathBuf>,
     /// The books with which the network begins: each name with the path of its book file, relative to this file.
     #[serde(default)]
-    books: BTreeMap<Name, PathBuf>,
+    pub books: BTreeMap<Name, PathBuf>,
+    /// The policies with which the network begins, by name. By default `orderers`, `organisations` and `policies` need
+    /// admins of a majority.
+    #[serde(default)]
+    pub policies: BTreeMap<Name, Policy>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
@@ -113,6 +117,7 @@ pub struct Network {
     pub users: Vec<NetworkUser>,
     pub record_types: BTreeMap<Name, TypeFile>,
     pub books: BTreeMap<Name, Book>,
+    pub policies: BTreeMap<Name, Policy>,
 }
 
 /// A node to create. Its directory has the same name.
@@ -220,6 +225,7 @@ impl Network {
             users: vec![admin],
             record_types: BTreeMap::new(),
             books: BTreeMap::new(),
+            policies: BTreeMap::new(),
         };
         file.check(base_port, |key, problem| match key {
             "nodes.0.host" => flag("host", problem),
@@ -255,6 +261,7 @@ impl Network {
             users: Vec::new(),
             record_types: BTreeMap::new(),
             books: BTreeMap::new(),
+            policies: BTreeMap::new(),
         };
         let network = file.check(local.base_port, |key, problem| {
             if key.starts_with("nodes") { flag("base-port", problem) } else { flag(key, problem) }
@@ -264,18 +271,26 @@ impl Network {
 
     /// Reads a network file. `consensus` overrides the file. `base_port` applies to nodes without a `port`.
     pub fn load(path: &Path, consensus: Option<ConsensusMode>, base_port: u16) -> Result<Self, ConfigError> {
-        let file: NetworkFile = parse_yaml(path, &read_text(path, MAX_FILE_BYTES)?)?;
+        let file = NetworkFile::parse(path, &read_file(path)?)?;
         let file = NetworkFile { consensus: consensus.or(file.consensus), ..file };
         let load = |(name, file): (&Name, &PathBuf)| Ok((name.clone(), TypeFile::load(&path.with_file_name(file))?));
         let record_types = file.record_types.iter().map(load).collect::<Result<_, ConfigError>>()?;
         let load = |(name, file): (&Name, &PathBuf)| Ok((name.clone(), load_book(&path.with_file_name(file))?));
         let books = file.books.iter().map(load).collect::<Result<_, ConfigError>>()?;
-        let wrong = |key: &str, problem| ConfigError::key(key, Origin::File(path.to_owned()), problem);
-        Ok(Self { record_types, books, ..file.check(base_port, wrong)? })
+        Ok(Self { record_types, books, ..file.members(path, base_port)? })
     }
 }
 
 impl NetworkFile {
+    pub fn parse(path: &Path, text: &str) -> Result<Self, ConfigError> {
+        parse_yaml(path, text)
+    }
+
+    /// The network without its books and types.
+    pub fn members(self, path: &Path, base_port: u16) -> Result<Network, ConfigError> {
+        self.check(base_port, |key, problem| ConfigError::key(key, Origin::File(path.to_owned()), problem))
+    }
+
     fn check(self, base_port: u16, wrong: impl Fn(&str, Problem) -> ConfigError) -> Result<Network, ConfigError> {
         for (list, count) in [("organisations", self.organisations.len()), ("nodes", self.nodes.len())] {
             if !(1..=MAX_MEMBERS).contains(&count) {
@@ -306,6 +321,7 @@ impl NetworkFile {
             users,
             record_types: BTreeMap::new(),
             books: BTreeMap::new(),
+            policies: self.policies,
         })
     }
 }

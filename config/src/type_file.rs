@@ -19,7 +19,7 @@ use serde_json::Value;
 
 use crate::{
     error::{ConfigError, Origin, Problem, one_line},
-    files::{MAX_FILE_BYTES, parse_yaml, read_text},
+    files::{parse_yaml, read_file, read_text},
 };
 
 /// An encoded schema has at most 32 KiB. As text, it may also have much white space.
@@ -88,6 +88,20 @@ struct RawType {
     freezes: Vec<crate::controls::Freeze>,
 }
 
+/// With a mistyped field, the type would refuse all its records.
+fn check_move(stated: &Move, fields: &Fields) -> Result<(), String> {
+    for value in stated.values().into_iter().flatten().chain(stated.each.as_deref()).chain(stated.date()) {
+        stated.fields(value).iter().map(|field| fields.check_path(field)).reduce(Result::or).transpose()?;
+    }
+    check_presence_tests(stated, fields)?;
+    // A column of amounts may be named after its asset, as in `asset: EUR, amount: /EUR`.
+    let is_field = |name: &&String| fields.names().contains(name) && stated.amount != format!("/{name}");
+    if let Some(name) = stated.asset.as_ref().filter(is_field) {
+        return Err(format!("the asset {name:?} is a constant with the name of a field; write /{name}"));
+    }
+    Ok(())
+}
+
 /// A sheet gives a plain text field the empty text, so `has()` would make the move for every row.
 fn check_presence_tests(stated: &Move, fields: &Fields) -> Result<(), String> {
     let Some(when) = stated.when() else { return Ok(()) };
@@ -107,7 +121,15 @@ fn check_presence_tests(stated: &Move, fields: &Fields) -> Result<(), String> {
 
 /// Reads a book file. Whether the rules take it is for them to say.
 pub fn load_book(path: &Path) -> Result<Book, ConfigError> {
-    parse_yaml(path, &read_text(path, MAX_FILE_BYTES)?)
+    parse_book(path, &read_file(path)?)
+}
+
+pub fn parse_book(path: &Path, text: &str) -> Result<Book, ConfigError> {
+    parse_yaml(path, text)
+}
+
+fn wrong_in(path: &Path, key: &str, what: &str) -> ConfigError {
+    ConfigError::key(key, Origin::File(path.to_owned()), Problem::Wrong(one_line(what)))
 }
 
 /// An empty `private:` must not pass for a public type.
@@ -184,11 +206,14 @@ pub struct TypeFile {
 
 impl TypeFile {
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
-        let wrong = |key: &str, what: String| {
-            ConfigError::key(key, Origin::File(path.to_owned()), Problem::Wrong(one_line(&what)))
-        };
-        let text = read_text(path, MAX_FILE_BYTES)?;
-        if let Some(line) = unquoted_rule(&text) {
+        let file = Self::parse(path, &read_file(path)?)?;
+        file.mistakes(path).into_iter().next().map_or(Ok(file), Err)
+    }
+
+    /// Leaves its [mistakes](Self::mistakes) to the caller. A type that is on a ledger may have some.
+    pub fn parse(path: &Path, text: &str) -> Result<Self, ConfigError> {
+        let wrong = |key: &str, what: String| wrong_in(path, key, &what);
+        if let Some(line) = unquoted_rule(text) {
             let what = format!("line {line}: a rule that starts with ! or contains a colon needs double quotes");
             return Err(wrong("checks", what));
         }
@@ -211,16 +236,16 @@ impl TypeFile {
             limits,
             #[cfg(feature = "unstable-types")]
             freezes,
-        } = parse_yaml(path, &text)?;
+        } = parse_yaml(path, text)?;
         #[cfg(feature = "unstable-types")]
         let moves = {
             let controls = limits.into_iter().map(Move::from).chain(freezes.into_iter().map(Move::from));
             moves.into_iter().chain(controls).collect()
         };
-        check_numbers(&text).map_err(|error| wrong("schema", error.to_string()))?;
+        check_numbers(text).map_err(|error| wrong("schema", error.to_string()))?;
         let schema = match schema {
             yaml_serde::Value::String(file) => SchemaFile::load(&path.with_file_name(file))?,
-            inline if inline.is_mapping() => Value::deserialize(&inline)
+            inline if inline.is_mapping() || inline.is_bool() => Value::deserialize(&inline)
                 .and_then(|json| SchemaFile::of(json, &inline))
                 .map_err(|error| wrong("schema", error.to_string()))?,
             _ => return Err(wrong("schema", "it is neither the path of a file nor a schema".into())),
@@ -235,15 +260,19 @@ impl TypeFile {
                 return Err(wrong("key", what.into()));
             }
         };
-        let file = Self { schema, policy, keyed, indexes, tally, checks };
-        let fields = Fields::of(&file.schema.plain.to_json().unwrap_or_default());
-        for (list, field) in file.named_fields() {
-            fields.check_path(&field).map_err(|what| wrong(list, what))?;
-        }
-        fields.check_units().map_err(|what| wrong("schema", what))?;
-        file.check_moves(&fields).map_err(|what| wrong("moves", what))?;
-        file.check_states(&fields).map_err(|what| wrong("states", what))?;
-        Ok(file)
+        Ok(Self { schema, policy, keyed, indexes, tally, checks })
+    }
+
+    /// Where it does not fit its own schema.
+    pub fn mistakes(&self, path: &Path) -> Vec<ConfigError> {
+        let fields = Fields::of(&self.schema.plain.to_json().unwrap_or_default());
+        let named = self.named_fields().into_iter();
+        let mut results = Vec::from_iter(named.map(|(list, field)| (list, fields.check_path(&field))));
+        results.push(("schema", fields.check_units()));
+        let moves = self.keyed.iter().flat_map(|rules| &rules.moves);
+        results.extend(moves.map(|stated| ("moves", check_move(stated, &fields))));
+        results.push(("states", self.check_states(&fields)));
+        results.into_iter().filter_map(|(key, result)| Some(wrong_in(path, key, &result.err()?))).collect()
     }
 
     pub fn under(&self, rules: RulesVersion) -> TypeDefinition {
@@ -283,22 +312,6 @@ impl TypeFile {
             named.extend(pointer.split('/').nth(1).map(|step| (list, step.replace("~1", "/").replace("~0", "~"))));
         }
         named
-    }
-
-    /// With a mistyped field, the type would refuse all its records.
-    fn check_moves(&self, fields: &Fields) -> Result<(), String> {
-        for one in self.keyed.iter().flat_map(|rules| &rules.moves) {
-            for value in one.values().into_iter().flatten().chain(one.each.as_deref()).chain(one.date()) {
-                one.fields(value).iter().map(|field| fields.check_path(field)).reduce(Result::or).transpose()?;
-            }
-            check_presence_tests(one, fields)?;
-            // A column of amounts may be named after its asset, as in `asset: EUR, amount: /EUR`.
-            let is_field = |name: &&String| fields.names().contains(name) && one.amount != format!("/{name}");
-            if let Some(name) = one.asset.as_ref().filter(is_field) {
-                return Err(format!("the asset {name:?} is a constant with the name of a field; write /{name}"));
-            }
-        }
-        Ok(())
     }
 
     /// A state that the schema forbids could never be reached.

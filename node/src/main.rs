@@ -6,6 +6,7 @@
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
 
 mod aligned_table;
+mod application;
 mod change;
 mod check;
 mod commands;

@@ -1,6 +1,7 @@
 //! The commands, one file or folder each: the arguments as a `clap::Args`, with a `run` that returns how it ended. To add a
 //! command, add its file, its `mod` line, and its line in [`commands!`].
 
+mod app;
 mod archive;
 mod balance;
 mod balance_proof;
@@ -114,6 +115,7 @@ commands! {
         Compare(compare::Compare),
     }
     "Building applications" {
+        App(app::AppCommand),
         RecordType(record_type::RecordTypeCommand),
         Book(book::BookCommand),
         Contract(contract::ContractCommand),

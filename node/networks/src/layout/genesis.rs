@@ -54,7 +54,7 @@ pub fn assemble(
         organisations,
         nodes,
         users,
-        policies: policies()?,
+        policies: policies()?.into_iter().chain(network.policies.clone()).collect(),
         predecessor: None,
         record_types: network.record_types.iter().map(|(name, file)| (name.clone(), file.under(rules))).collect(),
         books: network.books.clone(),

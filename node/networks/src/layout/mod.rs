@@ -26,6 +26,7 @@ pub use self::{
     error::LayoutError,
     files::P12_PASSWORD,
     founding::{found, lay_out_own},
+    genesis::assemble,
     joining::{Applicant, RECOVERY_KEY_FILE, REQUEST_FILE, Seat, lay_out_applicant, lay_out_node},
     network::{lay_out, lay_out_joining},
     user::lay_out_user,

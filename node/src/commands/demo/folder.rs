@@ -1,47 +1,43 @@
-//! The examples. Each is a folder of `node/samples` with a network, record types, sheets, and the commands that load
-//! them. The files are part of the program, and the user gets a copy.
+//! The application that a demo starts: an example or a user's folder, with the commands that load its sheets.
 
 use std::{
-    env, fs,
+    env,
     io::{self, Write as _},
-    path::Path,
+    path::{Path, PathBuf},
     process::{Child, Command, Stdio},
     time::{Duration, Instant},
 };
 
 use actix_rt::{task::spawn_blocking, time::sleep};
+use minidlt_application::{NETWORK_FILE, examples};
 use minidlt_client::Session;
-use minidlt_config::{Administrators, load_genesis, network::Network, typed};
+use minidlt_config::{
+    Administrators, ConfigError, Problem, load_genesis,
+    network::{DEFAULT_BASE_PORT, Network},
+    read_file, typed,
+};
 use minidlt_networks::nodes::READY_WITHIN;
 use minidlt_protocol::{types::Height, vote::ConsensusMode};
 use minidlt_wire::PeerState;
 
 use super::{error::DemoError, network::GENESIS_FILE, site::Site};
-use crate::{failure::Failure, say};
+use crate::{
+    application::{Example, first_registry},
+    failure::Failure,
+    say,
+};
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
-pub enum Example {
-    /// A farm, a mill, a bakery and a shop, with lots and shipments
-    Food,
-    /// A supplier, a buyer, two banks and a registry, with private invoices that are financed only once
-    Invoices,
-    /// A depository, a regulator and seven firms, who match and settle the sample trades in private
-    Securities,
-    /// The food chain with balances: nobody ships, mills or delivers more than they have
-    MassBalance,
-    /// Three companies and a clearing centre, with credit limits, freezes, value dates and netting in private
-    Clearing,
+const COMMANDS_FILE: &str = "commands.yaml";
+
+pub enum Folder {
+    /// The user gets a copy, in the network's directory.
+    Example(Example),
+    Own(PathBuf),
 }
 
-pub struct Folder {
-    /// Also the name of its network.
-    name: &'static str,
-    commands: &'static str,
-    files: &'static [(&'static str, &'static str)],
-}
-
-/// `commands.yaml`. Each command has a user, a label, and arguments that are split at spaces.
-#[derive(serde::Deserialize)]
+/// Each command has a user, a label, and arguments that are split at spaces.
+#[derive(Default, serde::Deserialize)]
+#[serde(default, deny_unknown_fields)]
 struct Commands {
     run: Vec<[String; 3]>,
     /// The key of a record that is meant to stay unsettled. A command that lists it may exit with 1.
@@ -49,34 +45,14 @@ struct Commands {
     suggest: Vec<[String; 3]>,
 }
 
-macro_rules! folder {
-    ($name:literal: $($file:literal),+) => {
-        Folder {
-            name: $name,
-            commands: include_str!(concat!("../../../samples/", $name, "/commands.yaml")),
-            files: &[$(($file, include_str!(concat!("../../../samples/", $name, "/", $file)))),+],
+impl Commands {
+    fn read(folder: &Path) -> Result<Self, ConfigError> {
+        let path = folder.join(COMMANDS_FILE);
+        if !path.exists() {
+            return Ok(Self::default());
         }
-    };
-}
-
-impl Example {
-    pub fn folder(self) -> Folder {
-        match self {
-            Self::Food => folder!("food": "network.yaml", "lot.yaml", "shipment.yaml", "shipment.schema.json",
-                "farm-lots.csv", "farm-lots-week-2.csv", "farm-shipments.csv", "mill-lots.csv", "mill-shipments.csv",
-                "bakery-lots.csv", "bakery-shipments.csv"),
-            Self::Invoices => folder!("invoices": "network.yaml", "order.yaml", "invoice.yaml", "en16931.yaml",
-                "ordered.yaml", "claims.yaml", "delivery.yaml", "financing.yaml", "orders.csv", "deliveries.csv",
-                "invoices.csv", "approvals.csv", "payments.csv", "offers.csv", "wrong-total.csv"),
-            Self::Securities => folder!("securities": "network.yaml", "shares.yaml", "cash.yaml", "issue.yaml",
-                "deposit.yaml", "trade.yaml", "issues.csv", "deposits.csv", "top-up.csv", "baltic.csv", "fjord.csv",
-                "harbour.csv", "larkspur.csv", "meridian.csv", "northwind.csv", "quayside.csv"),
-            Self::MassBalance => folder!("mass-balance": "network.yaml", "stock.yaml", "ordered.yaml", "lot.yaml",
-                "shipment.yaml", "order.yaml", "delivery.yaml", "harvest.csv", "farm-shipments.csv", "milling.csv",
-                "mill-shipments.csv", "baking.csv", "orders.csv", "deliveries.csv"),
-            Self::Clearing => folder!("clearing": "network.yaml", "clearing.yaml", "notice.yaml", "charge.yaml",
-                "limits.csv", "freeze.csv", "levy.csv", "alder.csv", "birch.csv", "cedar.csv", "late.csv"),
-        }
+        yaml_serde::from_str(&read_file(&path)?)
+            .map_err(|error| ConfigError::file(path, Problem::Syntax(error.to_string())))
     }
 }
 
@@ -84,32 +60,42 @@ impl Folder {
     /// The network, as `minidlt init --network` reads it from the files.
     pub fn network(&self, consensus: Option<ConsensusMode>, base_port: u16) -> Result<Network, Failure> {
         // The network's directory must be empty until it is laid out.
-        let directory = tempfile::tempdir()?;
-        self.write_files(directory.path())?;
-        let network = Network::load(&directory.path().join("network.yaml"), consensus, base_port)?;
+        let temporary = tempfile::tempdir()?;
+        let folder = self.unpack(temporary.path())?;
+        first_registry(&folder)?;
+        Commands::read(&folder)?;
+        let network = Network::load(&folder.join(NETWORK_FILE), consensus, base_port)?;
         Ok(Network { administrators: Administrators::All, ..network })
     }
 
-    /// Gives the user the files, if the network is that of the example.
-    pub fn hand_out(&self, site: &Site) -> Result<(), DemoError> {
-        if load_genesis(&site.directory.join(GENESIS_FILE))?.network.as_str() != self.name {
-            return Err(DemoError::OtherExample(site.clone()));
+    /// Gives the user an example's files, if the network is that of this folder.
+    pub fn hand_out(&self, site: &Site) -> Result<(), Failure> {
+        let genesis = load_genesis(&site.directory.join(GENESIS_FILE))?;
+        let own = self.network(None, DEFAULT_BASE_PORT)?;
+        let shares_member = genesis.organisations.iter().any(|member| own.organisations.contains(&member.name));
+        if genesis.network != own.name || !shares_member {
+            return Err(DemoError::OtherExample(site.clone()).into());
         }
-        self.write_files(&site.directory.join(self.name))
+        self.unpack(&site.directory)?;
+        Ok(())
     }
 
-    /// Files that are there stay: the user may have edited them.
-    fn write_files(&self, directory: &Path) -> Result<(), DemoError> {
-        let mut missing = self.files.iter().filter(|(name, _)| !directory.join(name).exists());
-        fs::create_dir_all(directory)
-            .and_then(|()| missing.try_for_each(|(name, text)| fs::write(directory.join(name), text)))
-            .map_err(|reason| DemoError::File { path: directory.into(), reason })
+    /// Returns where its files are. Those of an example are written below this directory.
+    fn unpack(&self, directory: &Path) -> Result<PathBuf, DemoError> {
+        let name = match self {
+            Self::Example(example) => example.name(),
+            Self::Own(path) => return Ok(path.clone()),
+        };
+        let path = directory.join(&name);
+        examples::files(&name).write_missing(&path).map_err(|reason| DemoError::File { path: path.clone(), reason })?;
+        Ok(path)
     }
 
     /// Runs the commands, and prints the last line of each.
     pub async fn run(&self, site: &Site) -> Result<(), Failure> {
-        let (users, files) = (site.directory.join("users"), site.directory.join(self.name));
-        let commands: Commands = yaml_serde::from_str(self.commands).map_err(Failure::failed)?;
+        let users = site.directory.join("users");
+        let files = self.unpack(&site.directory)?;
+        let commands = Commands::read(&files)?;
         let (mut reached, mut first_height) = (Height::GENESIS, None);
         for [user, label, arguments] in commands.run {
             let session = Session::open(&users.join(&user), None, &[], say::notices())?;

@@ -7,14 +7,14 @@
 //! | [`cluster`] | the nodes that this run has started: waits for them, watches them, ends them |
 //! | [`process`] | the process of a node that any run has started, found by its `node.pid` |
 //! | [`trades`] | the sample data |
-//! | [`example`] | the examples: their files and commands |
+//! | [`folder`] | the application: its files and commands |
 //!
 //! Only one run at a time can start a network. It locks the network's directory until all nodes are started. From then
 //! on, another run finds the nodes themselves.
 
 mod cluster;
 mod error;
-mod example;
+mod folder;
 mod network;
 mod process;
 mod site;
@@ -50,7 +50,7 @@ use thiserror::Error;
 use self::{
     cluster::Cluster,
     error::DemoError,
-    example::Example,
+    folder::Folder,
     network::{GENESIS_FILE, RequestedNetwork, Users, check_free_for},
     site::Site,
 };
@@ -60,6 +60,7 @@ use super::{
     verify_receipt::verify,
 };
 use crate::{
+    application::Example,
     failure::Failure,
     flags::{input::checked, values::Consensus},
     output::write_file,
@@ -92,6 +93,9 @@ pub struct Demo {
     /// Run this example instead of the sample trades; its files are written to DIR/NAME
     #[arg(long, value_name = "NAME", conflicts_with_all = ["what", "data"])]
     example: Option<Example>,
+    /// Run the application in this folder, and the commands in its commands.yaml; see `minidlt app`
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["what", "data", "example"])]
+    app: Option<PathBuf>,
     /// Do not submit any records
     #[arg(long, conflicts_with = "data")]
     no_data: bool,
@@ -177,10 +181,14 @@ impl Demo {
 
     fn input(&self) -> Result<Option<Input>, ClientError> {
         Ok(match &self.data {
-            _ if self.no_data || self.example.is_some() => None,
+            _ if self.no_data || self.folder().is_some() => None,
             Some(file) => Some((file.display().to_string(), checked(file)?)),
             None => Some((trades::NAME.to_owned(), trades::open()?)),
         })
+    }
+
+    fn folder(&self) -> Option<Folder> {
+        self.example.map(Folder::Example).or(self.app.clone().map(Folder::Own))
     }
 
     fn wish(&self) -> RequestedNetwork {
@@ -194,8 +202,8 @@ impl Demo {
     async fn run_network(&self, input: Option<Input>) -> Result<(), Failure> {
         let mut interrupts = Interrupts::listen()?;
         self.lay_out(&mut interrupts).await?;
-        if let Some(example) = self.example {
-            example.folder().hand_out(&self.site()?)?;
+        if let Some(folder) = self.folder() {
+            folder.hand_out(&self.site()?)?;
         }
         let mut cluster = Cluster::start(self.site()?, &self.wish())?;
         // The error is reported before the nodes are stopped.
@@ -206,12 +214,18 @@ impl Demo {
     async fn lay_out(&self, interrupts: &mut Interrupts) -> Result<(), Failure> {
         let is_there = || self.dir.join(GENESIS_FILE).exists();
         if is_there() {
+            if let Some(folder) = &self.app {
+                note(format_args!(
+                    "the network exists, and keeps its definitions; to change them: minidlt app apply {}",
+                    typed(folder)
+                ));
+            }
             return Ok(());
         }
         let RequestedNetwork { nodes, consensus, base_port } = self.wish();
         let base_port = base_port.unwrap_or(DEFAULT_BASE_PORT);
-        let network = match self.example {
-            Some(example) => example.folder().network(consensus, base_port)?,
+        let network = match self.folder() {
+            Some(folder) => folder.network(consensus, base_port)?,
             None => Network::local(Local {
                 nodes: nodes.unwrap_or(DEFAULT_NODES),
                 consensus: consensus.unwrap_or(ConsensusMode::Bft),
@@ -244,7 +258,7 @@ impl Demo {
         if !self.detach {
             printed?;
         }
-        let shortfall = match (input, self.example.map(Example::folder)) {
+        let shortfall = match (input, self.folder()) {
             (Some(input), _) => self.submit(&cluster.site, input, interrupts).await?,
             (None, Some(folder)) if !self.no_data => {
                 interrupts.unless_told(folder.run(&cluster.site)).await?.err().map(Failure::tell_now)

@@ -20,6 +20,7 @@ pub mod ownership;
 pub mod proposals;
 pub mod record_types;
 mod records;
+mod registry;
 mod retry;
 pub mod simulation;
 #[doc(hidden)]

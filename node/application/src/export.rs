@@ -1,0 +1,144 @@
+//! A network's definitions as a folder. They are written as the ledger serialises them, so no option can be left out.
+
+use std::collections::BTreeSet;
+
+use minidlt_protocol::{
+    governance::{SetBook, SetRecordType},
+    limits::MAX_VALIDATORS,
+    registry::{Agreement, Control, MemberStatus, Move, Registry, default_policy, policies},
+    types::Name,
+};
+use serde::Serialize;
+use serde_json::json;
+use yaml_serde::{Mapping, Result, Value, to_value};
+
+use crate::{
+    folder::{Files, NETWORK_FILE},
+    plan::as_written,
+    yaml,
+};
+
+const ORDER: &str = "x-order";
+const MEMBERS_COMMENT: &str =
+    "# The members are for `minidlt app test` and `minidlt demo --app`. A running network keeps its own.\n";
+
+pub fn files(network: &Name, registry: &Registry) -> Result<Files> {
+    let mut files = Files::default();
+    let mut manifest = members(network, registry)?;
+    let mut add = |list: &str, folder: &str, name: &Name, document: &Mapping| {
+        let mut path = format!("{folder}/{name}.yaml");
+        // Some file systems ignore case.
+        while files.0.keys().any(|taken| taken.as_os_str().eq_ignore_ascii_case(&path)) {
+            path.insert(folder.len() + 1, '_');
+        }
+        files.0.insert(path.clone().into(), yaml::write(document));
+        manifest.entry(list.into()).or_insert(Value::Null)[name.as_str()] = path.into();
+    };
+    for (name, book) in &registry.books {
+        add("books", "books", name, &options(SetBook::new(name.clone(), None, book.clone()))?);
+    }
+    let types = registry.record_types.keys().filter_map(|name| as_written(name, registry));
+    for set in types.filter(|set| set.standing != Some(MemberStatus::Revoked)) {
+        add("record_types", "types", &set.name, &type_file(&set)?);
+    }
+    for (name, entry) in &registry.policies {
+        let is_default = policies::ALL.contains(&name.as_str()) && entry.policy == default_policy();
+        if !is_default && Agreement::of_policy(name).is_none() {
+            manifest.entry("policies".into()).or_insert(Value::Null)[name.as_str()] = to_value(&entry.policy)?;
+        }
+    }
+    files.0.insert(NETWORK_FILE.into(), format!("{MEMBERS_COMMENT}{}", yaml::write(&manifest)));
+    Ok(files)
+}
+
+/// Each member gets one local node, so that the folder can be tested. No address or key is copied.
+fn members(network: &Name, registry: &Registry) -> Result<Mapping> {
+    let organisations = Vec::from_iter(registry.active_organisations());
+    let node = |(position, name)| match position {
+        ..MAX_VALIDATORS => json!({"organisation": name}),
+        _ => json!({"organisation": name, "roles": ["peer"]}),
+    };
+    let nodes = Vec::from_iter(organisations.iter().enumerate().map(node));
+    let mut taken = BTreeSet::new();
+    let mut users = Vec::new();
+    for user in registry.users.values().filter(|user| user.standing.is_active()) {
+        let numbered = (2..).map(|number| format!("{:.48}-{number}", user.name.as_str()));
+        let name = [user.name.to_string()].into_iter().chain(numbered).find(|name| taken.insert(name.clone()));
+        users.push(json!({"name": name, "organisation": user.organisation, "roles": user.roles}));
+    }
+    Ok(Mapping::from_iter([
+        ("network".into(), to_value(network)?),
+        ("organisations".into(), to_value(organisations)?),
+        ("nodes".into(), to_value(nodes)?),
+        ("users".into(), to_value(users)?),
+    ]))
+}
+
+/// The members of a change that its file has, with those of `keyed` at the top.
+fn options(change: impl Serialize) -> Result<Mapping> {
+    let mut options = Mapping::new();
+    for (key, value) in yaml_serde::from_value::<Mapping>(to_value(change)?)? {
+        match (key.as_str(), value) {
+            (Some("name" | "revision" | "standing"), _) => {}
+            (Some("keyed"), Value::Mapping(rules)) => options.extend(rules),
+            (_, value) => options.extend([(key, value)]),
+        }
+    }
+    Ok(options)
+}
+
+fn type_file(set: &SetRecordType) -> Result<Mapping> {
+    let mut file = options(set)?;
+    let mut schema = to_value(set.schema.to_json().unwrap_or_default())?;
+    restore_order(&mut schema);
+    file.insert("schema".into(), schema);
+    // Loading puts limits and freezes last, so any other order must stay among the moves.
+    let moves = set.keyed.as_ref().map(|rules| &rules.moves).filter(|moves| moves.is_sorted_by_key(Move::control));
+    let Some(moves) = moves else { return Ok(file) };
+    file.shift_remove("moves");
+    for (list, control) in [("moves", None), ("limits", Some(Control::Limit)), ("freezes", Some(Control::Freeze))] {
+        let own = moves.iter().filter(|stated| stated.control() == control);
+        let items = own.map(written_move).collect::<Result<Vec<_>>>()?;
+        if !items.is_empty() {
+            file.insert(list.into(), items.into());
+        }
+    }
+    Ok(file)
+}
+
+fn written_move(stated: &Move) -> Result<Mapping> {
+    let rename = |(key, value): (Value, Value)| match (key.as_str(), stated.control()) {
+        (Some("control"), _) | (Some("amount"), Some(Control::Freeze)) => None,
+        (Some("to"), Some(_)) => Some(("account".into(), value)),
+        _ => Some((key, value)),
+    };
+    Ok(options(stated)?.into_iter().filter_map(rename).collect())
+}
+
+/// Puts fields in their noted order. Loading notes it again, so that an added field needs no second edit.
+fn restore_order(schema: &mut Value) {
+    let fields = schema.get_mut("properties").and_then(Value::as_mapping_mut).into_iter().flat_map(Mapping::values_mut);
+    fields.filter_map(|field| field.get_mut("items")).for_each(order_fields);
+    order_fields(schema);
+}
+
+fn order_fields(object: &mut Value) {
+    let Some(keywords) = object.as_mapping_mut() else { return };
+    let (Some(Value::Sequence(order)), Some(Value::Mapping(fields))) =
+        (keywords.get(ORDER), keywords.get("properties"))
+    else {
+        return;
+    };
+    let ordered = Mapping::from_iter(order.iter().filter_map(|name| Some((name.clone(), fields.get(name)?.clone()))));
+    let mut required = keywords.get("required").and_then(Value::as_sequence).into_iter().flatten();
+    let has_other_fields = ["$ref", "allOf"].iter().any(|keyword| keywords.contains_key(keyword))
+        || required.any(|name| !order.contains(name));
+    if ordered.len() == order.len()
+        && ordered.len() == fields.len()
+        && order.iter().ne(fields.keys())
+        && !has_other_fields
+    {
+        keywords.insert("properties".into(), ordered.into());
+        keywords.shift_remove(ORDER);
+    }
+}

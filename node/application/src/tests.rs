@@ -1,0 +1,146 @@
+use std::{fs, path::Path};
+
+use expect_test::expect;
+use minidlt_protocol::{
+    governance::{self, Change, SetDefinitions},
+    registry::{MemberStatus, Registry},
+    types::Timestamp,
+};
+use serde_json::json;
+use tempfile::TempDir;
+
+use super::*;
+
+const NOW: Timestamp = Timestamp::from_millis(1_800_000_000_000);
+const EXAMPLES: [&str; 6] = ["empty", "food", "invoices", "securities", "mass-balance", "clearing"];
+
+fn folder(files: &Files) -> TempDir {
+    let folder = tempfile::tempdir().unwrap();
+    files.write_missing(folder.path()).unwrap();
+    folder
+}
+
+fn edit(folder: &TempDir, file: &str, from: &str, to: &str) {
+    let path = folder.path().join(file);
+    let text = fs::read_to_string(&path).unwrap();
+    assert!(text.contains(from), "{file} lacks {from}");
+    fs::write(path, text.replacen(from, to, 1)).unwrap();
+}
+
+fn found(folder: &Path) -> Result<Registry, String> {
+    let mut mistakes = Mistakes::default();
+    let network =
+        Application::read(folder, &mut mistakes).and_then(|application| application.found(NOW, &mut mistakes));
+    let lines = String::from_iter(mistakes.iter().map(|mistake| format!("{mistake}\n")));
+    let network = mistakes.or(network).map_err(|_| lines.replace(&format!("{}/", folder.display()), ""))?;
+    Ok((*network.chain.registry).clone())
+}
+
+fn example(name: &str) -> Registry {
+    found(folder(&examples::files(name)).path()).unwrap()
+}
+
+fn plan(folder: &TempDir, registry: &Registry) -> SetDefinitions {
+    let mut mistakes = Mistakes::default();
+    let plan =
+        Application::read(folder.path(), &mut mistakes).map(|application| application.plan(registry, &mut mistakes));
+    mistakes.or(plan).unwrap()
+}
+
+fn exported(registry: &Registry) -> TempDir {
+    folder(&export::files(&"copy".parse().unwrap(), registry).unwrap())
+}
+
+#[test]
+fn export_compares_as_unchanged_and_founds_the_same_definitions() {
+    for registry in EXAMPLES.map(example) {
+        let copy = exported(&registry);
+        assert_eq!(plan(&copy, &registry), SetDefinitions::default());
+        let again = found(copy.path()).unwrap();
+        assert_eq!((again.record_types, again.books), (registry.record_types, registry.books));
+    }
+}
+
+#[test]
+fn types_that_no_file_has_made_compare_as_unchanged() {
+    let mut registry = example("clearing");
+    let freeze =
+        json!({"book": "clearing", "to": "/a", "amount": "1", "control": "freeze", "when": "self.kind == 'x'"});
+    let payment = json!({"book": "clearing", "from": "/a", "asset": "1", "amount": "1.50", "when": "self.kind == 'y'"});
+    for mut set in [
+        json!({"schema": true, "standing": "suspended", "tally": true}),
+        json!({"schema": {"properties": {"b": {"maximum": 1e30}, "1": {"const": 0.1}}, "required": ["z", "b"]}}),
+        json!({"schema": {"properties": {"b": {}, "a": {}}, "x-order": ["a", "b"], "description": "{rule: !x}"}}),
+        json!({"schema": {"properties": {"b": {}}, "additionalProperties": false}, "indexes": ["gone"]}),
+        json!({"schema": {}, "keyed": {"key": ["id"], "private": {"holders": ["Centre"]}, "moves": [freeze, payment]}}),
+    ] {
+        set["name"] = json!(registry.record_types.len().to_string());
+        governance::apply(&Change::SetRecordType(serde_json::from_value(set).unwrap()), &mut registry, NOW).unwrap();
+        assert_eq!(plan(&exported(&registry), &registry), SetDefinitions::default());
+    }
+}
+
+#[test]
+fn plan_has_only_what_differs_and_keeps_a_suspension() {
+    let mut registry = example("clearing");
+    registry.record_types.values_mut().for_each(|found| found.standing = MemberStatus::Suspended);
+    let own = folder(&examples::files("clearing"));
+    edit(&own, "network.yaml", "notice: notice.yaml, ", "");
+    edit(
+        &own,
+        "network.yaml",
+        "books:",
+        "policies: {private.purge: {majority: admin}, orderers: {majority: admin}}\nbooks:",
+    );
+    edit(&own, "charge.yaml", "fixed: [", "fixed: [day, ");
+    let change = plan(&own, &registry);
+    assert_eq!(Vec::from_iter(change.keys().map(|key| key.name())), ["charge", "private.purge"]);
+    governance::apply(&Change::SetDefinitions(change), &mut registry, NOW).unwrap();
+    assert!(registry.record_types.values().all(|found| !found.standing.is_active()));
+    assert_eq!(plan(&own, &registry), SetDefinitions::default());
+    assert_eq!(found(exported(&registry).path()).unwrap().policies, registry.policies);
+}
+
+#[test]
+fn one_run_reports_all_mistakes_with_their_lines() {
+    let own = folder(&examples::files("clearing"));
+    edit(&own, "network.yaml", "record_types: {", "record_types: {lost: lost.yaml, torn: torn.yaml, ");
+    fs::write(own.path().join("torn.yaml"), "schema: {}\nkey: [a\nfixed: [b]\n").unwrap();
+    edit(&own, "clearing.yaml", "decimals: 2", "decimals: 40");
+    edit(&own, "charge.yaml", "fixed: [creditor, debtor]", "fixed: [creditor, detor]");
+    edit(&own, "charge.yaml", "self.creditor != ", "self.creditr != ");
+    edit(&own, "charge.yaml", "oldSelf.status != 'settled'", "oldSelf.status !=");
+    edit(&own, "charge.yaml", "book: clearing", "book: clering");
+    edit(&own, "charge.yaml", "organisation: Centre", "organisation: Center");
+    edit(&own, "notice.yaml", "fixed: [kind, company]", "fixed: kind");
+    edit(&own, "notice.yaml", "account: /company}", "acount: /company}");
+    edit(&own, "notice.yaml", "date: /day", "date: /dy");
+    expect![].assert_eq(&found(own.path()).unwrap_err());
+}
+
+#[test]
+fn explanation_follows_consent_and_the_sign_of_an_amount() {
+    let charge = explain::record_type(&"charge".parse().unwrap(), &example("clearing")).unwrap();
+    let mut lines = String::new();
+    for case in &charge.cases {
+        lines += &format!("# {}\n", case.condition);
+        for explain::Action { name, signers, alone, checks, moves, .. } in &case.actions {
+            lines += &format!("{name}: {signers:?}, alone {alone:?}, {checks:?}, {moves:?}\n").replace('"', "");
+        }
+    }
+    expect![].assert_eq(&lines);
+}
+
+#[test]
+fn explanation_reaches_every_step_of_the_examples() {
+    for registry in EXAMPLES.map(example) {
+        for (name, record_type) in &registry.record_types {
+            for case in explain::record_type(name, &registry).unwrap().cases {
+                assert_eq!(case.actions.iter().find(|action| action.refusal.is_some()), None, "{name}");
+                for step in record_type.keyed.iter().flat_map(|rules| rules.steps()) {
+                    assert!(case.actions.iter().any(|action| action.name.starts_with(&step.name())), "{name}");
+                }
+            }
+        }
+    }
+}

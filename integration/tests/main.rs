@@ -2,6 +2,7 @@
 //! nodes. Tests that measure time, or that take long and rarely find anything, are in `long/`.
 
 mod addresses;
+mod applications;
 mod archive;
 mod balances;
 mod bench;

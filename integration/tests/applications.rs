@@ -1,0 +1,93 @@
+//! `minidlt app` against running networks.
+
+use std::fs;
+
+use minidlt_integration::{
+    Cluster, Mode,
+    commands::{expect, minidlt},
+    released::{commits, renew_certificates, with_each},
+    until,
+};
+
+use crate::manual::type_in;
+
+/// A book, and five types that use it and refer to each other.
+fn write_application(cluster: &Cluster) -> String {
+    let folder = cluster.directory.path().join("points");
+    fs::create_dir(&folder).expect("a folder");
+    let mut manifest = "organisations: []\nnodes: []\nbooks: {points: points.yaml}\nrecord_types:\n".to_owned();
+    for number in 0..5 {
+        manifest += &format!("  t{number}: t{number}.yaml\n");
+        let next = (number + 1) % 5;
+        let definition = format!(
+            "schema: {{}}\nkey: [id]\nreferences: {{next: t{next}}}\nmoves: [{{book: points, asset: P, to: /to, amount: 3}}]\n"
+        );
+        fs::write(folder.join(format!("t{number}.yaml")), definition).expect("written");
+    }
+    fs::write(folder.join("points.yaml"), "decimals: 0\nissue: {organisation: Org01, role: admin}").expect("written");
+    fs::write(folder.join("network.yaml"), manifest).expect("written");
+    folder.display().to_string()
+}
+
+fn propose(cluster: &Cluster, folder: &str) -> String {
+    let said = expect(cluster, "admin", &format!("app apply {folder} --propose"), 0, &[]);
+    said.split(|next: char| !next.is_ascii_hexdigit()).find(|word| word.len() == 64).expect("an id").into()
+}
+
+fn sign(cluster: &Cluster, proposal: &str) -> (i32, String) {
+    minidlt(cluster, "admin-Org02", &["proposals", "sign", proposal, "--yes", "--node", &cluster.api(0)])
+}
+
+fn await_no_changes(cluster: &Cluster, folder: &str) {
+    until("it is applied", || minidlt(cluster, "admin", &["app", "diff", folder]) == (0, "no changes\n".into()));
+}
+
+#[test]
+fn book_and_five_types_take_one_proposal_and_an_overtaken_one_changes_nothing() {
+    let cluster = Cluster::start(2, Mode::Bft);
+    let folder = write_application(&cluster);
+    expect(&cluster, "admin", &format!("app diff {folder} --exit-code"), 1, &["6 definitions would change"]);
+    expect(&cluster, "admin", &format!("app apply {folder}"), 1, &["policy 'policies' is not met"]);
+    let (code, said) = sign(&cluster, &propose(&cluster, &folder));
+    assert_eq!(code, 0, "{said}");
+    await_no_changes(&cluster, &folder);
+    let used = type_in(
+        &cluster,
+        r#"export MINIDLT_AS=network/users/admin
+        echo '{"id": "A", "to": "Org02"}' > rows.jsonl
+        minidlt submit rows.jsonl --type t0
+        minidlt app export copy
+        minidlt app apply copy
+        echo 'fixed: [to]' | tee -a points/t0.yaml >> points/t1.yaml
+        echo 'indexes: [to]' >> copy/types/t1.yaml"#,
+    );
+    assert!(used.contains("1 new") && used.ends_with("no changes\n"), "{used}");
+
+    expect(&cluster, "admin", &format!("app diff {folder}"), 0, &["fixed", "version 1", "2 definitions would change"]);
+    let slower = propose(&cluster, &folder);
+    let copy = cluster.directory.path().join("copy").display().to_string();
+    sign(&cluster, &propose(&cluster, &copy));
+    await_no_changes(&cluster, &copy);
+    let (code, said) = sign(&cluster, &slower);
+    assert!(code != 0 && said.contains("has revision 1 by now"), "{code}: {said}");
+    expect(&cluster, "admin", &format!("app diff {copy} --exit-code"), 0, &["no changes"]);
+}
+
+#[test]
+fn definitions_of_each_release_export_and_compare_as_unchanged() {
+    let name = "applications::definitions_of_each_release_export_and_compare_as_unchanged";
+    with_each(&commits(), name, |mut cluster| {
+        renew_certificates(&cluster);
+        cluster.start_all();
+        let said = type_in(
+            &cluster,
+            "export MINIDLT_AS=network/users/admin
+            minidlt app export copy >&2
+            test $(ls copy/types | wc -l) = $(minidlt record-type list --json | wc -l)
+            minidlt app explain copy >&2
+            minidlt app diff copy --exit-code
+            minidlt app apply copy --propose",
+        );
+        assert_eq!(said, "no changes\nno changes\n");
+    });
+}

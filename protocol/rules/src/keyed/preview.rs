@@ -16,10 +16,7 @@ use super::{
     table::{RecordTable, split_name},
 };
 use crate::registry::Registry;
-use minidlt_core::{
-    decimal::Decimal,
-    types::{Identity, Name},
-};
+use minidlt_core::{decimal::Decimal, types::Identity};
 use minidlt_state::{StateError, StateReader};
 
 /// About what a transfer and its funds add to an answer.

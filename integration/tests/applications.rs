@@ -5,11 +5,12 @@ use std::fs;
 use minidlt_integration::{
     Cluster, Mode,
     commands::{expect, minidlt},
+    free_base_port,
     released::{commits, renew_certificates, with_each},
-    until,
+    root, until,
 };
 
-use crate::manual::type_in;
+use crate::manual::{PidFile, marked, type_at, type_in};
 
 /// A book, and five types that use it and refer to each other.
 fn write_application(cluster: &Cluster) -> String {
@@ -35,7 +36,7 @@ fn propose(cluster: &Cluster, folder: &str) -> String {
 }
 
 fn sign(cluster: &Cluster, proposal: &str) -> (i32, String) {
-    minidlt(cluster, "admin-Org02", &["proposals", "sign", proposal, "--yes", "--node", &cluster.api(0)])
+    minidlt(cluster, "admin-Org02", &["proposals", "sign", proposal, "--node", &cluster.api(0)])
 }
 
 fn await_no_changes(cluster: &Cluster, folder: &str) {
@@ -83,11 +84,38 @@ fn definitions_of_each_release_export_and_compare_as_unchanged() {
             &cluster,
             "export MINIDLT_AS=network/users/admin
             minidlt app export copy >&2
-            test $(ls copy/types | wc -l) = $(minidlt record-type list --json | wc -l)
+            test $(ls copy/types | wc -l) = $(minidlt record-type list | wc -l)
             minidlt app explain copy >&2
             minidlt app diff copy --exit-code
             minidlt app apply copy --propose",
         );
         assert_eq!(said, "no changes\nno changes\n");
     });
+}
+
+#[test]
+fn tutorial_runs_as_printed() {
+    const PAGE: &str = "node/docs/build/tutorial.md";
+    let directory = tempfile::tempdir().expect("a directory");
+    let _nodes = [0, 1, 2].map(|node| PidFile(directory.path().join(format!("network/node{node}/node.pid"))));
+    let port = free_base_port(3);
+    // A script is faster than a person: Birch's node may not have the proposal yet.
+    let script = marked(PAGE, "<!-- run by integration/tests/applications.rs: tutorial -->", &[])
+        .replace("--detach", &format!("--detach --base-port {port}"))
+        .replace("proposals sign", &format!("proposals sign --node https://localhost:{port}"));
+    let printed = type_at(directory.path(), &script);
+    let page = fs::read_to_string(root().join(PAGE)).expect("the page");
+    let shown = page.split("```").filter_map(|block| block.strip_prefix("text\n"));
+    for expected in shown.chain(["3 definitions would change", "\nno changes\n"]) {
+        assert!(printed.contains(expected), "{expected}: {printed}");
+    }
+}
+
+#[test]
+fn recipes_pass_their_scenarios() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let script =
+        marked("node/docs/build/recipes.md", "<!-- run by integration/tests/applications.rs: recipes -->", &[]);
+    let printed = type_at(directory.path(), &script);
+    assert!(["opening", "fee", "escrow", "correction"].iter().all(|name| printed.contains(name)), "{printed}");
 }

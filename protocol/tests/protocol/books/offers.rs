@@ -44,9 +44,11 @@ fn only_a_colleague_replaces_an_offer_and_only_from_rules_5() {
 fn colleague_voids_an_offer_and_nothing_else() {
     let mut market = market(RulesVersion::FIFTH);
     let payment = market.consented(transfer("A", ("Org02", "Org01"), 1, "idle"), &[BUYER]);
+    let without_buyer = market.consented(market.trade(json!({"status": "matched", "to": "Org03"})), &[SELLER, OTHER]);
     let note = serde_json::from_value(json!({"record": {"contents": [{}]}})).unwrap();
     for (signers, operation, is_void) in [
         ([BUYER, SELLER], Operation::Revise(vec![break_of(&market)]), true),
+        ([BUYER, SELLER], Operation::Revise(vec![without_buyer]), true),
         ([SELLER, BUYER], Operation::Revise(vec![break_of(&market)]), false),
         ([BUYER, SELLER], Operation::Revise(vec![break_of(&market), payment.clone()]), false),
         ([BUYER, SELLER], Operation::Revise(vec![payment]), false),

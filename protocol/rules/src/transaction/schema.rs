@@ -44,7 +44,13 @@ impl Transaction {
             return Ok(());
         }
         let types = &registry.record_types;
-        let new = BTreeMap::from_iter(self.types_set().iter().map(|set| (&set.name, shape_of(set))));
+        let mut new = BTreeMap::new();
+        for set in self.types_set() {
+            new.insert(&set.name, shape_of(set));
+            if new.values().map(Shape::compile_cost).sum::<u64>() > MAX_COMPILE_COST {
+                return Err(SchemaError::TooCostly.into());
+            }
+        }
         let shapes = |name: &Name| new.get(name).or_else(|| Some(types.get(name)?.schema.shape()));
         let mut looks = MAX_CHECKS_COMPILE_COST;
         for set in self.types_with_checks() {
@@ -139,6 +145,10 @@ fn compile_schemas(types: &[SetRecordType], rules: RulesVersion) -> Result<(), S
         let schema = Schema::compile_by(&set.schema, rules.max(RulesVersion::THIRD))?;
         schema.check_rules(rules)?;
         spent += schema.compile_cost();
+        // Conditions need the shape. A single one is within a type's price.
+        if types.len() > 1 {
+            spent += schema.shape().compile_cost();
+        }
         if spent > MAX_COMPILE_COST {
             return Err(SchemaError::TooCostly);
         }

@@ -171,7 +171,7 @@ fn unquoted_rule(yaml: &str) -> Option<usize> {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SchemaFile {
     pub plain: Content,
-    ordered: Content,
+    pub ordered: Content,
 }
 
 impl SchemaFile {

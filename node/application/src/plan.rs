@@ -45,7 +45,7 @@ fn change_of_type(name: &Name, file: &TypeFile, registry: &Registry) -> Option<S
     wanted.tally |= current.tally;
     // Earlier rules, and other clients, did not note the order of fields.
     let is_current = |schema: &Content| schema.to_json().ok() == current.schema.to_json().ok();
-    if is_current(&wanted.schema) || is_current(&file.schema.plain) {
+    if is_current(&file.schema.ordered) || is_current(&file.schema.plain) {
         wanted.schema = current.schema.clone();
     }
     (wanted != current).then_some(wanted)

@@ -81,35 +81,49 @@ impl Source {
         let smallest: Mapping = yaml_serde::from_str(smallest).ok()?;
         let parse = |parts: &Mapping| parser(&self.path, &yaml_serde::to_string(parts).unwrap_or_default());
         let mut unmatched = Some(ParserMessage::of(&first).cause);
-        let mut is_valid = |place: String, key: &Value, part: Value| {
-            let mut alone = smallest.clone();
-            alone.insert(key.clone(), part);
-            let Err(error) = parse(&alone) else { return true };
-            let cause = ParserMessage::of(&error).cause;
-            if unmatched.take_if(|first| *first == cause).is_none() {
-                mistakes.add(self.mistake(&place, cause));
-            }
-            false
-        };
         let mut valid = Mapping::new();
-        for (key, mut part) in parts {
-            let name = key.as_str().unwrap_or_default();
-            let is_kept = match &mut part {
-                Value::Sequence(items) => {
-                    let is_list = is_valid(name.into(), &key, Value::Sequence(vec![]));
-                    let numbered = items.drain(..).enumerate().filter(|_| is_list);
-                    let kept =
-                        numbered.filter(|(at, item)| is_valid(format!("{name}.{at}"), &key, vec![item.clone()].into()));
-                    *items = kept.map(|(_, item)| item).collect();
-                    is_list
+        for (key, part) in parts {
+            let mut is_valid = |place: &str, part: Value| {
+                let mut alone = smallest.clone();
+                alone.insert(key.clone(), part);
+                let Err(error) = parse(&alone) else { return true };
+                let cause = ParserMessage::of(&error).cause;
+                if unmatched.take_if(|first| *first == cause).is_none() {
+                    mistakes.add(self.mistake(place, cause));
                 }
-                other => is_valid(name.into(), &key, other.clone()),
+                false
             };
-            valid.extend(is_kept.then_some((key, part)));
+            let kept =
+                valid_part(key.as_str().unwrap_or_default(), part, &mut is_valid).or(smallest.get(&key).cloned());
+            valid.extend(kept.map(|part| (key, part)));
         }
         let value = parse(&valid).ok()?;
         Some(Document { source: self, value, is_whole: false })
     }
+}
+
+/// A part without its wrong items, if it is a list or has one of steps.
+fn valid_part(place: &str, part: Value, is_valid: &mut dyn FnMut(&str, Value) -> bool) -> Option<Value> {
+    let (list, items) = match (&part, &part["steps"]) {
+        (Value::Sequence(items), _) => (place.to_owned(), items),
+        (_, Value::Sequence(steps)) => (format!("{place}.steps"), steps),
+        _ => return is_valid(place, part.clone()).then_some(part),
+    };
+    let with = |items: Vec<Value>| {
+        let mut copy = part.clone();
+        let slot = if part.is_sequence() { &mut copy } else { &mut copy["steps"] };
+        *slot = items.into();
+        copy
+    };
+    if !is_valid(place, with(vec![])) {
+        return None;
+    }
+    let kept = items
+        .iter()
+        .cloned()
+        .enumerate()
+        .filter(|(at, item)| is_valid(&format!("{list}.{at}"), with(vec![item.clone()])));
+    Some(with(kept.map(|(_, item)| item).collect()))
 }
 
 fn has_word(line: &str, word: &str) -> bool {

@@ -115,7 +115,19 @@ fn one_run_reports_all_mistakes_with_their_lines() {
     edit(&own, "notice.yaml", "fixed: [kind, company]", "fixed: kind");
     edit(&own, "notice.yaml", "account: /company}", "acount: /company}");
     edit(&own, "notice.yaml", "date: /day", "date: /dy");
-    expect![].assert_eq(&found(own.path()).unwrap_err());
+    expect![[r#"
+        charge.yaml:17: fixed: the schema has no field "detor"; it has amount, creditor, day, debtor, number, status, text
+        charge.yaml:21: check `self.creditr != self.debtor`: at position 6: unknown field "creditr"; did you mean "creditor"?
+        charge.yaml:23: check `oldSelf.status !=`: at position 18: expected a value, but the rule ends
+        charge.yaml:27: there is no book 'clering'; correct the name, or add it to `books` in network.yaml
+        charge.yaml:34: policy: it could never be met: Center is no organisation of this network
+        clearing.yaml:2: book 'clearing': 'decimals' must be from 0 to 18
+        network.yaml:15: lost.yaml: cannot be read: No such file or directory (os error 2); check the path and its permissions
+        notice.yaml:16: invalid type: string "kind", expected a sequence
+        notice.yaml:22: unknown field `acount`, expected one of `book`, `account`, `each`, `when`
+        notice.yaml:24: moves: the schema has no field "dy"; it has amount, company, day, kind, number, reason
+        torn.yaml:3: did not find expected ',' or ']'
+    "#]].assert_eq(&found(own.path()).unwrap_err());
 }
 
 #[test]
@@ -123,12 +135,39 @@ fn explanation_follows_consent_and_the_sign_of_an_amount() {
     let charge = explain::record_type(&"charge".parse().unwrap(), &example("clearing")).unwrap();
     let mut lines = String::new();
     for case in &charge.cases {
-        lines += &format!("# {}\n", case.condition);
+        lines += &format!("# {:?}\n", case.condition);
         for explain::Action { name, signers, alone, checks, moves, .. } in &case.actions {
             lines += &format!("{name}: {signers:?}, alone {alone:?}, {checks:?}, {moves:?}\n").replace('"', "");
         }
     }
-    expect![].assert_eq(&lines);
+    expect![[r#"
+        # ""
+        create as billed: [submitter of /creditor], alone [/creditor], [1], []
+        amend while billed: [submitter of /creditor], alone [/creditor], [1, 2], []
+        raise the amount while billed: [submitter of /creditor], alone [/creditor], [1, 2], []
+        cancel while billed: [submitter of /creditor], alone [/creditor], [2], []
+        billed → approved: [submitter of /debtor], alone [/debtor], [2], []
+        amend while approved: [submitter of /creditor, submitter of /debtor], alone [], [1, 2], []
+        raise the amount while approved: [submitter of /creditor, submitter of /debtor], alone [], [1, 2], []
+        cancel while approved: [submitter of /creditor, submitter of /debtor], alone [], [2], []
+        approved → settled: [submitter of Centre], alone [Centre], [2], [pays /amount of EUR from /debtor to /creditor, in book clearing]
+        amend while settled: [submitter of /creditor, submitter of /debtor], alone [], [1, 2], []
+        raise the amount while settled: [submitter of /creditor, submitter of /debtor], alone [], [1, 2], [pays /amount of EUR from /debtor to /creditor, in book clearing]
+        cancel while settled: [submitter of /creditor, submitter of /debtor], alone [], [2], [reverses /amount of EUR from /debtor to /creditor, in book clearing]
+        # "the amount is negative"
+        create as billed: [submitter of /creditor], alone [/creditor], [1], []
+        amend while billed: [submitter of /creditor], alone [/creditor], [1, 2], []
+        raise the amount while billed: [submitter of /creditor], alone [/creditor], [1, 2], []
+        cancel while billed: [submitter of /creditor], alone [/creditor], [2], []
+        billed → approved: [submitter of /debtor], alone [/debtor], [2], []
+        amend while approved: [submitter of /creditor, submitter of /debtor], alone [], [1, 2], []
+        raise the amount while approved: [submitter of /creditor, submitter of /debtor], alone [], [1, 2], []
+        cancel while approved: [submitter of /creditor, submitter of /debtor], alone [], [2], []
+        approved → settled: [submitter of Centre], alone [Centre], [2], [pays /amount of EUR from /creditor to /debtor, in book clearing]
+        amend while settled: [submitter of /creditor, submitter of /debtor], alone [], [1, 2], []
+        raise the amount while settled: [submitter of /creditor, submitter of /debtor], alone [], [1, 2], [pays /amount of EUR from /creditor to /debtor, in book clearing]
+        cancel while settled: [submitter of /creditor, submitter of /debtor], alone [], [2], [reverses /amount of EUR from /creditor to /debtor, in book clearing]
+    "#]].assert_eq(&lines);
 }
 
 #[test]
@@ -143,4 +182,63 @@ fn explanation_reaches_every_step_of_the_examples() {
             }
         }
     }
+}
+
+#[test]
+fn issuer_that_creates_a_record_can_raise_it_alone() {
+    let deposit = explain::record_type(&"deposit".parse().unwrap(), &example("securities")).unwrap();
+    let alone = Vec::from_iter(
+        deposit.cases[0].actions.iter().map(|action| format!("{}: {}", action.name, action.alone.concat())),
+    );
+    assert_eq!(alone, ["create: Northwind", "amend: Northwind", "raise the amount: Northwind", "cancel: "]);
+}
+
+#[test]
+fn explanation_finds_the_powers_of_other_creators_and_of_empty_fields() {
+    let own = folder(&examples::files("empty"));
+    edit(
+        &own,
+        "network.yaml",
+        "books: {}\nrecord_types: {}",
+        "books: {cash: cash.yaml}\nrecord_types: {deal: deal.yaml}",
+    );
+    fs::write(own.path().join("cash.yaml"), "{decimals: 0, issue: {majority: admin}}").unwrap();
+    let deal = "
+        schema: {required: [id, a, b]}
+        key: [id]
+        cancel: {organisation_in: /c, role: submitter}
+        moves: [{book: cash, asset: EUR, from: /a, to: /b, amount: 1}]
+        states:
+          field: status
+          first: [draft]
+          pending: [held]
+          posted: [paid]
+          steps:
+            - {from: draft, to: held}
+            - {from: held, to: paid, fields: [b], policy: {organisation: Operator, role: admin}}";
+    fs::write(own.path().join("deal.yaml"), deal).unwrap();
+    let deal = explain::record_type(&"deal".parse().unwrap(), &found(own.path()).unwrap()).unwrap();
+    let lines = deal.cases[0].actions.iter().map(|action| format!("{}: {:?}\n", action.name, action.alone));
+    expect![].assert_eq(&String::from_iter(lines));
+}
+
+#[test]
+fn mistakes_do_not_hide_each_other() {
+    let own = folder(&examples::files("clearing"));
+    edit(&own, "network.yaml", "books:", "policies: {polices: {majority: admin}}\nbooks:");
+    edit(&own, "clearing.yaml", "dated: true", "dated: true\nspend: treasurer");
+    edit(&own, "charge.yaml", "key: [number]", "key: number");
+    edit(&own, "charge.yaml", "self.creditor != ", "self.creditr != ");
+    edit(&own, "charge.yaml", "{from: billed", "{form: billed");
+    edit(&own, "charge.yaml", "to: settled", "too: settled");
+    edit(&own, "notice.yaml", "'limit', book: clearing", "'limit', book: credit");
+    edit(&own, "notice.yaml", "self.kind == 'freeze'", "self.kin == 'freeze'");
+    edit(&own, "notice.yaml", "to: Centre", "to: Center");
+    edit(&own, "notice.yaml", "fixed: [kind, company]", "references: {reason: cause}");
+    edit(&own, "notice.yaml", "    amount: {", "    sum: {");
+    expect![].assert_eq(&found(own.path()).unwrap_err());
+
+    edit(&own, "network.yaml", "- organisation: Birch", "- organisation: Brich");
+    let said = found(own.path()).unwrap_err();
+    assert!(said.contains("network.yaml:7: ") && said.contains("creditr"), "{said}");
 }

@@ -65,7 +65,9 @@ fn quoted(text: &str) -> String {
         _ if next == '\'' || next.escape_debug().len() == 1 => next.into(),
         _ => format!("\\U{:08X}", u32::from(next)),
     };
-    format!("\"{}\"", String::from_iter(text.chars().map(escape)))
+    // The reader of type files would take that for a rule without quotes.
+    let escaped = String::from_iter(text.chars().map(escape)).replace("rule: !", "rule\\x3A !");
+    format!("\"{escaped}\"")
 }
 
 #[cfg(test)]

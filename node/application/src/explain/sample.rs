@@ -5,14 +5,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use minidlt_protocol::{
     books::{Moves, Transfer},
     keyed::RecordId,
-    registry::{Condition, Entry, KeyRules, Move, Organisation, Policy, RecordType, Registry},
+    registry::{Condition, Entry, KeyRules, Move, Organisation, Policy, RecordType, Registry, organisation_of},
     transaction::Content,
     types::{Identity, Name},
 };
 use serde_json::{Value, json};
 
-const OWNER: &str = "the record's creator";
+const DAY: &str = "2000-01-01";
+const NEWCOMER: &str = "the new party";
+pub const OWNER: &str = "the record's creator";
 
+#[derive(Clone)]
 pub struct Sample {
     pub condition: String,
     /// The type's, with only the moves of this case.
@@ -22,8 +25,10 @@ pub struct Sample {
     pub id: RecordId,
     /// A user of the record's owner. It has no roles, so it consents to nothing unasked.
     pub author: Identity,
-    /// By pointer, or as [`OWNER`].
+    /// By pointer, or as [`OWNER`] or [`NEWCOMER`].
     parties: BTreeMap<String, Name>,
+    /// The pointer to a party that is not named.
+    omitted: Option<String>,
     is_negative: bool,
 }
 
@@ -56,7 +61,9 @@ impl Sample {
         let rules = KeyRules { moves, ..original.keyed.clone()? };
         let accounts = Vec::from_iter(rules.moves.iter().flat_map(|stated| stated.from.iter().chain(&stated.to)));
         let pointers = accounts.iter().map(|account| account.as_str()).filter(|account| account.starts_with('/'));
-        let labels = BTreeSet::from_iter(pointers.chain(original.policies().flat_map(Policy::pointers)).chain([OWNER]));
+        let labels = BTreeSet::from_iter(
+            pointers.chain(original.policies().flat_map(Policy::pointers)).chain([OWNER, NEWCOMER]),
+        );
         let names = (1..).filter_map(|number| format!("party-{number}").parse::<Name>().ok());
         let unused = names.filter(|name| !registry.organisations.contains_key(name));
         let parties = BTreeMap::from_iter(labels.into_iter().map(String::from).zip(unused));
@@ -66,12 +73,7 @@ impl Sample {
         for party in parties.values() {
             registry.put(Entry::Organisation(Organisation::new(party.clone(), String::new())));
         }
-        // Whoever can sign a new record alone usually creates it. Only a party creates one that is to be matched.
-        let matching =
-            accounts.iter().find_map(|account| parties.get(*account)).filter(|_| rules.match_steps().next().is_some());
-        let signer = original.policy.as_ref().filter(|policy| policy.role().is_some());
-        let signer = signer.and_then(|leaf| leaf.organisation().or_else(|| parties.get(leaf.pointers().next()?)));
-        let owner = signer.or(matching).unwrap_or(&parties[OWNER]).clone();
+        let owner = parties[OWNER].clone();
         Some(Self {
             condition: String::new(),
             id: RecordId::new(name, &rules, "sample".into(), &owner),
@@ -79,8 +81,62 @@ impl Sample {
             rules,
             registry,
             parties,
+            omitted: None,
             is_negative: false,
         })
+    }
+
+    /// An outsider first, and then each party that the type or one of its books names.
+    pub fn with_each_creator(&self) -> impl Iterator<Item = Self> {
+        let moves = &self.rules.moves;
+        let accounts = moves.iter().flat_map(|stated| stated.from.iter().chain(&stated.to));
+        let books = moves.iter().filter_map(|stated| self.registry.books.get(&stated.book));
+        let policies =
+            self.record_type().policies().chain(books.flat_map(|book| book.issue.iter().chain(book.authority())));
+        let mut named = BTreeSet::from_iter(policies.flat_map(Policy::organisations).cloned());
+        named.extend(accounts.filter_map(|account| organisation_of(account)));
+        named.extend(self.parties.iter().filter(|(label, _)| label.starts_with('/')).map(|(_, party)| party.clone()));
+        [self.parties[OWNER].clone()].into_iter().chain(named).map(|owner| Self {
+            id: RecordId::new(&self.id.record_type, &self.rules, self.id.key.clone(), &owner),
+            author: Identity::new(self.author.name.clone(), owner),
+            ..self.clone()
+        })
+    }
+
+    fn record_type(&self) -> &RecordType {
+        &self.registry.record_types[&self.id.record_type]
+    }
+
+    /// The pointers to parties whose fields the schema does not require.
+    pub fn optional_parties(&self) -> Vec<String> {
+        let schema = self.record_type().schema.content().to_json().unwrap_or_default();
+        let is_required =
+            |field: &String| schema["required"].as_array().is_some_and(|required| required.contains(&json!(field)));
+        let is_optional = |pointer: &&String| steps(pointer).first().is_some_and(|field| !is_required(field));
+        self.parties.keys().filter(is_optional).cloned().collect()
+    }
+
+    pub fn without(&self, pointer: &str) -> Self {
+        Self { omitted: Some(pointer.into()), ..self.clone() }
+    }
+
+    /// A content in which all that the rules read of these top-level fields is different.
+    pub fn with_other_values(&self, state: Option<&str>, fields: &[String]) -> Value {
+        let mut content = self.content(state, &|field| fields.iter().any(|own| own == field));
+        for field in fields.iter().filter(|field| self.rules.states.iter().all(|states| states.field != **field)) {
+            content.get_mut(field).into_iter().for_each(|value| self.replace_texts(value));
+        }
+        content
+    }
+
+    fn replace_texts(&self, value: &mut Value) {
+        match value {
+            Value::Object(fields) => fields.values_mut().for_each(|inner| self.replace_texts(inner)),
+            Value::Array(items) => items.iter_mut().for_each(|inner| self.replace_texts(inner)),
+            Value::String(text) if text == DAY => *text = "2000-01-02".into(),
+            Value::String(text) => *text = self.parties[NEWCOMER].to_string(),
+            _ => {}
+        }
     }
 
     /// The field that names a made-up party, or the name of a real one.
@@ -110,7 +166,7 @@ impl Sample {
     /// The amounts are higher in the top-level fields that `is_raised` names.
     pub fn content(&self, state: Option<&str>, is_raised: &dyn Fn(&str) -> bool) -> Value {
         let mut content = json!({});
-        for (pointer, party) in &self.parties {
+        for (pointer, party) in self.parties.iter().filter(|(pointer, _)| self.omitted.as_ref() != Some(pointer)) {
             set(&mut content, &steps(pointer), json!(party));
         }
         for stated in &self.rules.moves {
@@ -124,7 +180,7 @@ impl Sample {
             let is_higher = list.iter().chain(&steps(&stated.amount)).next().is_some_and(|field| is_raised(field));
             let amount = if is_higher { 2 } else { 1 };
             fill(&stated.amount, json!(if self.is_negative && stated.is_signed() { -amount } else { amount }));
-            fill(stated.date().unwrap_or_default(), json!("2000-01-01"));
+            fill(stated.date().unwrap_or_default(), json!(DAY));
             if let Some(asset) = stated.asset.as_ref().filter(|asset| !self.parties.contains_key(*asset)) {
                 // A reference may be a field of the item, or of the record.
                 let name = json!(steps(asset).join("."));
@@ -144,11 +200,14 @@ impl Sample {
     /// The moves of the type from which a transfer comes.
     pub fn sources(&self, transfer: &Transfer) -> Vec<&Move> {
         let content = Content::from_json(&self.content(None, &|_| false));
+        let is_same = |own: Option<&String>, other: Option<&String>| {
+            own == other || (own.is_some() && other.is_some_and(|other| other == self.parties[NEWCOMER].as_str()))
+        };
         let has_route = |own: &Transfer| {
             own.book == transfer.book
-                && own.asset == transfer.asset
-                && own.from == transfer.from
-                && own.to == transfer.to
+                && is_same(Some(&own.asset), Some(&transfer.asset))
+                && is_same(own.from.as_ref(), transfer.from.as_ref())
+                && is_same(own.to.as_ref(), transfer.to.as_ref())
         };
         let is_source = |stated: &&Move| {
             let only = KeyRules { moves: vec![Move::clone(stated)], ..KeyRules::default() };

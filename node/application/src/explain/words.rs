@@ -11,6 +11,8 @@ use minidlt_protocol::{
 
 use super::sample::Sample;
 
+pub const ANYBODY: &str = "anybody";
+
 type Label<'a> = &'a dyn Fn(&Name) -> String;
 
 fn party(leaf: &Policy, label: Label<'_>) -> Option<String> {
@@ -54,7 +56,7 @@ pub fn alone(policies: &[&Policy], label: Label<'_>) -> Vec<String> {
         policies.iter().all(|policy| policy.is_met_by_leaves(&signs))
     };
     if is_enough(None) {
-        return vec!["anybody".into()];
+        return vec![ANYBODY.into()];
     }
     let named =
         policies.iter().flat_map(|policy| policy.organisations().map(label).chain(policy.pointers().map(Into::into)));

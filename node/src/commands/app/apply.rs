@@ -12,6 +12,8 @@ use minidlt_protocol::{
     codec,
     governance::{Change, MAX_DEFINITIONS, SetDefinitions},
     limits::MAX_TRANSACTION_BYTES,
+    registry::OptionError,
+    types::RulesVersion,
 };
 use thiserror::Error;
 
@@ -83,7 +85,6 @@ impl Apply {
             let session = self.author.connect.session()?;
             let (node, _) = session.first_to_sign_for().await?;
             let Some(change) = compare(&self.folder, &session, &node).await? else { return Ok(()) };
-            change.definitions().into_iter().try_for_each(check_size)?;
             node.check_change(&change).await?;
             self.author.how.carry_out(session, &node, change.operation()).await
         })
@@ -103,11 +104,18 @@ async fn compare(folder: &Path, session: &Session, node: &NodeClient) -> Result<
         Some(change) => comparison::show(node, &change.clone().operation()).await?,
         None => writeln!(say::out(), "no changes")?,
     }
+    if let Some(Change::SetDefinitions(set)) = &change {
+        check_fit(set, registry.rules)?;
+    }
     Ok(change)
 }
 
-fn check_size(set: &SetDefinitions) -> Result<(), ClientError> {
+/// Whether one transaction can set them all.
+fn check_fit(set: &SetDefinitions, rules: RulesVersion) -> Result<(), ClientError> {
     let count = set.keys().count();
+    if rules < SetDefinitions::SINCE {
+        return Err(ClientError::Usage(OptionError::SeveralDefinitions(rules).to_string()));
+    }
     let bytes = codec::encode(set).len() + ENVELOPE_BYTES;
     if count <= MAX_DEFINITIONS && bytes <= MAX_TRANSACTION_BYTES {
         return Ok(());

@@ -13,7 +13,7 @@ use minidlt_application::{NETWORK_FILE, examples};
 use minidlt_client::Session;
 use minidlt_config::{
     Administrators, ConfigError, Problem, load_genesis,
-    network::{DEFAULT_BASE_PORT, Network},
+    network::{DEFAULT_BASE_PORT, Network, NetworkFile},
     read_file, typed,
 };
 use minidlt_networks::nodes::READY_WITHIN;
@@ -71,7 +71,10 @@ impl Folder {
     /// Gives the user an example's files, if the network is that of this folder.
     pub fn hand_out(&self, site: &Site) -> Result<(), Failure> {
         let genesis = load_genesis(&site.directory.join(GENESIS_FILE))?;
-        let own = self.network(None, DEFAULT_BASE_PORT)?;
+        // Its types may be half edited, and an existing network does not need them.
+        let temporary = tempfile::tempdir()?;
+        let path = self.unpack(temporary.path())?.join(NETWORK_FILE);
+        let own = NetworkFile::parse(&path, &read_file(&path)?)?.members(&path, DEFAULT_BASE_PORT)?;
         let shares_member = genesis.organisations.iter().any(|member| own.organisations.contains(&member.name));
         if genesis.network != own.name || !shares_member {
             return Err(DemoError::OtherExample(site.clone()).into());

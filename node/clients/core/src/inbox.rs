@@ -365,10 +365,20 @@ pub async fn outdated_breaks<H: Host>(
     let record = |edit: &Edit| fingerprint(&json!([edit.record_type, edit.replaces, edit.before]));
     let content = |edit: &Edit| fingerprint(&json!(edit.content));
     let reports = changes.iter().filter(|change| takes_step(change.matching));
+    // By its tag, a private break is found even while the node refuses its terms, as during a suspension.
+    let tagged =
+        BTreeMap::from_iter(reports.clone().filter_map(|change| Some((*change.private.keyed?.tag()?, &change.edit))));
+    let private_edit = |draft: &Draft| {
+        let keyed = draft.body.operation.private_records().first()?.keyed?;
+        let report = tagged.get(keyed.tag()?).filter(|report| report.replaces == keyed.replaces())?;
+        Some(Edit { content: Some(draft.contents().first()?.record.clone()), ..Edit::clone(report) })
+    };
     let reports = BTreeMap::from_iter(reports.map(|change| (record(&change.edit), &change.edit)));
     let Some(first) = reports.values().next() else { return Ok(vec![]) };
-    let read = |Draft { id: proposal, body, .. }: Draft, edits: Vec<Option<Edit>>, _: bool| {
-        let [Some(edit)] = &edits[..] else { return None };
+    let read = |draft: Draft, edits: Vec<Option<Edit>>, _: bool| {
+        let [edit] = &edits[..] else { return None };
+        let edit = &edit.clone().or_else(|| private_edit(&draft))?;
+        let Draft { id: proposal, body, .. } = draft;
         matching_of(types.of_edit(edit)?, edit)?;
         let is_outdated =
             body.author.organisation == user.organisation && content(reports.get(&record(edit))?) != content(edit);

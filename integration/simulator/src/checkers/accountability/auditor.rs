@@ -66,6 +66,15 @@ impl<'a> Auditor<'a> {
             && (entry.previous.iter().all(|previous| self.holds(previous)) || has_just_joined())
     }
 
+    /// Whether it began to wait for a replaced revision while it hosted a holder of that, which has moved since.
+    pub fn awaits_for_former_tenant(&self, extract: &Extract) -> bool {
+        let has_left =
+            |holder: &Org| !self.serves(*holder) && self.model.inventory.hostings.contains(&(*holder, self.node));
+        extract.entries.iter().any(|entry| {
+            entry.earlier_holders.iter().any(has_left) && entry.previous.iter().any(|previous| !self.holds(previous))
+        })
+    }
+
     pub fn can_recompute(&self, extract: &Extract) -> bool {
         !extract.is_release && extract.entries.iter().all(|entry| self.knows(entry))
     }

@@ -62,7 +62,8 @@ impl Auditor<'_> {
         }
         let is_gap = |extract: &Extract| {
             let is_valid_mark = extract.root != Root::Mark || self.model.rules > 4;
-            extract.is_false() || !is_valid_mark || self.sees(extract).is_none()
+            let is_awaited = self.awaits_for_former_tenant(extract) && !self.holds(&extract.original.content);
+            extract.is_false() || !is_valid_mark || is_awaited || self.sees(extract).is_none()
         };
         // False lines may cancel out, and the model sees only their sum. A node reports only its first difference.
         let has_found_lie =
@@ -78,7 +79,7 @@ impl Auditor<'_> {
             let id = listed.decision.to_string();
             self.extracts()
                 .filter(|extract| extract.original.transaction == id)
-                .all(|extract| self.can_recompute(extract))
+                .all(|extract| self.can_recompute(extract) && !self.awaits_for_former_tenant(extract))
         };
         let listed = report.unchecked.iter().filter(|_| report.blocked.is_empty()).find(is_checkable)?;
         Some(self.violation("a decision stays unchecked without cause", format!("block {}", listed.height)))

@@ -25,7 +25,7 @@ mod statements;
 
 pub use self::{
     chain::{Chain, CommittedBlock},
-    client::Client,
+    client::{Call, Client, Replies, Reply, TaskResult, run_task},
     error::{Error, Result},
     keyring::Keyring,
     network::{Draft, InboxEntry, Network, RowEdit, Submission},

@@ -9,7 +9,9 @@ use minidlt_protocol::{
     tagged::{HoldingsError, Standing},
     transaction::Refusal,
     types::Name,
+    values::Formats,
 };
+use minidlt_wire::conditions::{Condition, apply_formats, meets};
 use serde_json::{Value, json};
 
 use crate::{
@@ -17,25 +19,26 @@ use crate::{
     network::Network,
 };
 
-/// Those that are not cancelled, and meet all conditions.
-pub(super) fn list(
-    network: &Network,
-    member: &Name,
-    name: &Name,
-    conditions: &[String],
-    with_private: bool,
-) -> Result<Value> {
-    let unsupported = || Error::refusal("bad-request", "the sandbox selects records only by FIELD:eq:TEXT");
-    let conditions = conditions.iter().map(|condition| condition.split_once(":eq:").ok_or_else(unsupported));
-    let conditions = conditions.collect::<Result<Vec<_>>>()?;
+pub(super) struct Selection {
+    /// Each is `FIELD:OP:VALUE`. A reference is compared as it is written.
+    pub conditions: Vec<String>,
+    pub with_private: bool,
+    pub with_cancelled: bool,
+}
+
+pub(super) fn list(network: &Network, member: &Name, name: &Name, selection: &Selection) -> Result<Value> {
+    let Selection { with_private, with_cancelled, .. } = *selection;
+    let (record_type, _) = keyed_type(name, &network.chain.registry).map_err(Refusal::from)?;
+    let parse = |text: &String| text.parse::<Condition>().map_err(|error| Error::refusal("bad-request", error));
+    let mut conditions = selection.conditions.iter().map(parse).collect::<Result<Vec<_>>>()?;
+    apply_formats(&mut conditions, &Formats::of_type(record_type));
+    let is_listed = |standing| standing == Standing::Active || (with_cancelled && standing == Standing::Cancelled);
     let mut records = Vec::new();
     let gaps = with_private.then_some(network.node_of(member)?).map(|node| node.vault.view(member).gaps(name));
     network.read_records(member, |view| {
         for id in keys(network, member, name)? {
             records.extend(view.public().namesakes(&id)?.into_iter().map(|(id, revision)| Record::new(id, revision)));
-            for held in
-                view.namesakes(&id)?.iter().filter(|held| with_private && held.last.standing == Standing::Active)
-            {
+            for held in view.namesakes(&id)?.iter().filter(|held| with_private && is_listed(held.last.standing)) {
                 match view.latest(held) {
                     // It is among the gaps.
                     Err(HoldingsError::Refused(_)) => {}
@@ -45,10 +48,7 @@ pub(super) fn list(
         }
         Ok(())
     })?;
-    records.retain(|record| {
-        let content = json!(record.content);
-        !record.cancelled && conditions.iter().all(|(field, text)| content[field] == *text)
-    });
+    records.retain(|record| (with_cancelled || !record.cancelled) && meets(&conditions, &record.content));
     Ok(json!({"records": records, "gaps": gaps.unwrap_or_default()}))
 }
 

@@ -10,7 +10,9 @@ use minidlt_protocol::{
     state::StateReader,
     transaction::{Endorsement, open},
     types::{Identity, Name},
+    value_dates::DayEnd,
 };
+use minidlt_wire::AccountBalance;
 use percent_encoding::percent_decode_str;
 use serde_json::{Value, json};
 
@@ -49,13 +51,21 @@ pub(super) fn answer(network: &mut Network, user: &Identity, target: &str, body:
             json!({"record_types": Value::from_iter(types)})
         }
         ["record-types", name] => json!({"value": registry.record_types.get(&named(name)?).ok_or_else(not_found)?}),
+        ["record-types", name, "versions", number] => {
+            json!(registry.type_version(&named(name)?, number.parse().map_err(Error::fault)?).ok_or_else(not_found)?)
+        }
         ["record-types", name, "compare"] => {
             let rows = serde_json::from_str(&body.unwrap_or_default()).map_err(Error::fault)?;
             let version = query.get("version").map(|text| text.parse()).transpose().map_err(Error::fault)?;
             json!(network.compare(user, &named(name)?, rows, version, Cover::Previewed)?)
         }
         ["records", name] => {
-            records::list(network, member, &named(name)?, &query.all("where"), query.get("private").is_some())?
+            let selection = records::Selection {
+                conditions: query.all("where"),
+                with_private: query.get("private").is_some(),
+                with_cancelled: query.get("cancelled").is_some(),
+            };
+            records::list(network, member, &named(name)?, &selection)?
         }
         ["books"] => {
             let books = registry.books.iter();
@@ -67,6 +77,9 @@ pub(super) fn answer(network: &mut Network, user: &Identity, target: &str, body:
         ["books", name, "balances"] => balances(network, member, &named(name)?, &query)?,
         ["proposals"] => proposals(network, user, query.get("folder").as_deref())?,
         ["proposals", id] => {
+            if query.get("ended").is_none() {
+                network.review_inbox()?;
+            }
             let entry = id.parse().ok().and_then(|id| network.inbox.get(&id));
             proposal(network, user, entry.filter(|entry| entry.proposal.is_for(member)).ok_or_else(not_found)?)?
         }
@@ -79,13 +92,16 @@ fn balances(network: &Network, member: &Name, book: &Name, query: &Query<'_>) ->
     let account = query.get("outstanding").map(|_| OUTSTANDING.into()).or(query.get("account"));
     let definition = network.chain.registry.books.get(book);
     let definition = definition.ok_or_else(|| Error::refusal("not-found", format!("there is no book '{book}'")))?;
+    let day = query.get("value_date").map(|text| text.parse()).transpose().map_err(Error::fault)?;
+    let value_date = day.map(|day| DayEnd::read(&*network.chain.state, book, day, Moment::LATEST)).transpose()?;
     let page = |reader: &dyn StateReader, view: BookView| {
         let mut list = BalanceList::new(reader, Moment::LATEST, book, definition);
         list.account = account.as_deref();
         list.includes_zero = true;
+        list.value_date = value_date;
         let all = list.page(None, PageLimits::new(MAX_BALANCES, MAX_BALANCES, usize::MAX))?.rows;
-        let shown = all.iter().map(|row| &row.id).filter(|id| view.has(id));
-        let shown = Value::from_iter(shown.map(|id| json!({"account": id.account, "asset": id.asset})));
+        let shown = all.into_iter().filter(|row| view.has(&row.id));
+        let shown = Vec::from_iter(shown.map(|row| AccountBalance::with_controls(row.id, row.balance, row.controls)));
         Ok(json!({"balances": shown, "accounts_of": (view != BookView::Whole).then_some(member)}))
     };
     let chain = &network.chain;
@@ -109,6 +125,7 @@ fn proposal(network: &Network, user: &Identity, entry: &InboxEntry) -> Result<Va
     let transaction = entry.proposal.transaction();
     let (signed, body) = open(transaction.bytes.as_slice())?;
     let conflict = transaction.conflict(&*network.chain.state, &network.chain.registry, network.now)?;
+    let refusal = transaction.check_change(&network.chain.registry, network.now).err().or(conflict);
     let endorsements = signed.endorsements.iter().map(|Endorsement { endorser, signature }| {
         json!({"endorser": endorser, "signature": STANDARD.encode(signature.as_bytes())})
     });
@@ -116,8 +133,9 @@ fn proposal(network: &Network, user: &Identity, entry: &InboxEntry) -> Result<Va
         "id": transaction.id,
         "author": transaction.author,
         "endorsers": Vec::from_iter(entry.proposal.endorsers()),
+        "waits_for": transaction.waits_for(&transaction.explain(&network.chain.registry)),
         "asks_you": entry.asks(user, network),
-        "refusal": conflict.as_ref().map(Objection::from),
+        "refusal": refusal.as_ref().map(Objection::from),
         "operation": body.operation,
         "contents": *entry.contents,
         "transaction": {

@@ -68,8 +68,9 @@ impl Network {
                 Next::Complete(endorsed) => return Ok(endorsed),
                 Next::Unsatisfiable(refusal) => {
                     let mut objection = Objection::from(&refusal);
-                    for answer in collection.said(&registry, is_running, true) {
-                        objection.detail += &format!("; {}: {}", answer.peer, answer.reason.reason);
+                    for (at, answer) in collection.said(&registry, is_running, true).into_iter().enumerate() {
+                        let lead = if at == 0 { ". Of those who could endorse it," } else { ";" };
+                        objection.detail += &format!("{lead} {}: {}", answer.peer, answer.reason.reason);
                     }
                     return Err(Error::Refusal(objection));
                 }

@@ -12,26 +12,39 @@ use crate::{folder::Application, mistake::Mistakes};
 impl Application {
     /// Validates all of the folder, and founds its network in memory.
     pub fn found(&self, created: Timestamp, mistakes: &mut Mistakes) -> Option<Network> {
+        let layout = self.layout_with(self, mistakes)?;
+        self.found_as(&layout, created, mistakes)
+    }
+
+    pub(crate) fn members(&self, mistakes: &mut Mistakes) -> Option<network::Network> {
         let source = &self.network.source;
         let members = self.network.value.clone().members(&source.path, DEFAULT_BASE_PORT);
-        let mut layout = members.inspect_err(|error| mistakes.add(source.mistake_of(error))).ok()?;
-        let found = |layout: &network::Network, mistakes: &mut Mistakes| {
-            in_memory(layout, created).inspect_err(|error| mistakes.add(source.mistake("", error))).ok()
-        };
-        let policies = std::mem::take(&mut layout.policies);
-        let empty = found(&layout, mistakes)?;
-        self.plan(&empty.chain.registry, mistakes);
-        if !mistakes.is_empty() {
-            return None;
-        }
-        layout.policies = policies;
-        layout.books.extend(self.books.iter().map(|(name, book)| (name.clone(), book.value.clone())));
-        layout.record_types.extend(self.types.iter().map(|(name, file)| (name.clone(), file.value.clone())));
-        found(&layout, mistakes)
+        members.inspect_err(|error| mistakes.add(source.mistake_of(error))).ok()
+    }
+
+    /// Its members, with the validated definitions of this or another folder.
+    pub(crate) fn layout_with(&self, definitions: &Self, mistakes: &mut Mistakes) -> Option<network::Network> {
+        let mut layout = self.members(mistakes)?;
+        layout.policies.clear();
+        let empty = self.found_as(&layout, Timestamp::default(), mistakes)?;
+        definitions.plan(&empty.chain.registry, mistakes);
+        layout.policies = definitions.network.value.policies.clone();
+        layout.books.extend(definitions.books.iter().map(|(name, book)| (name.clone(), book.value.clone())));
+        layout.record_types.extend(definitions.types.iter().map(|(name, file)| (name.clone(), file.value.clone())));
+        mistakes.is_empty().then_some(layout)
+    }
+
+    pub(crate) fn found_as(
+        &self,
+        layout: &network::Network,
+        created: Timestamp,
+        mistakes: &mut Mistakes,
+    ) -> Option<Network> {
+        in_memory(layout, created).inspect_err(|error| mistakes.add(self.network.source.mistake("", error))).ok()
     }
 }
 
-fn in_memory(layout: &network::Network, created: Timestamp) -> Result<Network, Box<dyn Error>> {
+pub(crate) fn in_memory(layout: &network::Network, created: Timestamp) -> Result<Network, Box<dyn Error>> {
     let mut keyring = Keyring::default();
     let node_keys = layout.nodes.iter().map(|node| keyring.generate(&format!("node {}", node.name)));
     let node_keys = node_keys.collect::<Result<Vec<_>, _>>()?;

@@ -19,6 +19,7 @@ mod founding;
 mod locator;
 mod mistake;
 mod plan;
+pub mod scenario;
 mod source;
 #[cfg(test)]
 mod tests;

@@ -39,7 +39,7 @@ const MAX_KEYS: usize = 10_000_000;
 ///
 /// Rows are checked as new records, by the latest rules. Referenced types and books are read from NAME.yaml beside the
 /// type file. Organisations, roles, referenced records, and a book's balances, decimals and open days are not checked
-/// for rows.
+/// for rows. `minidlt app test` checks all of these.
 #[derive(Debug, clap::Args)]
 pub struct TypeCheck {
     /// The type file, as for `record-type set --from`
@@ -78,7 +78,7 @@ impl TypeCheck {
                 _ => continue,
             };
             say::note(format_args!(
-                "check {} is not run, because it needs {needed}: {}",
+                "check {} is not run, because it needs {needed} (`minidlt app test` runs it): {}",
                 one.name,
                 one.check.expression()
             ));

@@ -1,6 +1,7 @@
 //! Reads `FIELD=VALUE` as the cell of an export is read.
 
-use serde_json::Value;
+use minidlt_parse::schema::Fields as Scope;
+use serde_json::{Map, Value};
 
 use super::{
     Cell, Column, Decimal, Kind,
@@ -38,6 +39,53 @@ impl Fields {
             None => object.remove(last),
         };
         Ok(())
+    }
+
+    /// The same for a text, or for lists and objects that have a text in the place of each value.
+    pub fn assign_cells(&self, record: &mut Value, name: &str, cells: &Value) -> Result<(), String> {
+        if let Value::String(text) = cells {
+            return self.assign(record, name, text);
+        }
+        let path = Vec::from_iter(name.split('.').map(String::from));
+        let value = self.read_member(self, &path, name, cells)?;
+        self.assign(record, name, &value.unwrap_or_default().to_string())
+    }
+
+    /// `path` begins at the `scope`, which is the record or one of its lines. `name` begins at the record.
+    fn read_member(&self, scope: &Scope, path: &[String], name: &str, cells: &Value) -> Result<Option<Value>, String> {
+        self.check_path(name)?;
+        let Some((last, within)) = path.split_last() else { return Ok(None) };
+        let field = scope.within(within).into_iter().find(|field| field.name == *last);
+        self.read_cells(scope, path, name, field.unwrap_or_default(), cells)
+    }
+
+    fn read_cells(
+        &self,
+        scope: &Scope,
+        path: &[String],
+        name: &str,
+        field: Field,
+        cells: &Value,
+    ) -> Result<Option<Value>, String> {
+        match cells {
+            Value::String(text) => read(name, field, text),
+            Value::Array(items) => {
+                let line = self.items(name);
+                let item = Field { shape: field.item, ..Field::default() };
+                let values = items.iter().map(|cells| self.read_cells(&line, &[], name, item.clone(), cells));
+                values.collect::<Result<Value, _>>().map(Some)
+            }
+            Value::Object(members) => {
+                let mut object = Map::new();
+                for (member, cells) in members {
+                    let path = Vec::from_iter(path.iter().chain([member]).cloned());
+                    let value = self.read_member(scope, &path, &format!("{name}.{member}"), cells)?;
+                    object.extend(value.map(|value| (member.clone(), value)));
+                }
+                Ok(Some(object.into()))
+            }
+            other => Ok(Some(other.clone())),
+        }
     }
 }
 

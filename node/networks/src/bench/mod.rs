@@ -57,12 +57,12 @@ use minidlt_config::user;
 
 pub use self::{
     calls::Contract,
+    cluster::{Cluster, free_ports},
     error::BenchError,
     plan::{Keyed, Plan},
     report::Report,
 };
 use self::{
-    cluster::Cluster,
     day::DayPlan,
     keyed::Series,
     pace::Pace,

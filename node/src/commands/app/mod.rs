@@ -3,6 +3,8 @@
 mod apply;
 mod create;
 mod explain;
+mod nodes;
+mod test;
 
 use crate::failure::Failure;
 
@@ -19,6 +21,7 @@ pub struct AppCommand {
 #[derive(Debug, clap::Subcommand)]
 enum Action {
     New(create::New),
+    Test(test::Test),
     Explain(explain::Explain),
     Diff(apply::Diff),
     Apply(apply::Apply),
@@ -29,6 +32,7 @@ impl AppCommand {
     pub fn run(self) -> Result<(), Failure> {
         match self.action {
             Action::New(command) => command.run(),
+            Action::Test(command) => command.run(),
             Action::Explain(command) => command.run(),
             Action::Diff(command) => command.run(),
             Action::Apply(command) => command.run(),

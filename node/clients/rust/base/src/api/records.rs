@@ -178,6 +178,15 @@ impl NodeClient {
         edits.await.unwrap_or_default()
     }
 
+    /// Performs a request `http` of a task of the client core.
+    #[doc(hidden)]
+    pub async fn ask(&self, path: &str, body: Option<&str>) -> Result<Value, ClientError> {
+        match body {
+            Some(body) => patiently(async || self.post(path, JSON, body.into()).await).await,
+            None => patiently(async || self.get(path).await).await,
+        }
+    }
+
     /// An error of the client core.
     pub(crate) fn error_of(&self, error: Error<ClientError>) -> ClientError {
         match error {

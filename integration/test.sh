@@ -435,6 +435,8 @@ long_python_versions() {
     for python in $pythons; do TEST_PYTHON="$python" tests --test everyday clients::python_client; done
 }
 
+long_scenarios() { TEST_LONG=1 tests --test everyday scenarios::nodes::examples_ -- --nocapture; }
+
 # Others' schemas are not in the repository: integration/tests/long/schemas.rs says where they are looked for.
 long_schemas() {
     if [ -n "${TEST_SCHEMA_SUITE:-}" ] && [ -n "${TEST_EPCIS:-}" ]; then

@@ -20,13 +20,17 @@ pub struct Clock {
 impl Clock {
     /// Creates a clock that is right. Returns the reason if that is not possible here.
     pub fn of(cluster: &Cluster, node: usize) -> Result<Self, String> {
+        Self::in_file(cluster.directory.path().join(format!("clock{node}")))
+    }
+
+    /// The same without a cluster. The file gets the difference to the real time.
+    pub fn in_file(file: PathBuf) -> Result<Self, String> {
         let found = Command::new("faketime").args(["-m", "-f", "+0", "sh", "-c", r#"echo "$LD_PRELOAD""#]).output();
         let found = found.map_err(|error| format!("faketime: {error}"))?;
         let library = String::from_utf8_lossy(&found.stdout).trim().to_owned();
         if !found.status.success() || library.is_empty() {
             return Err(String::from_utf8_lossy(&found.stderr).trim().to_owned());
         }
-        let file = cluster.directory.path().join(format!("clock{node}"));
         let words = [
             "env".to_owned(),
             format!("LD_PRELOAD={library}"),

@@ -76,6 +76,7 @@ mod revival;
 mod rotation;
 mod rules;
 mod rust_client;
+mod scenarios;
 mod security;
 mod service;
 mod sheets;

@@ -1,19 +1,17 @@
-//! The examples against a dishonest counterparty, in memory.
+//! Dishonest counterparties in memory, where the examples' scenarios cannot reach: races, other rules, dishonest nodes.
 
 mod authority;
-mod examples;
 mod keeper;
 mod netting;
 
-use std::fs;
-
-use minidlt_integration::{Cluster, Mode, root};
+use minidlt_application::{Application, Mistakes};
+use minidlt_client::time::now;
+use minidlt_integration::root;
 use minidlt_protocol::{
-    genesis::Genesis,
     transaction::Operation,
     types::{Identity, Name},
 };
-use minidlt_sandbox::{Keyring, Network, Result, RowEdit, Submission};
+use minidlt_sandbox::{Network, Result, RowEdit, Submission};
 use serde_json::Value;
 
 /// The network of an example. Each organisation has one user.
@@ -37,23 +35,12 @@ impl Example {
 
     fn changed(example: &str, change: impl FnOnce(&mut Value)) -> Self {
         let folder = root().join("node/samples").join(example);
-        let mut file = yaml(&fs::read_to_string(folder.join("network.yaml")).expect("a network file"));
-        for list in ["books", "record_types"] {
-            for (_, path) in file.get_mut(list).and_then(Value::as_object_mut).into_iter().flatten() {
-                *path = folder.join(path.as_str().expect("a path")).display().to_string().into();
-            }
-        }
-        let nodes = file["nodes"].as_array().expect("nodes").len();
-        let mut genesis = serde_json::json!(Cluster::init_from(&file.to_string(), nodes, Mode::Bft).genesis());
+        let mistakes = &mut Mistakes::default();
+        let network = Application::read(&folder, mistakes).and_then(|application| application.found(now(), mistakes));
+        let Network { chain, keyring, .. } = network.expect("a valid example");
+        let mut genesis = serde_json::json!(*chain.genesis);
         change(&mut genesis);
-        let mut genesis: Genesis = serde_json::from_value(genesis).expect("a genesis");
-        let mut keyring = Keyring::default();
-        for node in &mut genesis.nodes {
-            node.public_key = keyring.generate(node.name.as_str()).expect("a key");
-        }
-        for user in &mut genesis.users {
-            user.public_key = keyring.generate(user.name.as_str()).expect("a key");
-        }
+        let genesis = serde_json::from_value(genesis).expect("a genesis");
         Self { network: Network::new(genesis, keyring).expect("a network") }
     }
 

@@ -271,6 +271,7 @@ impl<'a> Checker<'a> {
                 let hint = "; to convert text, give the field a format, or use decimal() or timestamp()";
                 let hint = match (kinds.contains(&TEXT), kinds.contains(&TIME)) {
                     (true, _) => hint,
+                    _ if function == AddMonths => "; write addMonths(DATE, MONTHS)",
                     (_, true) => "; write days as duration('30d'), and a date as timestamp('2026-01-31')",
                     _ => "",
                 };

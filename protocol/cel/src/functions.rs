@@ -35,6 +35,7 @@ pub enum Function {
     EndsWith,
     Abs,
     Round(Rounding),
+    AddMonths,
     Sum,
     Extreme(Ordering),
     ToDecimal,
@@ -47,7 +48,7 @@ pub enum Function {
 
 use Function::*;
 
-pub const NAMED: [(&str, Function); 17] = [
+pub const NAMED: [(&str, Function); 18] = [
     ("size", Size),
     ("contains", Contains),
     ("startsWith", StartsWith),
@@ -55,6 +56,7 @@ pub const NAMED: [(&str, Function); 17] = [
     ("abs", Abs),
     ("round", Round(Rounding::HalfAway)),
     ("roundEven", Round(Rounding::HalfEven)),
+    ("addMonths", AddMonths),
     ("sum", Sum),
     ("min", Extreme(Ordering::Less)),
     ("max", Extreme(Ordering::Greater)),
@@ -86,6 +88,7 @@ impl Function {
             (Has, _) => when(Index.result(arguments, items), BOOL),
             (Size, &[a]) => when(a & (TEXT | LIST | MAP), NUMBER),
             (Contains | StartsWith | EndsWith, &[a, b]) => when(a & b & TEXT, BOOL),
+            (AddMonths, &[a, b]) => when(b & NUMBER, a & TIME),
             (Sum, &[a]) => when(a & LIST, items & NUMBER),
             (Extreme(_), &[a]) => when(a & LIST, items & ORDERED),
             (ToDecimal, &[a]) => when(a & (NUMBER | TEXT), NUMBER),
@@ -101,7 +104,7 @@ impl Function {
     /// In looks, without what depends on the length of its arguments.
     pub fn price(self) -> u64 {
         match self {
-            Divide | Remainder | ToText | ToDuration => 16,
+            Divide | Remainder | ToText | ToDuration | AddMonths => 16,
             Multiply | Round(_) | ToDecimal | ToInt | ToTime => 4,
             _ => 2,
         }
@@ -164,6 +167,8 @@ impl Function {
             (Add, Duration(_), _) => Add.apply_to_times(b, a)?,
             (Subtract, _, Duration(b)) => Add.apply_to_times(a, &Duration(-b))?,
             (Subtract, Date(a) | Time(a), Date(b) | Time(b)) => Duration(a - b),
+            (AddMonths, Date(date), Number(months)) => Date(add_months(*date, *months)?),
+            (AddMonths, Time(time), Number(months)) => Time(add_months(*time, *months)?),
             (ToInt, Date(time) | Time(time), _) => Number(Decimal::from_units(time.div_euclid(SECOND), 0)?),
             (ToTime, Text(text), _) => Value::timestamp(text)?,
             (ToTime, Number(seconds), _) => Time(seconds.to_units(9).ok_or(Overflow)?),
@@ -181,4 +186,8 @@ impl Function {
             _ => Err(item.unexpected()),
         })
     }
+}
+
+fn add_months(time: i128, months: Decimal) -> Computed<i128> {
+    time::add_months(time, months.to_units(0).ok_or(WrongType)?).ok_or(Overflow)
 }

@@ -86,3 +86,9 @@ impl Rule {
         Outcome { result: result.map_err(|cause| explanation::explain(&self.source, input, &cause).into()), stable }
     }
 }
+
+/// Whether a rule calls `addMonths`, which earlier releases do not know.
+pub fn adds_months(source: &str) -> bool {
+    source.contains("addMonths")
+        && parser::parse_without_patterns(source).is_ok_and(|root| root.calls(functions::Function::AddMonths))
+}

@@ -54,6 +54,23 @@ pub fn parse(source: &str, patterns: &mut PatternCompiler) -> Compiled<Node> {
     if parser.lexer.rest().is_empty() { Ok(root) } else { parser.lexer.expected("an operator") }
 }
 
+/// For a tree that is inspected, and never evaluated. Patterns are costly to compile.
+pub fn parse_without_patterns(source: &str) -> Compiled<Node> {
+    parse(source, &mut |_| Ok(Box::new(NoPattern)))
+}
+
+struct NoPattern;
+
+impl Pattern for NoPattern {
+    fn matches(&self, _: &str) -> bool {
+        false
+    }
+
+    fn reads(&self) -> u64 {
+        0
+    }
+}
+
 struct Parser<'a, 'p> {
     lexer: Lexer<'a>,
     patterns: &'a mut PatternCompiler<'p>,

@@ -67,6 +67,10 @@ impl Node {
         if let Value::Text(text) = self.literal()? { Some(text) } else { None }
     }
 
+    pub fn calls(&self, function: Function) -> bool {
+        matches!(self.op, Op::Call(own) if own == function) || self.arguments.iter().any(|part| part.calls(function))
+    }
+
     pub fn price(&self) -> u64 {
         match self.op {
             Op::Call(function) => function.price(),

@@ -79,6 +79,15 @@ pub fn parse_duration(text: &str) -> Option<i128> {
     None
 }
 
+/// In UTC. A day that the new month lacks becomes its last one. `None` outside [`TIMES`].
+pub fn add_months(time: i128, months: i128) -> Option<i128> {
+    let (year, month, day) = calendar::civil(((time + SHIFT) / DAY) as u64);
+    let count = i128::from(12 * (year - SHIFT_YEARS) + month - 1).checked_add(months)?;
+    let count = u64::try_from(count).ok().filter(|count| (1..=9_999).contains(&(count / 12)))?;
+    let days = (1..=day).rev().find_map(|day| calendar::days(count / 12 + SHIFT_YEARS, count % 12 + 1, day))?;
+    Some(i128::from(days) * DAY - SHIFT + time.rem_euclid(DAY))
+}
+
 pub fn seconds(nanos: i128) -> Decimal {
     Decimal::from_units(nanos, 9).unwrap_or_default()
 }

@@ -188,10 +188,12 @@ impl Generator {
         }
     }
 
-    pub(super) fn type_checks(&mut self, record_type: &RecordType, may_be_always: bool) -> Vec<Check> {
+    pub(super) fn type_checks(&mut self, record_type: &RecordType, may_need_rules_5: bool) -> Vec<Check> {
         let mut checks: Vec<_> = self.some_of([Check::SmallAmount, Check::NoReduction], 20);
-        checks.extend(self.sometimes(Feature::Deadlines, 10).then_some(Check::BeforeDeadline));
-        let always = may_be_always && self.chance(70);
+        let has_deadline = self.sometimes(Feature::Deadlines, 10);
+        let always = may_need_rules_5 && self.chance(70);
+        let deadline = if may_need_rules_5 && !always { Check::WithinYear } else { Check::BeforeDeadline };
+        checks.extend(has_deadline.then_some(deadline));
         checks.extend(self.sometimes(Feature::Deadlines, 10).then_some(Check::Unexpired { always }));
         if record_type.keyed.references.contains_key("link") && self.chance(30) {
             checks.push(Check::LinkIsNotVoid { always });

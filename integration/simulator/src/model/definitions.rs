@@ -158,6 +158,8 @@ pub enum Check {
     AfterDeadline,
     #[serde(rename = "now <= self.until")]
     BeforeDeadline,
+    #[serde(rename = "now <= addMonths(self.until, 12)")]
+    WithinYear,
     #[serde(rename = "refs.link.status == 'done'")]
     LinkIsDone,
     #[serde(rename = "refs.link.status != 'void'")]
@@ -177,13 +179,17 @@ impl Check {
     pub fn field(self) -> &'static str {
         match self {
             Self::SmallAmount | Self::NoReduction => "amount",
-            Self::AfterDeadline | Self::BeforeDeadline | Self::Unexpired { .. } => "until",
+            Self::AfterDeadline | Self::BeforeDeadline | Self::WithinYear | Self::Unexpired { .. } => "until",
             Self::LinkIsDone | Self::LinkIsNotVoid { .. } => "link",
         }
     }
 
     pub fn reads_link(self) -> bool {
         self.field() == "link"
+    }
+
+    pub fn adds_months(self) -> bool {
+        self == Self::WithinYear
     }
 
     pub fn is_always(self) -> bool {

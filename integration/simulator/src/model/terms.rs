@@ -215,6 +215,7 @@ impl<'a> Transition<'a> {
             Check::NoReduction => self.before.is_none_or(|before| amount >= before.content.amount("/amount")),
             Check::AfterDeadline => deadline.is_some_and(|deadline| today > deadline),
             Check::BeforeDeadline | Check::Unexpired { .. } => deadline.is_some_and(|deadline| today <= deadline),
+            Check::WithinYear => deadline.and_then(year_later).is_some_and(|end| today <= end.as_str()),
             _ if self.is_freed_of_link(model) => true,
             Check::LinkIsDone => self.linked_states(model).contains(&"done"),
             Check::LinkIsNotVoid { .. } => self.linked_states(model).iter().any(|state| *state != "void"),
@@ -339,4 +340,10 @@ impl<'a> Transition<'a> {
             .find(|check| !self.passes(*check, model))
             .map_or(Ok(()), |check| Err(Breach::Check(check)))
     }
+}
+
+/// As text, a 29 February that does not exist compares like the day before.
+fn year_later(day: &str) -> Option<String> {
+    let (year, rest) = day.split_once('-')?;
+    Some(format!("{:04}-{rest}", year.parse::<u32>().ok()? + 1))
 }

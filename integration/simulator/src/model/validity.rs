@@ -293,6 +293,7 @@ impl Model {
             (has_other_moves && !keeps_versions, "its records would move other amounts"),
             (old_keeper != keeper, "it gains or loses all moves, or gets another keeper"),
             (!keeps_versions && new.all_checks().any(|check| check.is_always()), "its rules have no `always`"),
+            (!keeps_versions && new.all_checks().any(|check| check.adds_months()), "its rules have no `addMonths`"),
             (before.common != rules.common, "its keys change"),
             (before.private.is_some() && rules.private.is_none(), "it becomes public"),
             (

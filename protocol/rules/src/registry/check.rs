@@ -62,6 +62,7 @@ impl Check {
     /// From these rules on, a new check must not be [ambiguous](CompiledCheck::ambiguity).
     pub const UNAMBIGUOUS_SINCE: RulesVersion = RulesVersion::FIFTH;
     pub const ALWAYS_SINCE: RulesVersion = RulesVersion::FIFTH;
+    pub const MONTHS_SINCE: RulesVersion = RulesVersion::FIFTH;
 
     /// Its rule as a type file has it.
     pub fn expression(&self) -> &str {

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use minidlt_cel::{COMPILE_LOOKS_PER_BYTE, PatternCompiler, Reference, Rule, Shape, Uses};
+use minidlt_cel::{COMPILE_LOOKS_PER_BYTE, PatternCompiler, Reference, Rule, Shape, Uses, adds_months};
 
 use super::{
     Check, CheckError, CompiledCheck, KeyRules, MAX_BLOCK_CHECK_COST, MAX_INDEXED_FIELDS, RecordType, Records, Step,
@@ -58,13 +58,22 @@ impl<'a> TypeChecks<'a> {
         self.numbered().map(|(.., check)| check)
     }
 
-    /// Refuses `always` under rules that lack it.
+    /// Refuses `always` and `addMonths` under rules that lack them.
     pub fn check_rules(self, rules: RulesVersion) -> Result<(), CheckError> {
-        let too_new = self.0.iter().position(Check::is_always).filter(|_| rules < Check::ALWAYS_SINCE);
-        let Some(at) = too_new else { return Ok(()) };
-        let reason =
-            format!("'always' needs version 5 of the rules, and {rules} is in force; run `minidlt rules adopt 5`");
-        Err(CheckError { name: (at + 1).to_string(), reason })
+        for (step, number, check) in self.numbered() {
+            let feature = if rules < Check::ALWAYS_SINCE && step.is_none() && check.is_always() {
+                "always"
+            } else if rules < Check::MONTHS_SINCE && adds_months(check.expression()) {
+                "addMonths"
+            } else {
+                continue;
+            };
+            let reason = format!(
+                "'{feature}' needs version 5 of the rules, and {rules} is in force; run `minidlt rules adopt 5`"
+            );
+            return Err(CheckError { name: clip(&check_name(&number, step.map(Step::name).as_ref())), reason });
+        }
+        Ok(())
     }
 
     /// New checks need a `context`. It only refuses some, so the result does not depend on it.

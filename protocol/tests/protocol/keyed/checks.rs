@@ -395,3 +395,19 @@ fn type_keeps_an_ambiguous_check_of_the_fourth_rules() {
     let extended = food.check(&ADMINS, setting(&food, "order", |set| set["checks"] = checks(&[SUM, AS_TEXT]))).unwrap();
     extended.check_cost(&adopted).and_then(|()| extended.check_rules(&adopted)).unwrap();
 }
+
+#[test]
+fn months_need_the_fifth_rules() {
+    const MONTHS: &str = "now < self.due.`addMonths`(1)";
+    let food = orders(&["self.note != 'addMonths(self.due, 1)'"]);
+    for operation in [
+        setting(&food, "order", |set| set["checks"] = checks(&[MONTHS])),
+        setting(&food, "order", |set| set["keyed"]["states"] = states(&[MONTHS])),
+    ] {
+        let refusal = food.check(&ADMINS, operation).unwrap_err();
+        assert!(refusal.kind() == "bad-record-type" && refusal.to_string().contains("rules adopt 5"), "{refusal}");
+    }
+    let first = |rules| genesis::check(&with_orders(rules, json!({"schema": schema(), "checks": checks(&[MONTHS])})));
+    assert!(first(RulesVersion::FOURTH).unwrap_err().to_string().contains("'addMonths' needs version 5"));
+    first(RulesVersion::FIFTH).unwrap();
+}

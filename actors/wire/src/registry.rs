@@ -165,13 +165,17 @@ pub struct VersionedType {
     /// otherwise refuse the whole list.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub moves: Vec<Move>,
+    /// The fields that any of its versions computes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub computed: Vec<String>,
 }
 
 impl VersionedType {
     fn new(mut listed: ListedRecordType, registry: &Registry) -> Self {
         let with_options = listed.keyed.as_mut().filter(|rules| rules.moves.iter().any(Move::needs_fifth_rules));
         let moves = with_options.map(|rules| mem::take(&mut rules.moves)).unwrap_or_default();
-        Self { versions: TypeVersions::of(&listed.name, registry), listed, moves }
+        let computed = Vec::from_iter(registry.computed_fields(&listed.name));
+        Self { versions: TypeVersions::of(&listed.name, registry), listed, moves, computed }
     }
 }
 

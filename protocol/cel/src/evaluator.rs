@@ -58,10 +58,7 @@ pub fn evaluate<'a>(
     input: &'a Input<'a>,
     fuel: &mut u64,
 ) -> (Evaluated<'a, ()>, RangeInclusive<Timestamp>) {
-    let start = |explains| {
-        let (bindings, kept, last_test) = Default::default();
-        Evaluator { input, fuel: Fuel(*fuel), bindings, kept, stable: [0, u64::MAX.into()], explains, last_test }
-    };
+    let start = |explains| Evaluator::new(input, *fuel, explains);
     let mut first = start(false);
     let result = match first.test(root) {
         Ok(false) => {
@@ -73,6 +70,14 @@ pub fn evaluate<'a>(
     *fuel = first.fuel.0;
     let [from, until] = first.stable.map(|millis| Timestamp::from_millis(millis as u64));
     (result, from..=until)
+}
+
+/// The value of a part of a rule, outside all loops.
+pub fn value<'a>(node: &'a Node, input: &'a Input<'a>, fuel: &mut u64) -> Evaluated<'a> {
+    let mut evaluator = Evaluator::new(input, *fuel, false);
+    let result = evaluator.value(node);
+    *fuel = evaluator.fuel.0;
+    result
 }
 
 struct Evaluator<'a> {
@@ -89,6 +94,11 @@ struct Evaluator<'a> {
 }
 
 impl<'a> Evaluator<'a> {
+    fn new(input: &'a Input<'a>, fuel: u64, explains: bool) -> Self {
+        let stable = [0, u64::MAX.into()];
+        Self { input, fuel: Fuel(fuel), bindings: vec![], kept: vec![], stable, explains, last_test: None }
+    }
+
     #[cold]
     fn cause(&self, kind: FailureKind, operands: Vec<(&'a Node, Option<Value<'a>>)>) -> Rc<Cause<'a>> {
         Rc::new(Cause { kind, operands, bindings: self.bindings.clone() })

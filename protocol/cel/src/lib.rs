@@ -11,6 +11,7 @@ mod cost;
 mod evaluator;
 mod explanation;
 mod failure;
+mod formula;
 mod functions;
 mod lexer;
 mod parser;
@@ -28,6 +29,7 @@ pub use self::{
     cost::size,
     evaluator::{Input, Record, Referenced},
     failure::{CompileError, Failure, FailureKind, Operand},
+    formula::{FormulaError, FormulaInputs},
     parser::{MAX_RULE_BYTES, PatternCompiler},
     shape::{PYDANTIC_DECIMAL, Shape},
     syntax::Pattern,
@@ -84,6 +86,12 @@ impl Rule {
     pub fn evaluate(&self, input: &Input, fuel: &mut u64) -> Outcome {
         let (result, stable) = evaluator::evaluate(&self.root, input, fuel);
         Outcome { result: result.map_err(|cause| explanation::explain(&self.source, input, &cause).into()), stable }
+    }
+
+    /// The value that `self.FIELD == FORMULA` asks for, as the schema writes that field. The rule may also be
+    /// `CONDITION ? self.FIELD == FORMULA : …`, which asks for none unless the condition holds.
+    pub fn solve(&self, field: &str, input: &Input, fuel: &mut u64) -> Result<Option<serde_json::Value>, FormulaError> {
+        formula::solve(&self.source, &self.root, field, input, fuel)
     }
 }
 

@@ -38,6 +38,8 @@ pub struct Field {
     pub format: Kinds,
     /// Whether that time is a whole day.
     pub is_date: bool,
+    /// Whether the schema has the type `string` for it, whatever that stands for.
+    pub is_string: bool,
     pub max_items: Option<u64>,
     pub members: BTreeMap<String, usize>,
     pub other_members: Option<usize>,
@@ -195,7 +197,9 @@ impl<'a> Builder<'a> {
         let [other_members, items] = [others, items].map(|parts| (!parts.is_empty()).then(|| self.place(parts)));
         let members = named.into_iter().map(|(name, parts)| (name.into(), self.place(parts))).collect();
         let is_date = parts.iter().any(|(part, _)| part["format"] == "date");
-        Some(Field { kinds, format, is_date, max_items, members, other_members, items })
+        let mut types = parts.iter().flat_map(|(part, _)| list(&part["type"]).iter().chain(part.get("type")));
+        let is_string = types.any(|name| name == "string");
+        Some(Field { kinds, format, is_date, is_string, max_items, members, other_members, items })
     }
 }
 

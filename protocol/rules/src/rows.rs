@@ -13,7 +13,7 @@ pub use crate::tagged::PrivateFields;
 use crate::{
     detail::ErrorDetail,
     keyed::{
-        Document, EditConsent, FieldChange, Matching, RecordConsent, RecordId, Revision,
+        Compute, ComputedValue, Document, EditConsent, FieldChange, Matching, RecordConsent, RecordId, Revision,
         books::{Funds, Transfer},
         terms_of,
     },
@@ -215,6 +215,16 @@ pub struct Rows {
     /// row take that step. In any type with only one first state, a new row without a state gets that.
     #[serde(default, skip_serializing_if = "is_false")]
     pub matching: bool,
+    /// Fill these computed fields of each row. The client must put the `computed` of the answer into its edit.
+    #[cfg(feature = "unstable-types")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub compute: Option<Compute>,
+}
+
+impl Rows {
+    pub fn compute(&self) -> Option<Compute> {
+        if_unstable!(self.compute)
+    }
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
@@ -315,6 +325,26 @@ pub struct ComparedRow {
     pub shortfall: Option<Objection>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub matching: Option<Matching>,
+    /// With `compute`: the values, new or kept, of the computed fields that the row leaves open.
+    #[cfg(feature = "unstable-types")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub computed: Vec<ComputedValue>,
+}
+
+impl ComparedRow {
+    pub fn computed(&self) -> &[ComputedValue] {
+        if_unstable!(&self.computed[..])
+    }
+
+    /// Without the feature `unstable-types`, nobody can ask for such values.
+    #[cfg_attr(not(feature = "unstable-types"), expect(unused_variables))]
+    pub fn with_computed(self, computed: Vec<ComputedValue>) -> Self {
+        Self {
+            #[cfg(feature = "unstable-types")]
+            computed,
+            ..self
+        }
+    }
 }
 
 /// `new`: there is no such record. `changed`: the record differs. `refused`: the row cannot be loaded. The others are

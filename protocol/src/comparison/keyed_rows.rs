@@ -21,8 +21,8 @@ use crate::{
     books::{Balance, BalanceId, BookTable},
     decimal::Decimal,
     keyed::{
-        self, Comparison, Derivation, Edit, EditRefusal, Preview, RecordId, Revision, RowOutcome, RowToCompare, Sheet,
-        TypeVersion, Verdict, terms_of,
+        self, Comparison, Derivation, Edit, EditRefusal, Formula, Preview, RecordId, Revision, RowOutcome,
+        RowToCompare, Sheet, TypeVersion, Verdict, terms_of,
     },
     private::{Attachment, PrivateRefused},
     registry::{KeyRules, RecordType},
@@ -51,6 +51,8 @@ struct Comparer<'a, R: ?Sized> {
     /// The rules of each version without their references, if the request skips those.
     unlinked: &'a BTreeMap<u64, OnceCell<KeyRules>>,
     signers: SignerFinder<'a>,
+    /// By version, once a row needs them.
+    formulas: BTreeMap<u64, Vec<Formula>>,
     /// Those that were read. Most rows of a sheet move the same few.
     balances: BTreeMap<BalanceId, Option<Balance>>,
     read_bytes: usize,
@@ -125,6 +127,7 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
             new_keys,
             unlinked,
             signers: SignerFinder::of(request),
+            formulas: BTreeMap::new(),
             balances: BTreeMap::new(),
             read_bytes: 0,
         })
@@ -170,9 +173,17 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
         let found = self.sheet.table.get(id)?.inspect(|found| node.log_read(found));
         let (current, private) = found.map(|found| (found.revision, found.private)).unzip();
         self.select_version(current.as_ref())?;
+        let mut open = Vec::new();
+        if let Some(compute) = self.request.asked.compute() {
+            let (_, version, _) = self.sheet.record_type;
+            let formulas = self.formulas.entry(version.terms).or_insert_with(|| Formula::all(version));
+            let given = row.content.to_json().unwrap_or_default();
+            let before = current.as_ref().and_then(|current| current.content.to_json().ok()).unwrap_or_default();
+            open.extend(formulas.iter().filter(|formula| compute.is_open(&formula.field, &given, &before)));
+        }
         let outcome = match self.request.asked.matching {
-            true => self.sheet.match_with(row, id, current)?,
-            false => self.sheet.compare_with(row, id, current)?,
+            true => self.sheet.match_with(row, id, current, &open)?,
+            false => self.sheet.compare_with(row, id, current, &open)?,
         };
         Ok(Judgement { outcome, private: private.flatten() })
     }
@@ -186,7 +197,7 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
         node: &impl ComparingNode,
     ) -> Result<ComparedRow, HoldingsError> {
         let Request { caller, record_type, asked, registry, .. } = self.request;
-        let Judgement { outcome: RowOutcome { mut comparison, matching, edit, .. }, private } = judgement;
+        let Judgement { outcome: RowOutcome { mut comparison, matching, edit, computed, .. }, private } = judgement;
         let is_upgrade =
             self.request.version.is_some() && !asked.attach && self.sheet.upgrade_legacy(&mut comparison)?;
         if asked.attach {
@@ -213,6 +224,7 @@ impl<'a, R: StateReader + ?Sized> Comparer<'a, R> {
                 Some(fields) => Ok(self.signers.private(record_type, fields, true)),
                 None => self.signers.public(demands),
             });
+        let row = row.with_computed(computed);
         Ok(if row.refusal.is_some() { row } else { with_moves(ComparedRow { matching, ..row }, preview) })
     }
 

@@ -4,10 +4,10 @@ use std::{collections::BTreeMap, slice};
 
 use super::{
     request::Request,
-    verdicts::{Signers, Signing, objection, private_objection, row_of},
+    verdicts::{Signers, Signing, objection, private_objection, refused, row_of},
 };
 use crate::{
-    keyed::Demand,
+    keyed::{Calculator, Demand},
     registry::{Explanation, Policy, PolicyContext, RecordType, Registry, Requirement, SignerRole, waits_for},
     rows::{ComparedRow, ComparedRows, NeededSigner, PrivateFields, RowStatus},
     tagged::needs,
@@ -18,8 +18,16 @@ use crate::{
 /// Rows without a key are always new, so only their signers are of interest. `holders` include the caller's organisation.
 pub fn compare_unkeyed(request: &Request<'_>, record_type: &RecordType, holders: &[Name]) -> ComparedRows {
     let mut signers = SignerFinder::of(request);
-    let rows = request.asked.rows.iter();
-    let rows = rows.map(|row| signers.without_key(&row.content, (request.record_type, record_type), holders));
+    let mut judge = |content: &Content| signers.without_key(content, (request.record_type, record_type), holders);
+    let calculator = request.asked.compute().and_then(|_| Calculator::new(record_type));
+    let rows = request.asked.rows.iter().map(|row| {
+        let Some(calculator) = &calculator else { return judge(&row.content) };
+        let mut record = row.content.to_json().unwrap_or_default();
+        match calculator.fill(&mut record) {
+            Ok(values) => judge(&Content::from_json(&record)).with_computed(values),
+            Err(misfit) => refused(objection("record-does-not-fit", &misfit, misfit.details())),
+        }
+    });
     ComparedRows::new(request.height, rows.collect())
 }
 

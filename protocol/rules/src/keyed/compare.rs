@@ -11,6 +11,7 @@ use super::{
     demand::Demand,
     derivation::Derivation,
     edit::{Edit, check_size},
+    formulas::Formula,
     id::RecordId,
     links::{Reference, references},
     refusal::EditRefusal,
@@ -34,48 +35,58 @@ pub(super) struct RowAndRecord<'r> {
     pub current: &'r Revision,
     pub given: &'r Value,
     pub before: &'r Value,
+    /// The computed fields that the row leaves open.
+    pub open: &'r [&'r Formula],
 }
 
 impl<T: Revisions> Sheet<'_, T> {
     pub fn compare(&self, row: &RowToCompare) -> Result<Comparison, T::Error> {
         match self.id_of(row) {
-            Ok(id) => Ok(self.compare_with(row, &id, self.table.current(&id)?)?.comparison),
+            Ok(id) => Ok(self.compare_with(row, &id, self.table.current(&id)?, &[])?.comparison),
             Err(refusal) => Ok(Comparison::new(Verdict::Refused(refusal))),
         }
     }
 
-    /// The same for a caller that has read the row's record.
+    /// The same for a caller that has read the row's record. The `open` fields are computed.
     pub fn compare_with(
         &self,
         row: &RowToCompare,
         id: &RecordId,
         current: Option<Revision>,
+        open: &[&Formula],
     ) -> Result<RowOutcome, T::Error> {
-        let Some(current) = current else { return self.compare_new(row, id) };
+        let Some(current) = current else { return self.compare_new(row, id, open) };
         let given = &json(&row.content);
         let before = &json(&current.content);
-        let mut outcome = self.compare_existing(&RowAndRecord { row, id, current: &current, given, before })?;
+        let mut outcome = self.compare_existing(&RowAndRecord { row, id, current: &current, given, before, open })?;
         outcome.comparison.current = Some(current);
         Ok(outcome)
     }
 
-    pub(super) fn compare_new(&self, row: &RowToCompare, id: &RecordId) -> Result<RowOutcome, T::Error> {
-        let edit = self.creation_of(row);
-        let mut comparison = Comparison { id: Some(id.clone()), ..Comparison::new(Verdict::Unchanged) };
+    pub(super) fn compare_new(
+        &self,
+        row: &RowToCompare,
+        id: &RecordId,
+        open: &[&Formula],
+    ) -> Result<RowOutcome, T::Error> {
+        let mut edit = self.creation_of(row);
+        let mut outcome = RowOutcome::from(Comparison { id: Some(id.clone()), ..Comparison::new(Verdict::Unchanged) });
         let checked = if self.record_type.2.private.is_some() && !self.table.has_private() {
             Err(EditRefusal::PrivateType)
         } else if row.revision.is_some() || self.cancel {
             Err(EditRefusal::Missing)
+        } else if let Err(refusal) = self.compute(open, &mut edit, None, &mut outcome)? {
+            Err(refusal)
         } else {
-            self.check(&edit, id, &[], &mut comparison)?
+            self.check(&edit, id, &[], &mut outcome.comparison)?
         };
-        comparison.verdict = match checked {
+        outcome.comparison.verdict = match checked {
             Ok(demands) => Verdict::New(demands),
             Err(reason) if row.owner.is_none() => Verdict::Refused(reason.with_owners(&self.table.other_owners(id)?)),
             Err(reason) => Verdict::Refused(reason),
         };
-        self.add_awaited(row, &mut comparison)?;
-        Ok(RowOutcome { comparison, matching: None, edit: Some(edit) })
+        self.add_awaited(row, &mut outcome.comparison)?;
+        Ok(RowOutcome { edit: Some(edit), ..outcome })
     }
 
     /// The caller sets the comparison's `current`.
@@ -154,7 +165,12 @@ impl<T: Revisions> Sheet<'_, T> {
         }
         // Before the checks, whose fuel would count as history.
         let undoing = if self.insist || is_equal { None } else { self.undoing(pair, compared)? };
-        let edit = outcome.edit.insert(self.replacement_of(current, Some(Content::from_json(&content))));
+        let mut edit = self.replacement_of(current, Some(Content::from_json(&content)));
+        if let Err(refusal) = self.compute(pair.open, &mut edit, Some(current), outcome)? {
+            return Ok(Verdict::Refused(refusal));
+        }
+        let edit = outcome.edit.insert(edit);
+        let compared = &mut outcome.comparison;
         Ok(match (self.check(edit, id, &current.links, compared)?, undoing) {
             (Ok(demands), None) => {
                 compared.kept = kept;
@@ -192,9 +208,10 @@ impl<T: Revisions> Sheet<'_, T> {
         Ok(earlier.is_some_and(|earlier| self.merge(pair, &json(&earlier.content)).changes.is_empty()))
     }
 
-    /// Applies a row to a content. Amounts and times that it only spells differently stay as they are.
+    /// Applies a row to a content. Open fields, and amounts and times that it only spells differently, stay.
     fn merge(&self, pair: &RowAndRecord<'_>, before: &Value) -> Amendment {
         let mut content = merged(self.fields.as_ref(), before, pair.given);
+        pair.open.iter().for_each(|formula| formula.value_in(before).apply(&mut content));
         let mut changes = changes(before, &content);
         // This is how clients ask about a finished edit. Its signers must see all that the rules count as changed.
         let is_exact = self.insist && self.fields.is_none() && pair.row.revision.is_some();

@@ -8,6 +8,7 @@ use super::{
     changes::json,
     compare::RowAndRecord,
     edit::Edit,
+    formulas::Formula,
     id::RecordId,
     revision::Revision,
     sheet::{Comparison, Matching, RowOutcome, RowToCompare, Sheet, Verdict},
@@ -65,7 +66,7 @@ impl<T: Revisions> Sheet<'_, T> {
     /// Compares a row as a party's report, and replaces its content by the [`matching_row`].
     pub fn compare_matching(&self, row: &mut RowToCompare) -> Result<(Comparison, Option<Matching>), T::Error> {
         let Ok(id) = self.id_of(row) else { return Ok((self.compare(row)?, None)) };
-        let outcome = self.match_with(row, &id, self.table.current(&id)?)?;
+        let outcome = self.match_with(row, &id, self.table.current(&id)?, &[])?;
         Ok((outcome.comparison, outcome.matching))
     }
 
@@ -75,6 +76,7 @@ impl<T: Revisions> Sheet<'_, T> {
         row: &mut RowToCompare,
         id: &RecordId,
         current: Option<Revision>,
+        open: &[&Formula],
     ) -> Result<RowOutcome, T::Error> {
         let (_, _, rules) = self.record_type;
         if rules.match_steps().next().is_none() || row.revision.is_some() || self.cancel {
@@ -83,15 +85,17 @@ impl<T: Revisions> Sheet<'_, T> {
             {
                 row.content = content;
             }
-            return self.compare_with(row, id, current);
+            return self.compare_with(row, id, current, open);
         }
         let before = current.as_ref().map(|current| json(&current.content));
         let takes_step = current.as_ref().is_some_and(|current| self.may_match(id, current));
         let given = &matching_row(rules, before.as_ref(), json(&row.content), takes_step);
         row.content = Content::from_json(given);
         let mut outcome = match current.as_ref().zip(before.as_ref()) {
-            Some((current, before)) => self.compare_existing(&RowAndRecord { row, id, current, given, before })?,
-            None => self.compare_new(row, id)?,
+            Some((current, before)) => {
+                self.compare_existing(&RowAndRecord { row, id, current, given, before, open })?
+            }
+            None => self.compare_new(row, id, open)?,
         };
         outcome.comparison.current = current;
         let Comparison { verdict, changes, .. } = &outcome.comparison;

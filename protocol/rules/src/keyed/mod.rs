@@ -28,6 +28,7 @@
 //! | `apply`, `successor`, `writer` | the execution of edits |
 //! | `sheet`, `source`, `compare` | what would become of the rows of a sheet |
 //! | `matching`, `preview` | the same for types with moves |
+//! | `formulas`, `computation` | the values of computed fields |
 //! | `refusal` | why an edit is refused, or fails |
 
 mod apply;
@@ -35,11 +36,13 @@ pub mod books;
 mod candidate;
 mod changes;
 mod compare;
+mod computation;
 mod consent;
 mod demand;
 mod derivation;
 mod edit;
 mod entry;
+mod formulas;
 mod id;
 mod links;
 mod matching;
@@ -72,6 +75,7 @@ pub use self::{
     derivation::Derivation,
     edit::{Edit, EditConsent, Edits, MAX_KEYED_RECORD_BYTES, RecordConsent, SINCE, keyed_type},
     entry::{digest, entry_of},
+    formulas::{Calculator, Compute, ComputedValue, Formula},
     id::{KeyError, MAX_RECORD_KEY_BYTES, RecordId, check_key, key_of},
     links::{EarlierLinks, MAX_LINKS, Reference, references},
     matching::{matching_of, matching_row, with_first_state},

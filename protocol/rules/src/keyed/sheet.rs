@@ -10,6 +10,7 @@ use super::{
     changes::{FieldChange, json},
     demand::Demand,
     edit::{Edit, RecordConsent, in_place, key},
+    formulas::ComputedValue,
     id::RecordId,
     refusal::EditRefusal,
     revision::Revision,
@@ -128,11 +129,12 @@ pub struct RowOutcome {
     pub matching: Option<Matching>,
     /// The edit that was checked, if any.
     pub edit: Option<Edit>,
+    pub computed: Vec<ComputedValue>,
 }
 
 impl From<Comparison> for RowOutcome {
     fn from(comparison: Comparison) -> Self {
-        Self { comparison, matching: None, edit: None }
+        Self { comparison, matching: None, edit: None, computed: vec![] }
     }
 }
 

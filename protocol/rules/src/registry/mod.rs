@@ -6,6 +6,7 @@
 
 mod book;
 mod check;
+mod computed;
 mod condition;
 mod contract;
 mod control;
@@ -39,6 +40,7 @@ pub use self::option_error::OptionError;
 pub use self::{
     book::{Book, MAX_BOOK_DECIMALS, MAX_BOOK_DIGITS, MAX_BOOKS},
     check::{Check, CheckCache, CheckError, CompiledCheck},
+    computed::ComputedField,
     condition::Condition,
     contract::{Contract, ContractStatus, Module, ProposedUpdate, module_key},
     control::Control,

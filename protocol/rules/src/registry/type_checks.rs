@@ -5,8 +5,8 @@ use std::{collections::BTreeMap, sync::Arc};
 use minidlt_cel::{COMPILE_LOOKS_PER_BYTE, PatternCompiler, Reference, Rule, Shape, Uses, adds_months};
 
 use super::{
-    Check, CheckError, CompiledCheck, KeyRules, MAX_BLOCK_CHECK_COST, MAX_INDEXED_FIELDS, RecordType, Records, Step,
-    check::check_name, key_rules::check_fields,
+    Check, CheckError, CompiledCheck, ComputedField, KeyRules, MAX_BLOCK_CHECK_COST, MAX_INDEXED_FIELDS, RecordType,
+    Records, Step, check::check_name, key_rules::check_fields,
 };
 use crate::schema::{MAX_COMPILE_COST, with_patterns};
 use minidlt_core::{
@@ -128,7 +128,9 @@ impl<'a> TypeChecks<'a> {
         if message.iter().chain([rule]).any(|text| text.contains(is_control)) {
             return Err("its rule or message has a control character; remove that".into());
         }
-        let rule = Rule::compile(check.expression(), shape, refs, patterns).map_err(|error| error.to_string())?;
+        let rule = Rule::compile(check.expression(), shape, refs, patterns).map_err(|error| {
+            ComputedField::of(check).map_or_else(|| error.to_string(), |computed| computed.explain(&error))
+        })?;
         if rule.uses().old && self.1.is_none() { Err("oldSelf needs a type with a key".into()) } else { Ok(rule) }
     }
 }

@@ -10,7 +10,7 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-use super::{KeyRules, RecordType, Registry};
+use super::{Check, ComputedField, KeyRules, RecordType, Registry};
 use minidlt_core::{
     codec::{self, CodecError},
     limits::MAX_BULK_TRANSACTION_BYTES,
@@ -44,13 +44,15 @@ struct EarlierVersion {
     #[serde(skip)]
     compiled: OnceLock<Option<RecordType>>,
     #[serde(skip)]
-    key_rules: OnceLock<Option<KeyRules>>,
+    outline: OnceLock<Option<Outline>>,
 }
 
 /// A definition without the schema, which would have to be compiled.
-#[derive(Deserialize)]
-struct OnlyKeyRules {
+#[derive(Debug, Deserialize)]
+struct Outline {
     keyed: KeyRules,
+    #[serde(default)]
+    checks: Vec<Check>,
 }
 
 impl PartialEq for EarlierVersion {
@@ -70,13 +72,16 @@ impl EarlierVersion {
             reads: record_type.checked_references().filter_map(with_version).collect(),
             later_links: record_type.later_links().cloned().collect(),
             compiled: OnceLock::new(),
-            key_rules: OnceLock::new(),
+            outline: OnceLock::new(),
         }
     }
 
     fn key_rules(&self) -> Option<&KeyRules> {
-        let decode = || codec::decode::<OnlyKeyRules>(&self.definition, MAX_BULK_TRANSACTION_BYTES).ok();
-        self.key_rules.get_or_init(|| Some(decode()?.keyed)).as_ref()
+        self.outline().map(|outline| &outline.keyed)
+    }
+
+    fn outline(&self) -> Option<&Outline> {
+        self.outline.get_or_init(|| codec::decode(&self.definition, MAX_BULK_TRANSACTION_BYTES).ok()).as_ref()
     }
 
     fn record_type(&self) -> Option<&RecordType> {
@@ -148,6 +153,13 @@ impl Registry {
     /// The fields that are references in any version of a type, each with its target.
     pub fn references_of(&self, name: &Name) -> BTreeSet<(&String, &Name)> {
         self.rules_by_version(name).flat_map(|(_, rules)| &rules.references).collect()
+    }
+
+    /// The fields that any version of a type computes.
+    pub fn computed_fields(&self, name: &Name) -> BTreeSet<String> {
+        let earlier = self.earlier_versions.since(name, 0).filter_map(|(_, earlier)| Some(&earlier.outline()?.checks));
+        let all = earlier.chain(self.record_types.get(name).map(|current| &current.checks));
+        all.flat_map(|checks| ComputedField::all(checks)).map(|field| field.name.into()).collect()
     }
 
     /// Whether a type's records keep their version. Changes of any other type apply to its existing records, too.

@@ -29,6 +29,7 @@ mod membership_proof;
 mod mirror;
 mod new_admin;
 mod node;
+mod offline_formulas;
 mod organisation;
 mod policy;
 mod private;

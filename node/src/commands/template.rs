@@ -9,7 +9,7 @@ use minidlt_client::{
     export::{Format, TableFile},
 };
 use minidlt_import::RowWriter;
-use minidlt_protocol::types::Name;
+use minidlt_protocol::{registry::ComputedField, types::Name};
 
 use crate::{failure::Failure, flags::connect::ConnectNode, say};
 
@@ -40,7 +40,8 @@ impl Template {
         block_on(async {
             let found = existing_type(&connect.session()?.into_node().await?, &name).await?;
             let fields = fields_with_lines(&found, lines.as_deref())?;
-            let columns = fields.names();
+            let mut columns = fields.names();
+            columns.retain(|column| ComputedField::all(&found.checks).all(|computed| computed.name != column));
             if columns.is_empty() {
                 let what = format!("the schema of record type {name} names no fields; give it \"properties\"");
                 return Err(Failure::failed(ClientError::Usage(what)));

@@ -22,6 +22,7 @@ use minidlt_protocol::{
     vote::ConsensusMode,
 };
 
+use super::offline_formulas::OfflineFormulas;
 use crate::{
     change::keeper_targets::veto_warning,
     failure::Failure,
@@ -97,10 +98,13 @@ impl TypeCheck {
         let file = input::open(path, self.reading.format)?.whole()?;
         let layout = look(&file, &Options { schema: Some(fields(of.1)), ..self.reading.options(None, true)? })?;
         let (mut count, mut refused, mut keys) = (0_u64, 0_u64, HashMap::new());
+        let mut formulas = OfflineFormulas::new(of.1);
         for record in file.records(&layout)? {
             count += 1;
             let located = |(place, what)| RecordError::Invalid { file: file.name().into(), place, what };
-            match record.and_then(|record| check_record(&record, of, &layout, &mut keys).map_err(located)) {
+            match record
+                .and_then(|record| check_record(&record, of, &layout, &mut formulas, &mut keys).map_err(located))
+            {
                 Err(error @ RecordError::Invalid { .. }) => {
                     refused += 1;
                     report(error);
@@ -182,6 +186,7 @@ fn check_record(
     record: &Record,
     (name, of): (&Name, &RecordType),
     layout: &Layout,
+    formulas: &mut OfflineFormulas<'_>,
     keys: &mut HashMap<String, Place>,
 ) -> Result<(), (Place, String)> {
     let (content, here) = (Content::from_json(&record.value), |error: &dyn ToString| (record.place, error.to_string()));
@@ -195,6 +200,7 @@ fn check_record(
         let report = matching_row(rules, None, row.content.to_json().map_err(|error| here(&error))?, false);
         row.content = Content::from_json(&report);
     }
+    let of = formulas.fill(&mut row.content).map_err(|error| here(&error))?;
     Fit { schema: None, bytes, private: None }.check(row.content.clone()).map_err(|error| here(&error))?;
     of.check_content(None, &row.content, now()).map_err(|error| {
         let field = error.details().into_iter().next().and_then(|detail| detail.field);

@@ -99,11 +99,11 @@ pub fn look(file: &InputFile, options: &Options) -> Result<Layout, ClientError> 
 /// Checks all records of a file.
 pub fn check(
     file: &InputFile,
-    looked: &Layout,
+    records: Records,
     wanted: &Requirements,
     of: Option<&RecordType>,
 ) -> Result<Survey, ClientError> {
-    let seen = look_through_with(file.records(looked)?, file.name(), wanted, of).map_err(list_faults)?;
+    let seen = look_through_with(records, file.name(), wanted, of).map_err(list_faults)?;
     if seen.count == 0 {
         say::warn(format_args!("{}: the file contains no records", file.name()));
     }
@@ -117,7 +117,12 @@ pub fn checked(path: &Path) -> Result<Records, ClientError> {
         Input::Stream(pipe) => return Ok(pipe.records(false)),
     };
     let looked = look(&file, &Options::default())?;
-    check(&file, &looked, &Requirements { bytes: MAX_TRANSACTION_BYTES, ..Requirements::default() }, None)?;
+    check(
+        &file,
+        file.records(&looked)?,
+        &Requirements { bytes: MAX_TRANSACTION_BYTES, ..Requirements::default() },
+        None,
+    )?;
     Ok(file.records(&looked)?)
 }
 

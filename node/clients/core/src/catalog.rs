@@ -26,6 +26,7 @@ use crate::{
 pub struct TypeCatalog {
     current: KeyedTypes,
     versions: BTreeMap<Name, TypeVersions>,
+    with_computed_fields: BTreeSet<Name>,
 }
 
 /// What an edit moves.
@@ -42,11 +43,13 @@ struct ListedType {
     name: Name,
     keyed: Option<KeyRules>,
     versions: Option<TypeVersions>,
+    #[serde(default)]
+    computed: Vec<String>,
 }
 
 impl TypeCatalog {
     pub fn new(current: KeyedTypes, versions: BTreeMap<Name, TypeVersions>) -> Self {
-        Self { current, versions }
+        Self { current, versions, ..Self::default() }
     }
 
     pub async fn fetch<H: Host>(host: &H) -> Result<Self, H::Error> {
@@ -54,7 +57,8 @@ impl TypeCatalog {
         answer.get_mut("record_types").and_then(Value::as_array_mut).into_iter().flatten().for_each(restore_moves);
         let listed = Vec::deserialize(&answer["record_types"]).map_err(|_| Error::Node("no list of record types"))?;
         let mut catalog = Self::default();
-        for ListedType { name, keyed, versions } in listed {
+        for ListedType { name, keyed, versions, computed } in listed {
+            catalog.with_computed_fields.extend((!computed.is_empty()).then(|| name.clone()));
             catalog.versions.extend(versions.map(|versions| (name.clone(), versions)));
             catalog.current.extend(keyed.map(|rules| (name, rules)));
         }
@@ -127,6 +131,11 @@ impl TypeCatalog {
         public.chain(private).flat_map(|name| self.books(name)).collect()
     }
 
+    /// Whether any version of a type, with or without a key, has computed fields.
+    pub fn computes(&self, name: &Name) -> bool {
+        self.with_computed_fields.contains(name)
+    }
+
     pub fn has_moves(&self, name: &Name) -> bool {
         self.get(name).is_some_and(|rules| !rules.moves.is_empty())
     }
@@ -140,6 +149,7 @@ impl TypeCatalog {
         let mut catalog = self.clone();
         catalog.current.retain(|name, _| is_wanted(name));
         catalog.versions.retain(|name, _| is_wanted(name));
+        catalog.with_computed_fields.retain(is_wanted);
         catalog
     }
 }

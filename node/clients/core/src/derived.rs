@@ -1,12 +1,12 @@
-//! Makes a change of a row and its verdict, and says whether it may be signed. All new values come from the row, and none
-//! from the node.
+//! Makes a change of a row and its verdict, and says whether it may be signed. All new values come from the row, except
+//! for [computed](crate::computed) ones.
 
 use std::cell::OnceCell;
 
 use minidlt_core::{content::Content, types::Name};
 use minidlt_rules::{
     books::Moves,
-    keyed::{Edit, EditRefusal, Matching, matching_row},
+    keyed::{ComputedValue, Edit, EditRefusal, Matching, matching_row},
     rows::{ComparedRow, Record, RowStatus, SheetRow},
     values::Formats,
 };
@@ -16,8 +16,9 @@ use crate::{
     catalog::{EditMoves, TypeCatalog},
     error::{Error, Reason, Result},
     merge::merge,
-    sheet::{Amend, Change, InputRow, Sheet, has_match, replaced, replacement, takes_step, waits_for_party},
+    sheet::{Amend, Change, InputRow, Sheet, has_match, replacement, waits_for_party},
     states::{keep_state, with_first_state},
+    verdict::{replaced, takes_step},
 };
 
 /// The change of a row. Its id and moves are derived when they are first needed.
@@ -39,13 +40,14 @@ impl<'a> DerivedChange<'a> {
         if row.given.revision.is_some_and(|named| named != revision) {
             return Err(Error::Node("another revision"));
         }
-        let edit = match &verdict.current {
+        let mut edit = match &verdict.current {
             _ if verdict.status == RowStatus::New => creation::<E>(sheet, &row.given)?,
             Some(current) if current.record_type == sheet.record_type => {
                 amendment::<E>(sheet, &row.given, current, verdict)?
             }
             _ => return Err(Error::Node("a changed row without its record")),
         };
+        edit.content = edit.content.map(|content| ComputedValue::apply_all(verdict.computed(), content));
         let change = Change {
             row: row.number,
             edit: Edit { documents: sheet.options.attachments.clone(), consent: verdict.consent.clone(), ..edit },
@@ -72,9 +74,9 @@ impl<'a> DerivedChange<'a> {
     }
 
     /// A match must not consent to amounts that only the other party wrote, in fields that the table lacks.
-    fn has_only_moves_of(&self, row: &InputRow) -> bool {
+    fn has_only_moves_of(&self, row: &InputRow, verdict: &ComparedRow) -> bool {
         let Some(Ok(signed)) = self.change.edit.owner.as_ref().map(|owner| self.moves(owner)) else { return false };
-        let given = Moves::of(signed.rules, &signed.id, &row.given.content);
+        let given = Moves::of(signed.rules, &signed.id, &row.with_computed(verdict));
         given.is_ok_and(|given| given.transfers == signed.after.transfers)
     }
 }
@@ -98,7 +100,7 @@ pub(crate) fn objection(
             Some(Reason::refused("bad-move", "the moves of its type need the client's Cargo feature unstable-types"))
         }
         RowStatus::Changed if !may_amend && !is_report => Some(Reason::Differs {}),
-        RowStatus::Changed if takes_step(verdict.matching) && !derived?.has_only_moves_of(row) => {
+        RowStatus::Changed if takes_step(verdict.matching) && !derived?.has_only_moves_of(row, verdict) => {
             Some(Reason::refused("bad-move", "the record has moves that the row does not state; add their fields"))
         }
         _ if options.is_alone && !verdict.waits_for.is_empty() => {

@@ -1,9 +1,13 @@
 //! Single edits that take effect together, public or private.
 
+use std::slice;
+
 use minidlt_core::types::Name;
+#[cfg(feature = "unstable-types")]
+use minidlt_rules::keyed::Compute;
 use minidlt_rules::{
     detail::ErrorDetail,
-    keyed::Edit,
+    keyed::{ComputedValue, Edit},
     registry::Control,
     rows::{ComparedRow, RowStatus, Rows, SheetRow},
 };
@@ -11,13 +15,15 @@ use serde::Deserialize;
 
 use crate::{
     catalog::{TypeCatalog, upgrade_of},
+    computed,
     error::{Error, Result, RowError},
     funding::Funding,
     host::{Host, KeyedTypes, compare_all_under},
     move_fields::locate,
     new_names::{NamingRow, NewNames},
     private::{agree_on_secret, check_holders, content_of},
-    sheet::{Change, fields_of, replaced},
+    sheet::{Change, fields_of},
+    verdict::replaced,
 };
 
 #[derive(Debug, Clone, Deserialize)]
@@ -37,6 +43,11 @@ impl HeldEdit {
     /// An edit that states its consent is left as it is.
     fn lacks_consent(&self, types: &TypeCatalog) -> bool {
         self.edit.consent.is_none() && types.needs_consent(&self.edit.record_type)
+    }
+
+    /// Whether a comparison may add to it.
+    fn is_incomplete(&self, types: &TypeCatalog) -> bool {
+        self.lacks_consent(types) || (types.computes(&self.edit.record_type) && self.edit.content != self.edit.before)
     }
 
     /// The version that its own consent chooses for a new or upgraded record.
@@ -68,25 +79,30 @@ impl HeldEdit {
         let rows = vec![SheetRow { content, revision: edit.replaces, owner: edit.owner.clone() }];
         let (insist, cancel) = (accept_keys || edit.replaces.is_some(), edit.content.is_none());
         let asked = Rows { rows, insist, cancel, holders: holders.clone(), private, ..Rows::default() };
+        // An edit repeats the fields that its author has not touched.
+        #[cfg(feature = "unstable-types")]
+        let asked = Rows { compute: types.computes(&edit.record_type).then_some(Compute::Unchanged), ..asked };
         let ask = |asked| compare_all_under(host, &self.edit.record_type, self.chosen_version(), asked);
         let mut verdict = ask(asked.clone()).await?.remove(0);
         let reads_refs = |error: &ErrorDetail| error.values.get("rule").is_some_and(|rule| rule.contains("refs"));
         if let Some(refusal) = &verdict.refusal
-            && (((private || (all.len() > 1 && self.lacks_consent(types))) && refusal.kind == "bad-reference")
+            && (((private || (all.len() > 1 && self.is_incomplete(types))) && refusal.kind == "bad-reference")
                 || (all.len() > 1 && refusal.errors.iter().any(reads_refs)))
         {
-            verdict = ask(Rows { skip_references: true, ..asked }).await?.remove(0);
+            verdict = ask(Rows { skip_references: true, ..asked.clone() }).await?.remove(0);
         } else if verdict.status == RowStatus::Unchanged && edit.replaces.is_some() && !edit.documents.is_empty() {
-            match ask(Rows { attach: true, ..asked }).await {
+            match ask(Rows { attach: true, ..asked.clone() }).await {
                 // Nodes of release 0.3 need a change of the content.
                 Err(error) if error.is("bad-request") => {}
                 again => verdict = again?.remove(0),
             }
         }
+        computed::verify(host, &edit.record_type, &asked, slice::from_mut(&mut verdict)).await?;
         if replaced(&verdict) == Some(edit.replaces.unwrap_or(0)) {
             let mut private = fields_of::<H::Error>(&verdict, &holders, private)?;
             private.consent = private.consent.map(|found| edit.consent.as_ref().map_or(found, |it| it.after.clone()));
-            return Ok(Change { private, ..Change::new(0, edit, verdict) });
+            let content = edit.content.map(|content| ComputedValue::apply_all(verdict.computed(), content));
+            return Ok(Change { private, ..Change::new(0, Edit { content, ..edit }, verdict) });
         }
         if let Some(refusal) = &mut verdict.refusal
             && let Some((rules, content)) = types.get(&edit.record_type).zip(edit.content.as_ref())
@@ -95,7 +111,7 @@ impl HeldEdit {
         }
         Err(verdict.refusal.map(Error::Refused).unwrap_or_else(|| match verdict.status {
             RowStatus::Cancelled => Error::refused("record-cancelled", "it was cancelled"),
-            _ if (private || self.lacks_consent(types)) && edit.replaces.is_none() => {
+            _ if (private || self.is_incomplete(types)) && edit.replaces.is_none() => {
                 Error::refused("record-exists", "it exists already")
             }
             RowStatus::Unchanged => Error::refused("no-change", "it already has this content"),
@@ -118,7 +134,7 @@ pub async fn prepare<H: Host, T>(
             && one.edit.before == one.edit.content
             && !one.edit.documents.is_empty()
             && types.get(&one.edit.record_type).is_none_or(|rules| !rules.is_all_private());
-        let mut checked = match (one.may_be_private(types) && !only_attaches) || one.lacks_consent(types) {
+        let mut checked = match (one.may_be_private(types) && !only_attaches) || one.is_incomplete(types) {
             true => one.compare(host, types, accept_keys, edits).await,
             false => Ok(Change::new(row, one.edit.clone(), ComparedRow::default())),
         };

@@ -19,12 +19,19 @@ pub const PAUSE_MILLIS: u64 = 300;
 /// Limit: most pages of a list. A longer list is an error.
 pub const MAX_PAGES: usize = 4_096;
 
+pub const NEEDS_OWN_NODE: &str =
+    "fields are computed only with a node of your organisation; use one, or give the values";
+
 pub trait Host {
     type Error;
     /// Most private records of a page that wait for their commit at one time.
     const PRIVATE_AT_ONCE: usize;
 
     fn get(&self, path: &str) -> impl Future<Output = Result<Value, Self::Error>>;
+    /// The same from a node of the user's organisation.
+    fn get_from_own_node(&self, _path: &str) -> impl Future<Output = Result<Value, Self::Error>> {
+        async { Err(Error::refused("bad-request", NEEDS_OWN_NODE)) }
+    }
     /// The same for a list. It is faster to parse the answer directly.
     fn get_page(&self, path: &str) -> impl Future<Output = Result<ListPage, Self::Error>> {
         async { ListPage::deserialize(self.get(path).await?).map_err(|_| Error::Node("a list that cannot be read")) }

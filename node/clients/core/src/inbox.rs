@@ -30,8 +30,9 @@ use crate::{
     host::{Host, for_each_proposal},
     private::{attachments, content_of, edits_of},
     proposals::{UNDER_WAY, items, list, private_rows},
-    sheet::{Change, Sheet, has_match, takes_step},
+    sheet::{Change, Sheet, has_match},
     states::scalar_of,
+    verdict::takes_step,
 };
 
 /// The fingerprints of an edit. Two edits are equal if they share one.

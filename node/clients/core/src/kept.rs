@@ -140,3 +140,9 @@ pub(crate) fn digest(bytes: impl AsRef<[u8]>) -> Digest {
 fn digest_of(InputRow { given, .. }: &InputRow) -> Digest {
     digest(codec::encode(&(&given.content, given.revision, &given.owner)))
 }
+
+/// Stands for the computed values of a row, if it has any.
+pub(crate) fn computed_digest(verdict: &ComparedRow) -> Option<Digest> {
+    let values = Some(verdict.computed()).filter(|values| !values.is_empty())?;
+    Some(digest(serde_json::to_vec(values).expect("JSON values always encode")))
+}

@@ -7,6 +7,7 @@ pub mod authority;
 pub mod batches;
 pub mod book_names;
 pub mod catalog;
+mod computed;
 pub mod consent;
 mod counts;
 pub mod currency;
@@ -43,3 +44,4 @@ pub mod tasks;
 #[cfg(test)]
 mod tests;
 pub mod upgrades;
+mod verdict;

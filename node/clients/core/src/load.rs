@@ -45,9 +45,11 @@ use crate::{
     error::{Error, Reason, Result},
     host::Host,
     inbox::Offer,
+    kept::computed_digest,
     private::{agree_on_secret, with_tag},
-    sheet::{Change, InputRow, Sheet, consented_version, pages, replaced, takes_step},
+    sheet::{Change, InputRow, Sheet, pages},
     survey::{Counts, Plan},
+    verdict::{consented_version, replaced, takes_step},
 };
 
 /// Limit: rounds in a row in which conflicts let no row be committed. Then the load fails.
@@ -232,6 +234,10 @@ impl<'a, H: Host> Load<'a, H> {
         }
         if plan.versions[row.number].zip(consented_version(verdict)).is_some_and(|(seen, now)| seen != now) {
             let detail = "its type got a new version during the load; review the type, and load it again";
+            return refuse(Reason::refused("stale-revision", detail));
+        }
+        if plan.computed.get(&row.number).copied() != computed_digest(verdict) {
+            let detail = "its computed values changed during the load; review them, and load it again";
             return refuse(Reason::refused("stale-revision", detail));
         }
         if !plan.has_audience(row.number, &derived.change.private.clone().into()) {

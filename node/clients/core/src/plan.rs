@@ -11,7 +11,7 @@ use crate::{
     error::RowError,
     funding::Coverage,
     inbox::Offer,
-    kept::KeptChanges,
+    kept::{Digest, KeptChanges},
     order::groups,
     payments::Payment,
 };
@@ -40,6 +40,8 @@ pub struct Plan {
     pub(crate) open: Vec<Option<u64>>,
     /// For each row, the version of its type to which it consents.
     pub(crate) versions: Vec<Option<u64>>,
+    /// The computed values of the rows that have some.
+    pub(crate) computed: BTreeMap<usize, Digest>,
     pub(crate) sizes: Vec<usize>,
     pub(crate) kept: KeptChanges,
     /// The rows that each row refers to, or follows for its funds. Empty if there are none.

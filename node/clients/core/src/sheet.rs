@@ -1,6 +1,6 @@
 //! Has a node compare rows with the ledger.
 
-use std::{collections::BTreeSet, iter};
+use std::{borrow::Cow, collections::BTreeSet, iter};
 
 use minidlt_core::{
     content::Content,
@@ -10,7 +10,7 @@ use minidlt_core::{
 };
 use minidlt_rules::{
     books::Funds,
-    keyed::{Edit, FieldChange, Matching, terms_of},
+    keyed::{Compute, ComputedValue, Edit, FieldChange, Matching, terms_of},
     netting::GroupLabel,
     registry::KeyRules,
     rows::{COMPARED_ROWS, ComparedRow, NeededSigner, PrivateFields, Record, RowStatus, Rows, SheetRow, TypeVersions},
@@ -20,6 +20,7 @@ use serde_json::Value;
 
 use crate::{
     catalog::{TypeCatalog, all_earlier, earlier_rules},
+    computed,
     consent::ConsentGuard,
     error::{Error, Result},
     host::{Host, compare_all_under},
@@ -27,6 +28,7 @@ use crate::{
     move_fields::locate,
     private_matches::PrivateMatches,
     states::{advise, keep_state, with_first_state},
+    verdict::takes_step,
 };
 
 /// Limit: bytes of the rows that are compared at once. One more row may exceed it.
@@ -51,6 +53,9 @@ pub struct Options {
     pub rules: KeyRules,
     #[serde(skip)]
     pub versions: Option<TypeVersions>,
+    /// `None` if the type has no computed fields.
+    #[serde(skip)]
+    pub compute: Option<Compute>,
     /// The version that all rows get. `None`: new rows get the current one, and records keep theirs.
     pub version: Option<u64>,
     /// The fields that a row replaces. `None`: a row is a whole record.
@@ -211,6 +216,14 @@ impl InputRow {
         Ok(Self { number, given: SheetRow { content: Content::from_json(&value), revision, owner }, is_tied: false })
     }
 
+    /// Its content with the computed values of its verdict.
+    pub fn with_computed(&self, verdict: &ComparedRow) -> Cow<'_, Content> {
+        match verdict.computed() {
+            [] => Cow::Borrowed(&self.given.content),
+            values => Cow::Owned(ComputedValue::apply_all(values, self.given.content.clone())),
+        }
+    }
+
     pub fn bytes(&self) -> usize {
         self.given.content.as_bytes().len()
     }
@@ -230,7 +243,8 @@ impl Sheet {
     pub fn new(record_type: &Name, types: &TypeCatalog, options: Options) -> Self {
         let rules = types.get(record_type).cloned().unwrap_or_default();
         let versions = types.versions(record_type).cloned();
-        Self { record_type: record_type.clone(), options: Options { rules, versions, ..options } }
+        let compute = types.computes(record_type).then_some(Compute::Empty);
+        Self { record_type: record_type.clone(), options: Options { rules, versions, compute, ..options } }
     }
 
     pub(crate) fn types(&self) -> TypeCatalog {
@@ -318,9 +332,13 @@ impl Sheet {
         let (places, completed): (Vec<_>, _) = completed.unzip();
         let again = send(self.question(completed, private)).await?;
         places.into_iter().zip(again).for_each(|(at, verdict)| verdicts[at] = verdict);
+        if verdicts.iter().any(|verdict| !verdict.computed().is_empty()) {
+            computed::verify(host, &self.record_type, &all(), &mut verdicts).await?;
+        }
         for (row, verdict) in rows.iter().zip(&mut verdicts) {
-            if let Some(refusal) = &mut verdict.refusal {
-                locate(self.rules_for(None), &row.given.content, refusal);
+            let content = verdict.refusal.is_some().then(|| row.with_computed(verdict));
+            if let Some((refusal, content)) = verdict.refusal.as_mut().zip(content) {
+                locate(self.rules_for(None), &content, refusal);
             }
             advise(self.rules_for(None), verdict);
         }
@@ -339,6 +357,8 @@ impl Sheet {
             holders,
             private,
             matching: self.is_matching(),
+            #[cfg(feature = "unstable-types")]
+            compute: self.options.compute,
             ..Rows::default()
         }
     }
@@ -352,10 +372,11 @@ impl Sheet {
             return None;
         }
         // In a match step, the new state does not come from the row.
-        let changes = match takes_step(verdict.matching) {
+        let mut changes = match takes_step(verdict.matching) {
             true => Vec::from_iter(self.changes_besides_state(verdict)),
             false => Vec::from_iter(&verdict.changes),
         };
+        changes.retain(|change| verdict.computed().iter().all(|value| value.field != change.field));
         if changes.is_empty() {
             return None;
         }
@@ -390,10 +411,6 @@ pub fn has_match(rules: &KeyRules) -> bool {
     rules.match_steps().next().is_some()
 }
 
-pub(crate) fn takes_step(matching: Option<Matching>) -> bool {
-    matches!(matching, Some(Matching::Match | Matching::Break))
-}
-
 /// Whether a row is a break, or a match that needs more people. These are proposed without being asked for.
 pub(crate) fn waits_for_party(matching: Option<Matching>, waits_for: &str) -> bool {
     takes_step(matching) && !waits_for.is_empty()
@@ -407,16 +424,6 @@ pub fn replacement(current: &Record, content: Option<&Value>) -> Edit {
     let record_type = current.record_type.clone();
     let content = content.map(Content::from_json);
     Edit { record_type, owner, replaces, before, content, documents: vec![], consent: None }
-}
-
-pub(crate) fn consented_version(verdict: &ComparedRow) -> Option<u64> {
-    verdict.consent.as_ref().map(|consent| consent.after.terms)
-}
-
-/// The revision that a row would replace: 0 for a new one, and `None` if there is nothing to do.
-pub(crate) fn replaced(verdict: &ComparedRow) -> Option<u64> {
-    let is_open = matches!(verdict.status, RowStatus::New | RowStatus::Changed);
-    is_open.then(|| verdict.current.as_ref().map_or(0, |current| current.revision))
 }
 
 /// Rows in pages of at most `most`, each of which a node compares at once. A page grows rather than split a cycle.

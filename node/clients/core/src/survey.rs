@@ -20,11 +20,12 @@ use crate::{
     funding::Funding,
     host::Host,
     inbox::Inbox,
-    kept::{Digest, KeptChanges, digest},
+    kept::{Digest, KeptChanges, computed_digest, digest},
     new_names::{NamingRow, NewNames},
     order::groups,
-    sheet::{Change, InputRow, Sheet, consented_version, pages, replaced, takes_step, waits_for_party},
+    sheet::{Change, InputRow, Sheet, pages, waits_for_party},
     sheet_payments::SheetPayments,
+    verdict::{consented_version, replaced, takes_step},
 };
 pub use crate::{counts::Counts, plan::Plan};
 
@@ -174,6 +175,7 @@ impl<'a, H: Host> Surveyor<'a, H> {
         let number = row.number;
         self.plan.open.push(replaced(verdict));
         self.plan.versions.push(consented_version(verdict));
+        self.plan.computed.extend(computed_digest(verdict).map(|values| (number, values)));
         self.plan.sizes.push(row.bytes());
         self.add_references(number, verdict);
 
@@ -255,7 +257,7 @@ impl<'a, H: Host> Surveyor<'a, H> {
         let row = NamingRow {
             number: row.number,
             record: verdict.name.as_deref(),
-            content: &row.given.content,
+            content: &row.with_computed(verdict),
             before: verdict.current.as_ref().map(|current| &current.content),
             funds: &verdict.funds,
         };

@@ -4,6 +4,8 @@
 mod authority;
 mod books;
 mod comparisons;
+#[cfg(feature = "unstable-types")]
+mod computed;
 mod verdicts;
 mod versions;
 

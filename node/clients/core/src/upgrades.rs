@@ -8,9 +8,9 @@ use minidlt_core::{
 };
 use minidlt_rules::{
     inventory::Gaps,
-    keyed::{Edit, EditConsent, RecordConsent, terms_of},
+    keyed::{Compute, Edit, EditConsent, RecordConsent, terms_of},
     registry::KeyRules,
-    rows::{COMPARED_ROWS, Record, RowStatus, SheetRow},
+    rows::{COMPARED_ROWS, ComparedRow, Record, RowStatus, SheetRow},
 };
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -27,7 +27,7 @@ use crate::{
     proposals::{propose, skip_proposed},
     selection::{KEEPER_REFUSAL, check_count, for_each_record, is_party, selects_key, unseen},
     sheet::{Amend, Change, InputRow, Sheet, replacement},
-    survey::survey,
+    survey::{Finding, survey},
 };
 
 #[derive(Debug, Clone, Default, Deserialize)]
@@ -104,6 +104,7 @@ impl UpgradeRun {
         sheet.options.amend = Amend::All;
         // The content may equal that of an earlier revision.
         sheet.options.force = true;
+        sheet.options.compute = sheet.options.compute.and(Some(Compute::Unchanged));
         sheet.options.signer = None;
         sheet.options.sends_waiting = true;
         let own = &user.organisation;
@@ -115,7 +116,7 @@ impl UpgradeRun {
             host.pause().await;
             selection = self.select(host, &sheet, version, own).await?;
         }
-        let (mut changes, refused) = changes_of(host, &sheet, &selection.rows).await?;
+        let (mut changes, refused) = changes_of(host, &sheet, &selection.rows, (!self.consent).then_some(own)).await?;
         let mut errors = [selection.errors, refused].concat();
         if !selects_key(&self.conditions, &sheet.options.rules) || changes.is_empty() {
             errors.extend(unseen(&selection.gaps));
@@ -234,14 +235,26 @@ impl<H: Host> UpgradePlan<'_, H> {
     }
 }
 
-/// The changes of the rows that can be upgraded, and the errors of the others.
+/// The changes of the rows that can be upgraded, and the errors of the others. `payer` has not consented to new payments.
 async fn changes_of<H: Host>(
     host: &H,
     sheet: &Sheet,
     rows: &[InputRow],
+    payer: Option<&Name>,
 ) -> Result<(Vec<Change>, Vec<RowError>), H::Error> {
     let mut errors = Vec::new();
-    let mut plan = survey((host, sheet), in_memory(rows), |_, _, _| (), |error| errors.push(error)).await?;
+    // The selection did not know the computed amounts.
+    let types = sheet.types();
+    let objection = |verdict: &ComparedRow, finding: &Finding<'_>| {
+        let derived = finding.derived.as_ref().filter(|_| finding.is_acceptable && !verdict.computed().is_empty())?;
+        let reason = unagreed(&types, &derived.change.edit, verdict.current.as_ref()?, payer?)?;
+        Some(reason.at(derived.change.row, verdict))
+    };
+    let mut objections = Vec::new();
+    let each =
+        |_: &InputRow, verdict: &ComparedRow, finding: &Finding<'_>| objections.extend(objection(verdict, finding));
+    let mut plan = survey((host, sheet), in_memory(rows), each, |error| errors.push(error)).await?;
+    errors.append(&mut objections);
     plan.skip_failed(&mut errors);
     let load = Load::new(host, sheet.clone(), || in_memory(rows), plan);
     let mut changes = Vec::new();

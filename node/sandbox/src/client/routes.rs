@@ -45,10 +45,18 @@ pub(super) fn answer(network: &mut Network, user: &Identity, target: &str, body:
     let registry = network.chain.registry.clone();
     let answer = match Vec::from_iter(path.trim_start_matches("/v1/").split('/'))[..] {
         ["record-types"] => {
-            let types = registry.record_types.iter().map(|(name, found)| json!({"name": name, "keyed": found.keyed, "versions": TypeVersions::of(name, &registry)}));
+            let types = registry.record_types.iter().map(|(name, found)| {
+                json!({
+                    "name": name, "keyed": found.keyed, "versions": TypeVersions::of(name, &registry),
+                    "checks": found.checks, "computed": registry.computed_fields(name),
+                })
+            });
             json!({"record_types": Value::from_iter(types)})
         }
         ["record-types", name] => json!({"value": registry.record_types.get(&named(name)?).ok_or_else(not_found)?}),
+        ["record-types", name, "versions", number] => {
+            json!(registry.type_version(&named(name)?, number.parse().map_err(Error::fault)?).ok_or_else(not_found)?)
+        }
         ["record-types", name, "compare"] => {
             let rows = serde_json::from_str(&body.unwrap_or_default()).map_err(Error::fault)?;
             let version = query.get("version").map(|text| text.parse()).transpose().map_err(Error::fault)?;

@@ -7,7 +7,7 @@ use minidlt_client_core::{
     sheet::{Change, replacement},
 };
 use minidlt_protocol::{
-    keyed::{Edit, merged},
+    keyed::{Compute, ComputedValue, Edit, merged},
     private::PrivateEdit,
     rows::{ComparedRow, PrivateFields, RowStatus, Rows, SheetRow},
     transaction::Content,
@@ -81,10 +81,11 @@ impl Network {
             insist: true,
             cancel: edit.cancels,
             private: true,
+            compute: Some(Compute::Empty),
             ..Rows::default()
         };
         let verdict = self.compare(author, &edit.record_type, asked, edit.version, Cover::LeftToKeeper)?.rows.remove(0);
-        let revised = match (&verdict.refusal, &verdict.current) {
+        let mut revised = match (&verdict.refusal, &verdict.current) {
             (Some(refusal), _) => return Err(Error::Refusal(refusal.clone())),
             (None, Some(current)) => {
                 let content = merged(Some(&fields), &current.content.to_json().map_err(Error::fault)?, &given);
@@ -93,6 +94,7 @@ impl Network {
             _ if verdict.status == RowStatus::New => Edit::create(edit.record_type.clone(), content),
             _ => return Err(Error::refusal("no-change", "it changes nothing")),
         };
+        revised.content = revised.content.map(|content| ComputedValue::apply_all(&verdict.computed, content));
         Ok(Change::new(0, revised, verdict))
     }
 }

@@ -12,11 +12,12 @@ use minidlt_client::{
     lineage::networks,
     submission::{Requirements, Survey, input::Input, signed_before, warn_if_submitted},
 };
-use minidlt_import::Records;
+use minidlt_import::{RecordError, Records};
 use minidlt_protocol::{
+    keyed::Calculator,
     limits::{MAX_BULK_TRANSACTION_BYTES, MAX_TRANSACTION_BYTES},
     record_type::RecordType,
-    registry::EntryKey,
+    registry::{ComputedField, EntryKey},
     types::Name,
 };
 
@@ -41,6 +42,8 @@ impl Submit {
         attached: &[AttachmentFile],
         signs_anew: bool,
     ) -> Result<Option<(Records, Option<Survey>)>, Failure> {
+        let calculator = self.calculator(of, session).await;
+        let fill = |records| with_computed(records, calculator.clone(), self.file.display().to_string());
         let opened = match input {
             Input::File(opened) => opened,
             Input::Stream(_) if self.check => {
@@ -52,7 +55,7 @@ impl Submit {
             Input::Stream(_) if !attached.is_empty() => {
                 return Err(ClientError::Usage("--attach takes a record from a file, not from a pipe".into()).into());
             }
-            Input::Stream(pipe) => return Ok(Some((pipe.records(self.allows_private()), None))),
+            Input::Stream(pipe) => return Ok(Some((fill(pipe.records(self.allows_private())), None))),
         };
         let content = of.and_then(|of| of.schema.content().to_json().ok());
         let mut options = self.reading.options(content.as_ref(), self.allows_private())?;
@@ -75,19 +78,26 @@ impl Submit {
             attachments: &attachments,
             signed: signed.as_ref(),
         };
-        let seen = check(&opened, &layout, &wanted, of)?;
+        let seen = check(&opened, fill(opened.records(&layout).map_err(ClientError::from)?), &wanted, of)?;
         if !attached.is_empty() && seen.count != 1 {
             let what =
                 format!("--attach: {} holds {} records; attachments belong to a single one", opened.name(), seen.count);
             return Err(ClientError::Usage(what).into());
         }
-        let records = opened.records(&layout).map_err(ClientError::from)?;
+        let records = fill(opened.records(&layout).map_err(ClientError::from)?);
         if !self.check {
             return Ok(Some((records, (!opened.is_copy).then_some(seen))));
         }
         drop(self.check_untyped(records, false, session.nodes.first()).await?);
         self.print_check(seen, session, attached).await?;
         Ok(None)
+    }
+
+    /// Records that give all values need no node of the user's organisation.
+    async fn calculator(&self, of: Option<&RecordType>, session: &Session) -> Option<Calculator> {
+        ComputedField::all(&of?.checks).next()?;
+        let found = session.calculator(self.record_type.as_ref()?).await;
+        found.inspect_err(|error| say::warn(format_args!("no field is computed: {error}"))).ok()?
     }
 
     async fn print_check(&self, seen: Survey, session: &Session, attached: &[AttachmentFile]) -> Result<(), Failure> {
@@ -131,6 +141,19 @@ impl Submit {
         // Only the columns depend on it. The type may have become private since.
         Ok(Some(RecordType { schema, compiled: Default::default(), ..found }))
     }
+}
+
+fn with_computed(records: Records, calculator: Option<Calculator>, file: String) -> Records {
+    let Some(calculator) = calculator else { return records };
+    Box::new(records.map(move |record| {
+        let mut record = record?;
+        match calculator.fill(&mut record.value) {
+            Ok(_) => Ok(record),
+            Err(error) => {
+                Err(RecordError::Invalid { file: file.clone(), place: record.place, what: error.to_string() })
+            }
+        }
+    }))
 }
 
 /// A type, and the node that has told it.

@@ -45,6 +45,10 @@ impl Host for Job {
         self.http("GET", path, None).await
     }
 
+    async fn get_from_own_node(&self, path: &str) -> Result<Value, RequestId> {
+        self.http_at(Some(&self.author.organisation), "GET", path, None).await
+    }
+
     async fn get_page(&self, path: &str) -> Result<ListPage, RequestId> {
         self.http("GET", path, None).await
     }
@@ -76,7 +80,17 @@ impl Job {
 
     async fn http<T: DeserializeOwned>(&self, method: &str, path: &str, body: Option<String>) -> Result<T, RequestId> {
         // No other node may learn the keys and contents of private records.
-        let only = self.is_private.then_some([&self.author.organisation]);
+        self.http_at(self.is_private.then_some(&self.author.organisation), method, path, body).await
+    }
+
+    async fn http_at<T: DeserializeOwned>(
+        &self,
+        organisation: Option<&Name>,
+        method: &str,
+        path: &str,
+        body: Option<String>,
+    ) -> Result<T, RequestId> {
+        let only = organisation.map(slice::from_ref);
         let request = json!({ "method": method, "path": path, "body": body, "only": only });
         let (_, answer) = self.exchange.request("http", request).await?;
         serde_json::from_slice(answer.as_bytes()).map_err(|_| Error::Node("unexpected JSON"))

@@ -36,10 +36,11 @@ use crate::{
     merge::fields,
     private::{edits_of, holders},
     proposals::{UNDER_WAY, propose, skip_proposed},
-    sheet::{Change, InputRow, Options, Sheet, pages, takes_step},
+    sheet::{Change, InputRow, Options, Sheet, pages},
     steps::{StepReport, StepRun},
     survey::{Finding, survey},
     upgrades::UpgradeRun,
+    verdict::takes_step,
 };
 
 #[derive(Deserialize)]
@@ -178,7 +179,7 @@ async fn run(mut job: Job, task: Task, rows: Vec<Content>) -> Result<Value, Fail
             if job.is_private && held.edit.documents.is_empty() {
                 held.edit.documents.clone_from(&job.sheet.options.attachments);
             }
-            if check == Some(true) && !held.may_be_private(&types) {
+            if check == Some(true) && !held.may_be_private(&types) && !types.computes(&held.edit.record_type) {
                 held.check(&job, &types, true).await?;
             }
             apply(job, &types, vec![held], propose).await
@@ -372,8 +373,9 @@ async fn parties(job: &Job, records: Vec<Content>) -> Result<Vec<Vec<Change>>, F
     refuse(
         verdicts.iter().enumerate().filter_map(|(at, one)| Some(Reason::Refused(one.refusal.clone()?).at(at, one))),
     )?;
-    let change =
-        |(row, verdict): (InputRow, _)| Change::new(row.number, Edit::create(name.clone(), row.given.content), verdict);
+    let change = |(row, verdict): (InputRow, _)| {
+        Change::new(row.number, Edit::create(name.clone(), row.with_computed(&verdict).into_owned()), verdict)
+    };
     Ok(by_parties(rows.into_iter().zip(verdicts).map(change).map(|one| Change { targets: vec![], ..one }).collect()))
 }
 

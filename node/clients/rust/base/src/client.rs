@@ -74,10 +74,25 @@ impl Client {
     }
 
     /// Signs and submits a record, and waits until it is committed. With a type, it must match that, and
-    /// the type has no key.
+    /// the type has no key. Its empty computed fields are filled.
     pub async fn submit(&self, record: &Value, record_type: Option<Name>) -> Result<Commit, ClientError> {
-        self.commit(Operation::Record { record_type, contents: vec![Content::from_json(record)], documents: vec![] })
-            .await
+        let commit = |record: &Value| {
+            let contents = vec![Content::from_json(record)];
+            self.commit(Operation::Record { record_type: record_type.clone(), contents, documents: vec![] })
+        };
+        // The type is read only after a refusal, so other records cost no further request.
+        let outcome = commit(record).await;
+        if let (Err(error), Some(name)) = (&outcome, &record_type)
+            && error.is(ProblemKind::RecordDoesNotFit)
+            && let Ok(Some(calculator)) = self.session.calculator(name).await
+        {
+            let mut filled = record.clone();
+            calculator.fill(&mut filled).map_err(|misfit| ClientError::Usage(misfit.to_string()))?;
+            if filled != *record {
+                return commit(&filled).await;
+            }
+        }
+        outcome
     }
 
     /// The same for any operation, such as a call of a contract. After [`ClientError::Undecided`], look for the

@@ -7,6 +7,7 @@ use std::{path::Path, rc::Rc, time::Duration};
 use futures_util::{FutureExt as _, future::join_all};
 use minidlt_config::user::{self, UserSettings};
 use minidlt_protocol::{
+    keyed::Calculator,
     limits::CLOCK_WINDOW_MILLIS,
     types::{Name, RulesVersion},
 };
@@ -16,7 +17,7 @@ use tokio::time::sleep;
 use crate::{
     api::{
         proven,
-        record_types::is_any_private,
+        record_types::{existing_type, is_any_private},
         status::{is_apart, lag},
     },
     error::ClientError,
@@ -198,6 +199,11 @@ impl Session {
         let own = self.user.identity.organisation.clone();
         self.only_of(std::slice::from_ref(&own)).await?;
         self.clone().into_node().await
+    }
+
+    /// Computes the fields of a type, if it has any. Another organisation's node could invent formulas, so none is asked.
+    pub async fn calculator(&self, record_type: &Name) -> Result<Option<Calculator>, ClientError> {
+        Ok(Calculator::new(&existing_type(&self.clone().own_node().await?, record_type).await?))
     }
 
     /// A node that may learn keys of these types: this one or, if a type is private, [`Self::own_node`].

@@ -15,6 +15,7 @@ use minidlt_import::{
 };
 use minidlt_rules::{
     detail::ErrorDetail,
+    keyed::Calculator,
     record_type::{Fit, RecordType, Schema, Unfit},
     registry::{Check, KeyRules},
     rows::Record,
@@ -129,6 +130,8 @@ impl From<RecordError> for Refusal {
 
 struct Requirements {
     record_type: Option<RecordType>,
+    /// Only without a key. Otherwise the values depend on the ledger, and a node computes them.
+    calculator: Option<Calculator>,
     now: Timestamp,
     private: Option<Vec<Attachment>>,
 }
@@ -147,7 +150,8 @@ pub struct Reader {
 impl Reader {
     #[expect(clippy::new_without_default, reason = "a static needs a constant function")]
     pub const fn new() -> Self {
-        let wanted = Requirements { record_type: None, now: Timestamp::from_millis(0), private: None };
+        let wanted =
+            Requirements { record_type: None, calculator: None, now: Timestamp::from_millis(0), private: None };
         Self { file: None, records: None, is_typed: false, wanted, workbook: None, impact: None }
     }
 
@@ -160,7 +164,8 @@ impl Reader {
             Question::Want { schema, checks, keyed, now, private } => {
                 let compile = |schema| Definition { schema, checks, keyed: keyed.map(|rules| *rules) }.compile();
                 let record_type = schema.map(compile).transpose()?;
-                self.wanted = Requirements { record_type, now: now.unwrap_or(self.wanted.now), private };
+                let calculator = record_type.as_ref().filter(|of| of.keyed.is_none()).and_then(Calculator::new);
+                self.wanted = Requirements { record_type, calculator, now: now.unwrap_or(self.wanted.now), private };
                 Ok(Value::Null)
             }
             Question::Ambiguities {} => {
@@ -269,6 +274,7 @@ impl Requirements {
     /// The record as it would be signed, with its fault if it has one.
     fn checked(&self, mut value: Value, before: Option<&Value>, refused: Vec<RefusedCell>) -> Value {
         as_in_pages(&mut value);
+        let computed = self.calculator.as_ref().map(|calculator| calculator.fill(&mut value)).transpose();
         let bad_cell = |RefusedCell { column, text, line, is_conflict, reason }: &RefusedCell| {
             let code = if *is_conflict { "conflicting-cell" } else { "bad-cell" };
             ErrorDetail::new(code, reason).with("column", column).with("text", text).with("line", line)
@@ -279,11 +285,18 @@ impl Requirements {
                 let message = "a transaction that minidlt wrote, not a record; submit it with: minidlt send";
                 Some((message.into(), vec![ErrorDetail::new("unfit-record", &message)]))
             }
-            None => self.check(&value, before).err().map(|unfit| (unfit.to_string(), unfit.details())),
+            None => match &computed {
+                Ok(_) => self.check(&value, before).err().map(|unfit| (unfit.to_string(), unfit.details())),
+                Err(misfit) => Some((misfit.to_string(), misfit.details())),
+            },
         };
         let (fault, errors) = found.map_or((None, Vec::new()), |(fault, errors)| (Some(fault), errors));
         let cells: Vec<_> = refused.into_iter().map(|cell| (cell.column, cell.text)).collect();
-        json!({ "value": value, "cells": cells, "fault": fault, "errors": errors })
+        let mut answer = json!({ "value": value, "cells": cells, "fault": fault, "errors": errors });
+        if let Some(values) = computed.transpose() {
+            answer["computed"] = values.into_iter().flatten().map(|value| value.field).collect();
+        }
+        answer
     }
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use minidlt_client_core::{
     catalog::TypeCatalog,
     error::Error,
-    host::{Host, KeyedTypes, ListPage, PAUSE_MILLIS, compare_all, compare_path, version_path},
+    host::{Host, KeyedTypes, ListPage, NEEDS_OWN_NODE, PAUSE_MILLIS, compare_all, compare_path, version_path},
     inbox::{Break, breaks},
     private::edits_of,
 };
@@ -201,6 +201,13 @@ impl Host for NodeClient {
 
     async fn get(&self, path: &str) -> Result<Value, Error<ClientError>> {
         Ok(NodeClient::get(self, path).await?)
+    }
+
+    async fn get_from_own_node(&self, path: &str) -> Result<Value, Error<ClientError>> {
+        match self.told(path).await? {
+            (answer, None) => Ok(answer),
+            (_, Some(_)) => Err(ClientError::Usage(NEEDS_OWN_NODE.into()).into()),
+        }
     }
 
     async fn get_page(&self, path: &str) -> Result<ListPage, Error<ClientError>> {

@@ -6,6 +6,8 @@ use minidlt_client_core::{
     edits::{HeldEdit, prepare},
     sheet::{Change, replacement},
 };
+#[cfg(feature = "unstable-types")]
+use minidlt_protocol::keyed::Compute;
 use minidlt_protocol::{
     keyed::{Edit, is_same},
     transaction::Content,
@@ -52,9 +54,10 @@ impl Request {
         if all.iter().any(|one| !one.holders.is_empty()) {
             return Err(ClientError::Usage("a record is private; change it with Client::revise".into()));
         }
-        // Only the consent is added. Types with moves are public, so no secret is committed.
+        // Only the consent and computed values are added. Types with moves are public, so no secret is committed.
         let types = node.type_catalog().await?;
-        let types = types.with_only(|name| types.needs_consent(name));
+        let is_public = |name: &Name| types.get(name).is_some_and(|rules| rules.private.is_none());
+        let types = types.with_only(|name| types.needs_consent(name) || (types.computes(name) && is_public(name)));
         let changes = prepare((node, &types), &all, true, async |_: &[Change]| Ok(())).await;
         Ok(changes.map_err(|error| node.error_of(error))?.into_iter().map(|change| change.edit).collect())
     }
@@ -135,10 +138,17 @@ pub async fn first_refused(
         let row = edit.content.clone().map(|content| SheetRow { content, revision: None, owner: edit.owner.clone() });
         types.entry(&edit.record_type).or_default().extend(row);
     }
-    let rules = if kind == ProblemKind::SuspiciousKey { node.keyed_types().await? } else { Default::default() };
+    let catalog = node.type_catalog().await?;
     for (record_type, rows) in types {
-        let private = rules.get(record_type).is_some_and(|rules| rules.private.is_some());
+        let private =
+            kind == ProblemKind::SuspiciousKey && catalog.get(record_type).is_some_and(|rules| rules.private.is_some());
         let asked = Rows { rows, private, skip_references: private, ..Rows::default() };
+        // A missing value would hide the other reasons.
+        #[cfg(feature = "unstable-types")]
+        let asked = match catalog.computes(record_type) {
+            true => Rows { compute: Some(Compute::Unchanged), skip_references: false, ..asked },
+            false => asked,
+        };
         for verdict in node.compare_all(record_type, asked).await? {
             if let Some(why) = verdict.refusal.filter(|why| why.kind == kind.name()) {
                 return Ok(Some((format!("{record_type} {}", verdict.name.unwrap_or_default()), why.detail)));

@@ -99,7 +99,7 @@ impl Sheet<'_> {
         let mut found = Survey::default();
         let each = |row: &InputRow, verdict: &ComparedRow, finding: &Finding<'_>| {
             if verdict.status == RowStatus::New {
-                found.list_new(&terms, row);
+                found.list_new(&terms, row, verdict);
             } else if verdict.status == RowStatus::Changed && finding.is_acceptable {
                 found.list_changed(self, &terms, places[row.number], verdict);
             }
@@ -135,8 +135,6 @@ impl Sheet<'_> {
         let options = Options {
             holders,
             batch,
-            rules,
-            versions: types.versions(self.record_type).cloned(),
             version,
             fields,
             columns,
@@ -151,7 +149,7 @@ impl Sheet<'_> {
             payments_of: self.node.asker.as_ref().map(|asker| asker.organisation.clone()),
             ..Options::default()
         };
-        Ok(sheet::Sheet { record_type: self.record_type.clone(), options })
+        Ok(sheet::Sheet::new(self.record_type, &types, options))
     }
 
     /// Names the rows if the user may not compare private records.
@@ -168,10 +166,11 @@ impl Sheet<'_> {
 }
 
 impl Survey {
-    fn list_new(&mut self, terms: &sheet::Sheet, row: &InputRow) {
+    fn list_new(&mut self, terms: &sheet::Sheet, row: &InputRow, verdict: &ComparedRow) {
         if self.first.len() < SHOWN {
-            let completed = with_first_state(terms.rules_for(None), &row.given.content);
-            self.first.extend(completed.as_ref().unwrap_or(&row.given.content).to_json());
+            let content = row.with_computed(verdict);
+            let completed = with_first_state(terms.rules_for(None), &content);
+            self.first.extend(completed.as_ref().unwrap_or(&content).to_json());
         }
     }
 

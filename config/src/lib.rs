@@ -10,6 +10,7 @@
 mod administrators;
 pub mod authority;
 pub mod certificates;
+pub mod computed;
 #[cfg(feature = "unstable-types")]
 mod controls;
 mod endorse;

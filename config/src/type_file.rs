@@ -9,7 +9,7 @@ use minidlt_parse::{
 use minidlt_protocol::{
     genesis::TypeDefinition,
     record_type::Schema,
-    registry::{Book, Check, KeyRules, Move, Policy, Privacy, States},
+    registry::{Book, Check, ComputedField, KeyRules, Move, Policy, Privacy, States},
     transaction::Content,
     types::{Name, RulesVersion},
 };
@@ -18,6 +18,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use crate::{
+    computed,
     error::{ConfigError, Origin, Problem, one_line},
     files::{parse_yaml, read_file, read_text},
 };
@@ -71,6 +72,11 @@ struct RawType {
     /// can have `checks`, too.
     #[serde(default)]
     checks: Vec<Check>,
+    /// Fields that clients fill in, each with its formula: `{total: "self.quantity * self.price"}`. The ledger refuses
+    /// any other value.
+    #[serde(default)]
+    #[schemars(with = "BTreeMap<String, String>")]
+    computed: yaml_serde::Mapping,
     /// A list of what each record moves: `book`, `asset`, `from`, `to` and `amount`, as constants or as `/field`, and `each`
     /// for the items of a list. With `states`, they count in those listed as `posted`, and reserve in those listed as
     /// `pending`; a step with `match: true` is signed by the other parties. A type never gains or loses all its moves.
@@ -230,7 +236,8 @@ impl TypeFile {
             tally,
             states,
             private,
-            checks,
+            mut checks,
+            computed,
             moves,
             #[cfg(feature = "unstable-types")]
             limits,
@@ -252,7 +259,7 @@ impl TypeFile {
         };
         let rules = KeyRules { key: vec![], common, amend, cancel, fixed, references, states, private, moves };
         let tally = tally || rules.has_readers();
-        let keyed = match key {
+        let mut keyed = match key {
             Some(key) => Some(KeyRules { key, ..rules }),
             None if rules == KeyRules::default() => None,
             None => {
@@ -260,6 +267,8 @@ impl TypeFile {
                 return Err(wrong("key", what.into()));
             }
         };
+        let formulas = computed::read(computed).map_err(|what| wrong("computed", what))?;
+        checks.extend(computed::expand(&formulas, &schema.plain, &mut keyed));
         Ok(Self { schema, policy, keyed, indexes, tally, checks })
     }
 
@@ -272,7 +281,11 @@ impl TypeFile {
         let moves = self.keyed.iter().flat_map(|rules| &rules.moves);
         results.extend(moves.map(|stated| ("moves", check_move(stated, &fields))));
         results.push(("states", self.check_states(&fields)));
-        results.into_iter().filter_map(|(key, result)| Some(wrong_in(path, key, &result.err()?))).collect()
+        let of_formulas = computed::mistakes(&self.checks, &fields, self.keyed.as_ref()).into_iter();
+        let of_formulas = of_formulas.map(|(field, what)| wrong_in(path, &format!("computed.{field}"), &what));
+        of_formulas
+            .chain(results.into_iter().filter_map(|(key, result)| Some(wrong_in(path, key, &result.err()?))))
+            .collect()
     }
 
     pub fn under(&self, rules: RulesVersion) -> TypeDefinition {
@@ -304,6 +317,7 @@ impl TypeFile {
         }
         let steps = self.keyed.iter().flat_map(|rules| &rules.states).flat_map(|states| &states.steps);
         let checks = self.checks.iter().chain(steps.flat_map(|step| &step.checks));
+        let checks = checks.filter(|check| ComputedField::of(check).is_none());
         named.extend(checks.filter_map(|check| Some(("checks", check.field.clone()?))));
         let policies = self.policy.iter().chain(self.keyed.iter().flat_map(KeyRules::policies));
         let holders = self.keyed.iter().flat_map(|rules| &rules.private).flat_map(Privacy::pointers);

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use minidlt_config::computed;
 use minidlt_protocol::{
     governance::{SetBook, SetRecordType},
     limits::MAX_VALIDATORS,
@@ -88,7 +89,12 @@ fn options(change: impl Serialize) -> Result<Mapping> {
 }
 
 fn type_file(set: &SetRecordType) -> Result<Mapping> {
-    let mut file = options(set)?;
+    let mut set = set.clone();
+    let formulas = computed::extract(&mut set.checks, &set.schema, &set.keyed);
+    let mut file = options(&set)?;
+    if !formulas.is_empty() {
+        file.insert("computed".into(), to_value(formulas)?);
+    }
     let mut schema = to_value(set.schema.to_json().unwrap_or_default())?;
     restore_order(&mut schema);
     file.insert("schema".into(), schema);

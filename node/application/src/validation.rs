@@ -2,11 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use minidlt_config::TypeFile;
+use minidlt_config::{ConfigError, TypeFile};
 use minidlt_protocol::{
     governance::{ChangeRefused, DefinitionRefusal, SetDefinitions},
     record_type::Schema,
-    registry::{Agreement, Check, DefinitionError, EntryKey, KeyRules, Policy, PolicyError, RecordType, Registry},
+    registry::{
+        Agreement, Check, ComputedField, DefinitionError, EntryKey, KeyRules, Policy, PolicyError, RecordType, Registry,
+    },
     transaction::Content,
     types::{Name, Timestamp},
 };
@@ -88,7 +90,13 @@ fn check_checks(name: &Name, file: &Document<TypeFile>, types: &Types, registry:
             } else {
                 alone.validate_new_checks(name, types, registry.rules)
             };
-            if let Err(error) = result {
+            if let (Err(error), Some(computed)) = (&result, ComputedField::of(check)) {
+                let place = format!("computed.{}", computed.name);
+                let is_there = |known: &ConfigError| matches!(known, ConfigError::Key { key, .. } if *key == place);
+                if !file.value.mistakes(&file.source.path).iter().any(is_there) {
+                    mistakes.add(file.source.mistake(&place, &error.reason));
+                }
+            } else if let Err(error) = result {
                 // Without its wrong items, a list has other positions.
                 let place = if file.is_whole { format!("{list}.{at}") } else { list.into() };
                 let rule = Vec::from_iter(check.expression().split_whitespace()).join(" ");

@@ -8,6 +8,7 @@ schema:
     debtor: {title: Debtor, type: string, minLength: 1}
     amount: {title: Amount, type: string, format: decimal, x-unit: EUR}
     day: {title: Value date, type: string, format: date}
+    due: {title: Due, type: string, format: date}
     text: {title: Text, type: string}
     status: {title: Status, type: string, enum: [billed, approved, settled]}
   required: [number, creditor, debtor, amount, day, status]
@@ -17,6 +18,8 @@ policy: {organisation_in: /creditor, role: submitter}
 fixed: [creditor, debtor]
 private:
   holders: [Centre, /creditor, /debtor]
+computed:
+  due: addMonths(self.day, 1)
 checks:
   - rule: self.creditor != self.debtor
     message: A company cannot charge itself.

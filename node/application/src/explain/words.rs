@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use minidlt_protocol::{
     books::Transfer,
     decimal::Decimal,
-    registry::{Book, Check, Control, Move, Policy, RecordType, SignerRole},
+    registry::{Book, Check, ComputedField, Control, Move, Policy, RecordType, SignerRole},
     types::Name,
 };
 
@@ -93,7 +93,8 @@ fn amount(stated: &Move) -> String {
 }
 
 pub fn check(check: &Check) -> String {
-    Vec::from_iter(check.expression().split_whitespace()).join(" ")
+    let computed = ComputedField::of(check).map(|field| format!("{} is computed as {}", field.name, field.formula));
+    Vec::from_iter(computed.as_deref().unwrap_or(check.expression()).split_whitespace()).join(" ")
 }
 
 pub fn audience(record_type: &RecordType) -> String {

@@ -13,6 +13,7 @@ mod byzantine;
 mod checks;
 mod client_files;
 mod clients;
+mod computed_fields;
 mod console;
 mod contract_commands;
 mod contracts;

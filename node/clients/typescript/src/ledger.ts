@@ -16,7 +16,7 @@ import { BadDraft, LedgerError, type Refused, Untrusted } from "./errors.js";
 import { Book } from "./keyed/book.js";
 import { type Effects, type Payment, type WithCoreEffects, splitEffects } from "./keyed/effects.js";
 import { restoreMoves } from "./keyed/listed-types.js";
-import { Privacy } from "./keyed/privacy.js";
+import { Privacy, type RecordCheck } from "./keyed/privacy.js";
 import type { Edit, Fields } from "./keyed/record.js";
 import { KeyedRecords } from "./keyed/records.js";
 import { type Session, Table } from "./keyed/table.js";
@@ -178,15 +178,16 @@ export class Ledger {
     record: unknown,
     { attachments = [], endorsers }: Pick<SubmitOptions, "attachments" | "endorsers">,
     lifetimeMs: Lifetime,
-    check?: (record: unknown) => Promise<void>,
+    check?: RecordCheck,
   ): Promise<Submission> {
-    let custody: Custody | undefined;
-    const prepare = async () => {
-      const [read] = await Promise.all([readAttachments(attachments), check?.(record)]);
-      if (read.attachments.length > 0) custody = { holders: [], files: read.files };
-      return read.attachments;
-    };
-    const signed = await sign(this.#theSigner(), operation, lifetimeMs, endorsers, prepare);
+    // Read before anything is waited for: the caller may change the record afterwards.
+    const given = structure(operation);
+    const signer = this.#theSigner();
+    const [read, filled] = await Promise.all([readAttachments(attachments), check?.(record)]);
+    const whole = filled ? structure({ record: { ...operation.record, contents: [filled] } }) : given;
+    const encoded = new Encoded(encode(withDocuments(whole, read.attachments)));
+    const signed = await signAny(signer, encoded, lifetimeMs, endorsers);
+    const custody = read.attachments.length > 0 ? { holders: [], files: read.files } : undefined;
     return new Submission(signed, this.#connection, this.#receipts, record, custody);
   }
 
@@ -414,10 +415,15 @@ export class Ledger {
   ): Promise<Submission> {
     const { recordType, privateTo, keepForMs, endorsers } = options;
     // Copied before anything is waited for: the caller may change it afterwards.
-    const copy = copyOf(record);
+    let copy = copyOf(record);
     const { attachments, files } = await readAttachments(options.attachments);
     const holders = this.#holders(privateTo);
-    const fields = recordType === undefined ? undefined : await this.#privateFields(recordType, holders, copy);
+    let fields: api.ComparedRow["private"];
+    if (recordType !== undefined) {
+      const listed = await this.#privacy.types();
+      copy = (await this.#privacy.withComputed(recordType, copy)) ?? copy;
+      fields = await this.#privateFields(listed, recordType, holders, copy);
+    }
     const [needs, deadline] = [fields?.needs, Number(fields?.proposal_deadline ?? Infinity)];
     const lifetimeMs = Math.min(await longestMs, (keepForMs ?? Infinity) / 2);
     const terms = {
@@ -437,8 +443,7 @@ export class Ledger {
   }
 
   /** Asks a holder whose signatures a private record needs and by when, if that depends on the content. */
-  async #privateFields(type: string, holders: string[], content: object): Promise<api.ComparedRow["private"]> {
-    const listed = await this.#privacy.types();
+  async #privateFields(listed: api.RecordTypes, type: string, holders: string[], content: object): Promise<api.ComparedRow["private"]> {
     const found = listed.record_types.find(({ name, keyed }) => name === type && !keyed);
     if (!found?.checks && !JSON.stringify(found?.policy ?? null).includes('"organisation_in"')) return undefined;
     const request = { type: "application/json", body: writeJson({ holders, rows: [{ content }] }), only: holders };

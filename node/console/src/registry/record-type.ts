@@ -26,7 +26,7 @@ export function changeOf(name: string, type: Definition): api.SetRecordType {
   const kept = omitted(more, ["accepted", "converted"]);
   const privacy = holders && { private: { ...kept, holders, ...(readers.length > 0 && { readers }) } };
   return {
-    ...omitted(rest, ["tally", "tally_since", "terms", "title", "fields", "versions"]),
+    ...omitted(rest, ["computed", "tally", "tally_since", "terms", "title", "fields", "versions"]),
     name,
     schema,
     ...(checks.length > 0 && { checks }),

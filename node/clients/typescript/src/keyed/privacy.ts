@@ -1,7 +1,7 @@
 /** Which record types are private. Another organisation's node could deny it, to be sent their records. */
 
 import type * as api from "../api.js";
-import { askedJson, parseJson } from "../encoding/json.js";
+import { askedJson, parseJson, parseWithFloats } from "../encoding/json.js";
 import { LedgerError } from "../errors.js";
 import type { Answer, User } from "../platform.js";
 import { ask } from "../proofs/proof.js";
@@ -18,10 +18,14 @@ const CHECKED_AT_ONCE = 100;
 /** How long to wait for the header that certifies a new type, and between two questions. */
 const [PROOF_TIMEOUT_MS, PAUSE_MS] = [10_000, 100];
 
+/** Gives the record with its computed fields, if it lacked any. */
+export type RecordCheck = (record: unknown) => Promise<object | undefined>;
+
 export class Privacy {
   #isPrivate = new Map<string, boolean>();
   #withChecks: readonly string[] = [];
   #withConsent: readonly string[] = [];
+  #computed = new Map<string, readonly string[]>();
   #isOwnList = false;
   readonly #proven = new Map<string, boolean>();
   #lookup: Promise<unknown> | undefined;
@@ -57,6 +61,7 @@ export class Privacy {
     this.#withChecks = listed.record_types
       .filter((type) => [type, ...(type.keyed?.states?.steps ?? [])].some(({ checks }) => checks?.length))
       .map(({ name }) => name);
+    this.#computed = new Map(listed.record_types.flatMap(({ name, computed }) => (computed ? [[name, computed]] : [])));
     this.#withConsent = listed.record_types
       .filter(({ keyed, versions }) => keyed?.moves?.length ?? versions?.current)
       .map(({ name }) => name);
@@ -69,9 +74,24 @@ export class Privacy {
     return types.some((name) => this.#isPrivate.get(name));
   }
 
-  /** Whether edits of these types need a node's comparison: for their holders, their version, or the consent to their moves. */
+  /** Whether edits of these types need a node's comparison: for their holders, version, consent or computed fields. */
   async needComparing(types: readonly string[]): Promise<boolean> {
-    return (await this.hasAny(types)) || types.some((name) => this.#withConsent.includes(name));
+    return (await this.hasAny(types)) || types.some((name) => this.#withConsent.includes(name) || this.#computed.has(name));
+  }
+
+  /** After `types`, fills the empty computed fields of a record without a key, if any. No other organisation is trusted. */
+  async withComputed(name: string, record: unknown): Promise<object | undefined> {
+    if (typeof record !== "object" || record === null) return undefined;
+    const given = new Map<string, unknown>(Object.entries(record));
+    const empty = this.#computed.get(name)?.filter((field) => (given.get(field) ?? "") === "");
+    if (!empty?.length) return undefined;
+    const body = askedJson({ compute: "empty", rows: [{ content: record }] });
+    const request = { type: "application/json", body, only: [this.user.identity.organisation] };
+    const answer = await this.connection.send("POST", route`/v1/record-types/${name}/compare`, request);
+    const { computed = [], refusal } = (parseJson(textOf(answer)) as api.ComparedRows).rows[0] ?? {};
+    if (refusal && computed.length === 0) throw new TypeError(refusal.detail);
+    for (const { field, value } of computed) if (empty.includes(field)) given.set(field, value);
+    return Object.fromEntries(given);
   }
 
   /** Has a node run the checks of a public operation (JSON). Other errors give false, and are left to the submission. */
@@ -85,8 +105,8 @@ export class Privacy {
   }
 
   /** Returns a check for each public record of a type in turn. Those of a `list` share requests. */
-  recordCheck(name: string | undefined, list: readonly unknown[] = []): (record: unknown) => Promise<void> {
-    if (!name) return () => Promise.resolve();
+  recordCheck(name: string | undefined, list: readonly unknown[] = []): RecordCheck {
+    if (!name) return () => Promise.resolve(undefined);
     let lookup: Promise<void> | undefined;
     let [taken, havePassed] = [0, false];
     const json = (contents: unknown[]) =>
@@ -97,9 +117,13 @@ export class Privacy {
       // Read before anything is waited for: the caller may change it afterwards.
       const text = (!this.#isPrivate.has(name) || this.#withChecks.includes(name)) && json([record]);
       await (lookup ??= this.#checkPublic(name));
-      if (!text) return;
+      if (!text) return undefined;
       if (at % CHECKED_AT_ONCE === 0) havePassed = at < list.length && (await checkFrom(at).catch(() => false));
-      if (!havePassed) await this.runChecks([name], text);
+      if (havePassed) return undefined;
+      const copy = this.#computed.has(name) && (parseWithFloats(text) as { record: { contents: unknown[] } });
+      const filled = copy ? await this.withComputed(name, copy.record.contents[0]) : undefined;
+      await this.runChecks([name], filled ? json([filled]) : text);
+      return filled;
     };
   }
 

@@ -5,6 +5,7 @@ import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 
 import { go } from "../../browser/router.js";
+import { withComputed } from "../../formats/computed.js";
 import { privateEditOf } from "../../formats/keys.js";
 import { contentsOf, holdersBefore, recordTypesIn } from "../../formats/operation.js";
 import { counted } from "../../formats/words.js";
@@ -136,7 +137,7 @@ function Editor({ of: draft, before, close }: EditorProps) {
       }
     }
     const contents = { type: before.type, records, files };
-    const sheet = sheetOf(ledger, draft, contents, before.definition);
+    let sheet = sheetOf(ledger, draft, contents, before.definition);
     // In a private type, corrected fields can name other holders.
     const isByType = Boolean(before.definition.keyed?.private && terms);
     const hasChecks = before.definition.keyed && checksOf(before.definition).length > 0;
@@ -146,6 +147,10 @@ function Editor({ of: draft, before, close }: EditorProps) {
       show([...records.keys()].filter((at) => !leftOut[at])[nth] ?? at);
       throw badFieldsOf(refusal);
     }
+    for (const [nth, at] of [...records.keys()].filter((at) => !leftOut[at]).entries()) {
+      if (compared[nth]?.computed) records[at] = withComputed(records[at], compared[nth]);
+    }
+    sheet = sheetOf(ledger, draft, contents, before.definition);
     const signed = isByType && compared.filter(({ status }) => status === "new" || status === "changed");
     const moved = before.definition.keyed?.moves && (await sheet.table.preview(sheet.rows, sheet.options));
     if (moved?.errors[0]) throw new Error(moved.errors[0].detail);

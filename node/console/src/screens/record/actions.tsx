@@ -146,7 +146,7 @@ function Condition(choice: Choice) {
 /** Asks directly, so that the buttons need not wait for the client core. A step may lead back to an earlier content. */
 async function compare({ type, revision, owner, holders }: KeyedRecord, contents: readonly Fields[], cancel = false) {
   const rows = contents.map((content) => ({ content, revision, owner }));
-  const asked = { rows, cancel, insist: true, ...(holders && { holders, private: true }) };
+  const asked = { rows, cancel, insist: true, compute: "unchanged", ...(holders && { holders, private: true }) };
   const path = `/v1/record-types/${type}/compare?knows_versions=true`;
   const all = rows[0] ? (await send<api.ComparedRows>("POST", path, asked)).rows : [];
   // Each is signed alone, so no other row can fund it.

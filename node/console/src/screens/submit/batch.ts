@@ -2,6 +2,7 @@
 
 import { writeJson } from "minidlt/browser";
 
+import { computedFieldsOf } from "../../formats/computed.js";
 import { pointerTo } from "../../formats/pointer.js";
 import { recordFields } from "../../formats/record-fields.js";
 import type { Schema } from "../../formats/schema.js";
@@ -15,6 +16,7 @@ import {
   cellsOf,
   changedAgain,
   fieldAt,
+  givenValue,
   isChanged,
   refusalOf,
   rewritten,
@@ -155,7 +157,8 @@ export class Batch extends Observable {
   #settled(row: InputRow): InputRow {
     const code = this.#isKeyed && !row.cells?.[0] && row.errors?.[0]?.code;
     const isDeferred = code && (row._revision !== undefined || (this.columns.length > 0 && code === "required"));
-    return isDeferred ? { ...row, fault: null } : row;
+    const isComputed = code && computedFieldsOf(this.#rules).some((name) => pointerTo("", name) === row.errors?.[0]?.field);
+    return isDeferred || isComputed ? { ...row, fault: null } : row;
   }
 
   /** Reads the file, if there is one, and checks the other records anew. */
@@ -246,5 +249,5 @@ function turn(): Promise<void> {
 
 /** Checks a record again that was there before. */
 function checkedAgain(reader: Reader, row: InputRow): InputRow {
-  return { ...row, ...reader.check(row.corrected ?? writeJson(row.value)) };
+  return { ...row, ...reader.check(row.corrected ?? writeJson(givenValue(row))) };
 }

@@ -2,6 +2,7 @@
 
 import { BadRows, type Ledger, type LoadOptions, type LoadReport } from "minidlt/browser";
 
+import { withComputed } from "../../formats/computed.js";
 import { asError } from "../../ui/load.js";
 import { Observable } from "../../ui/observable.js";
 import { type Sheet, type Verdict, recordsOf } from "./sheet.js";
@@ -10,8 +11,8 @@ import { UnloadGuard } from "./unload-guard.js";
 const OVERTAKEN = "Some records changed after you reviewed them, and were not amended";
 
 function errorOf({ faults }: BadRows): Error {
-  const shortfall = faults.find(({ kind }) => kind === "shortfall");
-  return new Error(shortfall ? `${shortfall.name}: ${shortfall.detail}` : OVERTAKEN);
+  const fault = faults.find(({ kind }) => kind === "shortfall" || kind === "record-does-not-fit");
+  return new Error(fault ? `${fault.name}: ${fault.detail}` : OVERTAKEN);
 }
 
 export class Load extends Observable {
@@ -38,10 +39,11 @@ export class Load extends Observable {
     guard.ask(true);
     const isMatched = this.sheet.type.keyed?.states?.steps.some(({ match }) => match);
     // The client compares again. Only what the person saw may be signed, so a row amends only the revision that was shown.
-    const rows = this.agreed.map(({ row, current, edit, matching, signs }) => {
+    const rows = this.agreed.map((verdict) => {
+      const { row, current, edit, matching, signs } = verdict;
       // A revision would turn matching off. A whole content pins the terms instead.
       const pin = !matching && !(signs && isMatched) && { _revision: current?.revision, _owner: current?.owner };
-      return { ...((isMatched ? edit?.content : row.value) as object), ...pin };
+      return { ...((isMatched ? edit?.content : withComputed(row.value, verdict)) as object), ...pin };
     });
     const onProgress = (report: LoadReport) => {
       this.report = report;

@@ -44,6 +44,8 @@ export interface CheckResult {
   readonly value: unknown;
   /** The cells that do not fit their columns, each with its text. The record lacks them. */
   readonly cells?: readonly (readonly [column: string, text: string, reason?: string])[];
+  /** The fields that were filled in. */
+  readonly computed?: readonly string[];
   /** Why it cannot be submitted. */
   readonly fault: string | null;
   /** The same as data. */

@@ -2,7 +2,7 @@
 
 import { writeJson } from "minidlt/browser";
 
-import { childOf, isObject, readJson, textOf } from "../../formats/json.js";
+import { childOf, isObject, omitted, readJson, textOf } from "../../formats/json.js";
 import type { RecordField } from "../../formats/record-fields.js";
 import { type Input, type Kind, recordOf, typed } from "./input.js";
 import type { Column, ReadRecord, Reader } from "./reader.js";
@@ -44,6 +44,11 @@ export function isChanged({ corrected, retyped, isLeftOut }: InputRow): boolean 
   return corrected !== undefined || retyped !== undefined || isLeftOut === true;
 }
 
+/** Without the fields that were computed, so that they follow a correction. */
+export function givenValue({ value, computed }: InputRow): unknown {
+  return computed && isObject(value) ? omitted(value, computed) : value;
+}
+
 /** The record as JSON that a person wrote. */
 export function rewritten(reader: Reader, row: InputRow, text: string): InputRow {
   return { ...row, cells: [], ...reader.check(text), corrected: text };
@@ -63,7 +68,7 @@ export function withCells(
   });
   const refused = edits.filter(({ wrong }) => wrong).map(({ name, text }) => [name, text] as const);
   const cells = [...(row.cells ?? []).filter(([name]) => !retyped.has(name)), ...refused];
-  const checked = reader.check(patched(row.value, edits) ?? "{}");
+  const checked = reader.check(patched(givenValue(row), edits) ?? "{}");
   const [first] = cells;
   // What cannot be a record has no value. The cells that were read must not be lost with it.
   const value = checked.value === undefined ? row.value : checked.value;

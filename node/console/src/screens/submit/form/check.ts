@@ -8,7 +8,7 @@ import { fieldErrorOf, isFailedCheck } from "../field-errors.js";
 import { Reader, type Rules } from "../reader.js";
 import { explainerOf } from "../violations.js";
 import type { Shape } from "./shape.js";
-import { type FieldFaults, type FormValue, jsonOf } from "./value.js";
+import { type FieldFaults, type FormValue, jsonOf, withoutComputed } from "./value.js";
 
 /** The form shows each of these at its field. */
 export class BadFields extends Error {
@@ -23,11 +23,16 @@ export function badFieldsOf({ errors = [], detail }: api.Refusal): BadFields {
 
 /** Returns the record. `before` is the content that it amends. Throws `BadFields`. */
 export async function recordIn(shape: Shape, written: FormValue, rules: Rules, before?: unknown): Promise<unknown> {
-  const { json, faults } = jsonOf(shape, written);
+  const { json, faults } = jsonOf(shape, withoutComputed(shape, written));
   const reader = await Reader.load();
   reader.want(rules);
   const checked = reader.check(json, before);
   if (checked.fault === null && faults.size === 0) return checked.value;
+  // A node computes the fields of a keyed record, and checks it then.
+  if (rules.keyed && checked.value && shape.is === "group" && shape.fields.some(({ isComputed }) => isComputed)) {
+    if (faults.size > 0) throw new BadFields(faults);
+    return checked.value;
+  }
   // A check would report the fields that could not be read as missing.
   if (faults.size > 0 && checked.errors?.some(isFailedCheck)) throw new BadFields(faults);
   const all = (await explainerOf(rules.schema))(checked);

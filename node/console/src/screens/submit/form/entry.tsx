@@ -159,8 +159,8 @@ function Part({ field, at, children }: { readonly field: Field; readonly at: str
   );
 }
 
-function labelOf({ title, shape, isRequired, isLocked }: Field): string {
-  const note = isLocked ? " (fixed)" : isRequired ? "" : " (optional)";
+function labelOf({ title, shape, isRequired, isLocked, isComputed }: Field): string {
+  const note = isLocked ? " (fixed)" : isComputed ? " (computed)" : isRequired ? "" : " (optional)";
   return `${visible(title)}${shape.is === "json" ? ", as JSON" : ""}${note}`;
 }
 

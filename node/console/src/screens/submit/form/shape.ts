@@ -2,6 +2,7 @@
 
 import type { Fields, api } from "minidlt/browser";
 
+import { computedFieldsOf } from "../../../formats/computed.js";
 import { isObject } from "../../../formats/json.js";
 import { stepsOf } from "../../../formats/pointer.js";
 import { type RecordField, keywordsOf, recordFields } from "../../../formats/record-fields.js";
@@ -39,6 +40,7 @@ export interface Field {
   readonly isRequired: boolean;
   /** Whether the amendment cannot change it. */
   readonly isLocked?: boolean;
+  readonly isComputed?: boolean;
   /** What a new record most likely has. */
   readonly usual?: unknown;
   readonly shape: Shape;
@@ -52,13 +54,14 @@ export interface Setting {
   readonly amended?: Fields | undefined;
 }
 
-type Definition = Pick<api.RecordType, "schema" | "keyed" | "policy">;
+type Definition = Pick<api.RecordType, "schema" | "keyed" | "policy" | "checks">;
 
 export function shapeOf(type: Definition, { organisations, owner, amended }: Setting): Shape {
   const { key = [], fixed = [], moves = [], states } = type.keyed ?? {};
   // An account may be a sub-account, which no list of organisations has.
   const accounts = moves.flatMap(({ from, to }) => [from, to]).map((pointer) => pointer?.slice(1).replaceAll("/", "."));
   const parties = [...partiesOf(type), ...holderFieldsOf(type).filter((path) => !accounts.includes(path))];
+  const computed = computedFieldsOf(type);
   const ofOne = (field: RecordField, keywords: Readonly<Record<string, unknown>>): Shape => {
     const { path, kind, choices, reference, fields, isKey } = field;
     const { format } = keywords;
@@ -90,6 +93,7 @@ export function shapeOf(type: Definition, { organisations, owner, amended }: Set
       isLocked: amended !== undefined && [...key, ...fixed].includes(path),
       usual: only ?? keywords.default ?? (pathOf(type.policy?.organisation_in) === path ? owner : undefined),
       shape: { ...shape, ...(takesNull(keywords) && { orNull: true }) },
+      ...(computed.includes(path) && { isComputed: true, isRequired: false, usual: undefined }),
     };
   };
   const fields = recordFields(type);

@@ -81,6 +81,17 @@ export function jsonOf(shape: Shape, written: FormValue): { readonly json: strin
   return { json: read(shape, written, true, "") ?? "null", faults };
 }
 
+/** Empties the computed fields that the person has not touched, so that they follow their inputs. */
+export function withoutComputed(shape: Shape, written: FormValue): FormValue {
+  if (shape.is !== "group") return written;
+  const members = membersOf(written);
+  const untouched = shape.fields.filter(
+    ({ name, shape, isComputed }) =>
+      isComputed && isSame(memberOf(members, name), writtenOf(shape, memberOf(members[ORIGINAL], name))),
+  );
+  return { ...members, ...Object.fromEntries(untouched.map(({ name }) => [name, ""])) };
+}
+
 /** Whether a group has, at any depth, members for which the form has no input. */
 function hidesMembers(written: FormValue | undefined): boolean {
   const members = membersOf(written);

@@ -11,6 +11,7 @@ mod cost;
 mod evaluator;
 mod explanation;
 mod failure;
+mod formula;
 mod functions;
 mod lexer;
 mod parser;
@@ -28,6 +29,7 @@ pub use self::{
     cost::size,
     evaluator::{Input, Record, Referenced},
     failure::{CompileError, Failure, FailureKind, Operand},
+    formula::{FormulaError, FormulaInputs},
     parser::{MAX_RULE_BYTES, PatternCompiler},
     shape::{PYDANTIC_DECIMAL, Shape},
     syntax::Pattern,
@@ -85,4 +87,16 @@ impl Rule {
         let (result, stable) = evaluator::evaluate(&self.root, input, fuel);
         Outcome { result: result.map_err(|cause| explanation::explain(&self.source, input, &cause).into()), stable }
     }
+
+    /// The value that `self.FIELD == FORMULA` asks for, as the schema writes that field. The rule may also be
+    /// `CONDITION ? self.FIELD == FORMULA : …`, which asks for none unless the condition holds.
+    pub fn solve(&self, field: &str, input: &Input, fuel: &mut u64) -> Result<Option<serde_json::Value>, FormulaError> {
+        formula::solve(&self.source, &self.root, field, input, fuel)
+    }
+}
+
+/// Whether a rule calls `addMonths`, which earlier releases do not know.
+pub fn adds_months(source: &str) -> bool {
+    source.contains("addMonths")
+        && parser::parse_without_patterns(source).is_ok_and(|root| root.calls(functions::Function::AddMonths))
 }

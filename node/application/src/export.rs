@@ -6,7 +6,7 @@ use minidlt_config::computed;
 use minidlt_protocol::{
     governance::{SetBook, SetRecordType},
     limits::MAX_VALIDATORS,
-    registry::{Agreement, Control, MemberStatus, Move, Registry, default_policy, policies},
+    registry::{Control, MemberStatus, Move, Registry, default_policy, policies},
     types::Name,
 };
 use serde::Serialize;
@@ -44,7 +44,7 @@ pub fn files(network: &Name, registry: &Registry) -> Result<Files> {
     }
     for (name, entry) in &registry.policies {
         let is_default = policies::ALL.contains(&name.as_str()) && entry.policy == default_policy();
-        if !is_default && Agreement::of_policy(name).is_none() {
+        if !is_default && policies::IN_USE.contains(&name.as_str()) {
             manifest.entry("policies".into()).or_insert(Value::Null)[name.as_str()] = to_value(&entry.policy)?;
         }
     }

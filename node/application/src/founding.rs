@@ -4,7 +4,11 @@ use std::error::Error;
 
 use minidlt_config::network::{self, DEFAULT_BASE_PORT};
 use minidlt_networks::layout::assemble;
-use minidlt_protocol::{registry::Organisation, types::Timestamp};
+use minidlt_protocol::{
+    registry::{Organisation, Registry},
+    types::{RulesVersion, Timestamp},
+    vote::ConsensusMode,
+};
 use minidlt_sandbox::{Keyring, Network};
 
 use crate::{folder::Application, mistake::Mistakes};
@@ -17,14 +21,20 @@ impl Application {
     }
 
     pub(crate) fn members(&self, mistakes: &mut Mistakes) -> Option<network::Network> {
-        let source = &self.network.source;
+        // A member that could not be read would be reported again, as missing.
+        let source = self.network.is_whole.then_some(&self.network.source)?;
         let members = self.network.value.clone().members(&source.path, DEFAULT_BASE_PORT);
         members.inspect_err(|error| mistakes.add(source.mistake_of(error))).ok()
     }
 
     /// Its members, with the validated definitions of this or another folder.
     pub(crate) fn layout_with(&self, definitions: &Self, mistakes: &mut Mistakes) -> Option<network::Network> {
-        let mut layout = self.members(mistakes)?;
+        let Some(mut layout) = self.members(mistakes) else {
+            let mut without_members = Registry::new(ConsensusMode::Bft, []);
+            without_members.rules = RulesVersion::LATEST;
+            definitions.plan(&without_members, mistakes);
+            return None;
+        };
         layout.policies.clear();
         let empty = self.found_as(&layout, Timestamp::default(), mistakes)?;
         definitions.plan(&empty.chain.registry, mistakes);

@@ -25,6 +25,14 @@ pub struct Document<T> {
     pub is_whole: bool,
 }
 
+impl<T> Document<T> {
+    /// A mistake at a place such as `checks.2`. Without its wrong items, a list has other positions.
+    pub fn mistake_in_item(&self, place: &str, cause: impl ToString) -> Mistake {
+        let whole_part = place.split('.').next().filter(|_| !self.is_whole);
+        self.source.mistake(whole_part.unwrap_or(place), cause)
+    }
+}
+
 type Parser<T> = fn(&Path, &str) -> Result<T, ConfigError>;
 
 impl Source {

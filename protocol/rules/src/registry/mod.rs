@@ -100,6 +100,8 @@ pub mod policies {
     pub const PURGE: &str = "private.purge";
     /// For admitting hosted members without a vote. Without it, [`ORGANISATIONS`] applies.
     pub const HOSTED_MEMBERS: &str = "hosted-members";
+    /// All that have an effect, apart from agreements on rules.
+    pub const IN_USE: [&str; 5] = [ORDERERS, ORGANISATIONS, POLICIES, PURGE, HOSTED_MEMBERS];
 
     /// Whether the network asks for a policy with this name. Members may store others.
     pub fn is_used(name: &str) -> bool {

@@ -12,6 +12,10 @@ mod cash;
 #[path = "common/clearing.rs"]
 mod clearing;
 mod common;
+#[path = "vectors/definitions.rs"]
+mod definitions;
+#[path = "vectors/files.rs"]
+mod files;
 #[path = "vectors/libraries.rs"]
 mod libraries;
 

@@ -69,6 +69,15 @@ def patterns(description: str) -> str:
     return formatted(f'"""How a pattern begins that declares a decimal."""\n\nPYDANTIC_DECIMAL = {start!r}\n')
 
 
+def signed_members(description: str) -> str:
+    """Return `signed_members.py`."""
+    code = '"""The members of operations that are not signed as JSON shows them: `NAME` or `PARENT.NAME`."""\n\n'
+    for name, table in json.loads(description)["x-signed-form"].items():
+        literal = repr(table) if isinstance(table, dict) else f"frozenset({table!r})"
+        code += f"{name.upper()} = {literal}\n"
+    return formatted(code)
+
+
 def synchronous(code: str) -> str:
     """Return the same code for programs without asyncio."""
     for word, other in WORDS:
@@ -82,6 +91,7 @@ def files() -> Iterator[tuple[str, str, str]]:
     yield "api.py", DESCRIPTION, types(description)
     yield "refusals.py", DESCRIPTION, refusals(description)
     yield "patterns.py", DESCRIPTION, patterns(description)
+    yield "signed_members.py", DESCRIPTION, signed_members(description)
     for path in sorted(PACKAGE.glob("_async/*.py")):
         # It is written by hand for each.
         if path.name != "io.py":

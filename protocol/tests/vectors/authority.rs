@@ -59,10 +59,5 @@ fn add(vectors: &mut Vectors) {
 fn formats_of_authorities_equal_the_pinned_vectors() {
     let mut vectors = Vectors::default();
     add(&mut vectors);
-    let made = serde_json::to_string_pretty(&vectors.0).expect("strings encode") + "\n";
-    let path = std::env::var("CARGO_MANIFEST_DIR").expect("tests are run by cargo") + "/tests/vectors/authority.json";
-    if std::env::var_os("MINIDLT_APPROVE_VECTORS").is_some_and(|value| value == "1") {
-        std::fs::write(&path, &made).expect("the vectors can be written");
-    }
-    assert_eq!(made, std::fs::read_to_string(path).expect("the vectors can be read"), "a format has changed");
+    vectors.assert_pinned("authority");
 }

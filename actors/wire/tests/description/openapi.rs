@@ -5,7 +5,11 @@ use std::collections::BTreeMap;
 use schemars::SchemaGenerator;
 use serde_json::{Value, json};
 
-use super::schemas::{self, alternatives, never_null, plain};
+use super::{
+    samples,
+    schemas::{self, alternatives, never_null, plain},
+    signed_form,
+};
 use minidlt_wire::{
     BlockIds, ContractEvents, Endpoint, JSON, PROBLEM_JSON, Payload, Problem, ProblemKind, ProposalsNotice,
     RecordEvents, SchemaOf, endpoints,
@@ -38,6 +42,7 @@ pub fn document() -> Value {
         let (name, status, title) = (kind.name(), kind.status(), kind.title());
         json!({ "kind": name, "status": status, "title": title, "meaning": kind.meaning(), "advice": kind.advice() })
     });
+    let schemas = schemas::named(generator);
     let document = json!({
         "openapi": "3.1.0",
         "info": {
@@ -65,10 +70,11 @@ pub fn document() -> Value {
                 "Problem": refusal("Refused; the problem says why.", &[]),
                 "Busy": refusal("The node, or the caller's share of it, is busy.", &[ProblemKind::TooManyRequests]),
             },
-            "schemas": schemas::named(generator),
+            "schemas": schemas,
         },
         "x-decimal-pattern": minidlt_protocol::values::PYDANTIC_DECIMAL,
         "x-problems": problems.collect::<Vec<_>>(),
+        "x-signed-form": signed_form::tables(&samples::operations(&schemas)),
     });
     serde_json::from_str(&document.to_string().replace("PolicyEntryAtHeight", "PolicyAtHeight")).unwrap()
 }

@@ -42,7 +42,18 @@ function patterns() {
   return `/** How a pattern begins that declares a decimal. */\nexport const PYDANTIC_DECIMAL = ${start};\n`;
 }
 
+function signedMembers() {
+  const tables = Object.entries(JSON.parse(readFileSync(description, "utf8"))["x-signed-form"]);
+  return [
+    "// The members of operations that are not signed as JSON shows them: `NAME` or `PARENT.NAME`.\n",
+    ...tables.map(
+      ([name, table]) => `export const ${name.toUpperCase()} = ${JSON.stringify(table, null, 2)} as const;\n`,
+    ),
+  ].join("\n");
+}
+
 const files = {
+  "src/encoding/signed-members.ts": signedMembers(),
   "src/api.ts": api(),
   "src/refusals.ts": refusals(),
   "../../console/src/formats/patterns.ts": patterns(),

@@ -1,4 +1,7 @@
-"""Operations, from the form in which the API shows them to the form that is signed."""
+"""Operations, from the form in which the API shows them to the form that is signed.
+
+Which member needs what is in `signed_members`, which is generated from the node's own definitions.
+"""
 
 from __future__ import annotations
 
@@ -8,38 +11,54 @@ from typing import Any
 
 from .encoding import content
 from .lists import check_records
+from .signed_members import ENCODINGS, NULLABLE, OMITTED_IF_EMPTY, OMITTED_IF_FALSE, OMITTED_IF_NULL
 from .user import Identity
 from .values import elements, fields, plain, text
 
 
 def signed_form(value: Any, path: str = "", depth: int = 0) -> Any:
     """Return what is signed of an operation: hashes and keys as bytes, members as maps, without what is `None`."""
+    return _structure(value, "", path, depth)
+
+
+def _structure(value: Any, parent: str, path: str, depth: int) -> Any:
     if isinstance(value, Mapping):
+        members = _with_tally(value) if parent in {"set_record_type", "record_types"} else value
         return {
-            name: _member(name, member, place, depth + 1)
-            for name, member, place in fields(value, path, depth)
-            # The API shows a type without indexes with an empty list, which is never signed.
-            if (member is not None or name in _NULLABLE) and not (name in _OPTIONAL_LISTS and member in ([], ()))
-            if not (name in _FLAGS and member is False)
+            name: _member(member, parent, name, place, depth + 1)
+            for name, member, place in fields(members, path, depth)
+            if not _is_omitted(member, parent, name)
         }
     if isinstance(value, list | tuple):
-        return [signed_form(one, place, depth + 1) for one, place in elements(value, path, depth)]
+        return [_structure(one, parent, place, depth + 1) for one, place in elements(value, path, depth)]
     return bytes(value) if isinstance(value, bytes | bytearray) else plain(value, path or "the operation")
 
 
-def _member(name: str, value: Any, path: str, depth: int) -> Any:
-    if name == "set_record_type" and isinstance(value, Mapping):
-        # The API shows since when a type has a tally. Signed is only `true`.
-        tally = value.get("tally", value.get("tally_since") is not None)
-        value = {**value, "tally_since": None, "tally": None if tally is False else tally}
+def _with_tally(definition: Mapping[str, Any]) -> dict[str, Any]:
+    """Turn the time since which the API shows a tally into the flag that is signed."""
+    tally = definition.get("tally", definition.get("tally_since") is not None)
+    return {**definition, "tally_since": None, "tally": tally}
+
+
+def _is_omitted(value: Any, parent: str, name: str) -> bool:
+    names = {name, f"{parent}.{name}"}
+    if value is None:
+        # In a move, a `from` or `to` of None stays, and is refused: without it, the move would issue or consume.
+        return bool(names & OMITTED_IF_NULL) if parent == "moves" else not names & NULLABLE
+    if isinstance(value, list | tuple) and not value:
+        return bool(names & OMITTED_IF_EMPTY)
+    return value is False and bool(names & OMITTED_IF_FALSE)
+
+
+def _member(value: Any, parent: str, name: str, path: str, depth: int) -> Any:
     # Everybody sees an edit.
     if name in {"revise", "edits"} and isinstance(value, list | tuple) and any("holders" in one for one in value):
         raise ValueError(f"{path}: the record is private: use revise or draft_edits of a Ledger")
-    if name in _READERS:
-        return _READERS[name](value, path)
-    if name in _BYTES and isinstance(value, str):
-        return _BYTES[name](value)
-    return signed_form(value, path, depth)
+    # A text stays, and is refused: each of its digits would be a serial number.
+    if name == "serials" and not isinstance(value, str):
+        value = sorted(value)
+    encoding = ENCODINGS.get(f"{parent}.{name}") or ENCODINGS.get(name)
+    return _ENCODERS[encoding](value, path) if encoding else _structure(value, name, path, depth)
 
 
 def _contents(records: Any, path: str) -> list[bytes]:
@@ -53,56 +72,23 @@ def _identity(value: Any, path: str) -> dict[str, str]:
     return Identity.parse(text(value, path) if isinstance(value, str) else str(value))._asdict()
 
 
-def _gateways(value: Any, path: str) -> list[dict[str, str]]:
+def _identities(value: Any, path: str) -> list[dict[str, str]]:
     return sorted((_identity(one, path) for one in value), key=lambda one: (one["name"], one["organisation"]))
 
 
-def _decision(value: Any, _path: str) -> dict[str, Any]:
-    hashes = {name: [*map(bytes.fromhex, value[name])] for name in ("transactions", "refused")}
-    # Unlike those of a record, an extract's `readers` are signed even if there are none.
-    extracts = [one | {name: bytes.fromhex(one[name]) for name in ("root", "balances")} for one in value["extracts"]]
-    return {**value, **hashes, "follows": bytes.fromhex(value["follows"]), "extracts": extracts}
+def _hex(value: Any, path: str) -> Any:
+    return bytes.fromhex(value) if isinstance(value, str) else signed_form(value, path)
 
 
-def _move(move: Mapping[str, Any]) -> dict[str, Any]:
-    # A `from` or `to` of None stays, and is refused: without it, the move would issue or consume.
-    stated = {
-        name: value
-        for name, value in move.items()
-        if not (name in _MOVE_OPTIONS and value is None) and not (name in _FLAGS and value is False)
-    }
-    return {**stated, "amount": str(move.get("amount", ""))}
-
-
-# Signed only if true.
-_FLAGS = {"always", "dated", "forced", "signed"}
-_MOVE_OPTIONS = {"control", "date", "forced", "signed", "when"}
-# In evidence, these tell something also when they are null.
-_NULLABLE = {"block", "polka_round"}
-_OPTIONAL_LISTS = {"checks", "indexes", "moves", "pending", "posted", "readers", "serials"}
-
-# How members are encoded that JSON shows in another form.
-_READERS: dict[str, Callable[[Any, str], Any]] = {
-    "arguments": content,
-    "before": content,
-    # Its `before` is not a record's content.
-    "consent": lambda sides, path: {
-        side: signed_form(one, place) for side, one, place in fields(sides, path, 0) if one is not None
-    },
+_ENCODERS: dict[str, Callable[[Any, str], Any]] = {
+    "base64": lambda value, path: b64decode(value) if isinstance(value, str) else signed_form(value, path),
     "content": content,
-    "contents": _contents,
-    "decide": _decision,
-    "moves": lambda moves, path: plain([*map(_move, moves)], path),
-    # Its members are fields of records, whatever they are called.
-    "references": plain,
-    "schema": content,
-    # A text stays, and is refused: each of its digits would be a serial number.
-    "serials": lambda given, path: plain(given if isinstance(given, str) else sorted(given), path),
-    "gateways": _gateways,
-    **dict.fromkeys(("member", "node", "proposer", "user", "voter"), _identity),
-}
-_BYTES: dict[str, Callable[[str], bytes]] = {
-    "module": b64decode,
-    **dict.fromkeys(("admin_key", "network", "next_recovery_key", "recovery_key"), bytes.fromhex),
-    **dict.fromkeys(("block", "proposal", "public_key", "record", "root", "sha256", "signature", "tag"), bytes.fromhex),
+    "content[]": _contents,
+    "decimal": lambda value, _path: str(value),
+    "hex": _hex,
+    "hex[]": lambda values, path: [_hex(value, path) for value in values],
+    "identity": _identity,
+    "identity[]": _identities,
+    # Users choose its keys, so they mean nothing here.
+    "map": plain,
 }

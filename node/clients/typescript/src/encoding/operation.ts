@@ -1,9 +1,13 @@
-/** Operations, from the form in which the API shows them to the form that is signed. */
+/**
+ * Operations, from the form in which the API shows them to the form that is signed. Which member needs what is in
+ * `signed-members.ts`, which is generated from the node's own definitions.
+ */
 
 import type * as api from "../api.js";
 import { fromBase64, fromHex } from "./bytes.js";
 import { type Structure, encodeJson, encodeJsonAt } from "./cbor.js";
 import { type Identity, parseIdentity } from "./identity.js";
+import { ENCODINGS, OMITTED_IF_EMPTY, OMITTED_IF_FALSE, OMITTED_IF_NULL } from "./signed-members.js";
 import { checkDepth, isBytes, membersOf, scalarOf, unicodeOf } from "./values.js";
 
 /** An operation as one may write it: identities also as `name@organisation`, and bytes as such. */
@@ -38,90 +42,66 @@ const listOf =
     return Array.from(value, (item, at) => read(item, `${path}[${at}]`, depth + 1));
   };
 
-/** The members of this object are fields of records, whatever they are called. */
-const namesOf: Reader = (value, path, depth) => {
-  const members = membersOf(value)?.map(([field, name]) => [unicodeOf(field, path), scalarOf(name, path)] as const);
+/** Users choose the keys of this object, so they mean nothing here. */
+const map: Reader = (value, path, depth) => {
+  const members = membersOf(value)?.map(
+    ([key, member]) => [unicodeOf(key, path), structure(member, path, depth + 1)] as const,
+  );
   return members ? Object.fromEntries(members) : structure(value, path, depth);
 };
 
+const ENCODERS = {
+  base64: bytes(fromBase64),
+  // A lone content is the root of the paths in its errors; among edits, they must tell which one.
+  content: (value, path) => encodeJsonAt(value, path.includes("[") ? path : ""),
+  "content[]": listOf(encodeJson),
+  decimal: (value, path) => (typeof value === "number" ? String(value) : scalarOf(value, path)),
+  hex,
+  "hex[]": listOf(hex),
+  identity,
+  "identity[]": listOf(identity),
+  map,
+} satisfies Record<string, Reader>;
+
+const READERS = new Map<string, Reader>(
+  Object.entries(ENCODINGS).map(([name, encoding]) => [name, ENCODERS[encoding]]),
+);
+
+function isOmitted(value: unknown, parent: string, name: string): boolean {
+  const isIn = (names: readonly string[]) => names.includes(name) || names.includes(`${parent}.${name}`);
+  if (Array.isArray(value)) return value.length === 0 && isIn(OMITTED_IF_EMPTY);
+  return (value === null && isIn(OMITTED_IF_NULL)) || (value === false && isIn(OMITTED_IF_FALSE));
+}
+
+/** Reads the value of the member `parent`, which has no encoding of its own. */
+const within =
+  (parent: string): Reader =>
+  (value, path, depth) => {
+    checkDepth(depth, path);
+    if (isBytes(value)) return value;
+    if (Array.isArray(value))
+      return listOf(within(parent))(parent === "serials" ? value.toSorted() : value, path, depth);
+    const members = membersOf(value)
+      ?.filter(([name, member]) => !isOmitted(member, parent, name))
+      .map(([name, member]): [string, Structure] => [
+        unicodeOf(name, path),
+        readerOf(parent, name)(member, path ? `${path}.${name}` : name, depth + 1),
+      ]);
+    return members ? Object.fromEntries(members) : scalarOf(value, path);
+  };
+
 /** Everybody sees an edit. */
 const publicEdit: Reader = (value, path, depth) => {
-  if (!(value as { holders?: unknown } | null)?.holders) return structure(value, path, depth);
+  if (!(value as { holders?: unknown } | null)?.holders) return within("edits")(value, path, depth);
   throw new TypeError(`${path}: the record is private: use revise or draftEdits of a Ledger`);
 };
 
-/** Reads an object by these readers alone, and leaves nothing out. */
-const objectOf =
-  (readers: Readonly<Record<string, Reader>>): Reader =>
-  (value, path, depth) => {
-    const members = membersOf(value)?.map(([name, member]): [string, Structure] => {
-      const read = (Object.hasOwn(readers, name) && readers[name]) || structure;
-      return [unicodeOf(name, path), read(member, `${path}.${name}`, depth + 1)];
-    });
-    return members ? Object.fromEntries(members) : structure(value, path, depth);
-  };
-
-/** Members that the API shows as `null`, `[]` or `false`, and that are signed only with a value. */
-const OPTIONAL = new Set(["before", "checks", "content", "indexes", "keyed", "match", "private", "tally"]);
-const BOOK_OPTIONS = new Set(["authority", "control", "date", "dated", "forced", "signed", "when"]);
-const FLAGS = new Set(["always", "dated", "forced", "signed", "tally"]);
-const OPTIONAL_LISTS = new Set(["checks", "indexes", "moves", "pending", "posted", "readers", "serials"]);
-const isLeftOut = ([name, member]: [string, unknown]) =>
-  ((OPTIONAL.has(name) || BOOK_OPTIONS.has(name)) && member === null) ||
-  (OPTIONAL_LISTS.has(name) && Array.isArray(member) && member.length === 0) ||
-  (FLAGS.has(name) && member === false);
-
-/** How members are encoded that JSON shows in another form. */
-const READERS: Readonly<Record<string, Reader>> = {
-  amount: (value, path) => (typeof value === "number" ? String(value) : scalarOf(value, path)),
-  arguments: encodeJson,
-  before: encodeJsonAt,
-  // Its `before` is not a record's content.
-  consent: objectOf({}),
-  content: encodeJsonAt,
-  contents: listOf(encodeJson),
-  decide: objectOf({
-    follows: hex,
-    transactions: listOf(hex),
-    refused: listOf(hex),
-    extracts: listOf(objectOf({ root: hex, balances: hex })),
-  }),
-  references: namesOf,
-  revise: listOf(publicEdit),
-  edits: listOf(publicEdit),
-  schema: encodeJson,
-  serials: (value, path, depth) => structure(Array.isArray(value) ? value.toSorted() : value, path, depth),
-  module: bytes(fromBase64),
-  admin_key: hex,
-  block: hex,
-  network: hex,
-  next_recovery_key: hex,
-  recovery_key: hex,
-  proposal: hex,
-  public_key: hex,
-  record: hex,
-  root: hex,
-  sha256: hex,
-  signature: hex,
-  tag: hex,
-  gateways: listOf(identity),
-  member: identity,
-  node: identity,
-  proposer: identity,
-  user: identity,
-  voter: identity,
-};
+function readerOf(parent: string, name: string): Reader {
+  if (name === "revise" || name === "edits") return listOf(publicEdit);
+  return READERS.get(`${parent}.${name}`) ?? READERS.get(name) ?? within(name);
+}
 
 /** Returns what is signed of an operation. */
 export function structure(value: unknown, path = "", depth = 1): Structure {
-  checkDepth(depth, path);
-  if (isBytes(value)) return value;
-  if (Array.isArray(value)) return listOf(structure)(value, path, depth);
-  const members = membersOf(value)
-    ?.filter((one) => !isLeftOut(one))
-    .map(([name, member]): [string, Structure] => {
-      const read = (Object.hasOwn(READERS, name) && READERS[name]) || structure;
-      return [unicodeOf(name, path), read(member, path ? `${path}.${name}` : name, depth + 1)];
-    });
-  return members ? Object.fromEntries(members) : scalarOf(value, path);
+  return within("")(value, path, depth);
 }

@@ -143,6 +143,24 @@ pub struct ListedRecordType {
     pub revision: u64,
 }
 
+impl ListedRecordType {
+    pub fn of(name: Name, found: RecordType) -> Self {
+        let RecordType {
+            policy,
+            keyed,
+            indexes,
+            checks,
+            tally_since,
+            standing,
+            revision,
+            schema: _,
+            terms: _,
+            compiled: _,
+        } = found;
+        Self { name, policy, keyed, indexes, checks, tally_since, standing, revision }
+    }
+}
+
 // Programs build `RecordTypes` and `ListedRecordType`, so those cannot get a field.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[schemars(rename = "RecordTypes")]

@@ -2,7 +2,6 @@
 
 use minidlt_config::TypeFile;
 use minidlt_protocol::{
-    genesis::TypeDefinition,
     governance::{SetBook, SetDefinitions, SetPolicy, SetRecordType},
     registry::{Book, Registry},
     transaction::Content,
@@ -36,9 +35,7 @@ fn change_of_book(name: &Name, book: &Book, registry: &Registry) -> Option<SetBo
 }
 
 fn change_of_type(name: &Name, file: &TypeFile, registry: &Registry) -> Option<SetRecordType> {
-    let TypeDefinition { schema, policy, keyed, indexes, tally, checks } = file.under(registry.rules);
-    let mut wanted =
-        SetRecordType { policy, keyed, indexes, tally, checks, ..SetRecordType::new(name.clone(), schema) };
+    let mut wanted = file.under(registry.rules).into_change(name.clone());
     let Some(current) = as_written(name, registry) else { return Some(wanted) };
     wanted.revision = current.revision;
     wanted.standing = current.standing;

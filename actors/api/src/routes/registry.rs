@@ -57,18 +57,7 @@ fn named<'a, T: Clone + 'a>(entries: impl IntoIterator<Item = (&'a Name, &'a T)>
 
 pub async fn record_types(state: web::Data<State>) -> HttpResponse {
     let registry = state.api.members.registry();
-    let listed = registry.record_types.iter().map(
-        |(name, RecordType { policy, keyed, indexes, checks, tally_since, standing, revision, .. })| ListedRecordType {
-            name: name.clone(),
-            policy: policy.clone(),
-            keyed: keyed.clone(),
-            indexes: indexes.clone(),
-            checks: checks.clone(),
-            tally_since: *tally_since,
-            standing: *standing,
-            revision: *revision,
-        },
-    );
+    let listed = registry.record_types.iter().map(|(name, found)| ListedRecordType::of(name.clone(), found.clone()));
     HttpResponse::Ok().json(VersionedTypes::new(listed, &registry))
 }
 

@@ -4,8 +4,14 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{Genesis, GenesisError};
-use minidlt_core::{content::Content, limits::MAX_RECORD_TYPES, private::is_false, types::Timestamp};
+use minidlt_core::{
+    content::Content,
+    limits::MAX_RECORD_TYPES,
+    private::is_false,
+    types::{Name, Timestamp},
+};
 use minidlt_rules::{
+    governance::SetRecordType,
     keyed,
     registry::{Book, Check, KeyRules, MAX_BOOKS, Policy, Privacy, RecordType, Registry},
     schema::{Schema, SchemaError},
@@ -29,6 +35,12 @@ pub struct TypeDefinition {
 }
 
 impl TypeDefinition {
+    /// The change that creates it.
+    pub fn into_change(self, name: Name) -> SetRecordType {
+        let Self { schema, policy, keyed, indexes, tally, checks } = self;
+        SetRecordType { name, revision: None, schema, policy, standing: None, keyed, indexes, tally, checks }
+    }
+
     pub fn compile(&self) -> Result<RecordType, SchemaError> {
         let Self { schema, policy, keyed, indexes, tally, checks } = self.clone();
         let tally = tally || keyed.as_ref().is_some_and(KeyRules::has_readers);

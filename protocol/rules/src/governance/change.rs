@@ -321,7 +321,18 @@ impl SetRecordType {
 
     /// The change that would leave a type as it is.
     pub fn of(name: Name, found: RecordType) -> Self {
-        let RecordType { schema, policy, keyed, indexes, tally_since, standing, revision, checks, .. } = found;
+        let RecordType {
+            schema,
+            policy,
+            keyed,
+            indexes,
+            tally_since,
+            standing,
+            revision,
+            checks,
+            terms: _,
+            compiled: _,
+        } = found;
         let standing = Some(standing).filter(|standing| !standing.is_active());
         let (schema, tally) = (schema.content().clone(), tally_since.is_some());
         Self { name, revision: Some(revision), schema, policy, standing, keyed, indexes, tally, checks }
@@ -329,8 +340,14 @@ impl SetRecordType {
 
     /// The type without what the ledger adds to it, for checking records.
     pub fn compile(&self) -> Result<RecordType, SchemaError> {
-        let Self { schema, policy, keyed, indexes, checks, .. } = self.clone();
-        Ok(RecordType { policy, keyed, indexes, checks, ..RecordType::new(Schema::compile(&schema)?) })
+        Ok(self.to_type(Schema::compile(&self.schema)?))
+    }
+
+    /// The same with a schema that is compiled already. It names every field, so that a new one cannot be forgotten.
+    pub(crate) fn to_type(&self, schema: Schema) -> RecordType {
+        let Self { policy, keyed, indexes, checks, name: _, revision: _, schema: _, standing: _, tally: _ } =
+            self.clone();
+        RecordType { policy, keyed, indexes, checks, ..RecordType::new(schema) }
     }
 
     pub(crate) fn policies(&self) -> impl Iterator<Item = &Policy> {
@@ -420,6 +437,7 @@ impl SetBook {
     /// The book that it defines, without what the ledger adds.
     pub fn to_book(&self) -> Book {
         Book {
+            decimals: self.decimals,
             issue: self.issue.clone(),
             spend: self.spend,
             assets: self.assets.clone(),
@@ -428,7 +446,9 @@ impl SetBook {
             authority: self.authority.clone(),
             #[cfg(feature = "unstable-types")]
             dated: self.dated,
-            ..Book::new(self.decimals)
+            #[cfg(feature = "unstable-types")]
+            closed_through: None,
+            revision: 0,
         }
     }
 }

@@ -50,17 +50,15 @@ pub fn type_entry(set: &SetRecordType, registry: &Registry, created: Timestamp) 
         None if registry.rules >= RulesVersion::FOURTH => Schema::compile(&set.schema)?,
         None => Schema::compile_by(&set.schema, registry.rules)?,
     };
-    let (policy, standing) = (set.policy.clone(), set.standing.unwrap_or_default());
+    let standing = set.standing.unwrap_or_default();
     // The records of this block are not counted, and those of the next one may have the same time.
     let begins = before.map_or(Timestamp::from_millis(0), |_| created.plus_millis(1));
     let has_tally = set.tally || set.keyed.as_ref().is_some_and(KeyRules::has_readers);
     let tally_since = before.and_then(|before| before.tally_since).or(has_tally.then_some(begins));
-    let (mut keyed, indexes, checks) = (set.keyed.clone(), set.indexes.clone(), set.checks.clone());
-    if let Some(privacy) = keyed.as_mut().and_then(|rules| rules.private.as_mut()) {
+    let mut after = RecordType { tally_since, standing, revision, ..set.to_type(schema) };
+    if let Some(privacy) = after.keyed.as_mut().and_then(|rules| rules.private.as_mut()) {
         *privacy = before.map_or_else(|| privacy.as_written(), |before| privacy.replacing(before.privacy()));
     }
-    let mut after =
-        RecordType { policy, keyed, indexes, tally_since, standing, revision, checks, ..RecordType::new(schema) };
     let is_new_version = before.is_some_and(|before| registry.is_versioned(&set.name) && !after.has_terms_of(before));
     after.terms = match before {
         None => 0,

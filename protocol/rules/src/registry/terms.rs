@@ -32,10 +32,23 @@ const SUBSCHEMAS: [&str; 15] = [
 impl RecordType {
     /// Whether both judge every edit alike.
     pub fn has_terms_of(&self, other: &Self) -> bool {
-        self.policy == other.policy
-            && without_messages(&self.checks) == without_messages(&other.checks)
-            && self.keyed.as_ref().map(binding_rules) == other.keyed.as_ref().map(binding_rules)
-            && (self.schema == other.schema || self.binding_schema() == other.binding_schema())
+        // Every field is named, so that a new one must be put on either side.
+        let Self {
+            policy,
+            checks,
+            keyed,
+            schema,
+            indexes: _,
+            tally_since: _,
+            standing: _,
+            revision: _,
+            terms: _,
+            compiled: _,
+        } = self;
+        *policy == other.policy
+            && without_messages(checks) == without_messages(&other.checks)
+            && keyed.as_ref().map(binding_rules) == other.keyed.as_ref().map(binding_rules)
+            && (*schema == other.schema || self.binding_schema() == other.binding_schema())
     }
 
     fn binding_schema(&self) -> Value {

@@ -116,6 +116,41 @@ fn private_records_keep_their_version_until_they_are_upgraded() {
     change_the_type(Market::start(true));
 }
 
+#[test]
+fn author_and_signers_see_the_same_plan_until_it_is_overtaken() {
+    let market = Market::start(false);
+    market.load(BANK, "delivery", "id,kg A,1 B,9");
+    market.load(SHOP, "order", "id,amount A,10");
+    market.run(BANK, "app export shop", 0, &[]);
+    let delivery = json!({
+        "schema": {"properties": {"id": {}, "kg": {"type": "integer", "minimum": 5}, "deposit": {}}},
+        "key": ["id"],
+        "references": {"deposit": "deposit"},
+    });
+    market.write("shop/types/delivery.yaml", &delivery.to_string());
+    let issue = json!({"book": "cash", "asset": "EUR", "to": "Shop", "amount": "200"});
+    let deposit = json!({"schema": {"properties": {"id": {}}}, "key": ["id"], "moves": [issue]});
+    market.write("shop/types/deposit.yaml", &deposit.to_string());
+    let plan = [
+        "record-type/deposit:\n  move 1, amount: now 100; afterwards 200\n",
+        "  schema at /properties/kg/minimum: now nothing; afterwards 5\n",
+        "record type delivery: records that have 'deposit' already get its links only when they are amended",
+        "record type delivery: 1 of 2 open records that you can see would no longer fit",
+        "2 open records keep their version",
+        "record type order: this makes version 1, because its checks depend on delivery",
+    ];
+    market.run(BANK, "app apply shop --out plan.json", 0, &plan);
+    market.run(SHOP, "endorse plan.json", 0, &plan);
+    market.run(BANK, "app apply shop --propose", 0, &plan);
+    let listed = market.run(BANK, "proposals list", 0, &["record type delivery, record type deposit, to be set"]);
+    let show = format!("proposals show {}", &listed[..64]);
+    market.run(BANK, &show, 0, &plan);
+
+    market.run(BANK, "send plan.json", 0, &[]);
+    market.run(BANK, &show, 0, &["record-type/deposit was set by another change first"]);
+    market.run(SHOP, "record-type history deposit", 0, &["set_definitions"]);
+}
+
 fn change_the_type(mut market: Market) {
     market.load(SHOP, "order", "id,amount A,10 B,20 C,30");
     market.define("order", second_order());

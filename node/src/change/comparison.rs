@@ -1,72 +1,43 @@
 //! Compares what an operation sets with what is on the ledger, for those who are to sign it.
 
-use std::{
-    collections::BTreeSet,
-    io::{self, Write as _},
-};
+use std::io::{self, Write as _};
 
 use minidlt_client::{ClientError, NodeClient, api::record_types::record_type, counted};
 use minidlt_protocol::{
     contract::ContractChange,
     governance::Change,
-    registry::{Agreement, EntryKey, MemberStatus},
+    registry::{Agreement, EntryKey, MemberStatus, default_policy, policies},
     transaction::{Operation, readable},
     types::Name,
 };
-use openssl::{hash::MessageDigest, x509::X509};
 use serde_json::{Value, json};
 
-use crate::say::{self, one_line};
+use super::differences::{differences, items};
+use crate::say;
 
-/// What an operation can set of an entry.
-const PARTS: [&str; 32] = [
-    "standing",
-    "policy",
-    "key",
-    "common",
-    "amend",
-    "cancel",
-    "fixed",
-    "references",
-    "states",
-    "moves",
-    "decimals",
-    "issue",
-    "spend",
-    "assets",
-    "keeper",
-    "authority",
-    "dated",
-    "closed_through",
-    "checks",
-    "private",
-    "indexes",
-    "tally",
-    "invokers",
-    "schema",
-    "version",
-    "module",
-    "roles",
-    "gateways",
-    "address",
-    "public_key",
-    "ca",
-    "former_ca",
-];
-/// Most lines about one schema.
-const MAX_SCHEMA_LINES: usize = 100;
+/// What the ledger keeps of a type or book, whatever a change leaves out.
+const SET_BY_LEDGER: [&str; 4] = ["closed_through", "tally", "tally_since", "terms"];
 
-/// Prints what an operation changes of an entry that is there. Of other operations, it prints nothing.
+/// Prints what an operation changes of each entry, and all of a new definition. Of other operations, it prints nothing.
 pub async fn show(node: &NodeClient, operation: &Operation) -> io::Result<()> {
-    match compare(node, operation).await {
-        Ok(lines) => {
-            let mut out = say::out();
-            lines.iter().try_for_each(|line| writeln!(out, "{line}"))
+    for part in parts(operation) {
+        match compare(node, &part).await {
+            Ok(lines) => lines.iter().try_for_each(|line| writeln!(say::out(), "{line}"))?,
+            Err(error) => {
+                say::warn(format_args!("this is not compared with what is on the ledger: {error}"));
+                break;
+            }
         }
-        Err(error) => {
-            say::warn(format_args!("this is not compared with what is on the ledger: {error}"));
-            Ok(())
+    }
+    Ok(())
+}
+
+fn parts(operation: &Operation) -> Vec<Operation> {
+    match operation {
+        Operation::Change(change) if let Some(set) = change.definitions() => {
+            set.parts().map(|part| Operation::Change(part.into())).collect()
         }
+        _ => vec![operation.clone()],
     }
 }
 
@@ -74,9 +45,15 @@ async fn compare(node: &NodeClient, operation: &Operation) -> Result<Vec<String>
     let Some(key) = changed(operation) else { return Ok(Vec::new()) };
     let now = match &key {
         EntryKey::RecordType(name) => record_type(node, name).await?.map(|(_, value)| flat(value)),
+        EntryKey::Policy(name) if policies::ALL.contains(&name.as_str()) => {
+            node.raw_entry(&key).await?.or_else(|| Some(json!({"policy": default_policy()})))
+        }
         _ => node.raw_entry(&key).await?,
     };
-    let Some(now) = now else { return Ok(vec![format!("{key} is new")]) };
+    let Some(now) = now else {
+        let options = differences(&Value::Null, &set_by(operation, &Value::Null));
+        return Ok([vec![format!("{key} is new")], options].concat());
+    };
     if let Operation::Change(change) = operation
         && let Change::RemoveOrganisation(remove) = &**change
     {
@@ -90,9 +67,21 @@ async fn compare(node: &NodeClient, operation: &Operation) -> Result<Vec<String>
         let members = format!("  members: now {members}; afterwards all are revoked, for ever");
         return Ok([format!("{key}:"), members].into_iter().chain(hosted).collect());
     }
-    let mut lines = differences(&now, &set_by(operation, &now));
+    let then = set_by(operation, &now);
+    if is_definition(operation) && then["revision"] != now["revision"] {
+        return Ok(vec![format!(
+            "{key} was set by another change first, so this whole change is refused; make it anew"
+        )]);
+    }
+    let mut lines = differences(&now, &then);
     lines.insert(0, if lines.is_empty() { format!("{key} stays as it is") } else { format!("{key}:") });
     Ok(lines)
+}
+
+/// Whether it creates or replaces a whole entry.
+fn is_definition(operation: &Operation) -> bool {
+    let Operation::Change(change) = operation else { return false };
+    matches!(**change, Change::SetBook(_) | Change::SetRecordType(_) | Change::SetPolicy(_))
 }
 
 /// A record type with its rules for keys at the top, as a type file has them, and all checks in one list.
@@ -103,8 +92,8 @@ fn flat(mut record_type: Value) -> Value {
         parts.extend(rules);
     }
     if let Some(Value::Object(privacy)) = record_type.get_mut("private") {
-        // The ledger sets the rest.
-        privacy.retain(|part, _| part == "holders" || part == "readers");
+        // The ledger sets these.
+        privacy.retain(|part, _| part != "accepted" && part != "converted");
     }
     let mut checks = items(&record_type["checks"]).to_vec();
     for step in record_type.pointer_mut("/states/steps").and_then(Value::as_array_mut).into_iter().flatten() {
@@ -116,10 +105,6 @@ fn flat(mut record_type: Value) -> Value {
         record_type["tally"] = true.into();
     }
     record_type
-}
-
-fn items(list: &Value) -> &[Value] {
-    list.as_array().map(Vec::as_slice).unwrap_or_default()
 }
 
 /// The entry that an operation changes and that may be there before.
@@ -160,14 +145,11 @@ fn set_by(operation: &Operation, now: &Value) -> Value {
     let set = told.as_object_mut().and_then(|of| of.values_mut().next()?.as_object_mut()?.values_mut().next());
     let mut set = set.map(Value::take).unwrap_or_default();
     match operation {
-        Operation::Change(change) if matches!(**change, Change::SetRecordType(_)) => {
-            // It replaces the whole type: what it leaves out is gone, except a tally.
+        _ if is_definition(operation) => {
+            // What it leaves out is gone.
             let mut set = flat(set);
-            for part in PARTS
-                .into_iter()
-                .filter(|part| *part != "tally" && now.get(part).is_some())
-                .chain(["policy", "standing"])
-            {
+            let present = now.as_object().into_iter().flat_map(|parts| parts.keys());
+            for part in present.filter(|part| !SET_BY_LEDGER.contains(&part.as_str())) {
                 set[part] = set[part].take();
             }
             set
@@ -190,72 +172,6 @@ fn set_by(operation: &Operation, now: &Value) -> Value {
         },
         _ => set,
     }
-}
-
-/// A line for each part of `then` that differs, and for each place in a schema.
-fn differences(now: &Value, then: &Value) -> Vec<String> {
-    let mut lines = Vec::new();
-    for part in PARTS.into_iter().filter(|part| then.get(part).is_some()) {
-        let (now, then) = (&now[part], &then[part]);
-        if part == "schema" {
-            let mut places = Vec::new();
-            compare_places("", Some(now), Some(then), &mut places);
-            let more = places.len().saturating_sub(MAX_SCHEMA_LINES);
-            lines.extend(places.into_iter().take(MAX_SCHEMA_LINES));
-            lines.extend((more > 0).then(|| format!("  schema: {more} more changes")));
-            continue;
-        }
-        if part == "checks" {
-            for (verb, these, others) in [("removed", now, then), ("added", then, now)] {
-                let changed = items(these).iter().filter(|check| !items(others).contains(check));
-                lines.extend(changed.map(|check| format!("  check {verb}: {}", words(part, check))));
-            }
-            continue;
-        }
-        let (now, then) = (words(part, now), words(part, then));
-        if now != then {
-            lines.push(format!("  {part}: now {now}; afterwards {then}"));
-        }
-    }
-    lines
-}
-
-/// Walks down two schemas as far as both have the same objects.
-fn compare_places(at: &str, now: Option<&Value>, then: Option<&Value>, found: &mut Vec<String>) {
-    match (now, then) {
-        _ if now == then => {}
-        (Some(Value::Object(old)), Some(Value::Object(new))) => {
-            for name in old.keys().chain(new.keys()).collect::<BTreeSet<_>>() {
-                compare_places(&format!("{at}/{name}"), old.get(name), new.get(name), found);
-            }
-        }
-        _ => {
-            let text = |value: Option<&Value>| value.map_or("nothing".into(), |value| one_line(&value.to_string()));
-            found.push(format!("  schema at {}: now {}; afterwards {}", one_line(at), text(now), text(then)));
-        }
-    }
-}
-
-fn words(part: &str, value: &Value) -> String {
-    match (part, value) {
-        ("standing", Value::Null) => "active".into(),
-        ("policy", Value::Null) => "none, so only its author signs a record".into(),
-        ("amend", Value::Null) => "none, so its policy and the record's owner sign an amendment".into(),
-        ("cancel", Value::Null) => "none, so it is signed as an amendment is".into(),
-        ("invokers", Value::Null) => "none, so who calls it needs the role contractinvoker".into(),
-        ("ca" | "former_ca", Value::String(pem)) => fingerprint(pem),
-        ("module", module) => format!("SHA-256 {}", module["hash"].as_str().unwrap_or_default()),
-        (_, Value::Null) => "none".into(),
-        (_, Value::String(text)) => one_line(text),
-        (_, value) => one_line(&value.to_string()),
-    }
-}
-
-/// As `openssl x509 -fingerprint -sha256` prints it.
-fn fingerprint(pem: &str) -> String {
-    let digest = X509::from_pem(pem.as_bytes()).and_then(|certificate| certificate.digest(MessageDigest::sha256()));
-    let bytes = digest.map(|digest| digest.iter().map(|byte| format!("{byte:02X}")).collect::<Vec<_>>().join(":"));
-    bytes.map_or("no certificate".into(), |bytes| format!("SHA-256 {bytes}"))
 }
 
 /// How many members an organisation loses with its removal.
@@ -344,6 +260,37 @@ mod tests {
             differences(&now, &set_by(&operation, &now)),
             [r#"  issue: now none; afterwards {"majority":"admin"}"#]
         );
+    }
+
+    /// The pointer of each member, at any depth.
+    fn pointers(at: &str, value: &Value) -> Vec<String> {
+        let members = value.as_object().into_iter().flatten().map(|(name, member)| (format!("{at}/{name}"), member));
+        let listed = items(value).iter().enumerate().map(|(index, item)| (format!("{at}/{index}"), item));
+        members.chain(listed).flat_map(|(at, inner)| [pointers(&at, inner), vec![at]].concat()).collect()
+    }
+
+    #[test]
+    fn no_option_of_a_definition_is_left_out() {
+        let sample = crate::change::samples::changes().into_iter().find(|change| change.definitions().is_some());
+        for operation in parts(&Operation::Change(sample.unwrap().into())) {
+            let entry = json!(operation)["change"].as_object().unwrap().values().next().unwrap().clone();
+            let lines = |now: Value| {
+                let now = flat(now);
+                differences(&now, &set_by(&operation, &now))
+            };
+            assert_eq!(lines(entry.clone()), [""; 0]);
+            let no_options = ["/name", "/revision", "/keyed/private/accepted", "/keyed/private/converted"];
+            for pointer in pointers("", &entry).into_iter().chain([String::new()]) {
+                let mut now = entry.clone();
+                match now.pointer_mut(&pointer).unwrap() {
+                    Value::Object(options) => options.extend([("later".into(), json!(7777))]),
+                    Value::Array(_) => continue,
+                    option => *option = json!(7777),
+                }
+                let is_option = !no_options.iter().any(|other| pointer.starts_with(other));
+                assert_eq!(lines(now).concat().contains("7777"), is_option, "{pointer}");
+            }
+        }
     }
 
     #[test]

@@ -1,19 +1,17 @@
 //! Tells signers which open records would no longer fit a changed type, and which balances a removal freezes.
 
-use minidlt_client::{ClientError, Progress as _, Session, api::record_types::existing_type, time::now};
-use minidlt_client_core::{
-    currency,
-    impact::{Impact, Report},
-};
+use minidlt_client::{ClientError, Session};
+use minidlt_client_core::currency;
 use minidlt_protocol::{
-    governance::{Change, SetRecordType},
+    governance::Change,
     registry::{Book, RecordType},
     transaction::Operation,
     types::Name,
 };
-use minidlt_wire::{AccountBalance, BalancesQuery, NamedEntry, RecordsQuery, limits::PAGE_RECORDS};
+use minidlt_wire::{AccountBalance, BalancesQuery, NamedEntry};
 
-use crate::{progress::Meter, say};
+use super::type_impact;
+use crate::say;
 
 /// Most balances that are shown for each book.
 const SHOWN_BALANCES: usize = 10;
@@ -27,29 +25,7 @@ pub async fn show(operation: &Operation, connect: impl Fn() -> Result<Session, C
             say::note(format_args!("balances, if any, will be frozen; they are unknown: {error}"))
         });
     }
-    if let Change::SetRecordType(set) = &**change
-        && let Ok(record_type) = set.compile()
-    {
-        warn_of_ambiguous_checks(&set.name, &record_type);
-        if let Err(error) = super::keeper_targets::warn(&set.name, &record_type, &connect).await {
-            say::note(format_args!("it is unknown whether the keeper has the records that its checks read: {error}"));
-        }
-    }
-    let Change::SetRecordType(set @ SetRecordType { keyed: Some(_), revision: Some(_), .. }) = &**change else {
-        return;
-    };
-    let mut meter = Meter::new("records");
-    let assessed = async { assess(set, connect()?, &mut meter).await }.await;
-    meter.finish();
-    match assessed {
-        Ok(None) => {}
-        Ok(Some(Report { summary, examples, notes, .. })) => {
-            say::note(format_args!("record type {}: {summary}", set.name));
-            examples.iter().for_each(|one| say::note(format_args!("  {}: {}", one.name, one.reason)));
-            notes.iter().for_each(|note| say::note(format_args!("  ({note})")));
-        }
-        Err(error) => say::warn(format_args!("the effect on open records of type {} is unknown: {error}", set.name)),
-    }
+    type_impact::show(change, connect).await;
 }
 
 /// Version 4 of the rules takes such checks, and later versions let a type keep them.
@@ -96,61 +72,4 @@ async fn warn_of_balances(organisation: &Name, session: Session) -> Result<(), C
         }
     }
     Ok(())
-}
-
-fn note_versions(name: &Name, before: &RecordType, after: &RecordType) {
-    if !after.has_terms_of(before) {
-        say::note(format_args!(
-            "this makes version {} of type {name}, and a new version of each type whose checks read it. Existing \
-             records keep their version until their parties agree: minidlt record upgrade {name}. Pending proposals \
-             of new records lapse",
-            before.terms + 1
-        ));
-    } else if after.standing == before.standing {
-        say::note(format_args!("type {name} stays at version {}; consent and proposals stay valid", before.terms));
-    }
-    if before.standing.is_active() && !after.standing.is_active() {
-        say::note(format_args!(
-            "this stops new records of type {name}, upgrades, and amendments that move more; existing records can \
-             still take their steps and be cancelled"
-        ));
-    }
-}
-
-async fn assess(set: &SetRecordType, session: Session, meter: &mut Meter) -> Result<Option<Report>, ClientError> {
-    let (any, _) = session.first_alive().await?;
-    let before = existing_type(&any, &set.name).await?;
-    let after = set.compile().map_err(|error| ClientError::Usage(error.to_string()))?;
-    let after = RecordType { standing: set.standing.unwrap_or_default(), ..after };
-    let is_versioned = any.type_catalog().await?.versions(&set.name).is_some();
-    if is_versioned {
-        note_versions(&set.name, &before, &after);
-    } else if after.terms_after(&before) > before.terms {
-        say::warn(
-            "this changes the terms: the parties of each record must sign its next step, and pending proposals lapse",
-        );
-    }
-    let Some(mut impact) = Impact::new(&before, &after, now()).map_err(ClientError::Usage)? else { return Ok(None) };
-    // `Session::own_node` would also bar the other nodes from the transaction that follows.
-    let mut own = None;
-    for node in [&any].into_iter().chain(&session.nodes) {
-        if own.is_none() && node.is_own().await.unwrap_or(false) {
-            own = Some(node);
-        }
-    }
-    let mut query = RecordsQuery { private: Some(true), limit: Some(PAGE_RECORDS), ..RecordsQuery::default() };
-    loop {
-        let page = own.unwrap_or(&any).records(&set.name, &query).await?;
-        let has_more = impact.add(&page.records, page.next.is_some(), page.lacking, now());
-        let mut report = impact.report();
-        if !has_more {
-            report
-                .notes
-                .extend((is_versioned && report.unfit > 0).then(|| "they need to fit only to be upgraded".into()));
-            report.notes.extend(own.is_none().then(|| "private records need a node of your organisation".into()));
-            return Ok(Some(report));
-        }
-        meter.update(report.read, report.read, "examined so far");
-        query.after = page.next;
-    }
 }

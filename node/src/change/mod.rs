@@ -4,8 +4,11 @@ pub mod amendments;
 pub mod author;
 pub mod commit;
 pub mod comparison;
+mod differences;
 pub mod impact;
-pub mod keeper_targets;
 pub mod lifetime;
 pub mod member;
 pub mod revocation;
+#[cfg(test)]
+pub mod samples;
+mod type_impact;

@@ -21,12 +21,13 @@ use minidlt_protocol::{
     draft::Draft,
     keyed::Edit,
     registry::EntryKey,
+    transaction::Operation,
     types::{Height, Identity, Name},
 };
 use thiserror::Error;
 
 use crate::{
-    change::{amendments, impact},
+    change::{amendments, comparison, impact},
     failure::Failure,
     flags::{
         keys::{public_key, signature, signing_key},
@@ -112,6 +113,13 @@ impl Endorse {
         }
         let moves = is_kept.then(|| block_on(async { Some(connect().await.ok()?.private_moves(draft).await) }));
         show((draft, &moves.flatten().unwrap_or_default()), &user.identity.organisation, &keys)?;
+        // A machine with a token may reach no node.
+        if matches!(&draft.body.operation, Operation::Change(change) if change.definitions().is_some()) {
+            block_on(async {
+                let Ok((node, _)) = (async { open()?.first_alive().await }).await else { return Ok(()) };
+                comparison::show(&node, &draft.body.operation).await
+            })?;
+        }
         block_on(impact::show(&draft.body.operation, open));
         block_on(amendments::describe(draft, connect)).iter().try_for_each(|line| writeln!(say::out(), "{line}"))
     }

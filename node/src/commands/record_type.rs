@@ -1,7 +1,7 @@
 //! `minidlt record-type`: types of records. A type says what its records must contain, and whose
 //! signatures they need.
 
-use std::{collections::BTreeSet, io::Write as _, path::PathBuf};
+use std::{io::Write as _, path::PathBuf};
 
 use minidlt_client::{
     ClientError, NodeClient,
@@ -9,15 +9,14 @@ use minidlt_client::{
     block_on,
 };
 use minidlt_config::{SchemaFile, TypeFile};
-use minidlt_import::{Fields, Type};
 use minidlt_protocol::{
     governance::{AcceptRecordType, Change, SetRecordType},
-    inventory::Purges,
     record_type::Schema,
-    registry::{Check, KeyRules, MemberStatus, Move, Policy, Privacy, SignerRole, States},
+    registry::{KeyRules, MemberStatus, Move, Privacy, States, Step},
     types::Name,
 };
 use minidlt_wire::ListedRecordType;
+use serde::{Serialize, de::DeserializeOwned};
 use serde_json::json;
 
 use super::{
@@ -155,43 +154,31 @@ impl Show {
 impl Set {
     fn run(self) -> Result<(), Failure> {
         let Self { author, name, from, schema: path, policy, tally, keep } = self;
-        let (schema, policy, keyed, indexes, checks, tally) = match from.as_deref().map(TypeFile::load).transpose()? {
-            Some(file) => (Some(file.schema), file.policy, file.keyed, file.indexes, file.checks, file.tally || tally),
-            None => {
-                let schema = path.as_deref().map(SchemaFile::load).transpose()?;
-                (schema, policy.as_deref().map(policy::parse).transpose()?, None, Vec::new(), Vec::new(), tally)
-            }
+        let file = from.as_deref().map(TypeFile::load).transpose()?;
+        let schema = match &file {
+            Some(file) => Some(file.schema.clone()),
+            None => path.as_deref().map(SchemaFile::load).transpose()?,
         };
+        let policy = policy.as_deref().map(policy::parse).transpose()?;
         // If it is no valid schema, the node refuses it.
         let inexact = from.clone().or(path.clone()).zip(schema.as_ref()).and_then(|(path, schema)| {
             let error = Schema::compile(&schema.plain).ok()?.check_bounds().err()?;
             Some(ClientError::Content { path, what: error.to_string() })
         });
         author.make(async |node| {
-            let (rules, listed) = (node.status().await?.rules.version, node.listed_type(&name).await?);
+            let rules = node.status().await?.rules.version;
+            let given = |schema| {
+                let set = match file {
+                    Some(file) => file.under(rules).into_change(name.clone()),
+                    None => SetRecordType { policy, ..SetRecordType::new(name.clone(), schema) },
+                };
+                SetRecordType { tally: tally || set.tally, ..set }
+            };
             let set = match schema.map(|schema| schema.under(rules)) {
-                Some(schema) if !keep => {
-                    let set = SetRecordType {
-                        policy,
-                        keyed,
-                        indexes,
-                        checks,
-                        tally,
-                        ..SetRecordType::new(name.clone(), schema)
-                    };
-                    replacing(set, listed.as_ref())?
-                }
+                Some(schema) if !keep => replacing(given(schema), node.listed_type(&name).await?.as_ref())?,
                 schema => {
                     let now = whole(node, &name).await?;
-                    SetRecordType {
-                        schema: schema.unwrap_or(now.schema),
-                        policy: policy.or(now.policy),
-                        keyed: kept(keyed, now.keyed),
-                        indexes: if indexes.is_empty() { now.indexes } else { indexes },
-                        checks: if checks.is_empty() { now.checks } else { checks },
-                        tally: tally || now.tally,
-                        ..now
-                    }
+                    kept(given(schema.unwrap_or_else(|| now.schema.clone())), now)
                 }
             };
             if let Some(error) = inexact
@@ -203,13 +190,6 @@ impl Set {
             if let Some((path, compiled)) = from.as_ref().or(path.as_ref()).zip(set.compile().ok()) {
                 check_conditions(path, &compiled)?;
             }
-            note_added_parties(&set, listed.as_ref());
-            warn_of_removed_checks(&set, listed.as_ref());
-            if rules < Purges::CONSENT_SINCE {
-                warn_of_removable_holders(&set);
-            }
-            warn_of_compound_holders(&set);
-            warn_of_new_references(&set, listed);
             // A new schema can break the checks that are kept.
             if let Some(path) = from.or(path.filter(|_| set.compile().is_ok_and(|of| of.has_checks()))) {
                 let content = |error: ClientError| match error {
@@ -228,22 +208,29 @@ impl Set {
 /// The status with which a node refuses what a transaction says.
 const UNPROCESSABLE: u16 = 422;
 
-/// The rules that are given, and the present ones for those that are not.
-fn kept(given: Option<KeyRules>, now: Option<KeyRules>) -> Option<KeyRules> {
-    match (given, now) {
-        (Some(given), Some(now)) => Some(KeyRules {
-            key: given.key,
-            common: given.common || now.common,
-            amend: given.amend.or(now.amend),
-            cancel: given.cancel.or(now.cancel),
-            fixed: if given.fixed.is_empty() { now.fixed } else { given.fixed },
-            references: if given.references.is_empty() { now.references } else { given.references },
-            states: kept_states(given.states, now.states),
-            private: given.private.or(now.private),
-            moves: kept_moves(given.moves, now.moves),
-        }),
-        (given, now) => given.or(now),
+/// The options that are given, and the present ones for those that are not. An unused option is not serialised.
+fn overlay<T: Serialize + DeserializeOwned>(given: &T, now: &T) -> T {
+    let mut options = json!(now);
+    for (name, value) in json!(given).as_object().into_iter().flatten() {
+        options[name] = value.clone();
     }
+    serde_json::from_value(options).expect("each option is that of a valid value")
+}
+
+fn kept(given: SetRecordType, now: SetRecordType) -> SetRecordType {
+    let others = overlay(&given, &now);
+    // JSON need not give a schema the same bytes again.
+    SetRecordType { schema: given.schema, keyed: kept_rules(given.keyed, now.keyed), ..others }
+}
+
+fn kept_rules(given: Option<KeyRules>, now: Option<KeyRules>) -> Option<KeyRules> {
+    let Some((given, now)) = given.clone().zip(now.clone()) else { return given.or(now) };
+    let others = overlay(&given, &now);
+    Some(KeyRules {
+        states: kept_states(given.states, now.states),
+        moves: kept_moves(given.moves, now.moves),
+        ..others
+    })
 }
 
 /// A type file has `moves`, `limits` and `freezes` apart, so each is kept unless it is given.
@@ -256,30 +243,14 @@ fn kept_moves(given: Vec<Move>, mut now: Vec<Move>) -> Vec<Move> {
     now
 }
 
-/// Keeps `pending` and `posted`, and each step's `checks` and `match`, unless they are given.
+/// A given step says anew who signs it and what it may change. Its other options are kept.
 fn kept_states(given: Option<States>, now: Option<States>) -> Option<States> {
     let Some((mut given, now)) = given.clone().zip(now.clone()) else { return given.or(now) };
     for step in &mut given.steps {
         let Some(same) = now.steps.iter().find(|other| other.name() == step.name()) else { continue };
-        step.matches = step.matches.or(same.matches);
-        if step.checks.is_empty() {
-            step.checks.clone_from(&same.checks);
-        }
+        *step = overlay(step, &Step { policy: None, fields: Vec::new(), documents: None, ..same.clone() });
     }
-    let pending = if given.pending.is_empty() { now.pending } else { given.pending };
-    let posted = if given.posted.is_empty() { now.posted } else { given.posted };
-    Some(States { pending, posted, ..given })
-}
-
-fn warn_of_removed_checks(set: &SetRecordType, now: Option<&ListedRecordType>) {
-    let rules = |own: &[Check], keyed: &Option<KeyRules>| -> BTreeSet<String> {
-        let steps = keyed.iter().flat_map(|rules| &rules.states).flat_map(|states| &states.steps);
-        own.iter().chain(steps.flat_map(|step| &step.checks)).map(|check| check.expression().into()).collect()
-    };
-    let Some(now) = now else { return };
-    for rule in rules(&now.checks, &now.keyed).difference(&rules(&set.checks, &set.keyed)) {
-        say::warn(format_args!("this removes the check `{rule}` of record type {}", set.name));
-    }
+    Some(overlay(&given, &now))
 }
 
 /// A change that replaces the present type, if there is one. Warns of what that loses.
@@ -322,80 +293,6 @@ fn replacing(set: SetRecordType, now: Option<&ListedRecordType>) -> Result<SetRe
 
 fn privacy(keyed: &Option<KeyRules>) -> Option<&Privacy> {
     keyed.as_ref()?.private.as_ref()
-}
-
-fn note_added_parties(set: &SetRecordType, now: Option<&ListedRecordType>) {
-    let (Some(given), Some(now)) = (privacy(&set.keyed), now) else { return };
-    for (entry, by) in given.replacing(privacy(&now.keyed)).accepted {
-        let by: String = by.iter().map(|name| format!("; {name} has")).collect();
-        say::note(format_args!(
-            "{entry} applies to a record only once its other holders have run: minidlt record-type accept {}{by}",
-            set.name
-        ));
-    }
-}
-
-fn warn_of_compound_holders(set: &SetRecordType) {
-    let Some(privacy) = privacy(&set.keyed) else { return };
-    let fields = Fields::of(&set.schema.to_json().unwrap_or_default());
-    for pointer in privacy.pointers() {
-        let mut path =
-            Vec::from_iter(pointer.split('/').skip(1).map(|step| step.replace("~1", "/").replace("~0", "~")));
-        let name = path.pop().unwrap_or_default();
-        let Some(field) = fields.within(&path).into_iter().find(|field| field.name == name) else { continue };
-        let allows = |kind: Type| field.shape.types.contains(&kind);
-        if !allows(Type::Text) && (allows(Type::List) || allows(Type::Object)) {
-            say::warn(format_args!(
-                "the holder field {pointer} is a list or object, which cannot name an organisation; use one string \
-                 field for each holder"
-            ));
-        }
-    }
-}
-
-/// Up to version 4 of the rules, a purge needs only the current holders, and reaches former ones.
-fn warn_of_removable_holders(set: &SetRecordType) {
-    let Some((rules, privacy)) = set.keyed.as_ref().zip(privacy(&set.keyed)) else { return };
-    for pointer in privacy.pointers() {
-        let covers = |field: &String| format!("{pointer}/").starts_with(&format!("/{}/", field.replace('.', "/")));
-        let steps = rules.states.iter().flat_map(|states| &states.steps);
-        let mut of_steps = steps.filter(|step| step.fields.iter().any(covers)).flat_map(|step| &step.policy);
-        let signs = rules.amend.as_ref().or(set.policy.as_ref()).is_some_and(|policy| requires(policy, pointer))
-            && of_steps.all(|policy| requires(policy, pointer));
-        if !signs && !rules.key.iter().chain(&rules.fixed).any(covers) {
-            say::warn(format_args!(
-                "others can remove the holder in {pointer} without its signature, and then purge its copy; add the \
-                 field to `fixed`, require that holder in `amend` and in each step that changes the field, or adopt \
-                 version 5 of the rules"
-            ));
-        }
-    }
-}
-
-/// Whether a policy cannot be met without a user of the organisation in this field. Nodes sign unasked.
-fn requires(policy: &Policy, pointer: &str) -> bool {
-    let without = policy.parts().iter().filter(|part| !requires(part, pointer)).count();
-    match policy {
-        Policy::Any { .. } => without == 0,
-        Policy::All { all } => without < all.len(),
-        Policy::AtLeast { at_least, .. } => without < *at_least,
-        Policy::Named { organisation_in, role } | Policy::SeveralNamed { organisation_in, role, .. } => {
-            organisation_in == pointer && matches!(role, SignerRole::User(_))
-        }
-        _ => false,
-    }
-}
-
-/// Links are found when a revision is made, so a recall would miss older records without a sign.
-fn warn_of_new_references(set: &SetRecordType, now: Option<ListedRecordType>) {
-    let Some((rules, before)) = set.keyed.as_ref().zip(now.and_then(|now| now.keyed)) else { return };
-    for (field, _) in rules.references.iter().filter(|(field, target)| before.references.get(*field) != Some(target)) {
-        say::warn(format_args!(
-            "records that have '{field}' already get its links only when they are amended; until then, find them with \
-             minidlt record list {} --where {field}:eq:KEY",
-            set.name
-        ));
-    }
 }
 
 /// A change that sets an existing type to what it is.
@@ -451,6 +348,15 @@ mod tests {
     #[test]
     fn generated_schema_of_type_files_is_up_to_date() {
         expect_test::expect_file!["../../docs/reference/type-file.schema.json"].assert_eq(&TypeFile::json_schema());
+    }
+
+    #[test]
+    fn every_option_that_is_not_given_is_kept() {
+        let samples = crate::change::samples::changes();
+        let now = samples.iter().flat_map(Change::types_set).next().unwrap();
+        let keyed = KeyRules { key: now.keyed.clone().unwrap().key, ..KeyRules::default() };
+        let given = SetRecordType { keyed: Some(keyed), ..SetRecordType::new(now.name.clone(), now.schema.clone()) };
+        assert_eq!(kept(given, now.clone()), *now);
     }
 
     #[test]

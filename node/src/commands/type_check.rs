@@ -7,6 +7,7 @@ use std::{
 };
 
 use minidlt_client::{ClientError, api::record_types::fields, counted, submission::input, time::now};
+use minidlt_client_core::type_review::keeper_targets::veto_warning;
 use minidlt_client_core::{move_fields::locate, move_options, sheet::InputRow, states::with_first_state};
 use minidlt_config::{TypeFile, load_book};
 use minidlt_import::{Layout, Options, Place, Record, RecordError};
@@ -23,7 +24,6 @@ use minidlt_protocol::{
 };
 
 use crate::{
-    change::keeper_targets::veto_warning,
     failure::Failure,
     flags::{
         input::{InputFlags, look},

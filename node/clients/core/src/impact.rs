@@ -39,21 +39,32 @@ pub struct Impact {
     deadline: Timestamp,
     already_unfit: u64,
     is_lacking: bool,
+    is_new_version: bool,
     report: Report,
 }
 
 impl Impact {
     /// `None` if the change cannot affect existing records. The error is that of an invalid check.
     pub fn new(before: &RecordType, after: &RecordType, now: Timestamp) -> Result<Option<Self>, String> {
+        Self::of_change(before, after, false, now)
+    }
+
+    /// The same, but for a new version it always counts the open records, which keep theirs.
+    pub fn of_change(
+        before: &RecordType,
+        after: &RecordType,
+        is_new_version: bool,
+        now: Timestamp,
+    ) -> Result<Option<Self>, String> {
         let terms = [before, after].map(|of| (&of.schema, &of.checks, of.states()));
-        if before.keyed.is_none() || terms[0] == terms[1] {
+        if before.keyed.is_none() || (terms[0] == terms[1] && !is_new_version) {
             return Ok(None);
         }
         let ((old, known), (new, skipped)) = (without_context(before)?, without_context(after)?);
         let added = skipped.into_iter().filter(|(_, rule)| known.iter().all(|(_, other)| other != rule));
         let notes = added.map(|(name, _)| format!("check {name} was not run: it depends on more than the record"));
         let (report, deadline) = (Report { notes: notes.collect(), ..Report::default() }, now.plus_millis(MAX_MILLIS));
-        Ok(Some(Self { types: [old, new], deadline, already_unfit: 0, is_lacking: false, report }))
+        Ok(Some(Self { types: [old, new], deadline, already_unfit: 0, is_lacking: false, is_new_version, report }))
     }
 
     /// Examines a page of records. Returns whether to fetch the next one.
@@ -73,6 +84,12 @@ impl Impact {
         let records = if report.open == 1 { "record" } else { "records" };
         report.summary =
             format!("{} of {} open {records} that you can see would no longer fit", report.unfit, report.open);
+        if self.is_new_version && report.open > 0 {
+            let keep = if report.open == 1 { "keeps its" } else { "keep their" };
+            report
+                .notes
+                .push(format!("{} open {records} {keep} version, and must fit only to be upgraded", report.open));
+        }
         report.notes.extend((already > 0).then(|| format!("{already} more did not fit before this change either")));
         report.notes.extend(self.is_lacking.then(|| "the node is still fetching some private records".into()));
         report

@@ -42,4 +42,5 @@ pub mod survey;
 pub mod tasks;
 #[cfg(test)]
 mod tests;
+pub mod type_review;
 pub mod upgrades;

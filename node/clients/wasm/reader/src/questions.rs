@@ -2,7 +2,7 @@
 
 use std::{io::Cursor, sync::Arc};
 
-use minidlt_client_core::impact::Impact;
+use minidlt_client_core::{impact::Impact, type_review::CurrentDefinitions};
 use minidlt_core::{
     content::Content,
     limits::{MAX_BULK_TRANSACTION_BYTES, MAX_TRANSACTION_BYTES},
@@ -15,6 +15,7 @@ use minidlt_import::{
 };
 use minidlt_rules::{
     detail::ErrorDetail,
+    governance::Change,
     record_type::{Fit, RecordType, Schema, Unfit},
     registry::{Check, KeyRules},
     rows::Record,
@@ -60,9 +61,16 @@ pub enum Question {
         /// The content that it amends.
         before: Option<Value>,
     },
+    /// What should the signers of this change know of each type?
+    ReviewTypes {
+        current: CurrentDefinitions,
+        change: Box<Change>,
+    },
     /// Can the change from the first type to the second affect existing records?
     BeginImpact {
         types: Box<[Definition; 2]>,
+        #[serde(default)]
+        is_new_version: bool,
         now: Timestamp,
     },
     /// Examines a page of them. Is the next one wanted, and what is the impact so far?
@@ -182,9 +190,10 @@ impl Reader {
                 let value = exact::parse(text.as_bytes()).map_err(|error| error.to_string())?;
                 Ok(self.wanted.checked(value, before.as_ref(), Vec::new()))
             }
-            Question::BeginImpact { types, now } => {
+            Question::ReviewTypes { current, change } => Ok(json!(current.review(&change))),
+            Question::BeginImpact { types, is_new_version, now } => {
                 let [before, after] = *types;
-                self.impact = Impact::new(&before.compile()?, &after.compile()?, now)?;
+                self.impact = Impact::of_change(&before.compile()?, &after.compile()?, is_new_version, now)?;
                 Ok(self.impact.is_some().into())
             }
             Question::AddPage { records, has_next, lacking, now } => {

@@ -1,14 +1,9 @@
 //! Warns of a private type with moves whose checks read records that others can withhold or stop.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use minidlt_client::{ClientError, Session};
-use minidlt_protocol::{
-    registry::{KeyRules, RecordType},
-    types::Name,
-};
-
-use crate::say;
+use minidlt_core::types::Name;
+use minidlt_rules::registry::{KeyRules, RecordType};
 
 /// The other types that the checks of a private type with moves read.
 fn read_by<'a>(name: &Name, record_type: &'a RecordType) -> BTreeSet<&'a Name> {
@@ -35,36 +30,27 @@ pub fn veto_warning(reader: &RecordType, target: &Name, rules: &KeyRules) -> Opt
 }
 
 /// A field of such a record may name the keeper, so this is no refusal.
-pub async fn warn(
-    name: &Name,
-    record_type: &RecordType,
-    connect: impl Fn() -> Result<Session, ClientError>,
-) -> Result<(), ClientError> {
-    let targets = read_by(name, record_type);
-    let Some(first) = record_type.moves().first().filter(|_| !targets.is_empty()) else { return Ok(()) };
-    let session = connect()?;
-    let (node, _) = session.first_alive().await?;
-    let book = node.books().await?.books.into_iter().find(|book| book.name == first.book);
-    let Some(keeper) = book.and_then(|book| book.entry.keeper) else { return Ok(()) };
-    for target in node.record_types().await?.iter().filter(|listed| targets.contains(&listed.name)) {
-        let Some(rules @ KeyRules { private: Some(privacy), .. }) = &target.keyed else { continue };
-        if let Some(warning) = veto_warning(record_type, &target.name, rules) {
-            say::warn(format_args!("record type {name}: {warning}"));
-        }
-        if !privacy.holders.contains(&keeper.to_string()) && !privacy.readers.contains(&keeper) {
-            say::warn(format_args!(
-                "record type {name}: its checks read records of type {}, which its keeper may not have. From version 5 \
-                 of the rules on, it refuses such edits; add {keeper} to that type's holders",
-                target.name
+pub(super) fn warnings(name: &Name, types: &BTreeMap<Name, RecordType>, keepers: &BTreeMap<Name, Name>) -> Vec<String> {
+    let mut warnings = Vec::new();
+    let reader = &types[name];
+    let Some(keeper) = reader.moves().first().and_then(|first| keepers.get(&first.book)) else { return warnings };
+    for target in read_by(name, reader) {
+        let rules = types.get(target).and_then(|found| found.keyed.as_ref());
+        let Some(rules @ KeyRules { private: Some(privacy), .. }) = rules else { continue };
+        warnings.extend(veto_warning(reader, target, rules));
+        if !privacy.holders.contains(&keeper.to_string()) && !privacy.readers.contains(keeper) {
+            warnings.push(format!(
+                "its checks read records of type {target}, which its keeper may not have. From version 5 of the rules \
+                 on, it refuses such edits; add {keeper} to that type's holders"
             ));
         }
     }
-    Ok(())
+    warnings
 }
 
 #[cfg(test)]
 mod tests {
-    use minidlt_protocol::governance::SetRecordType;
+    use minidlt_rules::governance::SetRecordType;
     use serde_json::{Value, from_value, json};
 
     use super::*;

@@ -61,6 +61,11 @@ fn console_limits_freezes_and_closes_a_book() {
     run(&mut tests(&network(), &["authority"], "trader"));
 }
 
+#[test]
+fn console_signs_several_definitions_at_once() {
+    run(&mut tests(&network(), &["definitions"], "trader"));
+}
+
 /// A test that sets so many nodes up itself.
 fn with_own_nodes(name: &str, nodes: usize) -> Command {
     let mut command = Command::new("node");

@@ -3,22 +3,27 @@
 import type { Draft, api } from "minidlt/browser";
 import type { ComponentChildren } from "preact";
 
+import { omitted } from "../formats/json.js";
 import { enumerate, nameOf } from "../formats/words.js";
 import { AUTHORITY_POWERS } from "../registry/authority.js";
 import { CertificateView, RevokedCertificates } from "../registry/certificate-view.js";
 import { entriesInWords } from "../registry/key-rules.js";
 import { purposeOf, rulesVersion } from "../registry/policy.js";
+import { changeOf } from "../registry/record-type.js";
 import { type Registry, WithRegistry, isActive, memberOf, useRegistry } from "../registry/registry.js";
 import { TransactionLink } from "../ui/values.js";
 import { approvalNote, contractRows } from "./contracts.js";
+import { partsOf } from "./definitions.js";
 import { Edits } from "./edits.js";
 import { ExactValue } from "./exact-value.js";
 import { FieldChanges } from "./fields.js";
-import { TypeImpact } from "./impact.js";
 import { addedRows, memberRows, removedRows, replacedCaRows, requestRows } from "./members.js";
+import { otherRows } from "./other-options.js";
 import { Records } from "./records.js";
 import { type FieldComparison, RowTable } from "./rows.js";
 import { KeptKeyRules, bookRows, policyRow, recordTypeRows } from "./rules.js";
+import { titleOf } from "./titles.js";
+import { TypeReviews } from "./type-reviews.js";
 
 /** What people are shown of an operation. In the place of a module stand its hash and its size. */
 type DraftOperation = Draft["operation"];
@@ -31,6 +36,10 @@ interface Difference {
   readonly more?: ComponentChildren;
   /** What it says of the entry's revision, and that of the entry. They differ if somebody else was faster. */
   readonly revisions?: readonly [said: number | undefined, now: number | undefined];
+  /** The definition that it replaces, in the form of a change. */
+  readonly current?: object;
+  /** Those of several definitions, each with its title. */
+  readonly parts?: readonly (Difference & { readonly title: string })[];
 }
 
 interface ComparisonProps {
@@ -52,19 +61,39 @@ export function Comparison(given: ComparisonProps) {
 }
 
 function Rows({ operation, isComplete = false }: ComparisonProps) {
-  const { note, rows, more, revisions: [said, now] = [] } = compare(operation, useRegistry());
-  const type = operation.change?.set_record_type;
+  const difference = compare(operation, useRegistry());
+  return (
+    <>
+      <DifferenceView of={difference} isComplete={isComplete} />
+      {operation.change && !isComplete && !isOvertaken(difference) && <TypeReviews change={operation.change} />}
+    </>
+  );
+}
+
+function isOvertaken({ revisions, parts = [] }: Difference): boolean {
+  return revisions?.[0] !== revisions?.[1] || parts.some(isOvertaken);
+}
+
+function DifferenceView({ of: difference, isComplete }: { readonly of: Difference; readonly isComplete: boolean }) {
+  const { note, rows, more, parts } = difference;
   return (
     <>
       {note !== undefined && <p>{note}</p>}
-      {said !== now && !isComplete && (
+      {isOvertaken(difference) && !isComplete && (
         <p class="notice warn">
-          This entry has changed since the proposal was made. The proposal will be refused, so create a new one.
+          {parts
+            ? "Another change has set one of these definitions first, so this proposal changes none of them."
+            : "This entry has changed since the proposal was made. The proposal will be refused, so create a new one."}
         </p>
       )}
       <RowTable rows={rows} />
       {more}
-      {type?.keyed && now !== undefined && said === now && !isComplete && <TypeImpact of={type} />}
+      {parts?.map((part) => (
+        <section key={part.title} class="stack" role="group" aria-label={part.title}>
+          <h3>{part.title}</h3>
+          <DifferenceView of={part} isComplete={isComplete} />
+        </section>
+      ))}
     </>
   );
 }
@@ -81,11 +110,9 @@ const NOTHING: Registry = {
 
 /** What a change set that is on the ledger. What there is now may have come later, so it says nothing of that. */
 export function ChangeView({ change }: { readonly change: api.Change }) {
-  const { note, rows } = compareChange(change, NOTHING);
   return (
     <WithRegistry>
-      {note !== undefined && <p>{note}</p>}
-      <RowTable rows={rows} />
+      <DifferenceView of={compareChange(change, NOTHING)} isComplete />
     </WithRegistry>
   );
 }
@@ -121,6 +148,16 @@ function custodyRows({ share, purge }: api.CustodyChange): readonly FieldCompari
 }
 
 function compareChange(change: api.Change, registry: Registry): Difference {
+  const difference = change.set_definitions ? compareParts(change, registry) : compareInWords(change, registry);
+  return { ...difference, rows: [...difference.rows, ...otherRows(change, difference.current)] };
+}
+
+function compareParts(change: api.Change, registry: Registry): Difference {
+  const parts = partsOf(change).map((part) => ({ ...compareChange(part, registry), title: titleOf({ change: part }) }));
+  return { note: "These changes take effect together, or not at all.", rows: [], parts };
+}
+
+function compareInWords(change: api.Change, registry: Registry): Difference {
   const { enrol_user, change_user, enrol_node, change_node, add_organisation, change_organisation } = change;
   const { remove_organisation, set_policy, set_book, set_record_type, accept_record_type } = change;
   if (accept_record_type) return acceptance(accept_record_type);
@@ -144,6 +181,7 @@ function compareChange(change: api.Change, registry: Registry): Difference {
     return {
       note: purposeOf(set_policy.name),
       rows: rulesVersion(set_policy.name) === undefined ? [policyRow(set_policy.policy, entry?.policy)] : [],
+      current: { set_policy: entry },
       revisions: [set_policy.revision, entry?.revision],
     };
   }
@@ -152,7 +190,8 @@ function compareChange(change: api.Change, registry: Registry): Difference {
     const note = set_book.authority
       ? `The authority ${AUTHORITY_POWERS}. Once the book exists, the authority and the signers of an issue can be replaced, but nothing else.`
       : "Once a book exists, only the signers of an issue can be changed.";
-    return { note, rows: bookRows(set_book, entry), revisions: [set_book.revision, entry?.revision] };
+    const current = { set_book: entry && omitted(entry, ["closed_through"]) };
+    return { note, rows: bookRows(set_book, entry), current, revisions: [set_book.revision, entry?.revision] };
   }
   if (change.close_book) return closing(change.close_book, registry);
   if (set_record_type === undefined) return { rows: [] };
@@ -161,6 +200,7 @@ function compareChange(change: api.Change, registry: Registry): Difference {
   return {
     rows: recordTypeRows(set_record_type, entry),
     ...(entry && {
+      current: { set_record_type: changeOf(name, { ...entry, schema, policy: entry.policy ?? undefined }) },
       more: (
         <>
           <FieldChanges type={name} revision={entry.revision} then={schema} />

@@ -7,6 +7,7 @@ import { ResourceView } from "../ui/notice.js";
 import { Table } from "../ui/table.js";
 import { Time } from "../ui/time.js";
 import { Member, TransactionLink } from "../ui/values.js";
+import { partFor } from "./definitions.js";
 import { titleOf } from "./titles.js";
 
 /** Earlier changes are not shown. */
@@ -75,6 +76,10 @@ function rowOf(change: api.HistoricChange, before?: api.HistoricChange) {
 
 async function load(ledger: Ledger, kind: keyof Kinds, name: string): Promise<readonly api.HistoricChange[]> {
   const changes: api.HistoricChange[] = [];
-  for await (const change of ledger.history(kind, name)) if (changes.push(change) > SHOWN) changes.shift();
+  for await (const change of ledger.history(kind, name)) {
+    // Of several definitions, only this entry's belongs to its history.
+    const part = partFor(change.operation.change ?? {}, kind, name);
+    if (changes.push(part ? { ...change, operation: { change: part } } : change) > SHOWN) changes.shift();
+  }
   return changes.reverse();
 }

@@ -22,14 +22,20 @@ export function TypeImpact({ of: set }: { readonly of: api.SetRecordType }) {
           apply to them only if their parties agree to upgrade them.
         </Notice>
       )}
-      <Scan key={writeJson(set)} set={set} now={now.value} />
+      <OpenRecords key={writeJson(set)} set={set} now={now.value} />
     </>
   );
 }
 
-function Scan({ set, now }: { readonly set: api.SetRecordType; readonly now: api.RecordType }) {
+interface OpenRecordsProps {
+  readonly set: api.SetRecordType;
+  readonly now: api.RecordType;
+  readonly isNewVersion?: boolean;
+}
+
+export function OpenRecords({ set, now, isNewVersion = false }: OpenRecordsProps) {
   const [read, setRead] = useState(0);
-  const [scan] = useResource((signal) => impactOf(set, now, signal, setRead), [now]);
+  const [scan] = useResource((signal) => impactOf(set, now, isNewVersion, signal, setRead), [now, isNewVersion]);
   // Signing waits for the result. A signer who may not read the records can still sign.
   usePlaceholder(scan.state === "loading" ? "loading" : "ready");
   if (scan.state === "loading") return <p class="quiet loading">Checked {counted(read, "record")} …</p>;
@@ -37,8 +43,11 @@ function Scan({ set, now }: { readonly set: api.SetRecordType; readonly now: api
   if (scan.value === null) return null;
   const { unfit, summary, examples, notes } = scan.value;
   return (
-    <section class={`notice stack ${unfit > 0 ? "warn" : ""}`} aria-label="Effect on open records">
-      <p role="status">{[summary, ...notes].map(sentence).join(" ")}</p>
+    <section
+      class={`notice stack ${unfit > 0 ? "warn" : ""}`}
+      aria-label={`Effect on open records of type ${set.name}`}
+    >
+      <p role="status">{[`record type ${set.name}: ${summary}`, ...notes].map(sentence).join(" ")}</p>
       {examples.map(({ name, holders, reason }, at) => (
         <p key={at}>
           <RecordLink to={{ type: set.name, name, holders: holders[0] ? holders : undefined }} />: {visible(reason)}

@@ -66,6 +66,7 @@ interface Context {
 export function titleOf(operation: Operation, { before, keys = NO_KEYS }: Context = {}): string {
   const { record, revise, private: secret, batch, custody, evidence, change, contract, invoke, withdraw } = operation;
   if (change?.set_record_type) return recordTypeTitle(change.set_record_type, before);
+  if (change?.set_definitions) return definitionsTitle(change.set_definitions);
   if (change) return changeTitle(change);
   if (contract) return contractTitle(contract);
   if (invoke) return `Call ${invoke.function} of contract ${invoke.contract}`;
@@ -157,6 +158,20 @@ function changeTitle(change: api.Change): string {
       : `Withdraw the consent to version ${version} of the rules`;
   }
   return "Change the ledger";
+}
+
+/** More definitions of one kind are only counted. */
+const MAX_NAMED = 3;
+
+function definitionsTitle({ books = [], record_types = [], policies = [] }: api.SetDefinitions): string {
+  const named = (list: readonly { name: string }[], singular: string, plural: string) =>
+    list.length > MAX_NAMED ? [`${list.length} ${plural}`] : list.map(({ name }) => `${singular} ${name}`);
+  const names = [
+    named(books, "book", "books"),
+    named(record_types, "record type", "record types"),
+    named(policies, "policy", "policies"),
+  ];
+  return `Set ${enumerate(names.flat())}`;
 }
 
 function recordTypeTitle(set: api.SetRecordType, before: RecordType | undefined): string {

@@ -23,13 +23,14 @@ const PAGE = 250;
 export async function impactOf(
   set: api.SetRecordType,
   now: api.RecordType,
+  isNewVersion: boolean,
   signal: AbortSignal,
   onProgress?: (read: number) => void,
 ): Promise<Impact | null> {
   if (!now.keyed) return null;
   const reader = await Reader.load();
   const types = [now, set].map(({ schema, checks, keyed }) => ({ schema, checks, keyed }));
-  if (!reader.ask({ begin_impact: { types, now: Date.now() } })) return null;
+  if (!reader.ask({ begin_impact: { types, is_new_version: isNewVersion, now: Date.now() } })) return null;
   for (let after: string | undefined; ;) {
     const path: string = withQuery(`/v1/records/${set.name}`, { private: true, limit: PAGE, after });
     const { records, next, lacking } = await getWhenReady<api.RecordPage>(path, signal);

@@ -43,5 +43,6 @@ pub mod survey;
 pub mod tasks;
 #[cfg(test)]
 mod tests;
+pub mod type_review;
 pub mod upgrades;
 mod verdict;

@@ -146,8 +146,10 @@ fn author_and_signers_see_the_same_plan_until_it_is_overtaken() {
     let show = format!("proposals show {}", &listed[..64]);
     market.run(BANK, &show, 0, &plan);
 
+    market.run(BANK, "app apply shop --out rival.json", 0, &[]);
     market.run(BANK, "send plan.json", 0, &[]);
-    market.run(BANK, &show, 0, &["record-type/deposit was set by another change first"]);
+    market.run(BANK, &format!("{show} --ended"), 0, &["record-type/delivery has revision 1 by now"]);
+    market.run(SHOP, "endorse rival.json", 0, &["record-type/deposit was set by another change first"]);
     market.run(SHOP, "record-type history deposit", 0, &["set_definitions"]);
 }
 

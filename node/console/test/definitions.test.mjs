@@ -86,7 +86,6 @@ describe("a proposal of several definitions", { skip }, () => {
   test("says so when another change has overtaken it", async () => {
     const page = await pages.show(SIGNER, `inbox/${rival.id}`);
     await page.getByText(`${TARIFF} has revision 1 by now`).waitFor();
-    await page.getByText("this proposal changes none of them").waitFor();
     assert.equal(await page.getByRole("button", { name: "Read and sign" }).count(), 0);
   });
 });

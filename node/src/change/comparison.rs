@@ -25,7 +25,12 @@ pub async fn show(node: &NodeClient, operation: &Operation) -> io::Result<()> {
             Ok(lines) => lines.iter().try_for_each(|line| writeln!(say::out(), "{line}"))?,
             Err(error) => {
                 say::warn(format_args!("this is not compared with what is on the ledger: {error}"));
-                break;
+                // `app apply` shows nothing else of what it signs.
+                if let Some(key) = changed(&part) {
+                    writeln!(say::out(), "{key} is set to:")?;
+                    let options = differences(&Value::Null, &set_by(&part, &Value::Null));
+                    options.iter().try_for_each(|line| writeln!(say::out(), "{line}"))?;
+                }
             }
         }
     }

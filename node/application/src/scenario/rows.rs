@@ -36,6 +36,11 @@ impl RowSource {
                 let records = rows.iter().map(|cells| assign(fields, json!({}), cells)).collect::<Result<_, _>>()?;
                 // A row must not remove a field just because another row has it.
                 let is_column = |name: &&String| rows.iter().all(|row| row.contains_key(*name));
+                if let Some((name, _)) = rows.iter().flatten().find(|(name, cell)| *cell == "" && !is_column(name)) {
+                    return Err(format!(
+                        "{name} is empty in one row and missing in another; give it in all, or use two steps"
+                    ));
+                }
                 let names = rows.iter().take(1).flat_map(Map::keys).filter(is_column);
                 let columns = Value::from_iter(names.map(|name| json!({"path": path_of(name, fields)})));
                 Ok(Rows { records, options: json!({"columns": columns}) })

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, btree_map::Entry};
 
 use minidlt_core::types::Name;
 use minidlt_rules::{
-    keyed::{Compute, ComputedValue},
+    keyed::{Compute, ComputedValue, terms_of},
     registry::{Check, ComputedField},
     rows::{ComparedRow, RowStatus, Rows, SheetRow},
 };
@@ -18,8 +18,14 @@ use crate::{
     verdict::{consented_version, replaced, takes_step},
 };
 
-/// The fields that each computed field reads.
-type Inputs = BTreeMap<String, Vec<String>>;
+/// What a formula reads.
+struct Sources {
+    fields: Vec<String>,
+    has_refs: bool,
+}
+
+/// By computed field.
+type Inputs = BTreeMap<String, Sources>;
 
 /// Checks the computed values of the new and changed rows. The rows are the user's own, not completed by their records.
 pub(crate) async fn verify<H: Host>(
@@ -46,6 +52,9 @@ pub(crate) async fn verify<H: Host>(
         let is_open = |field| inputs.contains_key(field) && compute.is_open(field, &contents.row, &contents.record);
         if !verdict.computed().iter().all(|value| is_open(&value.field)) {
             return Err(Error::Node("a value for a field that is not to be computed"));
+        }
+        if contents.is_repriced(verdict, inputs, asked.fields.as_deref()) {
+            return Err(Error::Node("a new value for a computed field whose inputs have not changed"));
         }
         if is_match && let Some(reason) = contents.unstated_input(verdict, inputs) {
             verdict.status = RowStatus::Refused;
@@ -74,12 +83,28 @@ impl Contents {
         self.row.get(field).or(kept) == value.as_ref()
     }
 
+    /// Once a referenced record has changed, the ledger takes both the stored value and a new one. The node must not choose.
+    fn is_repriced(&self, verdict: &ComparedRow, inputs: &Inputs, columns: Option<&[String]>) -> bool {
+        let Some(current) = verdict.current.as_ref().filter(|_| !self.record.is_null()) else { return false };
+        if consented_version(verdict).is_some_and(|version| version != terms_of(current.consent.as_deref())) {
+            return false;
+        }
+        let changes = |field: &String| match verdict.computed().iter().find(|computed| computed.field == *field) {
+            Some(computed) => computed.value.as_ref().unwrap_or(&Value::Null) != &self.record[field],
+            None if self.row[field].is_null() && columns.is_some_and(|columns| !columns.contains(field)) => false,
+            None => self.row[field] != self.record[field],
+        };
+        verdict.computed().iter().any(|ComputedValue { field, .. }| {
+            inputs[field].has_refs && changes(field) && !inputs[field].fields.iter().any(changes)
+        })
+    }
+
     /// A match must not consent to an amount whose inputs only the other party wrote.
     fn unstated_input(&self, verdict: &ComparedRow, inputs: &Inputs) -> Option<Reason> {
         let is_computed = |input: &String| verdict.computed().iter().any(|value| value.field == *input);
         let is_unstated = |input: &&String| !is_computed(input) && !states(&self.row[input], &self.record[input]);
         verdict.computed().iter().find_map(|ComputedValue { field, .. }| {
-            let input = inputs.get(field)?.iter().find(is_unstated)?;
+            let input = inputs.get(field)?.fields.iter().find(is_unstated)?;
             let detail = format!("{field} is computed from {input}, which the row does not state; add either field");
             Some(Reason::refused("bad-move", detail))
         })
@@ -109,6 +134,9 @@ async fn fetch_inputs<H: Host>(host: &H, name: &Name, version: Option<u64>) -> R
         }
     };
     let checks = Vec::<Check>::deserialize(&definition["checks"]).unwrap_or_default();
-    let entry = |field: ComputedField<'_>| Some((field.name.into(), Vec::from_iter(field.inputs().ok()?.fields)));
+    let entry = |field: ComputedField<'_>| {
+        let inputs = field.inputs().ok()?;
+        Some((field.name.into(), Sources { has_refs: !inputs.refs.is_empty(), fields: Vec::from_iter(inputs.fields) }))
+    };
     Ok(ComputedField::all(&checks).filter_map(entry).collect())
 }

@@ -177,17 +177,20 @@ moves: [{{book: cash, asset: EUR, to: A, amount: /gross}}, {{book: cash, asset: 
     workshop.0.endorse(&mut submission, &[user("b"), user("c")]).unwrap();
     workshop.0.submit(&submission).unwrap();
     workshop.0.settle().unwrap();
-    workshop.load("a", &job(4)).unwrap();
-    assert_eq!(workshop.stored("gross"), 44);
+    workshop.load("a", &job(2)).unwrap();
+    assert_eq!(workshop.stored("gross"), 22);
     for party in ["a", "b"] {
         workshop.run(party, &json!({"upgrade": {}}), &json!({})).unwrap();
     }
-    assert_eq!(workshop.stored("gross"), 48);
+    assert_eq!(workshop.stored("gross"), 24);
 
     workshop.set_rate(21);
     let unseen = workshop.load("b", &json!({"id": "J", "tariff": "T"})).unwrap_err();
     assert!(unseen.contains("net is computed from hours, which the row does not state"), "{unseen}");
-    assert_eq!(workshop.load("b", &job(4)).unwrap()["matched"], 1);
+    let report = workshop.run("b", &json!({"preview": {}}), &job(2)).unwrap();
+    assert_eq!(report["errors"], json!([]));
+    assert_eq!(report["rows"][0]["matching"], "match");
+    assert_eq!(report["rows"][0]["edit"]["content"]["net"], "20.00");
 }
 
 #[test]
@@ -216,6 +219,17 @@ fn each_wrong_formula_is_reported_at_its_line() {
 ";
     let (start, _) = JOB.split_once("computed:").unwrap();
     let mistakes = |formulas: &str| Workshop::found(TARIFF, &format!("{start}{formulas}")).err().unwrap();
-    expect![[""]].assert_eq(&mistakes(formulas));
-    expect![[""]].assert_eq(&mistakes("computed:\n  note: !has(self.done) || true"));
+    expect![[r#"
+        17: computed.id: a key cannot be computed, because it finds the record; put the inputs into the key
+        18: computed.nett: the schema has no field "nett"; it has done, gross, hours, id, net, note, status, tariff, warranty ends
+        19: computed.gross: it depends on itself through net; remove one of these formulas
+        20: computed.net: it depends on itself through gross; remove one of these formulas
+        21: computed.done: at position 1: a formula cannot use now, which is not known when you sign; use a date of the record
+        22: in the formula of hours, at position 17: unknown field "rat"; did you mean "rate"?
+        23: the formula does not fit the field note: wrong type: this operation does not take text and a number; to convert text, give the field a format, or use decimal() or timestamp()
+        24: computed.warranty ends: at position 21: expected a value, but the rule ends
+    "#]].assert_eq(&mistakes(formulas));
+    expect![[r#"
+        17: computed: the formula of "note" needs double quotes
+    "#]].assert_eq(&mistakes("computed:\n  note: !has(self.done) == true"));
 }

@@ -33,7 +33,8 @@ describe("computed fields", { skip }, () => {
   test("the library fills records with and without a key", async () => {
     await (await ledger.submit({ kg: 1 }, { recordType: "reading" })).committed();
     await (await ledger.submit({ kg: 1 }, { recordType: "reading", privateTo: ["Org02"] })).committed();
-    const all = await Array.fromAsync(ledger.submitAll([{ kg: 2 }, { kg: 3 }], { recordType: "reading" }));
+    const all = [];
+    for await (const done of ledger.submitAll([{ kg: 2 }, { kg: 3 }], { recordType: "reading" })) all.push(done);
     assert.equal(all.length, 2);
     await assert.rejects(ledger.submit({ kg: 2, grams: 5 }, { recordType: "reading" }), /is 2,000/);
     await permits.set("P-1", { area: 5 });

@@ -443,7 +443,12 @@ export class Ledger {
   }
 
   /** Asks a holder whose signatures a private record needs and by when, if that depends on the content. */
-  async #privateFields(listed: api.RecordTypes, type: string, holders: string[], content: object): Promise<api.ComparedRow["private"]> {
+  async #privateFields(
+    listed: api.RecordTypes,
+    type: string,
+    holders: string[],
+    content: object,
+  ): Promise<api.ComparedRow["private"]> {
     const found = listed.record_types.find(({ name, keyed }) => name === type && !keyed);
     if (!found?.checks && !JSON.stringify(found?.policy ?? null).includes('"organisation_in"')) return undefined;
     const request = { type: "application/json", body: writeJson({ holders, rows: [{ content }] }), only: holders };

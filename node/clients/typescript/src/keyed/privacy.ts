@@ -76,7 +76,9 @@ export class Privacy {
 
   /** Whether edits of these types need a node's comparison: for their holders, version, consent or computed fields. */
   async needComparing(types: readonly string[]): Promise<boolean> {
-    return (await this.hasAny(types)) || types.some((name) => this.#withConsent.includes(name) || this.#computed.has(name));
+    return (
+      (await this.hasAny(types)) || types.some((name) => this.#withConsent.includes(name) || this.#computed.has(name))
+    );
   }
 
   /** After `types`, fills the empty computed fields of a record without a key, if any. No other organisation is trusted. */

@@ -85,7 +85,7 @@ export async function runTask<Result, Progress>(
     if (http.path === TYPES_PATH && !http.only) {
       const { record_types } = await privacy.types([start.sheet.type], { signal });
       return JSON.stringify({
-        record_types: record_types.map(({ name, keyed, versions }) => ({ name, keyed, versions })),
+        record_types: record_types.map(({ name, keyed, versions, computed }) => ({ name, keyed, versions, computed })),
       });
     }
     const json = http.body !== null && { type: "application/json", body: http.body };

@@ -157,7 +157,8 @@ export class Batch extends Observable {
   #settled(row: InputRow): InputRow {
     const code = this.#isKeyed && !row.cells?.[0] && row.errors?.[0]?.code;
     const isDeferred = code && (row._revision !== undefined || (this.columns.length > 0 && code === "required"));
-    const isComputed = code && computedFieldsOf(this.#rules).some((name) => pointerTo("", name) === row.errors?.[0]?.field);
+    const isComputed =
+      code && computedFieldsOf(this.#rules).some((name) => pointerTo("", name) === row.errors?.[0]?.field);
     return isDeferred || isComputed ? { ...row, fault: null } : row;
   }
 

@@ -2307,6 +2307,7 @@ export interface components {
             replace_admin?: components["schemas"]["ReplaceAdmin"];
             revoke_certificates?: components["schemas"]["RevokeCertificates"];
             set_book?: components["schemas"]["SetBook"];
+            set_definitions?: components["schemas"]["SetDefinitions"];
             set_policy?: components["schemas"]["SetPolicy"];
             set_record_type?: components["schemas"]["SetRecordType"];
             set_vote?: components["schemas"]["SetVote"];
@@ -2399,6 +2400,8 @@ export interface components {
             awaits?: string[];
             /** @description How it differs from the record. */
             changes?: components["schemas"]["FieldChange"][];
+            /** @description With `compute`: the values, new or kept, of the computed fields that the row leaves open. */
+            computed?: components["schemas"]["ComputedValue"][];
             /** @description In a type with moves, for `new` and `changed`: what the edit must have as `consent`. */
             consent?: components["schemas"]["EditConsent"];
             /** @description For `changed`: the revision that an edit replaces. */
@@ -2443,6 +2446,12 @@ export interface components {
             secret_missing?: boolean;
             /** @description The `needs` of that secret, if the caller's organisation can commit it without the other holders. */
             secret_needs?: components["schemas"]["Policy"];
+        };
+        /** @description What a computed field gets. */
+        ComputedValue: {
+            field: string;
+            /** @description Left out if the record must lack the field. */
+            value?: unknown;
         };
         /** @description How far the validators have agreed on the next block. */
         ConsensusStatus: {
@@ -3335,6 +3344,8 @@ export interface components {
         /** @description A record type without its schema, which may be large. */
         ListedRecordType: {
             checks?: components["schemas"]["Check"][];
+            /** @description The fields that any of its versions computes. */
+            computed?: string[];
             indexes?: string[];
             /** @description Left out if its records have no key. */
             keyed?: components["schemas"]["KeyRules"];
@@ -4221,6 +4232,11 @@ export interface components {
             attach?: boolean;
             /** @description The rows name records that are to be cancelled. Those that can be are `changed`. */
             cancel?: boolean;
+            /**
+             * @description Fill these computed fields of each row. The client must put the `computed` of the answer into its edit.
+             * @enum {string}
+             */
+            compute?: "empty" | "unchanged";
             /** @description The sheet's columns. Of the fields that a row lacks, its record then keeps those that are not among these, and empty texts. If left out, a row is the whole content. */
             fields?: string[];
             /** @description Compare with the private records that exactly these organisations hold, and the caller's. */
@@ -4287,6 +4303,12 @@ export interface components {
             /** @description The current revision of the book. Left out if the book is new. */
             revision?: number;
             spend: components["schemas"]["UserRole"];
+        };
+        /** @description Sets several books, record types and policies, all or none. Each needs the signatures that it would need alone, and they may refer to each other. From version 5 of the rules on. */
+        SetDefinitions: {
+            books?: components["schemas"]["SetBook"][];
+            policies?: components["schemas"]["SetPolicy"][];
+            record_types?: components["schemas"]["SetRecordType"][];
         };
         /** @description A new policy, or a new rule for an existing one. */
         SetPolicy: {
@@ -5027,6 +5049,7 @@ export type CommitSignature = components['schemas']['CommitSignature'];
 export type Committed = components['schemas']['Committed'];
 export type ComparedRow = components['schemas']['ComparedRow'];
 export type ComparedRows = components['schemas']['ComparedRows'];
+export type ComputedValue = components['schemas']['ComputedValue'];
 export type ConsensusStatus = components['schemas']['ConsensusStatus'];
 export type ContentKind = components['schemas']['ContentKind'];
 export type Contract = components['schemas']['Contract'];
@@ -5199,6 +5222,7 @@ export type RulesStatus = components['schemas']['RulesStatus'];
 export type Sent = components['schemas']['Sent'];
 export type Session = components['schemas']['Session'];
 export type SetBook = components['schemas']['SetBook'];
+export type SetDefinitions = components['schemas']['SetDefinitions'];
 export type SetPolicy = components['schemas']['SetPolicy'];
 export type SetRecordType = components['schemas']['SetRecordType'];
 export type SetVote = components['schemas']['SetVote'];

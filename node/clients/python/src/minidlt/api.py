@@ -80,6 +80,14 @@ class Check(TypedDict):
     """An expression in a subset of CEL, such as `self.due >= self.issued`."""
 
 
+class ComputedValue(TypedDict):
+    """What a computed field gets."""
+
+    field: str
+    value: NotRequired[Any]
+    """Left out if the record must lack the field."""
+
+
 ContentKind: TypeAlias = Literal["record", "secret", "extract"]
 """What a private content is: a record or one of its revisions, the secret that hides keys, or a keeper's extract."""
 
@@ -1622,6 +1630,8 @@ class Rows(TypedDict):
     """Files will be attached, so a row that equals its record is `changed`."""
     cancel: NotRequired[bool]
     """The rows name records that are to be cancelled. Those that can be are `changed`."""
+    compute: NotRequired[Literal["empty", "unchanged"]]
+    """Fill these computed fields of each row. The client must put the `computed` of the answer into its edit."""
     fields: NotRequired[list[str]]
     """The sheet's columns. Of the fields that a row lacks, its record then keeps those that are not among these, and empty texts. If left out, a row is the whole content."""
     holders: NotRequired[list[Name]]
@@ -2077,6 +2087,8 @@ class ComparedRow(TypedDict):
     """For `new` and `changed`: the records of its own type that it names, and that are not there. Each must be the `name` of a row of the sheet."""
     changes: NotRequired[list[FieldChange]]
     """How it differs from the record."""
+    computed: NotRequired[list[ComputedValue]]
+    """With `compute`: the values, new or kept, of the computed fields that the row leaves open."""
     consent: NotRequired[EditConsent]
     """In a type with moves, for `new` and `changed`: what the edit must have as `consent`."""
     current: NotRequired[KeyedRecord]
@@ -2866,33 +2878,6 @@ class VoterChange(TypedDict):
     proven: Proven
 
 
-class Change(TypedDict):
-    """One change of the registry."""
-
-    accept_record_type: NotRequired[AcceptRecordType]
-    add_organisation: NotRequired[AddOrganisation]
-    change_node: NotRequired[ChangeNode]
-    change_organisation: NotRequired[ChangeOrganisation]
-    change_user: NotRequired[ChangeUser]
-    close_book: NotRequired[CloseBook]
-    enrol_node: NotRequired[EnrolNode]
-    enrol_user: NotRequired[EnrolUser]
-    join: NotRequired[Join]
-    remove_organisation: NotRequired[RemoveOrganisation]
-    replace_admin: NotRequired[ReplaceAdmin]
-    revoke_certificates: NotRequired[RevokeCertificates]
-    set_book: NotRequired[SetBook]
-    set_policy: NotRequired[SetPolicy]
-    set_record_type: NotRequired[SetRecordType]
-    set_vote: NotRequired[SetVote]
-
-
-class ChangeOperation(TypedDict):
-    change: Change
-    lifetime_s: NotRequired[int]
-    """One hour if it is left out. More than a day needs version 3 of the rules."""
-
-
 class EarlierRules(TypedDict):
     keyed: KeyRules
     until: int
@@ -2923,14 +2908,6 @@ class Genesis(TypedDict):
     users: list[User]
 
 
-class HistoricOperation(TypedDict):
-    """What changed an entry."""
-
-    change: NotRequired[Change]
-    contract: NotRequired[ToldContractChange]
-    invoke: NotRequired[Invocation]
-
-
 class Introduction(TypedDict):
     """A membership proof: entries of organisations and nodes with their proofs."""
 
@@ -2942,31 +2919,6 @@ class Introduction(TypedDict):
     network: Hash
     voter_changes: NotRequired[list[VoterChange]]
     """The changes of validators up to the header, the oldest first."""
-
-
-Operation: TypeAlias = (
-    RecordOperation
-    | EvidenceOperation
-    | ChangeOperation
-    | ContractOperation
-    | InvokeOperation
-    | ReviseOperation
-    | WithdrawOperation
-)
-"""What a transaction is to do, and for how many seconds it may wait."""
-
-
-class ProposedOperation(TypedDict):
-    """What a proposal does."""
-
-    batch: NotRequired[PrivateBatch]
-    change: NotRequired[Change]
-    contract: NotRequired[ToldContractChange]
-    custody: NotRequired[CustodyChange]
-    invoke: NotRequired[Invocation]
-    private: NotRequired[PrivateRecord]
-    record: NotRequired[Records]
-    revise: NotRequired[list[Edit]]
 
 
 class Receipt(TypedDict):
@@ -3015,6 +2967,139 @@ class RecordProof(TypedDict):
     """The changes of validators up to the header, the oldest first."""
 
 
+class SetDefinitions(TypedDict):
+    """Sets several books, record types and policies, all or none. Each needs the signatures that it would need alone, and they may refer to each other. From version 5 of the rules on."""
+
+    books: NotRequired[list[SetBook]]
+    policies: NotRequired[list[SetPolicy]]
+    record_types: NotRequired[list[SetRecordType]]
+
+
+class StateProof(TypedDict):
+    """The proof of one entry of the state, or of its absence, as a file."""
+
+    header: CertifiedHeader
+    """The header with the state root. It belongs to the block after the one that produced the state."""
+    minidlt_state_proof: Literal[1]
+    """The version of the format."""
+    network: Hash
+    proven: Proven
+    voter_changes: NotRequired[list[VoterChange]]
+    """The changes of validators up to the header, the oldest first."""
+
+
+class TypeVersions(TypedDict):
+    """The versions of a type whose records keep the one that was signed."""
+
+    current: int
+    earlier: list[EarlierRules]
+    """The versions after which `keyed` changed, the oldest first."""
+    first: int
+    """It also applies to records with lower `terms`, which are from version 4 of the rules."""
+
+
+class Change(TypedDict):
+    """One change of the registry."""
+
+    accept_record_type: NotRequired[AcceptRecordType]
+    add_organisation: NotRequired[AddOrganisation]
+    change_node: NotRequired[ChangeNode]
+    change_organisation: NotRequired[ChangeOrganisation]
+    change_user: NotRequired[ChangeUser]
+    close_book: NotRequired[CloseBook]
+    enrol_node: NotRequired[EnrolNode]
+    enrol_user: NotRequired[EnrolUser]
+    join: NotRequired[Join]
+    remove_organisation: NotRequired[RemoveOrganisation]
+    replace_admin: NotRequired[ReplaceAdmin]
+    revoke_certificates: NotRequired[RevokeCertificates]
+    set_book: NotRequired[SetBook]
+    set_definitions: NotRequired[SetDefinitions]
+    set_policy: NotRequired[SetPolicy]
+    set_record_type: NotRequired[SetRecordType]
+    set_vote: NotRequired[SetVote]
+
+
+class ChangeOperation(TypedDict):
+    change: Change
+    lifetime_s: NotRequired[int]
+    """One hour if it is left out. More than a day needs version 3 of the rules."""
+
+
+class FindingProof(TypedDict):
+    """Proves that a keeper has accepted a record which it should have refused."""
+
+    contents: list[str]
+    """The encoded private content of the record, and of the revision that it replaces."""
+    definitions: list[Proven]
+    """The entries of the registry that its check reads, before its block."""
+    earlier: list[Receipt]
+    """That of its first revision, which shows the owner, and that of the replaced one, unless they are the same."""
+    minidlt_finding: Literal[1]
+    """The version of the format."""
+    receipt: Receipt
+    record: Hash
+    """The record's private id."""
+
+
+class HistoricOperation(TypedDict):
+    """What changed an entry."""
+
+    change: NotRequired[Change]
+    contract: NotRequired[ToldContractChange]
+    invoke: NotRequired[Invocation]
+
+
+class ListedRecordType(TypedDict):
+    """A record type without its schema, which may be large."""
+
+    checks: NotRequired[list[Check]]
+    computed: NotRequired[list[str]]
+    """The fields that any of its versions computes."""
+    indexes: NotRequired[list[str]]
+    keyed: NotRequired[KeyRules]
+    """Left out if its records have no key."""
+    moves: NotRequired[list[Move]]
+    """In place of `keyed.moves`, if any has `when`, `signed`, `date`, `forced` or `control`. Libraries of 0.4.0 would otherwise refuse the whole list."""
+    name: Name
+    policy: Policy | None
+    revision: int
+    standing: Standing
+    tally_since: NotRequired[Time]
+    """Since when it has a tally; 0 if it always had. Left out if it has none."""
+    versions: NotRequired[TypeVersions]
+    """Left out if a change of the type applies to all its records."""
+
+
+Operation: TypeAlias = (
+    RecordOperation
+    | EvidenceOperation
+    | ChangeOperation
+    | ContractOperation
+    | InvokeOperation
+    | ReviseOperation
+    | WithdrawOperation
+)
+"""What a transaction is to do, and for how many seconds it may wait."""
+
+
+class ProposedOperation(TypedDict):
+    """What a proposal does."""
+
+    batch: NotRequired[PrivateBatch]
+    change: NotRequired[Change]
+    contract: NotRequired[ToldContractChange]
+    custody: NotRequired[CustodyChange]
+    invoke: NotRequired[Invocation]
+    private: NotRequired[PrivateRecord]
+    record: NotRequired[Records]
+    revise: NotRequired[list[Edit]]
+
+
+class RecordTypes(TypedDict):
+    record_types: list[ListedRecordType]
+
+
 class SignedOperation(TypedDict):
     """What a transaction does."""
 
@@ -3039,19 +3124,6 @@ class SignedOperation(TypedDict):
     """Creates, amends and cancels records with a key: all of these, or none."""
     withdraw: NotRequired[Withdrawal]
     """Takes back a signature on a transaction that is not committed yet."""
-
-
-class StateProof(TypedDict):
-    """The proof of one entry of the state, or of its absence, as a file."""
-
-    header: CertifiedHeader
-    """The header with the state root. It belongs to the block after the one that produced the state."""
-    minidlt_state_proof: Literal[1]
-    """The version of the format."""
-    network: Hash
-    proven: Proven
-    voter_changes: NotRequired[list[VoterChange]]
-    """The changes of validators up to the header, the oldest first."""
 
 
 class Transaction(TypedDict):
@@ -3082,16 +3154,6 @@ class Transaction(TypedDict):
     result: NotRequired[Result]
     """In blocks: what came of it. Records without a key cannot fail, so they have it only on request."""
     signature: Signature
-
-
-class TypeVersions(TypedDict):
-    """The versions of a type whose records keep the one that was signed."""
-
-    current: int
-    earlier: list[EarlierRules]
-    """The versions after which `keyed` changed, the oldest first."""
-    first: int
-    """It also applies to records with lower `terms`, which are from version 4 of the rules."""
 
 
 class WaitingProposal(TypedDict):
@@ -3213,22 +3275,6 @@ class Committed(TypedDict):
     transaction: NotRequired[Transaction]
 
 
-class FindingProof(TypedDict):
-    """Proves that a keeper has accepted a record which it should have refused."""
-
-    contents: list[str]
-    """The encoded private content of the record, and of the revision that it replaces."""
-    definitions: list[Proven]
-    """The entries of the registry that its check reads, before its block."""
-    earlier: list[Receipt]
-    """That of its first revision, which shows the owner, and that of the replaced one, unless they are the same."""
-    minidlt_finding: Literal[1]
-    """The version of the format."""
-    receipt: Receipt
-    record: Hash
-    """The record's private id."""
-
-
 class FoundTransaction(TypedDict):
     created: Time
     """The time of its block."""
@@ -3291,25 +3337,6 @@ class HistoricChange(TypedDict):
     """The value, if it is UTF-8."""
 
 
-class ListedRecordType(TypedDict):
-    """A record type without its schema, which may be large."""
-
-    checks: NotRequired[list[Check]]
-    indexes: NotRequired[list[str]]
-    keyed: NotRequired[KeyRules]
-    """Left out if its records have no key."""
-    moves: NotRequired[list[Move]]
-    """In place of `keyed.moves`, if any has `when`, `signed`, `date`, `forced` or `control`. Libraries of 0.4.0 would otherwise refuse the whole list."""
-    name: Name
-    policy: Policy | None
-    revision: int
-    standing: Standing
-    tally_since: NotRequired[Time]
-    """Since when it has a tally; 0 if it always had. Left out if it has none."""
-    versions: NotRequired[TypeVersions]
-    """Left out if a change of the type applies to all its records."""
-
-
 class Pending(TypedDict):
     """It waits for a block."""
 
@@ -3318,10 +3345,6 @@ class Pending(TypedDict):
     """The validators that have not accepted the block under way."""
     status: Literal["pending"]
     transaction: NotRequired[Transaction]
-
-
-class RecordTypes(TypedDict):
-    record_types: list[ListedRecordType]
 
 
 class Blocks(TypedDict):

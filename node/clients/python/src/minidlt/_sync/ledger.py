@@ -167,7 +167,9 @@ class Ledger:
         encoded = self._schemas.record(record_type, record)
         operation = _record(encoded, record_type)
         self._privacy.check_public(record_type)
-        self._privacy.check_records(record_type, [encoded])
+        if (filled := self._privacy.with_computed(record_type, encoded)) is not encoded:
+            operation = _record(filled, record_type)
+        self._privacy.check_records(record_type, [filled])
         return self._sign_public(operation, record, lifetime, files=files, endorsers=endorsers)
 
     def _sign_public(
@@ -215,6 +217,7 @@ class Ledger:
 
         def signed(record: Json, place: str, has_passed: bool) -> Signed:
             record = self._schemas.record(record_type, record, place)
+            record = self._privacy.with_computed(record_type, record)
             operation = _record(record, record_type, place)
             if not has_passed:
                 self._privacy.check_records(record_type, [record], place)
@@ -503,7 +506,9 @@ class Ledger:
         encoded = plain(self._schemas.record(record_type, record))
         if record_type is not None:
             terms["type"] = text(record_type, "record_type")
-            fields = self._private_fields(terms["type"], terms["holders"], encoded)
+            listed = self._privacy.types()
+            encoded = self._privacy.with_computed(record_type, encoded)
+            fields = self._private_fields(listed, terms["type"], terms["holders"], encoded)
             terms["needs"] = fields.get("needs")
             # All members see a deadline, so it is signed only if the lifetime is too long.
             if (deadline := fields.get("proposal_deadline")) and deadline / 1000 < time.time() + lifetime + 60:
@@ -519,9 +524,10 @@ class Ledger:
         item = cbor2.dumps({"transaction": signed.item, "content": held.to_map()})
         return Submission(self, Signed(signed.id, signed.expires, item), record, terms["holders"], files)
 
-    def _private_fields(self, record_type: str, holders: list[str], record: Json) -> dict[str, Any]:
+    def _private_fields(
+        self, listed: api.RecordTypes, record_type: str, holders: list[str], record: Json
+    ) -> dict[str, Any]:
         """Ask a holder whose signatures a private record needs and by when, if that depends on the content."""
-        listed: api.RecordTypes = self._privacy.types()
         found = [one for one in listed["record_types"] if one["name"] == record_type and not one.get("keyed")]
         if not any('"organisation_in"' in json.dumps(one.get("policy")) or one.get("checks") for one in found):
             return {}

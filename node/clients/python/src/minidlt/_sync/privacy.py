@@ -39,6 +39,7 @@ class Privacy:
         self._retry_at = 0.0
         self.with_checks: set[str] = set()
         self._with_consent: set[str] = set()
+        self._computed: dict[str, list[str]] = {}
 
     def types(self, names: Collection[str] = (), *, retries: bool = True) -> Any:
         """Return the list of types, from the user's organisation if it answers. Fail if it denies a private name."""
@@ -60,6 +61,7 @@ class Privacy:
                 raise LedgerError(f"type {name} is private, but the node denies it: use another node")
         self._is_private, self._is_own_list = found, is_own
         self.with_checks = {one["name"] for one in listed["record_types"] if '"checks":' in json.dumps(one)}
+        self._computed = {one["name"]: one["computed"] for one in listed["record_types"] if "computed" in one}
         self._with_consent = {
             one["name"]
             for one in listed["record_types"]
@@ -81,8 +83,28 @@ class Privacy:
         return [self._user.identity.organisation] if is_private else None
 
     def need_comparing(self, types: Collection[str]) -> bool:
-        """Whether edits of these types need a node's comparison: for their holders, version or consent to moves."""
-        return self.has_any(types) or not self._with_consent.isdisjoint(types)
+        """Whether edits of these types need a node's comparison: for holders, version, consent or computed fields."""
+        return self.has_any(types) or any(name in self._with_consent or name in self._computed for name in types)
+
+    def with_computed(self, name: str | None, record: Any) -> Any:
+        """After `types`, fill the empty computed fields of a record without a key. No other organisation is trusted."""
+        if name is None or name not in self._computed or not isinstance(record, Mapping):
+            return record
+        empty = [field for field in self._computed[name] if record.get(field) in (None, "")]
+        if not empty:
+            return record
+        answer: Any = self._connection.json(
+            route("record-types", name, "compare"),
+            method="POST",
+            only=[self._user.identity.organisation],
+            content=json.dumps({"compute": "empty", "rows": [{"content": plain(record)}]}).encode(),
+            headers={"content-type": "application/json"},
+        )
+        verdict = answer["rows"][0]
+        if "computed" not in verdict and "refusal" in verdict:
+            raise ValueError(verdict["refusal"]["detail"])
+        values = verdict.get("computed", ())
+        return {**record, **{value["field"]: value.get("value") for value in values if value["field"] in empty}}
 
     def check_edits(self, edits: Collection[Mapping[str, Any]]) -> None:
         """After `has_any`, have a node run the checks of public edits."""

@@ -231,5 +231,6 @@ fn each_wrong_formula_is_reported_at_its_line() {
     "#]].assert_eq(&mistakes(formulas));
     expect![[r#"
         17: computed: the formula of "note" needs double quotes
-    "#]].assert_eq(&mistakes("computed:\n  note: !has(self.done) == true"));
+    "#]]
+    .assert_eq(&mistakes("computed:\n  note: !has(self.done) == true"));
 }

@@ -37,7 +37,7 @@ pub struct Test {
 }
 
 #[derive(Debug, Error)]
-#[error("{failed} of {} did not pass", counted(*all, "scenario"))]
+#[error("{failed} of {} did not pass; `minidlt app explain` shows who must sign each action, and what it moves", counted(*all, "scenario"))]
 struct TestFailure {
     failed: usize,
     all: usize,

@@ -121,7 +121,9 @@ impl<'a> Names<'a> {
 
 fn known(kind: &str, text: &str, names: Option<Vec<&Name>>) -> Result<Name, String> {
     match names {
-        Some(names) if names.iter().all(|name| name.as_str() != text) => Err(unknown(kind, text, names)),
+        Some(names) if names.iter().all(|name| name.as_str() != text) => {
+            Err(format!("there is no {kind} '{text}'; network.yaml lists: {}", listed(names, ", ")))
+        }
         _ => text.parse().map_err(|error| format!("{text:?}: {error}")),
     }
 }

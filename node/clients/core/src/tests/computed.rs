@@ -3,7 +3,10 @@
 use std::cell::RefCell;
 
 use futures_util::FutureExt as _;
-use minidlt_core::{content::Content, types::Name};
+use minidlt_core::{
+    content::Content,
+    types::{Hash, Name},
+};
 use minidlt_rules::{
     keyed::Compute,
     registry::ComputedField,
@@ -11,7 +14,7 @@ use minidlt_rules::{
 };
 use serde_json::{Value, json};
 
-use super::read;
+use super::{author, read};
 use crate::{
     error::{Error, Result},
     host::Host,
@@ -36,8 +39,17 @@ impl Host for Gateway {
         Ok(json!({"record_types": [{"name": "job", "checks": [check]}]}))
     }
 
-    async fn compare(&self, _: &Name, _: &Rows) -> Result<ComparedRows, ()> {
-        Ok(read(&json!({"height": 1, "rows": [{"status": "new", "name": "J", "computed": [self.0]}]})))
+    async fn compare(&self, _: &Name, asked: &Rows) -> Result<ComparedRows, ()> {
+        let mut verdict = json!({"status": "new", "name": "J", "computed": [self.0]});
+        if json!(asked.rows[0].content)["id"] == "old" {
+            verdict["status"] = "changed".into();
+            verdict["current"] = json!({
+                "type": "job", "key": "old", "name": "old", "owner": "Org01", "revision": 1, "cancelled": false,
+                "content": {"id": "old", "tariff": "A", "fee": 5}, "links": [], "author": author(),
+                "transaction": Hash::ZERO, "height": 1, "created": 0,
+            });
+        }
+        Ok(read(&json!({"height": 1, "rows": [verdict]})))
     }
 
     async fn pause(&self) {}
@@ -70,4 +82,13 @@ fn value_that_changes_after_the_survey_is_not_signed() {
     assert_eq!(json!(changes().unwrap()[0].edit.content), json!({"fee": 9}));
     host.0.borrow_mut()["value"] = 10.into();
     assert!(matches!(changes(), Err(Error::Row(_))));
+}
+
+#[test]
+fn node_reprices_a_record_only_if_the_row_changes_an_input() {
+    for (tariff, fee, is_signed) in [("A", 5, true), ("A", 9, false), ("B", 9, true)] {
+        let rows = [InputRow::whole(0, Content::from_json(&json!({"id": "old", "tariff": tariff, "note": "new"})))];
+        let host = Gateway(json!({"field": "fee", "value": fee}).into());
+        assert_eq!(sheet().compare(&host, &rows).now_or_never().unwrap().is_ok(), is_signed, "{tariff}, {fee}");
+    }
 }

@@ -116,16 +116,16 @@ fn one_run_reports_all_mistakes_with_their_lines() {
     edit(&own, "notice.yaml", "account: /company}", "acount: /company}");
     edit(&own, "notice.yaml", "date: /day", "date: /dy");
     expect![[r#"
-        charge.yaml:17: fixed: the schema has no field "detor"; it has amount, creditor, day, debtor, number, status, text
-        charge.yaml:21: check `self.creditr != self.debtor`: at position 6: unknown field "creditr"; did you mean "creditor"?
-        charge.yaml:23: check `oldSelf.status !=`: at position 18: expected a value, but the rule ends
-        charge.yaml:27: there is no book 'clering'; correct the name, or add it to `books` in network.yaml
-        charge.yaml:34: policy: it could never be met: Center is no organisation of this network
+        charge.yaml:18: fixed: the schema has no field "detor"; it has amount, creditor, day, debtor, due, number, status, text
+        charge.yaml:24: check `self.creditr != self.debtor`: at position 6: unknown field "creditr"; did you mean "creditor"?
+        charge.yaml:26: check `oldSelf.status !=`: at position 18: expected a value, but the rule ends
+        charge.yaml:30: there is no book 'clering'; correct the name, or add it to `books` in network.yaml
+        charge.yaml:37: policy: it could never be met: Center is no organisation of this network
         clearing.yaml:2: book 'clearing': 'decimals' must be from 0 to 18
         network.yaml:15: lost.yaml: cannot be read: No such file or directory (os error 2); check the path and its permissions
         notice.yaml:16: invalid type: string "kind", expected a sequence
         notice.yaml:22: unknown field `acount`, expected one of `book`, `account`, `each`, `when`
-        notice.yaml:24: moves: the schema has no field "dy"; it has amount, company, day, kind, number, reason
+        notice.yaml:24: the schema has no field "dy"; it has amount, company, day, kind, number, reason
         torn.yaml:3: did not find expected ',' or ']'
     "#]].assert_eq(&found(own.path()).unwrap_err());
 }
@@ -140,34 +140,34 @@ fn explanation_follows_consent_and_the_sign_of_an_amount() {
             lines += &format!("{name}: {signers:?}, alone {alone:?}, {checks:?}, {moves:?}\n").replace('"', "");
         }
     }
-    expect![[r#"
+    expect![[r##"
         # ""
-        create as billed: [submitter of /creditor], alone [/creditor], [1], []
-        amend while billed: [submitter of /creditor], alone [/creditor], [1, 2], []
-        raise the amount while billed: [submitter of /creditor], alone [/creditor], [1, 2], []
+        create as billed: [submitter of /creditor], alone [/creditor], [1, 3], []
+        amend while billed: [submitter of /creditor], alone [/creditor], [1, 2, 3], []
+        raise the amount while billed: [submitter of /creditor], alone [/creditor], [1, 2, 3], []
         cancel while billed: [submitter of /creditor], alone [/creditor], [2], []
         billed → approved: [submitter of /debtor], alone [/debtor], [2], []
-        amend while approved: [submitter of /creditor, submitter of /debtor], alone [], [1, 2], []
-        raise the amount while approved: [submitter of /creditor, submitter of /debtor], alone [], [1, 2], []
+        amend while approved: [submitter of /creditor, submitter of /debtor], alone [], [1, 2, 3], []
+        raise the amount while approved: [submitter of /creditor, submitter of /debtor], alone [], [1, 2, 3], []
         cancel while approved: [submitter of /creditor, submitter of /debtor], alone [], [2], []
         approved → settled: [submitter of Centre], alone [Centre], [2], [pays /amount of EUR from /debtor to /creditor, in book clearing]
-        amend while settled: [submitter of /creditor, submitter of /debtor], alone [], [1, 2], []
-        raise the amount while settled: [submitter of /creditor, submitter of /debtor], alone [], [1, 2], [pays /amount of EUR from /debtor to /creditor, in book clearing]
+        amend while settled: [submitter of /creditor, submitter of /debtor], alone [], [1, 2, 3], []
+        raise the amount while settled: [submitter of /creditor, submitter of /debtor], alone [], [1, 2, 3], [pays /amount of EUR from /debtor to /creditor, in book clearing]
         cancel while settled: [submitter of /creditor, submitter of /debtor], alone [], [2], [reverses /amount of EUR from /debtor to /creditor, in book clearing]
         # "the amount is negative"
-        create as billed: [submitter of /creditor], alone [/creditor], [1], []
-        amend while billed: [submitter of /creditor], alone [/creditor], [1, 2], []
-        raise the amount while billed: [submitter of /creditor], alone [/creditor], [1, 2], []
+        create as billed: [submitter of /creditor], alone [/creditor], [1, 3], []
+        amend while billed: [submitter of /creditor], alone [/creditor], [1, 2, 3], []
+        raise the amount while billed: [submitter of /creditor], alone [/creditor], [1, 2, 3], []
         cancel while billed: [submitter of /creditor], alone [/creditor], [2], []
         billed → approved: [submitter of /debtor], alone [/debtor], [2], []
-        amend while approved: [submitter of /creditor, submitter of /debtor], alone [], [1, 2], []
-        raise the amount while approved: [submitter of /creditor, submitter of /debtor], alone [], [1, 2], []
+        amend while approved: [submitter of /creditor, submitter of /debtor], alone [], [1, 2, 3], []
+        raise the amount while approved: [submitter of /creditor, submitter of /debtor], alone [], [1, 2, 3], []
         cancel while approved: [submitter of /creditor, submitter of /debtor], alone [], [2], []
         approved → settled: [submitter of Centre], alone [Centre], [2], [pays /amount of EUR from /creditor to /debtor, in book clearing]
-        amend while settled: [submitter of /creditor, submitter of /debtor], alone [], [1, 2], []
-        raise the amount while settled: [submitter of /creditor, submitter of /debtor], alone [], [1, 2], [pays /amount of EUR from /creditor to /debtor, in book clearing]
+        amend while settled: [submitter of /creditor, submitter of /debtor], alone [], [1, 2, 3], []
+        raise the amount while settled: [submitter of /creditor, submitter of /debtor], alone [], [1, 2, 3], [pays /amount of EUR from /creditor to /debtor, in book clearing]
         cancel while settled: [submitter of /creditor, submitter of /debtor], alone [], [2], [reverses /amount of EUR from /creditor to /debtor, in book clearing]
-    "#]].assert_eq(&lines);
+    "##]].assert_eq(&lines);
 }
 
 #[test]
@@ -204,7 +204,7 @@ fn explanation_finds_the_powers_of_other_creators_and_of_empty_fields() {
     );
     fs::write(own.path().join("cash.yaml"), "{decimals: 0, issue: {majority: admin}}").unwrap();
     let deal = "
-        schema: {required: [id, a, b]}
+        schema: {properties: {c: {}}, required: [id, a, b, status]}
         key: [id]
         cancel: {organisation_in: /c, role: submitter}
         moves: [{book: cash, asset: EUR, from: /a, to: /b, amount: 1}]
@@ -236,7 +236,20 @@ fn mistakes_do_not_hide_each_other() {
     edit(&own, "notice.yaml", "to: Centre", "to: Center");
     edit(&own, "notice.yaml", "fixed: [kind, company]", "references: {reason: cause}");
     edit(&own, "notice.yaml", "    amount: {", "    sum: {");
-    expect![].assert_eq(&found(own.path()).unwrap_err());
+    expect![[r#"
+        charge.yaml:16: invalid type: string "number", expected a sequence
+        charge.yaml:24: check `self.creditr != self.debtor`: at position 6: unknown field "creditr"; did you mean "creditor"?
+        charge.yaml:36: unknown field `form`, expected one of `from`, `to`, `policy`, `fields`, `documents`, `checks`, `match`
+        charge.yaml:37: unknown field `too`, expected one of `from`, `to`, `policy`, `fields`, `documents`, `checks`, `match`
+        clearing.yaml:6: nobody has the role 'treasurer', so nobody could pay; correct it, or first give it to a user
+        network.yaml:14: policy 'polices': nothing uses this name; write one of orderers, organisations, policies, private.purge, hosted-members
+        notice.yaml:16: there is no type 'cause' with a key; correct the name, or add it to `record_types` in network.yaml
+        notice.yaml:20: the schema has no field "amount"; it has company, day, kind, number, reason, sum
+        notice.yaml:20: there is no book 'credit'; correct the name, or add it to `books` in network.yaml
+        notice.yaml:22: the 'when' "self.kin == 'freeze'": at position 6: unknown field "kin"; did you mean "kind"?
+        notice.yaml:24: a move has "Center" as 'to'; write a field as /field, or a constant that is valid there
+        notice.yaml:24: the schema has no field "amount"; it has company, day, kind, number, reason, sum
+    "#]].assert_eq(&found(own.path()).unwrap_err());
 
     edit(&own, "network.yaml", "- organisation: Birch", "- organisation: Brich");
     let said = found(own.path()).unwrap_err();

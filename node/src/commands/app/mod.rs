@@ -8,7 +8,7 @@ mod test;
 
 use crate::failure::Failure;
 
-/// Create, test, compare and apply a folder of books and record types
+/// Test, compare and apply a folder of books and record types
 ///
 /// The folder's network.yaml names its books, record types and policies. Every mistake in them is reported with its
 /// file and line.

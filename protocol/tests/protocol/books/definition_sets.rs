@@ -1,5 +1,10 @@
 //! Several books, types and policies in one transaction.
 
+use minidlt_protocol::{
+    record_type::{MAX_COMPILE_COST, Schema},
+    transaction::Content,
+};
+
 use super::*;
 
 const MAJORITY: &[Signer] = &[SELLER, BUYER, OTHER];
@@ -118,7 +123,11 @@ fn form_is_bounded_and_hides_no_adoption() {
 #[test]
 fn types_share_the_budget_for_compiling() {
     let food = network(RulesVersion::FIFTH);
-    let pattern = "^[a-z]*a[a-z]{8}$";
+    let is_costly = |pattern: &String| {
+        let schema = Schema::compile_by(&Content::from_json(&json!({"pattern": pattern})), RulesVersion::FIFTH);
+        schema.is_ok_and(|schema| schema.compile_cost() > MAX_COMPILE_COST / 32)
+    };
+    let pattern = (1..20).map(|tens| format!("^.{{0,{tens}0}}$")).find(is_costly).unwrap();
     let in_schema = json!({"schema": {"pattern": pattern}});
     let in_check = json!({"schema": true, "checks": [{"rule": format!("self.id.matches('{pattern}')")}]});
     for costly in [in_schema, in_check] {

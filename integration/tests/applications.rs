@@ -85,7 +85,6 @@ fn definitions_of_each_release_export_and_compare_as_unchanged() {
             "export MINIDLT_AS=network/users/admin
             minidlt app export copy >&2
             test $(ls copy/types | wc -l) = $(minidlt record-type list | wc -l)
-            minidlt app explain copy >&2
             minidlt app diff copy --exit-code
             minidlt app apply copy --propose",
         );

@@ -71,23 +71,23 @@ fn one_run_reports_the_mistakes_of_the_folder_and_of_all_scenarios() {
         empty.yaml:1: steps: expected a list of 1 to 1000 steps, each after a dash
         torn.yaml:2: duplicate entry with key "as"
         wrong.yaml:1: unknown keyword `strat`; here you can use: begin_with, start, steps
-        wrong.yaml:3: as: there is no user 'brich'; there are: alder, birch, cedar, centre
+        wrong.yaml:3: as: there is no user 'brich'; network.yaml lists: alder, birch, cedar, centre
         wrong.yaml:6: amount: "twelve" is not a decimal number such as 1250.00
-        wrong.yaml:7: the schema has no field "amuont"; it has amount, creditor, day, debtor, number, status, text
+        wrong.yaml:7: the schema has no field "amuont"; it has amount, creditor, day, debtor, due, number, status, text
         wrong.yaml:8: unknown keyword `refuse`; here you can use: amend, as, file, load, refused, rows, waits_for
         wrong.yaml:9: refused: it is empty; give a value
         wrong.yaml:10: pool/lost.csv: there is no such file; its path begins at the application's folder
         wrong.yaml:11: the step needs one of: load, set, cancel, step, upgrade, sign, close, apply, record, book, time
         wrong.yaml:12: `waits_for` does not go with `refused`; remove one
-        wrong.yaml:12: cancel: there is no record type 'chrage'; there are: charge, notice
+        wrong.yaml:12: cancel: there is no record type 'chrage'; network.yaml lists: charge, notice
         wrong.yaml:13: a step for many records cannot be proposed to others; name one record by its key
-        wrong.yaml:13: the schema has no field "detor"; it has amount, creditor, day, debtor, number, status, text
+        wrong.yaml:13: the schema has no field "detor"; it has amount, creditor, day, debtor, due, number, status, text
         wrong.yaml:14: fields: expected {NAME: VALUE, …}
         wrong.yaml:14: state: there is no state 'paid'; there are: approved, billed, settled
-        wrong.yaml:14: visible_to: there is no organisation 'Center'; there are: Alder, Birch, Cedar, Centre
-        wrong.yaml:15: account: there is no organisation 'Adler'; there are: Alder, Birch, Cedar, Centre
+        wrong.yaml:14: visible_to: there is no organisation 'Center'; network.yaml lists: Alder, Birch, Cedar, Centre
+        wrong.yaml:15: account: there is no organisation 'Adler'; network.yaml lists: Alder, Birch, Cedar, Centre
         wrong.yaml:15: balance: "none": not a decimal number
-        wrong.yaml:15: book: there is no book 'clering'; there are: clearing
+        wrong.yaml:15: book: there is no book 'clering'; network.yaml lists: clearing
         wrong.yaml:16: `asset` is missing
         wrong.yaml:16: the step needs one of: balance, reserved, available, frozen
         wrong.yaml:17: `reserved` does not go with `value_date`; remove one
@@ -121,7 +121,7 @@ fn wrong_expectations_name_their_line_and_what_was_found() {
         wrong.yaml:15: expected the asset EURO in book clearing, found: EUR
         wrong.yaml:16: expected the account Alder/main in book clearing, found: Alder, Birch
         wrong: failed
-        minidlt: 1 of 1 scenario did not pass
+        minidlt: 1 of 1 scenario did not pass; `minidlt app explain` shows who must sign each action, and what it moves
     "#]]
     .assert_eq(&workspace.test("wrong", 1));
 }
@@ -153,8 +153,8 @@ fn action_with_another_outcome_stops_its_scenario() {
         6: failed
         7.yaml:3: expected charge B-9, found no such record that birch can see
         7: failed
-        8.yaml:3: birch: expected the refusal "is fixed", found the refusal "B-4@Birch: 'debtor' is fixed, and no amendment changes it" and "B-5@Birch: at /: missing properties 'creditor', 'debtor', 'amount', 'day' (creditor: Creditor; debtor: Debtor; amount: Amount; day: Value date)"
+        8.yaml:3: birch: expected the refusal "is fixed", found the refusal "B-4@Birch: 'debtor' is fixed, and no amendment changes it" and "B-5@Birch: due cannot be computed: day is missing"
         8: failed
-        minidlt: 9 of 9 scenarios did not pass
+        minidlt: 9 of 9 scenarios did not pass; `minidlt app explain` shows who must sign each action, and what it moves
     "#]].assert_eq(&workspace.test(&names, 1));
 }

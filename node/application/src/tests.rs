@@ -219,7 +219,18 @@ fn explanation_finds_the_powers_of_other_creators_and_of_empty_fields() {
     fs::write(own.path().join("deal.yaml"), deal).unwrap();
     let deal = explain::record_type(&"deal".parse().unwrap(), &found(own.path()).unwrap()).unwrap();
     let lines = deal.cases[0].actions.iter().map(|action| format!("{}: {:?}\n", action.name, action.alone));
-    expect![].assert_eq(&String::from_iter(lines));
+    expect![[r#"
+        create as draft: ["anybody"]
+        amend while draft: ["the record's creator"]
+        cancel while draft: ["/c", "the record's creator if /c is empty"]
+        draft → held: ["/a if /a is its creator"]
+        amend while held: ["/a if /a is its creator"]
+        cancel while held: []
+        held → paid: ["Operator"]
+        held → paid, setting b: []
+        amend while paid: ["/a if /a is its creator"]
+        cancel while paid: []
+    "#]].assert_eq(&String::from_iter(lines));
 }
 
 #[test]

@@ -230,7 +230,8 @@ fn explanation_finds_the_powers_of_other_creators_and_of_empty_fields() {
         held → paid, setting b: []
         amend while paid: ["/a if /a is its creator"]
         cancel while paid: []
-    "#]].assert_eq(&String::from_iter(lines));
+    "#]]
+    .assert_eq(&String::from_iter(lines));
 }
 
 #[test]

@@ -15,11 +15,9 @@ export const ROUNDED = new Intl.NumberFormat(undefined, { notation: "compact", m
 export const CURRENCIES: ReadonlySet<unknown> = new Set(Intl.supportedValuesOf("currency"));
 const currencyPlaces = new Map<string, number | undefined>();
 
-/** Whether it holds numbers that count something, and so are aligned and added up. */
+/** Whether it holds numbers that measure something, and so are aligned and have thousands separators. */
 export function isQuantity(field: RecordField | undefined): boolean {
-  return (
-    field !== undefined && (field.kind === "number" || field.isDecimal) && !field.isKey && field.reference === undefined
-  );
+  return field?.role === "amount" || field?.role === "rate";
 }
 
 /** Whether the schema says how to write the quantity. A bare number may be a year or a code. */

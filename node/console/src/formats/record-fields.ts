@@ -4,6 +4,7 @@ import type { api } from "minidlt/browser";
 
 import { amountOf } from "./decimal.js";
 import { isObject } from "./json.js";
+import { type NumberRole, declaredRole, withRoles } from "./number-roles.js";
 import { PYDANTIC_DECIMAL } from "./patterns.js";
 import { type Schema, inlined } from "./schema-references.js";
 
@@ -26,6 +27,12 @@ export interface RecordField {
   readonly places?: number | undefined;
   /** Its `x-unit`: the unit itself, or a pointer to the field that holds it. */
   readonly unit?: string | undefined;
+  /** Of a number that is neither a key nor a reference. */
+  readonly role?: NumberRole | undefined;
+  /** Whether it is the amount of a move. */
+  readonly isMoved?: boolean;
+  /** Of a move's amount without a unit or a declared role: the path of the field that names what is moved. */
+  readonly asset?: string | undefined;
   readonly isList: boolean;
   readonly isKey: boolean;
   /** Of a `choice`. */
@@ -68,14 +75,14 @@ export function namesIn(objects: readonly unknown[], first: readonly string[] = 
 
 /** The key comes first. The ledger sorts `properties`, so the others follow `x-order`, or else `required`. */
 export function recordFields({ schema, keyed }: Pick<api.RecordType, "schema" | "keyed">): readonly RecordField[] {
-  const { key = [], references = {} } = keyed ?? {};
+  const { key = [], references = {}, moves = [] } = keyed ?? {};
   const within = (object: Keywords, first: readonly unknown[], above: string): readonly RecordField[] => {
     const properties = new Map(Object.entries(isObject(object.properties) ? object.properties : {}));
     const required = new Set(listOf(object.required));
     const named = new Set([...(above ? [] : key), ...required, ...properties.keys()]);
     const names = [...new Set([...first.filter((name) => named.has(name)), ...named])] as string[];
     const titles = titlesOf(names, properties);
-    return names.map((name) => {
+    const fields = names.map((name): RecordField => {
       const whole = keywordsOf(properties.get(name));
       const isList = typeOf(whole) === "array";
       const each = isList ? keywordsOf(whole.items) : whole;
@@ -89,6 +96,7 @@ export function recordFields({ schema, keyed }: Pick<api.RecordType, "schema" | 
         isDecimal: isDecimal(each),
         places: amountOf(each.multipleOf)?.places,
         unit: [each["x-unit"], whole["x-unit"]].find((unit) => typeof unit === "string"),
+        role: declaredRole(each["x-number"] ?? whole["x-number"]),
         isList,
         isKey: key.includes(path),
         choices: listOf(each.enum).filter((choice) => choice !== null),
@@ -98,6 +106,7 @@ export function recordFields({ schema, keyed }: Pick<api.RecordType, "schema" | 
         ...(reference !== undefined && { reference }),
       };
     });
+    return withRoles(fields, moves);
   };
   return within(keywordsOf(inlined(schema)), [...key, ...listOf(keywordsOf(schema)["x-order"])], "");
 }

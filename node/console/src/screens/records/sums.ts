@@ -40,7 +40,7 @@ export class Sums {
   constructor(
     readonly fields: readonly RecordField[],
     readonly by: RecordField | typeof COMMIT | undefined,
-    /** They split the totals of fields that name no unit. */
+    /** They split the totals of fields that name neither a unit nor an asset. */
     readonly currencies: readonly RecordField[] = [],
   ) {
     [this.all, this.rest] = [this.#nothing(), this.#nothing()];
@@ -57,7 +57,9 @@ export class Sums {
       const currency = this.currencies.map(({ path }) => textOf(valueAt(row.content, path) ?? "")).join("/");
       this.fields.forEach((field, at) => {
         const [value, units] = [valueAt(row.content, field.path), this.all.sums[at]!];
-        const [amount, unit] = [quantityOf(field, value), field.unit ? unitOf(field, [row.content]) : currency];
+        const amount = quantityOf(field, value);
+        const asset = field.asset ? textOf(valueAt(row.content, field.asset) ?? "") : currency;
+        const unit = field.unit ? unitOf(field, [row.content]) : asset;
         if (!amount) this.skipped += Number((value ?? "") !== "");
         else if (units.size >= MAX_UNITS && !units.has(unit)) this.excess++;
         else for (const { sums } of totals) sums[at]!.set(unit, add(sums[at]!.get(unit) ?? ZERO, amount));

@@ -13,9 +13,11 @@ import { useObservable } from "../../ui/observable.js";
 import { isDated } from "./columns.js";
 import { Groups } from "./groups.js";
 import type { List } from "./list.js";
+import { MoreTotals } from "./more-totals.js";
 import { Scan } from "./scan.js";
 import { supersededInWords } from "./source.js";
 import { MAX_UNITS, Sums, currencyFields } from "./sums.js";
+import { optionalTotals, totalledFields } from "./totalled.js";
 import { COMMIT, type View, withoutCancelled } from "./view.js";
 
 /** Limit: about so many records are read without being asked for. */
@@ -30,11 +32,13 @@ interface TotalsProps {
 
 export function Totals({ list, columns, view, show }: TotalsProps) {
   const singles = columns.filter(({ isList }) => !isList);
-  const fields = singles.filter(isQuantity);
+  const others = singles.filter((field) => !isQuantity(field));
+  const currencies = useMemo(() => currencyFields(others, list.rows), [columns, list.rows, list.rows.length]);
+  const fields = totalledFields(singles, currencies, view.totals);
   const keys = singles.filter(({ isKey }) => isKey);
-  const groupings = singles.filter((field) => !isQuantity(field) && !(field.isKey && keys.length === 1));
+  const groupings = others.filter((field) => !(field.isKey && keys.length === 1));
   const by = view.by === COMMIT ? COMMIT : singles.find(({ path }) => path === view.by);
-  const { sums, scan } = useSums(list, singles, by);
+  const { sums, scan } = useSums(list, fields, by, currencies);
   const { state, gaps, superseded } = scan ?? list.scan;
   const isComplete = sums !== undefined && state === "complete";
   return (
@@ -70,6 +74,7 @@ export function Totals({ list, columns, view, show }: TotalsProps) {
           </select>
         </label>
       </div>
+      <MoreTotals fields={optionalTotals(singles, currencies)} view={view} show={show} />
       <p class="unseen" role="status">
         {isComplete && !list.isPending && counted(sums.all.count, "record")}
       </p>
@@ -92,16 +97,20 @@ export function Totals({ list, columns, view, show }: TotalsProps) {
 }
 
 /** Adds up the rows of a list that is complete, and else reads them all, as of the same block. */
-function useSums(list: List, columns: readonly RecordField[], by: Sums["by"]): { sums?: Sums; scan?: Scan } {
+function useSums(
+  list: List,
+  fields: readonly RecordField[],
+  by: Sums["by"],
+  currencies: readonly RecordField[],
+): { sums?: Sums; scan?: Scan } {
   const isComplete = list.scan.state === "complete";
   // The first rows come first.
   const ready = useRef<Scan>(undefined);
   if (list.scan.state === "paused" && list.rows.length >= list.wanted) ready.current = list.scan;
   const isReady = ready.current === list.scan;
-  const paths = JSON.stringify([typeof by === "object" ? by.path : by, ...columns.map(({ path }) => path)]);
+  const paths = JSON.stringify([typeof by === "object" ? by.path : by, ...fields.map(({ path }) => path)]);
   const made = useMemo(() => {
-    const others = columns.filter((field) => !isQuantity(field));
-    const sums = new Sums(columns.filter(isQuantity), by, currencyFields(others, list.rows));
+    const sums = new Sums(fields, by, currencies);
     if (isComplete) {
       sums.add(list.rows.filter(({ keyed }) => !keyed?.cancelled));
       return { sums };

@@ -23,6 +23,8 @@ export interface Selection {
 }
 
 export interface View extends Selection {
+  /** The fields that the user wants totalled besides the usual ones. */
+  readonly totals?: readonly string[];
   /** What totals are grouped by: a field, or `COMMIT`. Dates count by month. */
   readonly by?: string | undefined;
   /** The field whose sums the chart shows, or `COUNT`. */
@@ -41,6 +43,7 @@ const SINGLES = ["owner", "day", "cancelled", "by", "chart", "sort", "order"] as
 export function pathOf(view: View): Path {
   return [
     ...view.filters.flatMap(({ field, test, text }) => ["where", field, test, text]),
+    ...(view.totals ?? []).flatMap((field) => ["total", field]),
     ...SINGLES.flatMap((name) => (view[name] ? [name, view[name]] : [])),
   ];
 }
@@ -50,9 +53,14 @@ export function viewOf(path: Path): View {
   const parts = [...path];
   const next = () => parts.shift() ?? "";
   const filters: Filter[] = [];
+  const totals: string[] = [];
   const singles = new Map<string, string>();
   while (parts.length > 0) {
     const name = next();
+    if (name === "total") {
+      totals.push(next());
+      continue;
+    }
     if (name !== "where") {
       singles.set(name, next());
       continue;
@@ -66,6 +74,7 @@ export function viewOf(path: Path): View {
     owner,
     day: Number.isNaN(endOf(day)) ? undefined : day,
     cancelled: cancelled ? "too" : undefined,
+    totals,
     by,
     chart,
     sort,

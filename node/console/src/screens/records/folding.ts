@@ -1,26 +1,31 @@
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 
-/** Narrower tables scroll instead: hardly a column would be left. */
-const MIN_WIDTH = 640;
-
 /**
- * Finds the columns that must move to a second line for a table to fit its frame. They go from the right,
- * those whose heading has a class last. Returns the reference for the frame, and those columns.
+ * Finds the columns that must move to a second line for a table to fit its frame. They go from the right: texts,
+ * then numbers, then the `main` ones. Returns the reference for the frame, and those columns.
  */
-export function useFolding(ids: readonly string[]) {
+export function useFolding(ids: readonly string[], main: readonly string[]) {
   const frame = useRef<HTMLDivElement>(null);
   const [folded, fold] = useState<readonly string[]>([]);
   useLayoutEffect(() => {
-    const unfold = () => fold([]);
+    let width = innerWidth;
+    const unfold = (): void => {
+      // A phone's window changes its height during scrolling, when the rows must stay in place.
+      if (innerWidth !== width) fold([]);
+      width = innerWidth;
+    };
     addEventListener("resize", unfold);
     return () => removeEventListener("resize", unfold);
   }, []);
   useLayoutEffect(() => {
     const { scrollWidth, clientWidth } = frame.current!;
-    let excess = clientWidth < MIN_WIDTH ? 0 : scrollWidth - clientWidth;
+    let excess = scrollWidth - clientWidth;
     const [, ...headings] = frame.current!.querySelector("tr")!.cells;
-    const [kept, more] = [ids.filter((id) => !folded.includes(id)), [...folded]];
-    for (const heading of headings.reverse().sort((one, other) => one.classList.length - other.classList.length)) {
+    const kept = ids.filter((id) => !folded.includes(id));
+    const priorityOf = ({ cellIndex, classList }: HTMLTableCellElement): number =>
+      main.includes(kept[cellIndex]!) ? 2 : Number(classList.contains("amount"));
+    const more = [...folded];
+    for (const heading of headings.reverse().sort((one, other) => priorityOf(one) - priorityOf(other))) {
       if (excess > 0) more.push(kept[heading.cellIndex]!);
       excess -= heading.offsetWidth;
     }

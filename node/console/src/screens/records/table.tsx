@@ -14,6 +14,7 @@ import { Time } from "../../ui/time.js";
 import { sortedBy, valueAt } from "../ledger/rows.js";
 import { useFolding } from "./folding.js";
 import type { List } from "./list.js";
+import { mainColumns } from "./main-columns.js";
 import type { RecordRow } from "./source.js";
 import type { View } from "./view.js";
 
@@ -34,7 +35,8 @@ interface Column {
 /** A row begins with the link to its record: the key, or else the time. */
 export function RecordTable({ fields, list: { rows, wanted, scan }, view, show }: TableProps) {
   const columns = useMemo(() => tableColumns(fields, rows), [fields, rows, rows.length]);
-  const [frame, folded] = useFolding(columns.map(({ id }) => id));
+  const ids = columns.map(({ id }) => id);
+  const [frame, folded] = useFolding(ids, mainColumns(fields, scan.source.type.keyed?.states?.field));
   const [by, isFalling] = [columns.find(({ id }) => id === view.sort), view.order !== undefined];
   const ordered = useMemo(() => (by ? sortedRows(rows, by, isFalling) : rows), [columns, by, isFalling]);
   // Blocks and progress draw the screen again several times a second.

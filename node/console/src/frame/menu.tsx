@@ -9,6 +9,7 @@ import { useProposalCounts } from "../ledger/proposals.js";
 import { useEntries } from "../registry/entries.js";
 import { useKnownTypes } from "../registry/record-types.js";
 import { SignOut } from "../sign-in/sign-out.js";
+import { TypeList } from "./type-list.js";
 import "./frame.css";
 
 /** With more record types than this, one can type to find one. */
@@ -107,7 +108,7 @@ export function Menu({ links, type, title, who }: MenuProps) {
                 onInput={({ currentTarget }) => setWanted(currentTarget.value)}
               />
             )}
-            <div class="list">
+            <TypeList count={found.length}>
               {found.map(({ name, title }) => (
                 <a key={name} {...leadsTo(name === type, "records", name)} title={name}>
                   <bdi>{visible(title)}</bdi>
@@ -117,7 +118,7 @@ export function Menu({ links, type, title, who }: MenuProps) {
                 </a>
               ))}
               {found.length === 0 && <p class="caption">No matching types.</p>}
-            </div>
+            </TypeList>
           </div>
         )}
         {links.length > 0 && (

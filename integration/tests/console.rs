@@ -90,6 +90,11 @@ fn console_shows_balances_payments_and_breaks() {
 }
 
 #[test]
+fn console_totals_only_amounts_and_fits_a_phone() {
+    run(&mut with_own_nodes("table-layout", 1));
+}
+
+#[test]
 fn console_lets_people_in_by_invitations_passkeys_and_links() {
     run(&mut with_own_nodes("sign-in", 1));
 }

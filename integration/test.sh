@@ -128,9 +128,31 @@ wrong_results=(
     --skip private_record_is_not_shared_by_who_may_not_read_it
 )
 
-# compile_fast: optimising the test programs takes longer than the everyday tests gain by it, so our own crates are not
-# optimised in them, except the small ones that simulate networks. Dependencies and the program are optimised as always,
-# and so is everything in the long run, which measures.
+# Together these take as long as all other tests of whole nodes, so they are the long part `slow`.
+slow_tests=(
+    applications::definitions_of_each_release_
+    archive::procedure::manual_recovery_
+    balances::rings::private_books_settle_as_public_ones
+    bench::
+    clients::typescript_client_passes_its_own_tests_
+    console::console_administers_
+    console::console_finds_
+    console::console_handles_
+    console::console_lets_people_in_
+    console::console_limits_
+    console::console_shows_balances_
+    console::console_signs_
+    contract_commands::contract_lifecycle_
+    contracts::contract_build_is_reproducible_
+    generated_clients::generated_clients_submit_
+    questions::queries_have_the_same_answers_
+    released::released_network_is_restored_
+    security::admin::further_kinds_of_cas_
+    security::pki::short_certificates_
+)
+
+# compile_fast: while editing, our own crates are compiled incrementally and not optimised, except the small ones that
+# simulate networks.
 fast=()
 compile_fast() {
     local crate setting
@@ -186,8 +208,6 @@ lints() {
     cargo clippy --release --locked --workspace "${fast[@]}" --all-targets -- -D warnings
     # The test programs that cargo does not run by default.
     cargo clippy --release --locked --workspace "${fast[@]}" --test '*' -- -D warnings
-    # The Rust client as programs get it that were written against a release: without `unstable-types`.
-    cargo clippy --release --locked -p minidlt-client --examples -- -D warnings
     cargo clippy --release --locked --all-targets "${unity_build[@]}" -- -D warnings
 }
 
@@ -242,11 +262,19 @@ clients_and_console() {
     }
 }
 
-# Tests of whole nodes run the program. It is built as by node/launch.sh.
-what_tests_of_nodes_need() {
+packages() {
     step "packages for Python" ensure_python_packages
     step "packages for Node.js" ensure_node_packages
-    step "the program: cargo build" cargo build --release --locked -p minidlt
+}
+
+# compile TARGET…: builds the program, as node/launch.sh does, and these tests. The modules are compared meanwhile, because
+# each build leaves a core idle at times.
+compile() {
+    local status=0
+    nice node/clients/wasm/build.sh --check &
+    RUSTC_WRAPPER="$root/integration/test-rustc.sh" cargo build --release --locked --workspace --bin minidlt "$@" || status=$?
+    wait "$!" || status=$?
+    return "$status"
 }
 
 # Each of these leaves a core idle much of the time, so they run side by side.
@@ -268,40 +296,32 @@ files_in_memory() {
     [ "$free_kib" -lt $((6 << 20)) ] || grep -q ' /dev/shm .*noexec' /proc/mounts || echo /dev/shm
 }
 
-# The simulator does nothing but compute, so it uses the optimised crates of the program.
-simulator_tests() {
-    local fast=()
-    tests --test promises "$@"
-}
-
 everyday() {
     step "tools" test_tools
     step "shell scripts: shellcheck" check_shell
     step "features: the same for the program and its tests" same_features
     static_checks
-    step "the modules of WebAssembly are those of the source" node/clients/wasm/build.sh --check
     step "examples in the SDK's documentation" cargo test --release --locked --doc -p minidlt-contract
-    what_tests_of_nodes_need
+    packages
     local programs place="${TMPDIR:-$(files_in_memory)}"
     local -x TMPDIR="${place:-/tmp}"
     mapfile -t programs < <(small_programs)
     step "the choice of RocksDB's compiler" cargo test --release --locked "${unity_build[@]}"
-    step "all tests: compiling" tests --lib --bins "${programs[@]}" --test everyday --no-run
+    step "the program, all tests, and the modules of WebAssembly: compiling" compile --tests --test promises
     step "the client for TypeScript: building" npm run --silent --prefix node/clients/typescript build
-    step "the simulator: compiling" simulator_tests --no-run
-    step "the simulator, with fixed seeds" simulator_tests -- --show-output
-    step "tests of whole nodes" tests --test everyday
+    step "the simulator, with fixed seeds" tests --test promises -- --skip random_search_
+    step "tests of whole nodes" tests --test everyday -- "${slow_tests[@]/#/--skip=}"
     step "tests of crates, the clients and the console" small_tests "${programs[@]}"
 }
 
 static_checks() {
-    compile_fast
     step "formatting: cargo fmt" formatting
     step "imports: no cycles, and none from a later folder" imports
     step "lints and bans (.clippy.toml): cargo clippy" lints
 }
 
 quick() {
+    compile_fast
     static_checks
     step "tests beside the code" tests --lib --bins
 }
@@ -335,6 +355,12 @@ long_disk() {
     local modules="$CARGO_TARGET_DIR/tmp/contracts"
     integration/contracts/build.sh "$modules" settlement
     TEST_SETTLEMENT="$modules/settlement.wasm" tests --test disk -- --nocapture --test-threads 1
+}
+
+long_e_invoices() {
+    [ -n "${TEST_E_INVOICES:-}" ] || say "NOT RUN: the public examples; set TEST_E_INVOICES, as integration/README.md says"
+    PYTHONPATH="$root/node/clients/python/src" "$TEST_PYTHON" integration/tests/long/e_invoices.py \
+        "$CARGO_TARGET_DIR/release/minidlt" ${TEST_E_INVOICES:+"$TEST_E_INVOICES"}
 }
 
 # These tests measure how fast a network recovers, so no more of them run at once than there are cores.
@@ -398,6 +424,8 @@ long_mirror() {
 long_modes() { tests --test modes -- --skip main_job:: --skip fifth_organisation:: --skip rotation::; }
 
 long_old_clients() {
+    # The Rust client as programs get it that were written against a release: without `unstable-types`.
+    cargo clippy --release --locked -p minidlt-client --examples -- -D warnings
     npm run --silent --prefix node/clients/typescript build
     integration/old-clients.sh 0.4.0 "$CARGO_TARGET_DIR/release/minidlt"
 }
@@ -424,6 +452,7 @@ long_private() { TEST_PRIVATE_ROUNDS=40 tests --test everyday private_types::lea
 
 # A million operations in memory, with new seeds each time.
 long_promises() {
+    tests --test promises random_search_
     integration/simulate.sh --seed "${TEST_SEED:-$(date +%s)0000}" --seeds "${TEST_SEEDS:-10000}" --coverage
 }
 
@@ -456,6 +485,11 @@ long_sizes() {
     TEST_LONG=1 tests --lib ledger::wal::
     TEST_LONG=1 tests --test storage --test proofs
     TEST_LONG=1 tests --test everyday -- released:: records:: private::committed keys::
+}
+
+long_slow() {
+    npm run --silent --prefix node/clients/typescript build
+    tests --test everyday -- "${slow_tests[@]}"
 }
 
 long_typescript_versions() {
@@ -501,13 +535,13 @@ long() {
     done
     if [ "$#" -eq 0 ]; then
         everyday
-        fast=()
         # shellcheck disable=SC2086 # names, one a word
         set -- $known
     else
         step "tools" test_tools
     fi
-    what_tests_of_nodes_need
+    packages
+    step "the program: cargo build" cargo build --release --locked -p minidlt
     for part in "$@"; do step "long: $part" run_part "$part"; done
     [ "${#failed[@]}" -eq 0 ] || die "these parts failed, as shown above: ${failed[*]}"
 }

@@ -21,6 +21,8 @@ pub enum Example {
     MassBalance,
     /// Three companies and a clearing centre, with credit limits, freezes, value dates and netting in private
     Clearing,
+    /// A supplier and a buyer, with e-invoices and a bank statement in XML
+    EInvoices,
 }
 
 impl Example {

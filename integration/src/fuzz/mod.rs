@@ -19,6 +19,7 @@
 //! | `settings` | a network file, a node's or a user's configuration file | an error is reported in one line |
 //! | `json` | the body of a request to prepare a transaction | an accepted text is JSON for any parser, and is the same after writing and reading |
 //! | `table` | a file of records: a table, JSON, or JSON lines | reading it twice gives the same records |
+//! | `mapping` | a mapping and a document | reading it twice gives the same; a refusal names the file; no entry without `CRDT` is positive |
 //! | `cel` | the rule of a check, a schema and a record | the result is the same with just the fuel used, and throughout its stable time; a failure is short |
 //! | `core` | events at one height: votes, proposals, timeouts, crashes | the node never equivocates; a decision has a quorum and survives a crash |
 //!
@@ -31,6 +32,7 @@ mod core;
 mod fixture;
 mod genesis;
 mod json;
+mod mapping;
 pub mod memory;
 mod message;
 mod mutate;
@@ -53,7 +55,7 @@ pub struct Target {
     pub seeds: fn() -> Vec<Vec<u8>>,
 }
 
-pub const TARGETS: [Target; 12] = [
+pub const TARGETS: [Target; 13] = [
     Target { name: "codec", run: codec::run, seeds: seeds::codec },
     Target { name: "message", run: message::run, seeds: seeds::message },
     Target { name: "transaction", run: transaction::run, seeds: seeds::transaction },
@@ -64,6 +66,7 @@ pub const TARGETS: [Target; 12] = [
     Target { name: "settings", run: settings::run, seeds: seeds::settings },
     Target { name: "json", run: json::run, seeds: seeds::json },
     Target { name: "table", run: table::run, seeds: seeds::table },
+    Target { name: "mapping", run: mapping::run, seeds: mapping::seeds },
     Target { name: "cel", run: cel::run, seeds: cel::seeds },
     Target { name: "core", run: core::run, seeds: seeds::core },
 ];

@@ -15,7 +15,7 @@ use tempfile::TempDir;
 
 use crate::manual::{marked, type_at};
 
-const EXAMPLES: [&str; 5] = ["clearing", "food", "invoices", "mass-balance", "securities"];
+const EXAMPLES: [&str; 6] = ["clearing", "e-invoices", "food", "invoices", "mass-balance", "securities"];
 const TIMEOUT: Duration = Duration::from_secs(600);
 
 /// A user's directory, with an application in the folder `pool`.

@@ -12,7 +12,7 @@ use tempfile::TempDir;
 use super::*;
 
 const NOW: Timestamp = Timestamp::from_millis(1_800_000_000_000);
-const EXAMPLES: [&str; 6] = ["empty", "food", "invoices", "securities", "mass-balance", "clearing"];
+const EXAMPLES: [&str; 7] = ["empty", "e-invoices", "food", "invoices", "securities", "mass-balance", "clearing"];
 
 fn folder(files: &Files) -> TempDir {
     let folder = tempfile::tempdir().unwrap();

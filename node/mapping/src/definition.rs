@@ -1,0 +1,116 @@
+//! A mapping as it is written. `node/docs/build/mappings.md` describes it.
+
+use std::{collections::BTreeMap, fmt};
+
+use serde::{
+    Deserialize, Deserializer,
+    de::{self, MapAccess, SeqAccess, Visitor, value::MapAccessDeserializer},
+};
+
+use crate::{MAX_MAPPING_BYTES, path::Namespaces};
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields, expecting = "a mapping with `documents`")]
+pub struct Definition {
+    #[serde(default)]
+    pub namespaces: Namespaces,
+    pub documents: Vec<Document>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Document {
+    pub title: String,
+    /// A document is of this kind if the path finds something.
+    pub root: String,
+    /// From the root, which is the only record by default.
+    pub records: Option<String>,
+    #[serde(default)]
+    pub original: Original,
+    pub fields: FieldSources,
+}
+
+/// Which record gets the file as its attachment.
+#[derive(Clone, Copy, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Original {
+    /// The only one.
+    #[default]
+    Single,
+    /// The first one, if all name the same parties.
+    First,
+    Never,
+}
+
+pub type FieldSources = BTreeMap<String, Alternatives>;
+
+/// The first one that finds something gives the value.
+pub struct Alternatives(pub Vec<Source>);
+
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Source {
+    pub path: Option<String>,
+    pub each: Option<String>,
+    pub value: Option<String>,
+    /// Values, each with the codes that stand for it.
+    pub codes: Option<BTreeMap<String, Vec<String>>>,
+    pub join: Option<String>,
+    pub sign: Option<Sign>,
+    pub party: bool,
+    pub position: bool,
+    pub fields: Option<FieldSources>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Sign {
+    pub path: String,
+    pub plus: String,
+    pub minus: String,
+}
+
+impl Definition {
+    pub fn parse(text: &str) -> Result<Self, String> {
+        if text.len() > MAX_MAPPING_BYTES {
+            return Err(format!("it is larger than {} KiB", MAX_MAPPING_BYTES >> 10));
+        }
+        let text = text.trim_start_matches('\u{feff}');
+        // Only this refuses a field that stands twice.
+        yaml_serde::from_str::<yaml_serde::Value>(text).map_err(|error| error.to_string())?;
+        yaml_serde::from_str(text).map_err(|error| error.to_string())
+    }
+}
+
+/// An untagged enum would lose the line and the cause of a mistake.
+impl<'de> Deserialize<'de> for Alternatives {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_any(AlternativesVisitor).map(Self)
+    }
+}
+
+struct AlternativesVisitor;
+
+impl<'de> Visitor<'de> for AlternativesVisitor {
+    type Value = Vec<Source>;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a path, a rule such as {value: 1}, or a list of these")
+    }
+
+    fn visit_str<E: de::Error>(self, path: &str) -> Result<Self::Value, E> {
+        Ok(vec![Source { path: Some(path.into()), ..Source::default() }])
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Self::Value, A::Error> {
+        Ok(vec![Source::deserialize(MapAccessDeserializer::new(map))?])
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<Self::Value, A::Error> {
+        let mut sources = Vec::new();
+        while let Some(Alternatives(more)) = list.next_element()? {
+            sources.extend(more);
+        }
+        Ok(sources)
+    }
+}

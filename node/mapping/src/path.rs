@@ -1,0 +1,219 @@
+//! Paths: a part of XPath 1.0.
+//!
+//! ```text
+//! path      = route ("|" route)*
+//! route     = "/" | "/"? step ("/" step)*
+//! step      = ("." | ".." | "*" | "@"? (prefix ":")? name) ("[" predicate "]")*
+//! predicate = number | path | path "=" ("'" text "'" | path)
+//! ```
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::{
+    error::DocumentError,
+    tree::{Node, ROOT, Tree},
+};
+
+/// The prefix whose namespace elements have if a path gives none.
+const DEFAULT: &str = "default";
+/// Limit: deepest nesting of the conditions in a path.
+const MAX_NESTING: usize = 8;
+
+/// URIs by prefix. One that ends in `*` stands for all that begin so.
+pub type Namespaces = BTreeMap<String, String>;
+
+pub struct Path(Vec<Vec<Step>>);
+
+struct Step {
+    axis: Axis,
+    predicates: Vec<Predicate>,
+}
+
+enum Axis {
+    Root,
+    Same,
+    Parent,
+    Elements,
+    Child { name: String, namespace: String },
+}
+
+enum Predicate {
+    Position(usize),
+    Exists(Path),
+    HasText(Path, String),
+    Equal(Path, Path),
+}
+
+impl Path {
+    pub fn parse(text: &str, namespaces: &Namespaces) -> Result<Self, String> {
+        let mut parser = Parser { rest: text, namespaces };
+        let what = match parser.path(0) {
+            Ok(path) if parser.rest.trim().is_empty() => return Ok(path),
+            Ok(_) => parser.expected("/, | or ["),
+            Err(what) => what,
+        };
+        Err(format!("path {text:?}: {what}"))
+    }
+
+    /// The nodes that it leads to from any of these, in the order of the document.
+    pub fn select(&self, tree: &Tree, from: &[usize]) -> Result<Vec<usize>, DocumentError> {
+        let mut found = Vec::new();
+        for route in &self.0 {
+            found.extend(route.iter().try_fold(from.to_vec(), |nodes, step| step.take(tree, &nodes))?);
+        }
+        found.sort_unstable();
+        found.dedup();
+        Ok(found)
+    }
+
+    fn texts<'a>(&self, tree: &'a Tree, from: usize) -> Result<BTreeSet<&'a str>, DocumentError> {
+        self.select(tree, &[from])?.into_iter().map(|node| tree.text(node)).collect()
+    }
+}
+
+impl Step {
+    fn take(&self, tree: &Tree, from: &[usize]) -> Result<Vec<usize>, DocumentError> {
+        let mut found = Vec::new();
+        tree.charge(1 + from.len() * (1 + self.predicates.len()))?;
+        for node in from {
+            let candidates = self.axis.nodes(tree, *node)?;
+            found.extend(self.predicates.iter().try_fold(candidates, |nodes, test| test.filter(tree, nodes))?);
+        }
+        found.dedup();
+        Ok(found)
+    }
+}
+
+impl Axis {
+    fn nodes(&self, tree: &Tree, from: usize) -> Result<Vec<usize>, DocumentError> {
+        let children = |name, is_wanted: &dyn Fn(&Node) -> bool| {
+            let mut children = tree.children(from, name).to_vec();
+            tree.charge(children.len())?;
+            children.retain(|child| is_wanted(&tree[*child]));
+            children.sort_unstable();
+            Ok(children)
+        };
+        match self {
+            Self::Root => Ok(vec![ROOT]),
+            Self::Same => Ok(vec![from]),
+            Self::Parent => Ok(vec![tree[from].parent]),
+            Self::Elements => children(None, &|child| !child.name.starts_with('@')),
+            Self::Child { name, namespace } => children(Some(name.as_str()), &|child| is_in(child, namespace)),
+        }
+    }
+}
+
+fn is_in(node: &Node, namespace: &str) -> bool {
+    let uri = node.namespace.as_deref().unwrap_or_default();
+    namespace.strip_suffix('*').map_or(uri == namespace, |beginning| uri.starts_with(beginning))
+}
+
+impl Predicate {
+    fn filter(&self, tree: &Tree, nodes: Vec<usize>) -> Result<Vec<usize>, DocumentError> {
+        let mut kept = Vec::new();
+        for (node, position) in nodes.into_iter().zip(1..) {
+            let holds = match self {
+                Self::Position(wanted) => position == *wanted,
+                Self::Exists(path) => !path.select(tree, &[node])?.is_empty(),
+                Self::HasText(path, text) => path.texts(tree, node)?.contains(text.as_str()),
+                Self::Equal(left, right) => !left.texts(tree, node)?.is_disjoint(&right.texts(tree, node)?),
+            };
+            kept.extend(holds.then_some(node));
+        }
+        Ok(kept)
+    }
+}
+
+struct Parser<'a> {
+    rest: &'a str,
+    namespaces: &'a Namespaces,
+}
+
+impl<'a> Parser<'a> {
+    fn path(&mut self, nesting: usize) -> Result<Path, String> {
+        if nesting > MAX_NESTING {
+            return Err(format!("conditions are nested more than {MAX_NESTING} deep"));
+        }
+        let mut routes = vec![self.route(nesting)?];
+        while self.skip("|") {
+            routes.push(self.route(nesting)?);
+        }
+        Ok(Path(routes))
+    }
+
+    fn route(&mut self, nesting: usize) -> Result<Vec<Step>, String> {
+        let mut steps = Vec::new();
+        if self.skip("/") {
+            steps.push(Step { axis: Axis::Root, predicates: Vec::new() });
+            if self.rest.is_empty() {
+                return Ok(steps);
+            }
+        }
+        loop {
+            let mut step = Step { axis: self.axis()?, predicates: Vec::new() };
+            while self.skip("[") {
+                step.predicates.push(self.predicate(nesting + 1)?);
+                if !self.skip("]") {
+                    return Err(self.expected("= or ]"));
+                }
+            }
+            steps.push(step);
+            if !self.skip("/") {
+                return Ok(steps);
+            }
+        }
+    }
+
+    fn axis(&mut self) -> Result<Axis, String> {
+        for (sign, axis) in [("..", Axis::Parent), (".", Axis::Same), ("*", Axis::Elements)] {
+            if self.skip(sign) {
+                return Ok(axis);
+            }
+        }
+        let mark = if self.skip("@") { "@" } else { "" };
+        let first = self.name()?;
+        if !self.skip(":") {
+            let namespace = self.namespaces.get(DEFAULT).filter(|_| mark.is_empty()).cloned().unwrap_or_default();
+            return Ok(Axis::Child { name: format!("{mark}{first}"), namespace });
+        }
+        let namespace = self.namespaces.get(first).ok_or_else(|| format!("add the prefix {first} to `namespaces`"))?;
+        Ok(Axis::Child { name: format!("{mark}{}", self.name()?), namespace: namespace.clone() })
+    }
+
+    fn predicate(&mut self, nesting: usize) -> Result<Predicate, String> {
+        if self.rest.starts_with(|first: char| first.is_ascii_digit()) {
+            let position = self.name()?.parse().ok().filter(|position| *position > 0);
+            return position.map(Predicate::Position).ok_or_else(|| "positions are numbers from 1".into());
+        }
+        let left = self.path(nesting)?;
+        if !self.skip("=") {
+            return Ok(Predicate::Exists(left));
+        }
+        if let Some(quote) = ["'", "\""].into_iter().find(|quote| self.skip(quote)) {
+            let (text, rest) = self.rest.split_once(quote).ok_or("a quotation mark is not closed")?;
+            self.rest = rest;
+            return Ok(Predicate::HasText(left, text.into()));
+        }
+        // Otherwise a text without its quotation marks would be a path that silently finds nothing.
+        if !self.rest.starts_with(['/', '.']) {
+            return Err(self.expected("a text in quotation marks, or a path that begins with / or ."));
+        }
+        Ok(Predicate::Equal(left, self.path(nesting)?))
+    }
+
+    fn name(&mut self) -> Result<&'a str, String> {
+        let ends = |letter: char| !letter.is_alphanumeric() && !"_-.$".contains(letter);
+        let (name, rest) = self.rest.split_at(self.rest.find(ends).unwrap_or(self.rest.len()));
+        self.rest = rest;
+        if name.is_empty() { Err(self.expected("a name")) } else { Ok(name) }
+    }
+
+    fn skip(&mut self, sign: &str) -> bool {
+        self.rest = self.rest.trim_start();
+        self.rest.strip_prefix(sign).map(|rest| self.rest = rest).is_some()
+    }
+
+    fn expected(&self, what: &str) -> String {
+        format!("expected {what} at {:?}", self.rest)
+    }
+}

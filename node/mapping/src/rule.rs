@@ -1,0 +1,131 @@
+//! Checks the fields of a mapping, and joins them with those of a record type.
+
+use std::collections::BTreeMap;
+
+use minidlt_parse::schema::{Field, Fields};
+
+use crate::{
+    conversion::Conversion,
+    definition::{FieldSources, Sign, Source},
+    path::{Namespaces, Path},
+};
+
+pub type Members = Vec<Member>;
+
+/// A field of a record, or of an object in it.
+pub struct Member {
+    pub name: String,
+    pub alternatives: Vec<Rule>,
+}
+
+pub struct Rule {
+    pub path: Path,
+    /// Whether each node is an item of a list.
+    pub is_list: bool,
+    pub operation: Operation,
+    pub conversion: Conversion,
+}
+
+/// What becomes of the nodes that a path finds.
+pub enum Operation {
+    Text,
+    Constant(String),
+    /// Values by their codes.
+    Code(BTreeMap<String, String>),
+    Join(String),
+    Signed(Indicator),
+    Party,
+    Position,
+    Object(Members),
+}
+
+pub struct Indicator {
+    pub path: Path,
+    pub plus: String,
+    pub minus: String,
+}
+
+pub struct Compiler<'a> {
+    pub namespaces: &'a Namespaces,
+}
+
+/// An object in the schema.
+#[derive(Clone)]
+struct Scope {
+    /// Those of the record, or of the items of one of its lists.
+    fields: Fields,
+    within: Vec<String>,
+    is_record: bool,
+}
+
+impl Scope {
+    fn enter(&self, name: &str, is_list: bool) -> Self {
+        let mut scope = Self { is_record: false, ..self.clone() };
+        if is_list && self.is_record {
+            scope.fields = self.fields.items(name);
+        } else {
+            scope.within.push(name.into());
+        }
+        scope
+    }
+}
+
+impl Compiler<'_> {
+    pub fn record(&self, sources: &FieldSources, fields: &Fields) -> Result<Members, String> {
+        self.members(sources, &Scope { fields: fields.clone(), within: Vec::new(), is_record: true })
+    }
+
+    fn members(&self, sources: &FieldSources, scope: &Scope) -> Result<Members, String> {
+        let known = scope.fields.within(&scope.within);
+        let mut members = Vec::new();
+        for (name, alternatives) in sources {
+            let field = known.iter().find(|field| field.name == *name).cloned();
+            let field = field.unwrap_or_else(|| Field { name: name.clone(), ..Field::default() });
+            let rules: Result<_, _> = alternatives.0.iter().map(|source| self.rule(source, &field, scope)).collect();
+            members.push(Member { name: name.clone(), alternatives: rules.map_err(|what| format!("{name}: {what}"))? });
+        }
+        Ok(members)
+    }
+
+    fn rule(&self, source: &Source, field: &Field, scope: &Scope) -> Result<Rule, String> {
+        let Source { path, each, value, codes, join, sign, party, position, fields } = source;
+        let is_list = each.is_some();
+        if is_list && path.is_some() {
+            return Err("give `path` for one value, or `each` for a list".into());
+        }
+        let object = |fields| self.members(fields, &scope.enter(&field.name, is_list));
+        let operations = [
+            value.clone().map(Operation::Constant),
+            codes.as_ref().map(by_code).transpose()?.map(Operation::Code),
+            join.clone().map(Operation::Join),
+            sign.as_ref().map(|sign| self.indicator(sign)).transpose()?.map(Operation::Signed),
+            party.then_some(Operation::Party),
+            position.then_some(Operation::Position),
+            fields.as_ref().map(object).transpose()?.map(Operation::Object),
+        ];
+        let mut operations = operations.into_iter().flatten();
+        let operation = operations.next().unwrap_or(Operation::Text);
+        if operations.next().is_some() {
+            return Err("give only one of value, codes, join, sign, party, position and fields".into());
+        }
+        let path = Path::parse(path.as_deref().or(each.as_deref()).unwrap_or("."), self.namespaces)?;
+        let conversion = Conversion::of(if is_list { &field.item } else { &field.shape });
+        Ok(Rule { path, is_list, operation, conversion })
+    }
+
+    fn indicator(&self, Sign { path, plus, minus }: &Sign) -> Result<Indicator, String> {
+        Ok(Indicator { path: Path::parse(path, self.namespaces)?, plus: plus.clone(), minus: minus.clone() })
+    }
+}
+
+fn by_code(values: &BTreeMap<String, Vec<String>>) -> Result<BTreeMap<String, String>, String> {
+    let mut table = BTreeMap::new();
+    for (value, codes) in values {
+        for code in codes {
+            if table.insert(code.clone(), value.clone()).is_some() {
+                return Err(format!("the code {code} stands twice; remove one"));
+            }
+        }
+    }
+    Ok(table)
+}

@@ -235,3 +235,10 @@ impl From<openssl::error::ErrorStack> for Problem {
 pub(crate) fn one_line(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
+
+/// A setting that is wrong, by its key.
+pub(crate) type Fault = (&'static str, Problem);
+
+pub(crate) fn wrong(key: &'static str, why: &str) -> Fault {
+    (key, Problem::Wrong(why.to_owned()))
+}

@@ -106,3 +106,7 @@ pub fn sync_parent(path: &Path) -> io::Result<()> {
     let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty());
     File::open(parent.unwrap_or(Path::new(".")))?.sync_all()
 }
+
+pub(crate) fn read_secret(file: &Path) -> Result<String, Problem> {
+    Ok(String::from_utf8(read_private(file)?).map_err(|_| Problem::NotText)?.trim().to_owned())
+}

@@ -25,6 +25,7 @@ mod keys;
 mod layers;
 mod limits;
 mod lock;
+mod mail;
 pub mod network;
 mod origins;
 pub mod pkcs8;
@@ -53,6 +54,7 @@ pub use keys::{KeyFiles, NewKey, generate_key, generate_key_of, public_key_alone
 pub use layers::{ENVIRONMENT_PREFIX, Flags, USER_VARIABLE};
 pub use limits::{Limits, PrivateLimits};
 pub use lock::Lock;
+pub use mail::{Mail, MailLogin, MailSecurity};
 pub use origins::is_protected;
 pub use private::{PrivateReading, Readers};
 pub use raw::{MAX_FIELD_BYTES, MAX_INDEXES};

@@ -91,6 +91,25 @@ pub struct RawSignIn {
     pub key: Option<String>,
     /// The company's OpenID Connect provider. Setting it disables sign-in with passkeys.
     pub provider: Option<RawProvider>,
+    /// An SMTP server. With it, users can ask for mail that links to `url` when something waits for them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub mail: Option<RawMail>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct RawMail {
+    /// `smtps://HOST` for TLS on port 465, or `smtp://HOST` for STARTTLS on port 587; either may add `:PORT`. Only
+    /// `smtp://` on loopback, without a user, is not encrypted.
+    pub server: String,
+    /// The sender, such as `Ledger <ledger@example.com>`.
+    pub from: String,
+    /// The name with which the node logs in.
+    pub user: Option<String>,
+    /// A file with that user's password, which others cannot read.
+    pub password_file: Option<String>,
+    /// CAs for the server besides those of the system, as PEM.
+    pub ca: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,10 +1,6 @@
 //! Where people sign in without a certificate, and with which provider.
 
-use std::{
-    collections::BTreeMap,
-    net::SocketAddr,
-    path::{Path, PathBuf},
-};
+use std::{collections::BTreeMap, net::SocketAddr, path::PathBuf};
 
 use minidlt_protocol::types::Name;
 use openssl::{
@@ -14,8 +10,9 @@ use openssl::{
 use url::{Host, Url};
 
 use crate::{
-    error::Problem,
-    files::{MAX_FILE_BYTES, read, read_private},
+    error::{Fault, Problem, wrong},
+    files::{MAX_FILE_BYTES, read, read_private, read_secret},
+    mail::Mail,
     origins::{as_browsers_write_it, is_protected},
     raw::{RawProvider, RawSignIn},
     tls::private_keys,
@@ -30,6 +27,7 @@ pub struct SignIn {
     /// Without one, the address is on loopback.
     pub certificate: Option<SiteCertificate>,
     pub provider: Option<Provider>,
+    pub mail: Option<Mail>,
 }
 
 #[derive(Clone)]
@@ -49,9 +47,6 @@ pub struct SiteCertificate {
     certificate: PathBuf,
     key: PathBuf,
 }
-
-/// A setting that is wrong, by its key.
-type Fault = (&'static str, Problem);
 
 const CERTIFICATE: &str = "sign_in.certificate";
 const KEY: &str = "sign_in.key";
@@ -96,8 +91,9 @@ impl RawSignIn {
         if certificate.is_some() && !url.starts_with("https:") {
             return Err(wrong(URL, "with a certificate, it must begin with https"));
         }
-        let provider = self.provider.map(|provider| provider.check(path)).transpose()?;
-        Ok(SignIn { address, url, certificate, provider })
+        let provider = self.provider.map(|provider| provider.check(&path)).transpose()?;
+        let mail = self.mail.map(|mail| mail.check(&url, &path)).transpose()?;
+        Ok(SignIn { address, url, certificate, provider, mail })
     }
 }
 
@@ -108,7 +104,7 @@ impl RawProvider {
         if !Url::parse(&issuer).is_ok_and(|url| is_protected(&url)) {
             return Err(wrong("sign_in.provider.issuer", "it is not an https URL; http is only for localhost"));
         }
-        let secret = secret_file.map(|file| secret(&path(SECRET, &file))).transpose();
+        let secret = secret_file.map(|file| read_secret(&path(SECRET, &file))).transpose();
         let user = |(subject, name): (String, String)| Ok((subject, name.parse().map_err(Problem::Name)?));
         let users = users.unwrap_or_default().into_iter().map(user).collect::<Result<_, Problem>>();
         Ok(Provider {
@@ -120,14 +116,6 @@ impl RawProvider {
             users: users.map_err(|problem| ("sign_in.provider.users", problem))?,
         })
     }
-}
-
-fn secret(file: &Path) -> Result<String, Problem> {
-    Ok(String::from_utf8(read_private(file)?).map_err(|_| Problem::NotText)?.trim().to_owned())
-}
-
-fn wrong(key: &'static str, why: &str) -> Fault {
-    (key, Problem::Wrong(why.to_owned()))
 }
 
 #[cfg(test)]

@@ -13,6 +13,7 @@
 
 mod console;
 pub mod health;
+mod mail;
 mod routes;
 mod server;
 mod sign_in_listener;
@@ -83,7 +84,7 @@ pub use minidlt_wire::{
     limits::{self, Limits},
 };
 
-pub use self::{console::ConsoleFiles, health::readiness};
+pub use self::{console::ConsoleFiles, health::readiness, mail::Mailer};
 
 /// The recipients of messages to the Mempool.
 #[derive(Clone)]
@@ -154,6 +155,8 @@ pub struct SignInAddress {
     pub logins: Arc<LoginStore>,
     /// Signs the logins for an archive.
     pub signer: Recipient<SignFrame>,
+    /// With it, users can subscribe to mail.
+    pub mailer: Option<Mailer>,
 }
 
 /// The state that all handlers share.
@@ -169,6 +172,7 @@ struct State {
     started: Instant,
     connections: Connections,
     sign_in: Option<Arc<SignIn>>,
+    mailer: Option<Arc<Mailer>>,
     /// Told when a session or a login may have ended, so that streams look whether theirs has.
     signed_out: watch::Sender<()>,
     strangers: Mutex<LogLimit>,
@@ -215,7 +219,7 @@ impl Api {
 }
 
 impl State {
-    fn new(api: Api, sign_in: Option<Arc<SignIn>>, closing: watch::Receiver<bool>) -> Self {
+    fn new(api: Api, sign_in: Option<Arc<SignIn>>, mailer: Option<Mailer>, closing: watch::Receiver<bool>) -> Self {
         let Limits { requests, body_bytes, bodies_bytes, answers_bytes, waiters, subscribers, .. } = api.limits;
         let (bodies, host) = (bodies_bytes / 1024, &api.me.organisation);
         let private = Arc::new(PrivateRecords {
@@ -234,6 +238,7 @@ impl State {
             origin: api.genesis.predecessor.as_ref().map(|predecessor| predecessor.origin()),
             started: Instant::now(),
             sign_in,
+            mailer: mailer.map(Arc::new),
             signed_out: watch::Sender::new(()),
             strangers: Mutex::default(),
             connections: Connections::new(api.limits.workers * api.limits.connections_per_worker, host),
@@ -340,21 +345,25 @@ pub fn start(
     api: Api,
     listener: TcpListener,
     acceptor: SslAcceptorBuilder,
-    second: Option<SignInAddress>,
+    mut second: Option<SignInAddress>,
 ) -> io::Result<Server> {
     let address = listener.local_addr()?;
     // The standard library has set the backlog to 128 when it bound the listener.
     SockRef::from(&listener).listen(BACKLOG)?;
     let (closing, closed) = watch::channel(false);
     let limits = api.limits;
-    let second = second.map(|SignInAddress { settings, listener, logins, signer }| {
+    let mailer = second.as_mut().and_then(|second| second.mailer.take());
+    let second = second.map(|SignInAddress { settings, listener, logins, signer, .. }| {
         (Arc::new(SignIn::new(settings, api.me.organisation.clone(), logins, signer)), listener)
     });
-    let state = web::Data::new(State::new(api, second.as_ref().map(|(sign_in, _)| sign_in.clone()), closed));
+    let state = web::Data::new(State::new(api, second.as_ref().map(|(sign_in, _)| sign_in.clone()), mailer, closed));
 
     let second = second.map(|(sign_in, listener)| sign_in_listener::serve(state.clone(), sign_in, listener));
     let second = second.transpose()?;
     actix_web::rt::spawn(activity::observe(state.clone()));
+    if let Some(mailer) = &state.mailer {
+        actix_web::rt::spawn(routes::inbox::mail::notify(state.clone(), mailer.clone()));
+    }
     let connected = state.clone();
     let server = HttpServer::new(move || {
         panics::contain_thread();

@@ -98,7 +98,10 @@ pub fn start(node: &Node, network: &Network, blocks: &Blocks, settings: Settings
         console,
     };
     let signer = network.signer.clone().recipient();
-    let sign_in = sign_in.map(|(settings, listener)| SignInAddress { settings, listener, logins, signer });
+    let mail = sign_in.as_ref().and_then(|(settings, _)| settings.mail.clone());
+    let mailer = mail.map(|settings| api::Mailer::open(settings, &node.data_dir)).transpose();
+    let mailer = mailer.map_err(|error| StartError::Serve("mail", error))?;
+    let sign_in = sign_in.map(|(settings, listener)| SignInAddress { settings, listener, logins, signer, mailer });
     let server = api::start(api, socket, acceptor, sign_in).map_err(|error| StartError::Serve("the API", error))?;
     let index = follower.start().map_err(StartError::Indexer)?;
     let readiness = Readiness {

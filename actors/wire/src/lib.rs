@@ -29,6 +29,7 @@ mod endpoint;
 mod events;
 mod gaps;
 mod history;
+mod inbox;
 mod inventory;
 pub mod limits;
 mod node;
@@ -48,7 +49,7 @@ pub use minidlt_protocol::view::{BlockView as Block, TransactionView as Transact
 
 pub use self::{
     admin::*, archive::*, blocks::*, books::*, contracts::*, display_names::*, endpoint::*, events::*, gaps::*,
-    history::*, inventory::*, node::*, problem::*, problem_kind::*, proposals::*, query::*, record_lists::*,
+    history::*, inbox::*, inventory::*, node::*, problem::*, problem_kind::*, proposals::*, query::*, record_lists::*,
     records::*, registry::*, sign_in::*, statements::*, submission::*, transactions::*,
 };
 
@@ -72,6 +73,7 @@ pub fn endpoints() -> Vec<Endpoint> {
         books::endpoints,
         statements::endpoints,
         proposals::endpoints,
+        inbox::endpoints,
         registry::endpoints,
         display_names::endpoints,
         sign_in::endpoints,

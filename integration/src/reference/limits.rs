@@ -12,16 +12,19 @@ use super::{
 const MARK: &str = "Limit: ";
 
 /// The title of each part, the file whose comment opens it, and its folders.
-const PARTS: [(&str, &str, &[&str]); 4] = [
+const PARTS: [(&str, &str, &[&str]); 6] = [
     ("Protocol", "protocol/core/src/limits.rs", &["protocol/"]),
     ("Long reads", "actors/wire/src/limits/long_reads.rs", &["actors/wire/src/limits/"]),
+    ("Mail", "actors/api/src/mail/mod.rs", &["actors/api/src/mail/", "actors/api/src/routes/inbox/"]),
+    ("Mappings", "node/mapping/src/tree.rs", &["node/mapping/"]),
     ("API", "actors/wire/src/limits.rs", &["actors/wire/", "actors/api/", "actors/services/src/logins/"]),
     ("Node", "actors/services/src/quota.rs", &["actors/src/", "actors/services/", "actors/storage/"]),
 ];
 
 pub fn page(code: &Code) -> String {
     let mut page =
-        "# Limits\n\nThe limits of [the protocol](#protocol), of [long reads](#long-reads), of [the API](#api) and of [a node](#node). An operator \
+        "# Limits\n\nThe limits of [the protocol](#protocol), of [long reads](#long-reads), of [mail](#mail), of \
+ [mappings](#mappings), of [the API](#api) and of [a node](#node). An operator \
                     can change only those that are [settings](settings.md). What is refused or dropped is \
                     [counted](metrics.md).\n"
             .to_owned();

@@ -15,7 +15,7 @@ use crate::root;
 
 #[test]
 fn generated_reference_is_that_of_the_source() {
-    let code = Code::read(&["protocol", "config", "actors"]);
+    let code = Code::read(&["protocol", "config", "actors", "node/mapping"]);
     let pages = [
         ("settings", "the comments in config/src", settings::page(&code)),
         ("metrics", "actors/services/src/metrics.rs and the comments that say `Counted in`", metrics::page(&code)),

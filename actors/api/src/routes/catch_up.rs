@@ -41,7 +41,7 @@ impl Basis {
                 Some(Self::Chain)
             }
             ("getProposals" | "getProposal" | "getProposalAttachment", _) => Some(Self::Chain),
-            ("compareRecords", _) => Some(Self::Records),
+            ("compareRecords" | "getInbox", _) => Some(Self::Records),
             (_, "transactions" | "records") if endpoint.method == "GET" => Some(Self::Records),
             _ => None,
         }

@@ -18,6 +18,7 @@ pub mod events;
 mod explain;
 mod gaps;
 mod history;
+pub mod inbox;
 mod inventory;
 mod me;
 pub mod prepare;
@@ -87,6 +88,9 @@ fn handler(id: &str) -> Route {
         "getRecordStatement" => web::to(statements::of_record),
         "compareRecords" => web::to(records::compare::post),
         "getProposals" => web::to(proposals::list::get),
+        "getInbox" => web::to(inbox::get),
+        "getMail" => web::to(inbox::mail::get),
+        "setMail" => web::to(inbox::mail::put),
         "propose" => web::to(proposals::post),
         "getProposal" => web::to(proposals::get),
         "getProposalAttachment" => web::to(proposals::attachment),

@@ -15,3 +15,9 @@ pub const PAGE_TIME: Duration = Duration::from_secs(2);
 /// How long a request waits for a node that is getting its data back, beyond the time in which other nodes connect.
 /// Then: 503.
 pub const RECOVERY_WAIT: Duration = Duration::from_secs(1);
+/// Most records that an inbox counts. Beyond it, the answer has `more`.
+pub const INBOX_RECORDS: usize = 1_000;
+/// The same for the bytes of their contents.
+pub const INBOX_BYTES: usize = 8 << 20;
+/// Most pages of records that are searched for an inbox, besides the first one of each state.
+pub const INBOX_PAGES: usize = 16;

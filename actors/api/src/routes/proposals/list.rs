@@ -3,7 +3,10 @@
 use std::{sync::Arc, time::Duration};
 
 use actix_web::{HttpRequest, HttpResponse, web};
-use minidlt_protocol::{proposals::Proposal, types::Hash};
+use minidlt_protocol::{
+    proposals::Proposal,
+    types::{Hash, Identity},
+};
 use minidlt_wire::{Folder, FolderCounts, ProposalsQuery, WaitingProposals, limits::LISTED_PROPOSALS};
 use tokio::time::timeout;
 
@@ -60,6 +63,13 @@ pub async fn get(state: web::Data<State>, By(caller): By, request: HttpRequest) 
         shown.within(&completeness.answer(page, viewer.gaps()?)?)
     });
     listed.await
+}
+
+/// The proposals that ask for a user's signature, the oldest first.
+pub fn asking(state: &web::Data<State>, user: &Identity) -> Vec<Hash> {
+    let all = state.api.proposals.inbox.store.now().all();
+    let (_, chosen) = sort(&Viewer::new(state, user), all, Some(Folder::AsksYou));
+    chosen.into_iter().map(|((_, id), _)| id).collect()
 }
 
 /// Counts all folders, and returns the proposals of one in their order. Without a folder, those that wait.

@@ -72,6 +72,12 @@ impl Selection {
         Ok(Self { access, holders: with_own(caller, named)?, denied })
     }
 
+    /// All that the caller may read here, of any type.
+    pub fn readable(state: &State, caller: &Identity) -> Self {
+        let access = state.private.access(caller).ok();
+        Self { denied: access.is_none().then(|| caller.organisation.clone()), access, holders: Vec::new() }
+    }
+
     /// Whether the caller asked for private records in vain, and may have some of these types.
     pub fn hides<'a>(&self, view: &View<'_>, types: impl IntoIterator<Item = &'a Name>) -> Result<bool, HoldingsError> {
         self.denied.as_ref().map_or(Ok(false), |own| may_have_private((view.reader, view.registry), types, own))

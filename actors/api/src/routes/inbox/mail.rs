@@ -1,0 +1,114 @@
+//! Subscriptions to mail about an inbox, and the task that sends it. Nothing else waits for that task.
+
+use std::{
+    collections::BTreeSet,
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+use actix_web::{HttpRequest, HttpResponse, web};
+use minidlt_protocol::types::Identity;
+use minidlt_services::clock::now;
+use minidlt_wire::{MailRequest, MailStatus};
+use tokio::time::sleep;
+
+use super::search::inbox_of;
+use crate::{
+    State, blocking,
+    mail::{Mailer, Subscription, day, fingerprint},
+    routes::catch_up::is_up_to_date,
+    server::{auth::By, body, problem::Problem},
+};
+
+/// Limit: the least time between two looks at the inboxes of subscribers.
+const PAUSE: Duration = Duration::from_secs(2);
+/// Limit: the pause is also so many times as long as the last look took.
+const PAUSE_FACTOR: u32 = 20;
+
+pub async fn get(state: web::Data<State>, By(caller): By) -> HttpResponse {
+    HttpResponse::Ok().json(status(&state, &caller.identity))
+}
+
+pub async fn put(
+    state: web::Data<State>,
+    By(caller): By,
+    request: HttpRequest,
+    payload: web::Payload,
+) -> Result<HttpResponse, Problem> {
+    let user = caller.identity.clone();
+    let wanted: MailRequest = body::json(&state, &user, &request, payload).await?;
+    if !is_served(&state, &user) {
+        return Err(Problem::forbidden("this node sends mail only to its own users; ask one of your organisation"));
+    }
+    let unavailable = || Problem::not_found("this node sends no mail; ask its operator to set sign_in.mail");
+    let mailer = state.mailer.clone().ok_or_else(unavailable)?;
+    caller.confirms(&state, &request)?;
+    let node = state.clone();
+    blocking(move || mailer.subscriptions.set(user, &wanted, |other| is_served(&node, other))).await?;
+    Ok(HttpResponse::Ok().json(status(&state, &caller.identity)))
+}
+
+fn is_served(state: &State, user: &Identity) -> bool {
+    state.api.serves(&user.organisation) && state.api.members.registry().active_user(user).is_some()
+}
+
+fn status(state: &State, user: &Identity) -> MailStatus {
+    let mut status = MailStatus::default();
+    let Some(mailer) = state.mailer.as_ref().filter(|_| is_served(state, user)) else { return status };
+    let subscription = mailer.subscriptions.get(user);
+    status.available = true;
+    status.failing = subscription.is_failing();
+    status.daily = subscription.daily;
+    status.address = subscription.address;
+    status
+}
+
+/// Runs until the server stops.
+pub async fn notify(state: web::Data<State>, mailer: Arc<Mailer>) {
+    let rounds = async {
+        loop {
+            let work = round(&state, &mailer).await;
+            sleep(PAUSE.max(work * PAUSE_FACTOR)).await;
+        }
+    };
+    tokio::select! {
+        _never = rounds => {}
+        () = state.closed() => {}
+    }
+}
+
+/// Returns how long it has searched.
+async fn round(state: &web::Data<State>, mailer: &Arc<Mailer>) -> Duration {
+    let mut work = Duration::ZERO;
+    for user in mailer.subscriptions.users() {
+        let subscription = mailer.subscriptions.get(&user);
+        if !subscription.is_due(now()) || !is_served(state, &user) || is_up_to_date(state).await.is_err() {
+            continue;
+        }
+        let began = Instant::now();
+        let found = inbox_of(state, &user).await;
+        work += began.elapsed();
+        // The next round tries again.
+        let Ok(inbox) = found.map(|found| found.answer) else { continue };
+        let ids = inbox.proposals.iter().chain(inbox.steps.iter().map(|step| &step.id));
+        let mut waiting = BTreeSet::from_iter(ids.map(fingerprint));
+        // Arrivals beyond the limit are not seen, so each day counts as one.
+        waiting.extend(inbox.more.then(|| day(now())));
+        if !subscription.wants(&waiting) {
+            continue;
+        }
+        let sent = mailer.send(&user, &subscription.address, &inbox).await;
+        if let Err(error) = &sent {
+            log::warn!(user:%, error:%; "mail for {user} was not sent, and is tried again: {error}");
+        }
+        let note = move |subscription: &mut Subscription| match sent {
+            Ok(()) => subscription.note_sent(waiting, now()),
+            Err(_) => subscription.note_failure(now()),
+        };
+        let mailer = mailer.clone();
+        if let Err(error) = blocking(move || mailer.subscriptions.update(user, note)).await {
+            log::warn!(error:%; "a restart may repeat mail: {error}");
+        }
+    }
+    work
+}

@@ -1,0 +1,35 @@
+//! What waits for a user. The console, the command line, webhooks and mail all get it from here.
+//!
+//! ```text
+//! steps of the types ─▶ duties ─▶ queries ─▶ search ─┬─▶ inbox ─▶ GET /v1/inbox
+//! proposals that ask the user ───────────────────────┘     └────▶ mail
+//! ```
+
+mod duties;
+pub mod mail;
+mod search;
+
+use actix_web::{HttpRequest, HttpResponse, web};
+use minidlt_wire::{InboxQuery, WithGaps, limits::INBOX_RECORDS};
+
+use super::gaps::Completeness;
+use crate::{
+    State,
+    server::{auth::By, json::encode, parameters::query, problem::Problem, turns::in_turn},
+};
+
+pub async fn get(state: web::Data<State>, By(caller): By, request: HttpRequest) -> Result<HttpResponse, Problem> {
+    let (completeness, rest) = Completeness::split(&request)?;
+    let limit = query::<InboxQuery>(&rest)?.limit.unwrap_or(INBOX_RECORDS);
+    if limit > INBOX_RECORDS {
+        return Err(Problem::bad_request(format!("limit: at most {INBOX_RECORDS}, not {limit}")));
+    }
+    let WithGaps { answer: mut inbox, gaps, .. } = search::inbox_of(&state, &caller.identity).await?;
+    inbox.proposals.truncate(limit);
+    inbox.steps.truncate(limit);
+    let answer = completeness.answer(inbox, gaps)?;
+    if let Ok(access) = state.private.access(&caller.identity) {
+        answer.answer.steps.iter().flat_map(|step| &step.record.private_id).for_each(|id| access.log(id));
+    }
+    in_turn(&state.questions, &caller.identity, move || encode(&answer)).await
+}

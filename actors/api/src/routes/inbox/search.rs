@@ -1,0 +1,117 @@
+//! Collects a user's inbox, with bounded work.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use actix_web::web;
+use minidlt_protocol::{
+    keyed::{Moment, RecordId},
+    types::{Hash, Identity},
+};
+use minidlt_storage::index::{
+    PrivateSource,
+    records::{AsOf, RecordQuery},
+};
+use minidlt_wire::{
+    Inbox, Record, WaitingStep, WithGaps,
+    limits::{INBOX_BYTES, INBOX_PAGES, INBOX_RECORDS, INDEX_WAIT},
+};
+use openssl::sha::sha256;
+
+use super::duties::{Duties, Query};
+use crate::{
+    State,
+    routes::{proposals::list::asking, query::apply_type, records::selection::Selection},
+    server::{problem::Problem, turns::made_in_turn},
+};
+
+/// The queries take turns with pages of this size, so that a backlog of one type does not hide another.
+const PAGE_RECORDS: usize = 250;
+
+pub async fn inbox_of(state: &web::Data<State>, user: &Identity) -> Result<WithGaps<Inbox>, Problem> {
+    let head = state.api.ledger.head();
+    state.api.index.reach(Some(head.height), INDEX_WAIT).await;
+    let as_of = AsOf { moment: Moment { created: head.created, height: head.height }, height: head.height };
+    let search = Search { state: state.clone(), user: user.clone(), as_of };
+    made_in_turn(&state.questions, user, move || search.run()).await
+}
+
+struct Search {
+    state: web::Data<State>,
+    user: Identity,
+    as_of: AsOf,
+}
+
+/// A query that has further pages.
+struct Cursor {
+    query: RecordQuery,
+    begin: Option<RecordId>,
+}
+
+impl Search {
+    fn run(&self) -> Result<WithGaps<Inbox>, Problem> {
+        let selection = Selection::readable(&self.state, &self.user);
+        selection.read(&self.state, self.as_of.moment, |view, contents| {
+            let duties = Duties { user: &self.user, registry: view.registry };
+            let queries = duties.queries();
+            let private = contents.map(|contents| PrivateSource::new(view, contents));
+            let mut inbox = self.steps(&duties, &queries, private.as_ref())?;
+            inbox.proposals = asking(&self.state, &self.user);
+            inbox.count = inbox.proposals.len() + inbox.step_count;
+            let mut gaps = private.as_ref().map(PrivateSource::gaps).unwrap_or_default();
+            gaps.hidden = selection.hides(view, queries.iter().map(|query| &query.record_type))?;
+            Ok(WithGaps::new(inbox, gaps))
+        })
+    }
+
+    fn steps(
+        &self,
+        duties: &Duties<'_>,
+        queries: &BTreeSet<Query>,
+        private: Option<&PrivateSource<'_>>,
+    ) -> Result<Inbox, Problem> {
+        let mut open = VecDeque::from_iter(queries.iter().map(|query| self.cursor(query, duties)));
+        let mut found = BTreeMap::new();
+        let mut bytes = 0;
+        let mut pages_left = open.len() + INBOX_PAGES;
+        while pages_left > 0
+            && found.len() < INBOX_RECORDS
+            && bytes < INBOX_BYTES
+            && let Some(Cursor { query, begin }) = open.pop_front()
+        {
+            pages_left -= 1;
+            let page = self.state.api.index.records(&query, begin.as_ref(), PAGE_RECORDS, private)?;
+            for record in page.records.into_iter().map(Record::from) {
+                let next = duties.next_states(&record);
+                if !next.is_empty() {
+                    let id = id_of(&record);
+                    bytes += record.content.as_bytes().len();
+                    found.insert((record.height, record.name.clone(), id), WaitingStep::new(id, record, next));
+                }
+            }
+            open.extend(page.next.map(|next| Cursor { query, begin: Some(next) }));
+        }
+        let mut inbox = Inbox::default();
+        inbox.more = !open.is_empty() || found.len() > INBOX_RECORDS;
+        inbox.steps = found.into_values().take(INBOX_RECORDS).collect();
+        inbox.step_count = inbox.steps.len();
+        Ok(inbox)
+    }
+
+    fn cursor(&self, Query { record_type, conditions, owner }: &Query, duties: &Duties<'_>) -> Cursor {
+        // A condition that cannot be written only leaves the search wider.
+        let mut conditions = Vec::from_iter(conditions.iter().filter_map(|text| text.parse().ok()));
+        apply_type(&mut conditions, Some(record_type), duties.registry);
+        let query = RecordQuery {
+            record_type: record_type.clone(),
+            as_of: self.as_of,
+            conditions,
+            owner: owner.clone(),
+            with_cancelled: false,
+        };
+        Cursor { query, begin: None }
+    }
+}
+
+fn id_of(Record { private_id, transaction, record_type, name, .. }: &Record) -> Hash {
+    private_id.unwrap_or_else(|| Hash::from_bytes(sha256(format!("{transaction} {record_type} {name}").as_bytes())))
+}

@@ -49,7 +49,9 @@ impl Sharing {
     fn of(change: &Change) -> Self {
         let is_forced = change.funds.iter().any(Funds::is_forced);
         let may_use_credit = change.funds.iter().any(|funds| funds.limit().is_some() && funds.change < Decimal::ZERO);
-        if change.is_break() || (is_forced && may_use_credit) {
+        // Files are uploaded by their transaction and name.
+        let has_files = !change.edit.documents.is_empty();
+        if change.is_break() || has_files || (is_forced && may_use_credit) {
             Self::Alone { row: change.row }
         } else if is_forced {
             Self::Forced

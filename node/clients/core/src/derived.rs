@@ -48,14 +48,15 @@ impl<'a> DerivedChange<'a> {
             _ => return Err(Error::Node("a changed row without its record")),
         };
         edit.content = edit.content.map(|content| ComputedValue::apply_all(verdict.computed(), content));
+        let private = sheet.fields_of::<E>(verdict)?;
         let change = Change {
             row: row.number,
-            edit: Edit { documents: sheet.options.attachments.clone(), consent: verdict.consent.clone(), ..edit },
+            edit: Edit { documents: sheet.files_of(row.number, &private), consent: verdict.consent.clone(), ..edit },
             name: verdict.name.clone(),
             fields: verdict.changes.clone(),
             needs: verdict.needs.clone(),
             waits_for: verdict.waits_for.clone(),
-            private: sheet.fields_of::<E>(verdict)?,
+            private,
             is_batched: sheet.is_batched(),
             matching: verdict.matching,
             targets: verdict.awaits.iter().chain(&verdict.follows).cloned().collect(),

@@ -30,6 +30,8 @@ mod new_names;
 pub mod order;
 pub mod payments;
 mod plan;
+#[cfg(feature = "unstable-types")]
+pub mod printable;
 pub mod privacy;
 pub mod private;
 pub mod private_matches;

@@ -62,12 +62,13 @@ pub async fn skip_proposed<H: Host>(
     for (at, rows) in held.try_collect::<Vec<_>>().await?.into_iter().enumerate() {
         rows.into_iter().for_each(|row| proposed.entry(row).or_default().push(at));
     }
-    let files = Some(&sheet.options.attachments).filter(|files| !files.is_empty());
     changes.retain(|Change { row, edit, private, .. }| {
         let holders = Some(&private.holders).filter(|holders| !holders.is_empty());
+        let new = if is_keyed { &edit.documents } else { &sheet.options.attachments };
+        let files = Some(new).filter(|files| !files.is_empty());
         let terms = match holders.or(sheet.options.holders.as_ref()) {
             Some(holders) => {
-                let files = Some(attachments(private, &sheet.options.attachments)).filter(|files| !files.is_empty());
+                let files = Some(attachments(private, new)).filter(|files| !files.is_empty());
                 json!([edit.record_type, holders, private.keyed, files, edit.content])
             }
             None => json!([edit.record_type, edit.owner, edit.replaces, files, edit.content]),

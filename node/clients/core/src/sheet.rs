@@ -72,6 +72,8 @@ pub struct Options {
     pub repeat_declined: bool,
     /// The files that belong to the only record.
     pub attachments: Vec<Attachment>,
+    /// For each row, the document that it was read from, if that is to be attached.
+    pub originals: Vec<Option<Attachment>>,
     /// The user's organisation, if rows may sign equal proposals.
     #[serde(skip)]
     pub signer: Option<Name>,
@@ -278,6 +280,12 @@ impl Sheet {
     /// Whether new rows are private. Only nodes of the user's organisation may see the sheet then.
     pub fn is_private(&self) -> bool {
         self.has_private_type() || self.options.holders.is_some()
+    }
+
+    /// An original says more than its record, so a public record never gets one.
+    pub(crate) fn files_of(&self, row: usize, private: &PrivateFields) -> Vec<Attachment> {
+        let original = self.options.originals.get(row).and_then(Option::as_ref).filter(|_| !private.holders.is_empty());
+        self.options.attachments.iter().chain(original).cloned().collect()
     }
 
     pub(crate) fn fields_of<E>(&self, verdict: &ComparedRow) -> Result<PrivateFields, E> {

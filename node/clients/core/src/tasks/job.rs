@@ -101,6 +101,12 @@ impl Job {
         let (operation, contents) = build::<RequestId>(part, &self.author, &self.next_seed())?;
         let mut transaction = self.transaction(&operation, contents)?;
         transaction["endorse"] = waits_for(part).is_some().into();
+        if let [only] = part
+            && self.sheet.options.originals.get(only.row).is_some_and(Option::is_some)
+            && !only.edit.documents.is_empty()
+        {
+            transaction["original"] = only.row.into();
+        }
         Ok(transaction)
     }
 

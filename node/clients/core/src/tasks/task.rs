@@ -139,6 +139,9 @@ async fn run(mut job: Job, task: Task, rows: Vec<Content>) -> Result<Value, Fail
     if !job.sheet.options.attachments.is_empty() && rows.len() != 1 && !matches!(task, Task::Edit { .. }) {
         return Err(Failure::Usage("attachments belong to a single record: give one row".into()));
     }
+    if ![0, rows.len()].contains(&job.sheet.options.originals.len()) {
+        return Err(Failure::Usage("originals: give one entry for each row".into()));
+    }
     let types = TypeCatalog::fetch(&job).await?;
     job.sheet = Sheet::new(&job.sheet.record_type, &types, job.sheet.options);
     job.is_private = job.sheet.is_private();

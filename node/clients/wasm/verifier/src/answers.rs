@@ -8,6 +8,7 @@ use minidlt_client_core::{
     differences::KeyFields,
     host::KeyedTypes,
     inventory::entitlement,
+    printable,
     privacy::is_private,
     tasks::{Machine, Replies, Start},
 };
@@ -31,6 +32,7 @@ use serde_json::{Map, Value, json};
 use crate::{
     drafts::{self, GivenEndorsement},
     hiding::{Hide, open_field},
+    mapping::{MapDocument, read_parties},
     records::{self, RecordName},
     refusal::Refusal,
     statements, text,
@@ -54,6 +56,14 @@ pub enum Question {
     ReadStatement { bytes: String, entries: bool },
     /// What does it prove?
     EndStatement {},
+    /// The printable file for the proof of a record, or for a statement, which is in base64.
+    Printable { genesis: String, proof: String },
+    /// The proof in a printable file, in base64, unless the file was altered.
+    VerifyPrintable { genesis: String, html: String },
+    /// The records of a document.
+    MapDocument(MapDocument),
+    /// The members in a table of parties, by their identifiers.
+    ReadParties { table: String },
     /// The disclosure of some fields of a private record.
     Disclose { receipt: String, content: PrivateContent, fields: Vec<String> },
     /// The hashes of some fields of a record, and what opens them.
@@ -133,6 +143,14 @@ impl Question {
                 let receipt = Receipt::from_text(&receipt).map_err(text)?;
                 Ok(Disclosure::new(receipt, &content, &fields).map_err(text)?.to_text().into())
             }
+            Self::Printable { genesis, proof } => {
+                printable::render(&STANDARD.decode(proof).map_err(text)?, &read(&genesis)?).map(Value::from)
+            }
+            Self::VerifyPrintable { genesis, html } => {
+                printable::verify(&html, &read(&genesis)?).map(|proof| STANDARD.encode(proof).into())
+            }
+            Self::MapDocument(document) => document.answer(),
+            Self::ReadParties { table } => read_parties(&table),
             Self::Hide(hide) => hide.answer(),
             Self::Open { opening, record } => open_field(&opening, &record),
             Self::Draft { network, transaction } => drafts::of(&transaction, &network),

@@ -15,6 +15,7 @@
 pub mod answers;
 mod drafts;
 mod hiding;
+mod mapping;
 mod records;
 mod refusal;
 mod statements;

@@ -15,6 +15,7 @@ pub mod documents;
 pub mod entries;
 pub mod events;
 mod gaps;
+mod inbox;
 #[doc(hidden)]
 pub mod ownership;
 pub mod proposals;

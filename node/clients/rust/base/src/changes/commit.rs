@@ -99,7 +99,7 @@ async fn decide_within(
                         error
                     });
                 }
-                if !mem::replace(&mut noted, true) {
+                if !are_coming && !mem::replace(&mut noted, true) {
                     nodes[at].notices.note(format_args!("{error}; trying again"));
                 }
                 if !is_stranger {

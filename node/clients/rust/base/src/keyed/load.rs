@@ -94,7 +94,9 @@ impl WaitingRows {
     /// Counts an edit towards the limit.
     pub fn reserve(&mut self, place: Place, edit: &Edit) -> Result<(), ClientError> {
         self.bytes += bytes(edit);
-        let what = || format!("{place}: --propose takes {} MiB of records; select fewer --rows", PROPOSED_BYTES >> 20);
+        let what = || {
+            format!("{place}: --propose takes {} MiB of records; select fewer --rows or files", PROPOSED_BYTES >> 20)
+        };
         if self.bytes > PROPOSED_BYTES { Err(ClientError::Usage(what())) } else { Ok(()) }
     }
 }
@@ -139,11 +141,13 @@ impl<'a> Load<'a> {
         let rows = unsent.iter().flat_map(|group| &group.rows).chain(deferred.values().flatten());
         let Some(first) = rows.min() else { return Ok(()) };
         let describe_deferred = |(cause, rows): (&String, &Vec<usize>)| {
-            let places = listed(rows.iter().map(|row| self.places[*row].to_string()), NAMED_ROWS).join(", ");
+            let places =
+                listed(rows.iter().map(|row| self.sheet.file.describe(self.places[*row])), NAMED_ROWS).join(", ");
             format!("{} not sent ({places}): {cause}", counted(rows.len(), "record"))
         };
         let describe = |Unsent { holders, rows, cause, is_refused }: &Unsent<ClientError>| {
-            let places = listed(rows.iter().map(|row| self.places[*row].to_string()), NAMED_ROWS).join(", ");
+            let places =
+                listed(rows.iter().map(|row| self.sheet.file.describe(self.places[*row])), NAMED_ROWS).join(", ");
             let (count, what) = (counted(rows.len(), "record"), if *is_refused { "refused" } else { "not sent" });
             format!("{count} for {} {what} ({places}): {cause}", audience::listed(holders))
         };
@@ -239,7 +243,9 @@ impl<'a> Load<'a> {
         let conflict = RefCell::new(None);
         let commit = async |part: &[Change]| {
             let signed = signer.borrow_mut().sign_changes(part)?;
-            let decided = decide_with(&nodes_for(part, nodes), &signed.id, &signed.bytes, sheet.files()).await;
+            let original = sheet.file.original(part[0].row).filter(|_| !part[0].edit.documents.is_empty());
+            let files = original.map_or(sheet.files(), slice::from_ref);
+            let decided = decide_with(&nodes_for(part, nodes), &signed.id, &signed.bytes, files).await;
             let Some((error, detail)) = failure(signed.id, decided) else { return Ok(signed.id) };
             if error.is_conflict() {
                 let place = places[detail.index.and_then(|at| part.get(at)).unwrap_or(&part[0]).row];
@@ -251,7 +257,11 @@ impl<'a> Load<'a> {
         let report = |part: &[Change], id| {
             let amends = |change: &&Change| change.edit.replaces.is_some() && change.matching != Some(Matching::Match);
             for Change { row, name, fields, .. } in part.iter().filter(amends) {
-                progress.note(&format!("{}: amends {}", places[*row], sheet.described(name, fields)));
+                progress.note(&format!(
+                    "{}: amends {}",
+                    sheet.file.describe(places[*row]),
+                    sheet.described(name, fields)
+                ));
             }
             *counts = core.counts();
             ids.push(id);

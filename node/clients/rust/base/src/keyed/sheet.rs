@@ -77,8 +77,12 @@ impl Sheet<'_> {
         let (record, described) = (self.described(name, &[]), self.described(name, changes));
         match reason {
             Reason::Refused(refusal) => format!("{described}: {}", refusal.detail),
-            Reason::DuplicateKey { other } => format!("{record}: {} has the same key", places[*other]),
-            Reason::SimilarKey { other } => format!("{record}: {} has a key that looks the same", places[*other]),
+            Reason::DuplicateKey { other } => {
+                format!("{record}: {} has the same key", self.file.describe(places[*other]))
+            }
+            Reason::SimilarKey { other } => {
+                format!("{record}: {} has a key that looks the same", self.file.describe(places[*other]))
+            }
             Reason::MissingReference { target } => {
                 format!("it names {} {target}, which is neither on the ledger nor in this file", self.record_type)
             }

@@ -120,7 +120,7 @@ impl Sheet<'_> {
     async fn terms(&self, options: SurveyOptions) -> Result<sheet::Sheet, ClientError> {
         let SurveyOptions { accept_keys, batch, may_sign, propose, private_matches, version } = options;
         let columns = self.layout.merged_columns();
-        let fields = fields(&columns);
+        let fields = fields(&columns).or_else(|| Some(self.file.origins.as_ref()?.fields.clone()));
         let holders = self.holders.map(|holders| holders.names.clone());
         let amend = if self.amend { Amend::All } else { Amend::None };
         let attachments = AttachmentFile::named(self.files());
@@ -143,6 +143,7 @@ impl Sheet<'_> {
             amend,
             private_matches,
             attachments,
+            originals: self.file.originals().map(|file| Some(file?.attachment.clone())).collect(),
             signer,
             only_commits: !propose,
             sends_waiting: propose,

@@ -1,5 +1,6 @@
 //! Gives a signed transaction to a node as a proposal, with its files, perhaps in the place of another one.
 
+use minidlt_client_core::differences::files;
 use minidlt_protocol::{
     draft::Draft,
     proposals::{NotKept, NoteKind},
@@ -26,7 +27,7 @@ pub struct Proposer<'a> {
     pub session: &'a Session,
     /// For a private record, one of a holder: see [`Session::only_of`].
     pub node: &'a NodeClient,
-    /// The files that belong to a single record.
+    /// The files of the records. A node gets those that a proposal names.
     pub attached: &'a [AttachmentFile],
     /// A proposal of the user that ends in favour of this one.
     pub replaces: Option<Hash>,
@@ -39,7 +40,8 @@ impl Proposer<'_> {
         }
         match self.node.propose(draft).await {
             Err(error) if error.is(ProblemKind::AttachmentMissing) && !self.attached.is_empty() => {
-                for attached in self.attached {
+                let named = files(&draft.body.operation, draft.contents());
+                for attached in self.attached.iter().filter(|file| named.contains(&file.attachment)) {
                     self.node.send_attachment(&draft.id, attached).await?;
                 }
                 self.node.propose(draft).await

@@ -1,6 +1,7 @@
 //! Opens files, pipes and standard input to read records. [`minidlt_import`] says how each format is read.
 
 use std::{
+    collections::BTreeSet,
     fs::File,
     io::{self, Read, Seek as _},
     os::fd::AsFd as _,
@@ -9,9 +10,9 @@ use std::{
     time::SystemTime,
 };
 
-use minidlt_import::{Format, Layout, Options, RecordError, Records, look, stream};
+use minidlt_import::{Format, Layout, Options, Place, RecordError, Records, look, stream};
 
-use crate::{error::ClientError, notices::Notices};
+use crate::{api::attachments::AttachmentFile, error::ClientError, notices::Notices};
 
 /// Where records come from.
 pub enum Input {
@@ -38,7 +39,13 @@ impl Input {
         match self {
             Self::File(file) => Ok(file),
             Self::Stream(Pipe { source, name }) => match copied(source) {
-                Ok(copy) => Ok(InputFile { file: Arc::new(copy), name, format: Format::JsonLines, is_copy: true }),
+                Ok(copy) => Ok(InputFile {
+                    file: Arc::new(copy),
+                    name,
+                    format: Format::JsonLines,
+                    is_copy: true,
+                    origins: None,
+                }),
                 Err(reason) => Err(RecordError::Io { file: name, reason }),
             },
         }
@@ -52,6 +59,22 @@ pub struct InputFile {
     format: Format,
     /// Whether this is a copy of what came from a pipe.
     pub is_copy: bool,
+    /// Only if a mapping has read the records from documents.
+    pub(crate) origins: Option<Origins>,
+}
+
+/// Where the records of an input come from.
+#[derive(Default)]
+pub(crate) struct Origins {
+    /// The fields that the mapping gives.
+    pub fields: BTreeSet<String>,
+    pub rows: Vec<Origin>,
+}
+
+pub(crate) struct Origin {
+    /// With the name of its document.
+    pub place: String,
+    pub original: Option<AttachmentFile>,
 }
 
 /// Opens a file, or standard input for `-`. An input that can be read only once is copied to a temporary file first,
@@ -61,7 +84,7 @@ pub fn open(path: &Path, format: Option<Format>) -> Result<Input, ClientError> {
     let name = if is_standard { "standard input".into() } else { path.display().to_string() };
     let by_name = || Format::of_extension(path.extension()?.to_str()?);
     let Some(format) = format.or_else(by_name) else {
-        let what = "cannot determine the format from the file name; use --format json, jsonl, csv, xlsx or ods";
+        let what = "cannot determine the format from the file name; use --format json, jsonl, csv, xlsx or ods, or --mapping for XML";
         return Err(ClientError::Usage(format!("{name}: {what}")));
     };
     let failed = |reason| RecordError::Io { file: name.clone(), reason };
@@ -80,7 +103,7 @@ pub fn open(path: &Path, format: Option<Format>) -> Result<Input, ClientError> {
         return Ok(Input::Stream(Pipe { source, name }));
     }
     let file = if is_file { source } else { copied(source).map_err(failed)? };
-    Ok(Input::File(InputFile { file: Arc::new(file), name, format, is_copy: !is_file }))
+    Ok(Input::File(InputFile { file: Arc::new(file), name, format, is_copy: !is_file, origins: None }))
 }
 
 /// Copies to a file without a name, which disappears with the program.
@@ -92,6 +115,35 @@ fn copied(mut source: File) -> io::Result<File> {
 }
 
 impl InputFile {
+    /// `records` has a JSON array, with an element for each origin.
+    pub(crate) fn of_documents(records: File, name: String, origins: Origins) -> Self {
+        Self { file: Arc::new(records), name, format: Format::Json, is_copy: true, origins: Some(origins) }
+    }
+
+    /// For each row, the document that is attached to it. Empty for a sheet.
+    pub fn originals(&self) -> impl Iterator<Item = Option<&AttachmentFile>> {
+        let rows = self.origins.as_ref().map_or(&[][..], |origins| &origins.rows);
+        rows.iter().map(|origin| origin.original.as_ref())
+    }
+
+    pub(crate) fn original(&self, row: usize) -> Option<&AttachmentFile> {
+        self.origins.as_ref()?.rows.get(row)?.original.as_ref()
+    }
+
+    /// The line of a sheet, or the name of a document.
+    pub fn describe(&self, place: Place) -> String {
+        let origin = match (&self.origins, place) {
+            (Some(origins), Place::Element(number @ 1..)) => origins.rows.get(number as usize - 1),
+            _ => None,
+        };
+        origin.map_or_else(|| place.to_string(), |origin| origin.place.clone())
+    }
+
+    /// The same, always with the name of a file.
+    pub fn locate(&self, place: Place) -> String {
+        if self.origins.is_some() { self.describe(place) } else { format!("{}: {place}", self.name) }
+    }
+
     /// The name of the input in errors.
     pub fn name(&self) -> &str {
         &self.name

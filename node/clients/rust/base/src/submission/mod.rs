@@ -16,6 +16,7 @@ mod checkpoint;
 mod hiding;
 pub mod input;
 mod journal;
+pub mod mapped;
 mod matching;
 mod pipeline;
 mod recovery;

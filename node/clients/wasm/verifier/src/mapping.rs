@@ -1,0 +1,46 @@
+//! Reads a document, such as an e-invoice, by a mapping.
+
+use std::collections::BTreeMap;
+
+use base64::{Engine as _, engine::general_purpose::STANDARD};
+use minidlt_mapping::{Mapper, Parties, shipped};
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use crate::text;
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct MapDocument {
+    name: String,
+    /// In base64.
+    bytes: String,
+    /// That of the record type.
+    schema: Value,
+    /// The name of a shipped one, or its text.
+    mapping: Option<String>,
+    /// Members by their identifiers.
+    parties: BTreeMap<String, String>,
+}
+
+impl MapDocument {
+    /// A refused document is an answer, so that the caller can go on with the next one.
+    pub fn answer(self) -> Result<Value, String> {
+        let mut parties = Parties::default();
+        for (identifier, member) in &self.parties {
+            parties.add(identifier, member).map_err(|what| format!("parties: {what}"))?;
+        }
+        let mapping = self.mapping.as_deref().map(|given| shipped(given).unwrap_or(given));
+        let mapper = Mapper::new(mapping, &self.schema, parties).map_err(|what| format!("mapping: {what}"))?;
+        Ok(match mapper.read(&self.name, &STANDARD.decode(&self.bytes).map_err(text)?) {
+            Ok(document) => json!(document),
+            Err(error) => json!({ "refusal": error.message, "unknown_party": error.unknown_party }),
+        })
+    }
+}
+
+pub fn read_parties(table: &str) -> Result<Value, String> {
+    let mut parties = Parties::default();
+    parties.add_table(table).map_err(|what| format!("parties: {what}"))?;
+    Ok(json!(parties))
+}
